@@ -54,8 +54,10 @@ pub(crate) struct Blocking<T> {
 impl<T: Send + 'static> Blocking<T> {
     /// Starts the function. The caller must [`wait`](Blocking::wait) next.
     pub(crate) fn start(node: &Arc<Shared>, function: impl FnOnce() -> T + Send + 'static) -> Self {
-        let (gate, (result_tx, finished)) = (Arc::<Gate>::default(), channel());
-        let (thread_node, thread_gate) = (node.clone(), gate.clone());
+        let gate = Arc::<Gate>::default();
+        let (result_tx, finished) = channel();
+        let thread_node = node.clone();
+        let thread_gate = gate.clone();
         let run = move || {
             isolate::silence_panics();
             let _node = NodeGuard::enter(&thread_node);
@@ -80,7 +82,8 @@ impl<T: Send + 'static> Blocking<T> {
         // This thread is not stuck, so the check can fail without ending the program.
         watchdog::idle();
         let limit = watchdog::seconds();
-        let (mut interval, mut waited) = (Duration::from_micros(20), Duration::ZERO);
+        let mut interval = Duration::from_micros(20);
+        let mut waited = Duration::ZERO;
         loop {
             if let Ok((result, panicked_at)) = self.finished.recv_timeout(interval) {
                 isolate::set_panicked_at(panicked_at);

@@ -18,7 +18,8 @@ thread_local! {
 
 /// Calls `work` on a thread without a tokio runtime: this one if possible.
 pub(crate) fn isolated<T: Send>(work: impl FnOnce() -> T + Send) -> T {
-    let (mut work, mut output) = (Some(work), None);
+    let mut work = Some(work);
+    let mut output = None;
     let mut call = || output = work.take().map(|work| work());
     if Handle::try_current().is_ok() {
         on_new_thread(&mut call)

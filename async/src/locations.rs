@@ -61,7 +61,8 @@ pub(crate) fn short_location(file: &str, line: impl std::fmt::Display) -> String
 
 /// Returns the innermost location of a backtrace that belongs to the service.
 fn service_location(stack: &str) -> Option<String> {
-    let (mut crate_dir, mut without_line) = (None, None);
+    let mut crate_dir = None;
+    let mut without_line = None;
     let mut lines = stack.lines().map(str::trim).peekable();
     while let Some(line) = lines.next() {
         let Some((_, function)) = line.split_once(": ") else { continue };

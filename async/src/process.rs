@@ -194,7 +194,8 @@ impl<S: Service> Process<S> {
 
     /// Returns what the engines can observe of it.
     pub(crate) fn signature(&self) -> Signature<S> {
-        let sleeps = self.next_timers(None).iter().map(|it| (it.id, Some(it.length))).collect();
+        let sleeps =
+            self.next_timers(None).iter().map(|timer| (timer.id, Some(timer.length))).collect();
         Signature { me: self.start.me, summary: self.summary.clone(), sleeps }
     }
 
@@ -207,7 +208,6 @@ impl<S: Service> Process<S> {
         let summary = summary.clone();
         let class = class.clone();
         let running = Mutex::new(None);
-        let (timers, deviations) = (Vec::new(), None);
         Process {
             start,
             first,
@@ -215,8 +215,8 @@ impl<S: Service> Process<S> {
             summary,
             pending_save: None,
             class,
-            timers,
-            deviations,
+            timers: Vec::new(),
+            deviations: None,
             running,
         }
     }

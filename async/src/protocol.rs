@@ -101,7 +101,7 @@ impl<S: Service> Async<S> {
     pub fn new(service: S) -> Async<S> {
         // Later, a bad setting would look like a panic of the service.
         watchdog::seconds();
-        let (scheduler, merge_table) = (Scheduler::V2, MergeTable::default());
+        let merge_table = MergeTable::default();
         Async {
             service,
             orders: 0,
@@ -109,7 +109,7 @@ impl<S: Service> Async<S> {
             preemptions: 0,
             preempt_ready_awaits: true,
             crash_points: true,
-            scheduler,
+            scheduler: Scheduler::V2,
             alike: merge_table,
         }
     }
@@ -184,7 +184,8 @@ impl<S: Service> Async<S> {
         if process.summary.is_cut_off && stimulus == Stimulus::Timer(RESUME) {
             return out.set_timer(Ends(RESUME), span(MAX_PAUSE));
         }
-        let (disk, before) = (process.summary.disk.clone(), process.class.is_some());
+        let disk = process.summary.disk.clone();
+        let before = process.class.is_some();
         let before = before.then(|| process.snapshot());
         let event = process.step(stimulus, out.choices());
         if let Some(before) = before {

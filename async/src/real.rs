@@ -172,7 +172,8 @@ where
 {
     let inputs: Arc<OnceLock<Inputs<Real<S>>>> = Arc::default();
     let (start_tx, started) = sync_channel(1);
-    let (sink, mut receiver) = (inputs.clone(), None);
+    let sink = inputs.clone();
+    let mut receiver = None;
     let node = driver.start(move |notice| match notice {
         Notice::Start { service, me, nodes, memory } => {
             let sink = sink.clone();

@@ -109,8 +109,8 @@ fn update_timers(
     active_timers: &mut Vec<Timer>,
     next: Vec<Timer>,
 ) -> (Vec<(u16, Option<Duration>)>, TimerChanges) {
-    let is_new = |it: &&Timer| {
-        !active_timers.iter().any(|old| (old.id, old.sequence) == (it.id, it.sequence))
+    let is_new = |timer: &&Timer| {
+        !active_timers.iter().any(|old| (old.id, old.sequence) == (timer.id, timer.sequence))
     };
     let set = next.iter().filter(is_new);
     let set = set.map(|timer| ((timer.id, Some(timer.length)), (timer.id, Some(timer.delay))));

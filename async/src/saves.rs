@@ -54,7 +54,8 @@ pub(crate) fn disks<S: Service>(
         Output::Send(..) | Output::Emit(_) => None,
     });
     let Some(last) = last else { return (disk.clone(), Vec::new()) };
-    let (tail, mut others) = (tail(outputs), Vec::<Arc<S::Memory>>::new());
+    let tail = tail(outputs);
+    let mut others = Vec::<Arc<S::Memory>>::new();
     // The first version lost all of these saves or none, and only after another output.
     let limit = if is_v1 { usize::from(tail > 0) } else { usize::MAX };
     for (_, before) in

@@ -97,9 +97,14 @@ impl Schedule {
 
     /// Starts a step whose first answers are `script`. The engine gives the rest.
     pub(crate) fn begin(&mut self, script: Script, is_event: bool) {
-        (self.script, self.cursor) = (script, 0);
-        (self.remaining.orders, self.picks, self.polls) = (self.bounds.orders, 0, 0);
-        (self.empty_sleeps_wait, self.noise, self.perturbation_odds) = (None, 0, 0);
+        self.script = script;
+        self.cursor = 0;
+        self.remaining.orders = self.bounds.orders;
+        self.picks = 0;
+        self.polls = 0;
+        self.empty_sleeps_wait = None;
+        self.noise = 0;
+        self.perturbation_odds = 0;
         self.deviations.clear();
         if is_event {
             self.delay_points = 0;
@@ -107,8 +112,8 @@ impl Schedule {
         // Half of the simulated steps are disturbed, each at a rate of its own.
         if !self.is_v1() && self.sample(2) == 1 {
             let seed = u64::from(self.sample(1 << 12));
-            (self.noise, self.perturbation_odds) =
-                (mix(seed + 1), PERTURBATION_ODDS[seed as usize % PERTURBATION_ODDS.len()]);
+            self.noise = mix(seed + 1);
+            self.perturbation_odds = PERTURBATION_ODDS[seed as usize % PERTURBATION_ODDS.len()];
         }
         let micros = mix(self.noise) % MAX_LATENESS.as_micros() as u64;
         self.lateness.get_or_insert(Duration::from_micros(micros));

@@ -93,8 +93,7 @@ impl<S: Service> fmt::Debug for Net<S> {
 
 impl<S: Service> Net<S> {
     pub(crate) fn new(me: NodeId, nodes: u8, sink: Sink<S>) -> Self {
-        let (messages, inputs) = (Inbox::new(0), Inbox::new(1));
-        Net(Arc::new(Endpoint { me, nodes, messages, inputs, sink }))
+        Net(Arc::new(Endpoint { me, nodes, messages: Inbox::new(0), inputs: Inbox::new(1), sink }))
     }
 
     fn output(&self, output: Output<S>) {

@@ -242,7 +242,7 @@ impl Sleeps {
         self.now =
             StepTime { clock: self.now.clock.max(expires_at), epoch: from.epoch, ..self.now };
         let mut is_tied = false;
-        for other in self.sleeps.iter_mut().flatten().filter(|it| it.state == State::Timed) {
+        for other in self.sleeps.iter_mut().flatten().filter(|sleep| sleep.state == State::Timed) {
             is_tied |=
                 other.from.epoch == from.epoch && other.expires_at.abs_diff(expires_at) < TICK;
             let remaining =
@@ -258,7 +258,10 @@ impl Sleeps {
 
     /// Returns whether any sleep is still going to end.
     pub(crate) fn any_pending(&self) -> bool {
-        self.sleeps.iter().flatten().any(|it| matches!(it.state, State::Timed | State::Working))
+        self.sleeps
+            .iter()
+            .flatten()
+            .any(|sleep| matches!(sleep.state, State::Timed | State::Working))
     }
 
     fn predecessor(&self, sleep: &Sleep) -> Option<&Sleep> {

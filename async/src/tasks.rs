@@ -132,15 +132,15 @@ impl Executor {
         let shared = Arc::new(Shared::new(bounds, random_count));
         shared.spawn(run, Origin { location: Location::caller(), type_name: "" });
         let (tasks, round, next, deferred) = Default::default();
-        let (pause, resumed, is_v1) = (None, 0, bounds.is_v1);
+        let is_v1 = bounds.is_v1;
         Executor {
             shared,
             tasks,
             round,
             next,
             deferred,
-            pause,
-            resumed,
+            pause: None,
+            resumed: 0,
             is_v1,
             enters_runtime: true,
         }
@@ -259,7 +259,9 @@ impl Executor {
                 self.shared.inner().schedule.record(Deviation::Order(id, task.origin));
             }
             let (has_yielded, weight) = self.poll(id)?;
-            (polls, load, yielded) = (polls + 1, load + weight, has_yielded.then_some(id));
+            polls = polls + 1;
+            load = load + weight;
+            yielded = has_yielded.then_some(id);
             if id == 0 && self.tasks[0].is_none() {
                 self.end();
                 return Ok(None);
@@ -286,7 +288,7 @@ impl Executor {
                 if should_defer(id) {
                     self.deferred.push(id)
                 } else {
-                    self.next.insert(self.next.partition_point(|it| *it < id), id)
+                    self.next.insert(self.next.partition_point(|queued| *queued < id), id)
                 }
             }
         }
@@ -430,7 +432,7 @@ impl Executor {
         }
         let _node = NodeGuard::enter(&self.shared);
         let mut tasks = self.tasks.iter_mut().enumerate();
-        tasks.any(|(id, task)| task.as_mut().is_some_and(|it| it.is_waiting(id, &self.shared)))
+        tasks.any(|(id, task)| task.as_mut().is_some_and(|task| task.is_waiting(id, &self.shared)))
     }
 
     fn names(&self) -> Vec<String> {

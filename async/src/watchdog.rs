@@ -88,7 +88,8 @@ fn watch() {
             let Some(activity) = thread.upgrade() else { return false };
             let activity = locked(&activity);
             let is_same = activity.polls == *polls && activity.is_polling;
-            (*polls, *seconds) = (activity.polls, if is_same { *seconds + 1 } else { 0 });
+            *polls = activity.polls;
+            *seconds = if is_same { *seconds + 1 } else { 0 };
             if limit > 0 && *seconds == limit {
                 exit(activity.task, limit);
             }

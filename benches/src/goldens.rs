@@ -119,7 +119,8 @@ fn run_command(session: &Session<'_>, command: &str) -> Result<(), String> {
     let args = command.split(' ');
     if command.starts_with("splitbrain ") {
         let (mut out, mut err) = (Vec::new(), Vec::new());
-        let (version, catalog) = (session.version, session.catalog);
+        let version = session.version;
+        let catalog = session.catalog;
         let code =
             splitbrain_cli::run_with_args("splitbrain", version, catalog, args, &mut out, &mut err);
         return match code {

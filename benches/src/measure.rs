@@ -98,7 +98,8 @@ pub(super) fn measure(search: impl FnOnce() -> Result<Counts, String>) -> Outcom
     let meter = Meter::start(Scope::Own);
     match search() {
         Ok(counts) => {
-            let ((seconds, clock), bytes) = (meter.seconds(), meter.bytes());
+            let (seconds, clock) = meter.seconds();
+            let bytes = meter.bytes();
             Outcome::Measured(Measured { counts, seconds, clock, bytes })
         }
         Err(why) => Outcome::Failed { why },

@@ -44,7 +44,8 @@ pub(crate) fn workload(page: &mut Page, workload: &Workload, rows: &[Row], diffe
 fn format_scaling(row: &Row, Scaling { speedup, serial_share }: Scaling) -> String {
     let mut text = format!("speedup {speedup:.2}");
     if let Some(share) = serial_share {
-        let phases = row.phases.iter().map(|(phase, it)| format!("{phase} {:.0}", it * 1e3));
+        let phases =
+            row.phases.iter().map(|(phase, seconds)| format!("{phase} {:.0}", seconds * 1e3));
         let phases = phases.collect::<Vec<_>>().join(", ");
         text += &format!("; serial share {:.0}%; parallel ms: {phases}", share * 1e2);
     }

@@ -75,7 +75,8 @@ pub fn measure_in_subprocess(work: &Workload, engine: Engine) -> Row {
             return finish(process);
         }
         let other = start(work, engine).and_then(finish);
-        let (mut row, other) = (finish(process)?, other?);
+        let mut row = finish(process)?;
+        let other = other?;
         let Some(second) = other.measured() else { return Ok(other) };
         if let Outcome::Measured(measured) = &mut row.outcome {
             measured.clock = (measured.clock + second.clock) / 4.0;
@@ -183,8 +184,9 @@ pub struct Scaling {
 
 /// Returns how a row scales, if it uses several threads or processes.
 pub fn scaling(row: &Row, rows: &[Row]) -> Option<Scaling> {
-    let sequential =
-        rows.iter().find(|it| it.engine == row.engine.sequential() && it.engine != row.engine);
+    let sequential = rows
+        .iter()
+        .find(|other| other.engine == row.engine.sequential() && other.engine != row.engine);
     let sequential = sequential?.measured()?.clock;
     let clock = row.measured()?.clock;
     let serial = (!row.phases.is_empty()).then(|| clock - row.phases.values().sum::<f64>());
@@ -251,7 +253,8 @@ mod tests {
         let one = row(Engine::Splitbrain, 1, None);
         let mut two = row(Engine::TwoThreads, 1, None);
         let Outcome::Measured(measured) = &mut two.outcome else { unreachable!("it is one") };
-        (measured.seconds, measured.clock) = (2.4, 1.5);
+        measured.seconds = 2.4;
+        measured.clock = 1.5;
         assert_eq!((one.seconds(), two.seconds()), (Some(2.0), Some(1.5)));
         assert_eq!(relative_time(&two, &[one, two.clone()]), Some(0.5));
     }
@@ -268,7 +271,8 @@ mod tests {
 
     #[test]
     fn repeated_runs_give_their_median_and_must_agree() {
-        let mut runs = [5.0, 1.0, 9.0, 2.0, 3.0].map(|it| timed(Engine::TwoThreads, it)).to_vec();
+        let mut runs =
+            [5.0, 1.0, 9.0, 2.0, 3.0].map(|clock| timed(Engine::TwoThreads, clock)).to_vec();
         assert_eq!(median(runs.clone()).seconds(), Some(3.0));
         runs.push(row(Engine::TwoThreads, 2, None));
         assert!(matches!(median(runs).outcome, Outcome::Failed { .. }));

@@ -133,7 +133,8 @@ fn fences() {
 /// Grants one vote per term, as Raft does.
 fn once_a_term(server: &mut Server, term: u8, candidate: NodeId) -> bool {
     if term > server.term {
-        (server.term, server.voted_for) = (term, None);
+        server.term = term;
+        server.voted_for = None;
     }
     if term < server.term || server.voted_for.is_some_and(|other| other != candidate) {
         return false;
@@ -219,7 +220,7 @@ answers! { Paxos:
     OfTheHighest {
         fn accepts(promised: u8, ballot: u8) -> bool { ballot >= promised }
         fn proposes(own: Value, accepted: &[Proposal]) -> Value {
-            accepted.iter().max_by_key(|it| it.ballot).map_or(own, |it| it.value)
+            accepted.iter().max_by_key(|proposal| proposal.ballot).map_or(own, |proposal| proposal.value)
         }
     }
     OnlyAsPromised {
@@ -227,7 +228,7 @@ answers! { Paxos:
         fn proposes(own: Value, accepted: &[Proposal]) -> Value {
             let mut sorted = accepted.to_vec();
             sorted.sort();
-            sorted.last().map_or(own, |it| it.value)
+            sorted.last().map_or(own, |proposal| proposal.value)
         }
     }
     BreaksPromises {
@@ -243,7 +244,7 @@ answers! { Paxos:
     TheFirstReported {
         fn accepts(promised: u8, ballot: u8) -> bool { ballot >= promised }
         fn proposes(own: Value, accepted: &[Proposal]) -> Value {
-            accepted.first().map_or(own, |it| it.value)
+            accepted.first().map_or(own, |proposal| proposal.value)
         }
     }
     AcceptsOnlyAbove {

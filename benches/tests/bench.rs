@@ -37,8 +37,9 @@ fn two_phase_commit_has_the_counts_of_its_specification() {
 /// states before the decision, 2 after a commit, and 6 after an abort.
 fn expected_counts(resources: u32) -> (u64, u64) {
     let n = u64::from(resources);
-    let (before, committed, aborted) =
-        (4_u64.pow(resources), 2_u64.pow(resources), 6_u64.pow(resources));
+    let before = 4_u64.pow(resources);
+    let committed = 2_u64.pow(resources);
+    let aborted = 6_u64.pow(resources);
     // Before the decision, abort is enabled in every state and commit in one. Of a resource
     // manager's 4 states, one has two steps, two have one, and one has none. After the decision,
     // each can receive it repeatedly, and one that is still working can prepare or abort.

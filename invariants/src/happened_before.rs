@@ -133,7 +133,8 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
             ))
         };
         for (other, record) in self.events.iter().filter(|(other, _)| *other != event) {
-            let (at, later) = (&record.timestamp, &this.timestamp);
+            let at = &record.timestamp;
+            let later = &this.timestamp;
             if smaller(later, at) && !self.before(event, other) {
                 return misordered(event, later, other, at);
             }

@@ -54,7 +54,8 @@ pub fn prefix_order<T: PartialEq + Debug>(histories: &[&[T]]) -> InvariantResult
             continue;
         }
         let position = common_prefix(before, after);
-        let (next, entry) = (index + 1, &after[position]);
+        let next = index + 1;
+        let entry = &after[position];
         return match before.get(position) {
             Some(other) => violated(format!(
                 "history {next} has {entry:?} at position {position}, where history {index} before it \

@@ -38,7 +38,8 @@ impl<K: Ord, V> Table<K, V> {
     /// Returns the index of `key`, or its insertion point. Keys mostly grow (terms, indices,
     /// tokens) and lookups are mostly recent, so this gallops backward from the end.
     fn search(&self, key: &K) -> Result<usize, usize> {
-        let (mut end, mut step) = (self.entries.len(), 1);
+        let mut end = self.entries.len();
+        let mut step = 1;
         let begin = loop {
             if end == 0 {
                 return Err(0);
@@ -47,7 +48,10 @@ impl<K: Ord, V> Table<K, V> {
             match self.entries[probe].0.cmp(key) {
                 Ordering::Less => break probe + 1,
                 Ordering::Equal => return Ok(probe),
-                Ordering::Greater => (end, step) = (probe, 2 * step),
+                Ordering::Greater => {
+                    end = probe;
+                    step = 2 * step;
+                }
             }
         };
         let found = self.entries[begin..end].binary_search_by(|(at, _)| at.cmp(key));

@@ -76,7 +76,10 @@ pub(super) fn distinct_counterexamples(
 ) -> Result<(Vec<Found>, Option<String>), String> {
     scenario.validate()?;
     scenario.require_property(invariant)?;
-    if scenario.find_invariant(invariant).is_some_and(|it| it.kind() == InvariantKind::Temporal) {
+    if scenario
+        .find_invariant(invariant)
+        .is_some_and(|found| found.kind() == InvariantKind::Temporal)
+    {
         return Err(format!(
             "`{invariant}` is a liveness property, of which exploration finds one counterexample"
         ));
@@ -99,7 +102,8 @@ pub(super) fn distinct_counterexamples(
     }
     let mut out = scenario.outbox();
     let mut findings = Findings::<AnyStep>::new(scenario);
-    let (mut index, mut level_end) = (0, visited.len());
+    let mut index = 0;
+    let mut level_end = visited.len();
     while index < visited.len() && distinct.found.len() < max {
         if index == level_end {
             findings.levels.push(index);
@@ -152,7 +156,8 @@ impl DistinctCounterexamples<'_> {
         };
         if !self.kinds.iter().any(is_known) {
             self.kinds.push(kind);
-            let (invariant, reason) = (self.invariant.to_string(), reason.to_string());
+            let invariant = self.invariant.to_string();
+            let reason = reason.to_string();
             self.found.push(Found { invariant, reason, trace });
         }
     }

@@ -72,7 +72,9 @@ fn guess(ends: &[usize], max_depth: Option<u32>) -> Option<f64> {
 /// Sums up to `levels` extrapolated levels after one of `size` states. `next` gives each ratio from
 /// the previous one.
 fn extrapolate(size: f64, ratio: f64, levels: usize, next: impl Fn(f64) -> f64) -> f64 {
-    let (mut size, mut ratio, mut sum) = (size, ratio, 0.0);
+    let mut size = size;
+    let mut ratio = ratio;
+    let mut sum = 0.0;
     for _ in 0..levels {
         ratio = next(ratio);
         size *= ratio;

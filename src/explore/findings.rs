@@ -91,7 +91,8 @@ impl Parent {
 
     /// Returns the initial state from which `state` was reached, and the steps from there.
     pub(super) fn path(parents: &[Parent], state: usize) -> (usize, Vec<Parent>) {
-        let (mut current, mut path) = (state, Vec::new());
+        let mut current = state;
+        let mut path = Vec::new();
         while parents[current].state != Parent::NONE.state {
             path.push(parents[current]);
             current = parents[current].state as usize;
@@ -229,7 +230,9 @@ impl<S> Findings<S> {
     /// Returns whether [`check_goals`](Self::check_goals) would record or return anything.
     pub(super) fn has_new_goal(&self, scenario: &AnyScenario, state: &SearchState) -> bool {
         let mut open = scenario.goals.iter().zip(&self.goals).filter(|(_, goal)| goal.1.is_none());
-        open.any(|(goal, _)| state.reaches(scenario, goal).unwrap_or_else(|it| self.is_new(&it)))
+        open.any(|(goal, _)| {
+            state.reaches(scenario, goal).unwrap_or_else(|panic| self.is_new(&panic))
+        })
     }
 
     /// Returns the reason to end a search by value before it expands state `current` of `states`, if a
@@ -300,7 +303,8 @@ impl Findings<AnyStep> {
             if let Some((order, reason)) =
                 minimize_switches(scenario, &full_trace, fixed, violation)
             {
-                (*violation, *trace) = (reason, order[path.len()..].to_vec());
+                *violation = reason;
+                *trace = order[path.len()..].to_vec();
             }
         }
     }
@@ -427,7 +431,9 @@ fn report<'a, S: Search<'a>>(
         reason.push_str(&growth_hint);
     }
     evidence.omitted.extend(recovered.unknown.iter().cloned());
-    facts.recovery.retain(|(name, _)| findings.found.iter().all(|(it, _)| it.invariant != *name));
+    facts.recovery.retain(|(name, _)| {
+        findings.found.iter().all(|(violation, _)| violation.invariant != *name)
+    });
     let recovery: Vec<String> =
         facts.recovery.iter().map(|(name, bound)| format!("`{name}` {bound}")).collect();
     if !recovery.is_empty() {

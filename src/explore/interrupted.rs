@@ -23,7 +23,9 @@ pub(super) fn or_interrupted(
 ) -> Result<Exploration, String> {
     let overdue = observer.interrupt(GRACE);
     let stopping = Arc::new(AtomicBool::new(false));
-    let (states, transitions, recovering) = (0, 0, false);
+    let states = 0;
+    let transitions = 0;
+    let recovering = false;
     let mut last =
         LastProgress { observer, stopping: Arc::clone(&stopping), states, transitions, recovering };
     // A search that was asked to stop is writing its report, which is worth waiting for.
@@ -54,7 +56,8 @@ impl Observer for LastProgress<'_> {
         if !std::mem::take(&mut self.recovering)
             && let Progress::Exploring { states, transitions, .. } = *progress
         {
-            (self.states, self.transitions) = (states, transitions);
+            self.states = states;
+            self.transitions = transitions;
         }
         let stop = self.observer.look(progress);
         self.stopping.store(stop.is_some(), Ordering::Relaxed);

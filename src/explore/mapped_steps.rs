@@ -45,7 +45,8 @@ impl MappedSteps {
         next: &SearchState,
         unchanged: &mut Vec<usize>,
     ) -> Vec<Violation> {
-        let (from, (to, after)) = (self.from, self.map(scenario, next));
+        let from = self.from;
+        let (to, after) = self.map(scenario, next);
         let mut results = self.before.check_step(Some(action), &after);
         if from != to && self.checked.insert((from, to)) {
             let of_mappings = self.mapped[from].check_step(None, &self.mapped[to]);

@@ -90,7 +90,8 @@ fn best_schedule(
     let start = (vec![0; per_node.len()], Arc::clone(&first.watches));
     let mut layer = BTreeMap::new();
     layer.insert(start, (first, vec![(0, Vec::new())]));
-    let (mut seen, mut best) = (0, None::<(usize, bool, Vec<NodeId>)>);
+    let mut seen = 0;
+    let mut best = None::<(usize, bool, Vec<NodeId>)>;
     while best.is_none() && !layer.is_empty() {
         seen += layer.len();
         if seen > MAX_EXHAUSTIVE {

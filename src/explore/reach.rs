@@ -46,7 +46,8 @@ pub(super) fn reach(
 
 /// Returns the invariant that a goal is not reached.
 fn unreached_invariant(protocol: &AnyProtocol, goal: &Goal<AnyProtocol>) -> AnyInvariant {
-    let (name, description) = (goal.name, goal.sentence);
+    let name = goal.name;
+    let description = goal.sentence;
     let scope = match &goal.condition {
         GoalCondition::Nodes(reached) => {
             let reached = Arc::clone(reached);
@@ -55,7 +56,8 @@ fn unreached_invariant(protocol: &AnyProtocol, goal: &Goal<AnyProtocol>) -> AnyI
             }))
         }
         GoalCondition::Observed(reached) => {
-            let (protocol, reached) = (protocol.clone(), Arc::clone(reached));
+            let protocol = protocol.clone();
+            let reached = Arc::clone(reached);
             Scope::History(Box::new(GoalMonitor { protocol, reached, description }))
         }
     };
@@ -80,7 +82,8 @@ impl Monitor<AnyProtocol> for GoalMonitor {
         if (self.reached)(&self.protocol, observed) { violated(self.description) } else { Ok(()) }
     }
     fn clone_box(&self) -> Box<dyn Monitor<AnyProtocol>> {
-        let (protocol, reached) = (self.protocol.clone(), Arc::clone(&self.reached));
+        let protocol = self.protocol.clone();
+        let reached = Arc::clone(&self.reached);
         Box::new(GoalMonitor { protocol, reached, description: self.description })
     }
     fn dyn_cmp(&self, _: &dyn Monitor<AnyProtocol>) -> Ordering {

@@ -116,7 +116,10 @@ pub(super) fn check_recovery<'a>(
                     search.prove_recovery_symmetric(&mut recovery)?;
                     // Or the shortest run takes more timeouts after faults stop than a replay
                     // allows.
-                    found = recovery.nearest_origin().filter(|it| *it != start).and_then(witness);
+                    found = recovery
+                        .nearest_origin()
+                        .filter(|origin| *origin != start)
+                        .and_then(witness);
                 }
                 if found.is_none() {
                     let reason = "a run seems not to recover, but a replay does not find it again \
@@ -150,14 +153,13 @@ fn limit_callback<'l>(
         }
         observer.recovering(invariant, size.states);
         let levels = &[0];
-        let (transitions, depth, frontier, deepest) = (0, 0, 0, None);
         observer.look(&Progress::Exploring {
             states,
-            transitions,
-            depth,
-            frontier,
+            transitions: 0,
+            depth: 0,
+            frontier: 0,
             levels,
-            deepest,
+            deepest: None,
         })
     }
 }

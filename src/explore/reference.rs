@@ -272,7 +272,8 @@ impl ReferenceSearch<'_> {
         next: &SearchState,
         outbox: &AnyOutbox,
     ) -> Option<String> {
-        let (me, second_outbox) = (step.node, &mut self.second_outbox);
+        let me = step.node;
+        let second_outbox = &mut self.second_outbox;
         let mut node = state.world.nodes[me.index()].clone();
         let occurrence = step.act.occurrence().expect("only handlers are asked twice");
         second_outbox.choices.chooser = Chooser::Script(step.choices.clone());

@@ -17,7 +17,7 @@ impl Threads {
     const MIN_STATES: usize = 1 << 12;
 
     /// Returns the threads for a search that has found `states` states.
-    pub(crate) fn of(limits: &Limits, states: usize) -> Threads {
+    pub(crate) fn new(limits: &Limits, states: usize) -> Threads {
         let all = Threads { count: limits.threads.max(1), forced: limits.force_parallel };
         // Symmetry is sought only once a search has turned out to be large.
         let is_large = !limits.interchangeable.is_empty() && limits.alike.is_empty();

@@ -189,7 +189,7 @@ impl TransitionBatch {
         self.failure
             .iter()
             .find(|(state, _)| *state == index)
-            .map_or(Ok(()), |it| Err(it.1.clone()))
+            .map_or(Ok(()), |failure| Err(failure.1.clone()))
     }
 
     /// Returns the next chunk to store.
@@ -211,7 +211,10 @@ impl TransitionBatch {
         let index = stored.index(self.threads);
         for_each("insert", self.threads, self.chunks[..self.ready.start].iter(), &|_, chunk| {
             chunk.new.iter().for_each(|state| index.prefetch(state.hash));
-            chunk.new.iter().for_each(|it| index.insert(it.hash, chunk.offset + it.position));
+            chunk
+                .new
+                .iter()
+                .for_each(|state| index.insert(state.hash, chunk.offset + state.position));
         });
         self.ready = 0..0;
     }
@@ -236,14 +239,16 @@ impl TransitionBatch {
             }
             let end = (states.start + 1).next_multiple_of(size).min(states.end);
             self.chunks[self.ready.end].states = states.start..end;
-            (states.start, self.ready.end) = (end, self.ready.end + 1);
+            states.start = end;
+            self.ready.end = self.ready.end + 1;
         }
     }
 
     fn expand(&mut self, context: &BatchContext<'_>) {
         let caches = || self.mapped_steps.lock().unwrap_or_else(PoisonError::into_inner);
         let queue = WorkQueue::new(self.chunks[self.ready.clone()].iter_mut());
-        let (taken, candidates) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let taken = AtomicUsize::new(0);
+        let candidates = AtomicUsize::new(0);
         let stop = AtomicBool::new(false);
         on_threads("expand", self.threads.min(self.ready.end), &|| {
             let mut worker = TransitionWorker::new(context.scenario, context.any_state);
@@ -257,7 +262,7 @@ impl TransitionBatch {
                 taken.fetch_add(1, Relaxed);
                 chunk.attempt(&mut |chunk| {
                     let labeller =
-                        labeller.as_mut().map(|it| it.as_mut().ok_or(ChunkBailout::Finding));
+                        labeller.as_mut().map(|slot| slot.as_mut().ok_or(ChunkBailout::Finding));
                     chunk.expand(context, &mut worker, labeller.transpose()?, &mut steps)
                 });
                 if chunk.bailout.is_some() {
@@ -280,7 +285,8 @@ impl TransitionBatch {
     fn end_at_bailout(&mut self) {
         for index in self.ready.clone().rev() {
             let Some(bailout) = self.chunks[index].bailout.take() else { continue };
-            (self.ready.end, self.serial_until) = (index, self.chunks[index].states.end);
+            self.ready.end = index;
+            self.serial_until = self.chunks[index].states.end;
             // A batch ends before any failure that is known, so this one is the first.
             if let ChunkBailout::Failure(state, reason) = bailout {
                 self.failure = Some((state, reason));
@@ -309,7 +315,8 @@ impl TransitionBatch {
     fn check(&mut self, context: &BatchContext<'_>) {
         self.new_ids.resize_with(self.firsts.cells().max(self.new_ids.len()), AtomicU32::default);
         let queue = WorkQueue::new(self.chunks[self.ready.clone()].iter_mut().enumerate());
-        let (taken, stop) = (AtomicUsize::new(0), AtomicBool::new(false));
+        let taken = AtomicUsize::new(0);
+        let stop = AtomicBool::new(false);
         on_threads("invariants", self.threads.min(self.ready.end), &|| {
             let mut worker = TransitionWorker::new(context.scenario, context.any_state);
             while !stop.load(Relaxed)
@@ -396,7 +403,9 @@ impl StateChunk {
         let &BatchContext { scenario, stored, findings, outside, at_max_depth, .. } = context;
         self.list.truncate(0);
         self.candidates.clear();
-        (self.transitions, self.is_cut_by_depth, self.has_cut_step) = (0, false, false);
+        self.transitions = 0;
+        self.is_cut_by_depth = false;
+        self.has_cut_step = false;
         self.graph = labeller.as_deref().map(StateGraph::new);
         let checks_steps = scenario.maps_states() && (!at_max_depth || labeller.is_some());
         let mut unchanged = findings.unchanged_monitors.clone();
@@ -498,7 +507,11 @@ impl StateChunk {
             (worker.enter(&self.list, candidate.range.start))
                 .map_err(|reason| ChunkBailout::Failure(parent.state as usize, reason))?;
             let state = &worker.current;
-            if state.violations(scenario, Some(NodeId(0))).iter().any(|it| findings.is_new(it)) {
+            if state
+                .violations(scenario, Some(NodeId(0)))
+                .iter()
+                .any(|violation| findings.is_new(violation))
+            {
                 return Err(ChunkBailout::Finding);
             }
             if !try_user_code(|| scenario.includes(&state.world))

@@ -82,7 +82,9 @@ fn obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<String> {
         (limits.coverage, "coverage"),
     ]);
     let invariant = scenario.invariants.iter().find(|invariant| !is_state_based(&invariant.scope));
-    setting.map(str::to_string).or(invariant.map(|it| format!("the invariant `{}`", it.name)))
+    setting
+        .map(str::to_string)
+        .or(invariant.map(|invariant| format!("the invariant `{}`", invariant.name)))
 }
 
 fn system(scenario: &AnyScenario) -> Option<&dyn Steps<AnyProtocol>> {
@@ -264,7 +266,8 @@ impl TransitionSearch<'_> {
     /// Expands states from `index` on in parallel, if there are enough of them.
     fn start_batch(&mut self, index: usize, observer: &dyn Observer) {
         self.batch.finish(&mut self.stored);
-        let (depth, states) = (self.findings.depth_of(index), self.states());
+        let depth = self.findings.depth_of(index);
+        let states = self.states();
         let level_end = self.findings.levels.get(depth as usize + 1).copied().unwrap_or(states);
         let Some(batch) = self.batch.plan(index..level_end, states) else { return };
         let context = BatchContext {
@@ -309,7 +312,8 @@ impl TransitionSearch<'_> {
         }
         self.has_cut_step |= chunk.has_cut_step;
         self.parents.extend(chunk.new.iter().map(|state| state.parent));
-        chunk.offset = self.stored.append(&mut chunk.list, chunk.new.iter().map(|it| it.position));
+        chunk.offset =
+            self.stored.append(&mut chunk.list, chunk.new.iter().map(|state| state.position));
         if let (Some(check), Some(part)) = (&mut self.liveness, &chunk.graph) {
             check.append(part);
         }
@@ -402,7 +406,8 @@ impl TransitionSearch<'_> {
             match (target, depth) {
                 (Some(_), Some(_)) => self.findings.transitions += 1,
                 (None, Some(depth)) => {
-                    let (state, next) = (index as u32, self.states());
+                    let state = index as u32;
+                    let next = self.states();
                     self.check_and_store(Parent { state, successor: successor as u32 }, depth)?;
                     target = (self.states() > next).then_some(next);
                 }
@@ -435,7 +440,8 @@ impl TransitionSearch<'_> {
         let mut holding = Vec::new();
         for name in self.properties.clone() {
             // The safety of a refinement may be violated already.
-            let is_violated = self.findings.found.iter().any(|(it, _)| it.invariant == name);
+            let is_violated =
+                self.findings.found.iter().any(|(violation, _)| violation.invariant == name);
             if is_violated || self.findings.is_done(self.limits) {
                 let reason = "the search ended at a violation".to_string();
                 self.findings.liveness.unknown.extend((!is_violated).then_some((name, reason)));
@@ -477,10 +483,11 @@ impl TransitionSearch<'_> {
     /// Returns the trace of a path through the graph. Each step is an index among the steps that
     /// were recorded for its state.
     fn trace_along(&mut self, start: usize, steps: &[usize]) -> Result<Vec<AnyStep>, String> {
-        let (mut trace, mut index) = (self.starts[start].clone(), start);
+        let mut trace = self.starts[start].clone();
+        let mut index = start;
         for &step in steps {
             let successors = self.worker.expand(&self.stored, index)?;
-            let targets = (0..successors).filter_map(|it| Some((it as u32, self.target(it)?)));
+            let targets = (0..successors).filter_map(|nth| Some((nth as u32, self.target(nth)?)));
             let (successor, to) = targets.filter(|(_, to)| *to != index).nth(step).ok_or(IMPURE)?;
             trace.push(self.step(Parent { state: index as u32, successor }, &self.state(to))?);
             index = to;
@@ -594,7 +601,8 @@ impl TransitionSearch<'_> {
             different: table.distinct_rows(),
             parts: table.parts(),
         };
-        let (mailboxes, most_envelopes) = (ValueSummary::default(), 0);
+        let mailboxes = ValueSummary::default();
+        let most_envelopes = 0;
         let node = NodeStates {
             node: NodeId(0),
             slots: count,

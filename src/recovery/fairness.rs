@@ -56,17 +56,22 @@ fn delivered(obligation: &Obligation) -> Option<u32> {
 
 impl Cycles {
     /// Collects the steps between `members`, which must be sorted.
-    pub(super) fn of(graph: &mut Graph<'_>, members: &[u32]) -> Cycles {
-        let (mut steps, mut deliverable) = (IndexMap::default(), BTreeSet::new());
+    pub(super) fn new(graph: &mut Graph<'_>, members: &[u32]) -> Cycles {
+        let mut steps = IndexMap::default();
+        let mut deliverable = BTreeSet::new();
         let deferred: BTreeSet<u32> =
-            collect_by_insert(graph.parts.waiting().into_iter().map(|it| it.1));
+            collect_by_insert(graph.parts.waiting().into_iter().map(|pair| pair.1));
         for &world in members {
             let key = graph.worlds[world as usize].clone();
             let obligations = graph.parts.obligations(&key);
             deliverable.extend(
-                obligations.iter().filter_map(delivered).filter(|it| deferred.contains(it)),
+                obligations
+                    .iter()
+                    .filter_map(delivered)
+                    .filter(|message| deferred.contains(message)),
             );
-            let (mut successors, mut inner) = (Vec::new(), Vec::new());
+            let mut successors = Vec::new();
+            let mut inner = Vec::new();
             graph.parts.steps(&key, |step, next| successors.push((step, next)));
             for (step, next) in successors {
                 let to = step.panicked.is_none().then(|| graph.find(&next)).flatten();
@@ -91,7 +96,7 @@ impl Cycles {
                     Obligation::Deferred(_) | Obligation::Timeout => false,
                 });
                 for &message in
-                    graph.parts.in_flight(&key).iter().filter(|it| deferred.contains(it))
+                    graph.parts.in_flight(&key).iter().filter(|message| deferred.contains(message))
                 {
                     let part = PartId::Message(message);
                     if step.action.message() == Some(message)
@@ -134,7 +139,7 @@ impl Cycles {
         let mut withheld = self.deliverable.clone();
         withheld.retain(|message| !self.serves(&Obligation::Deferred(*message)));
         let can_deliver = |obligations: &[Obligation]| {
-            obligations.iter().filter_map(delivered).any(|it| withheld.contains(&it))
+            obligations.iter().filter_map(delivered).any(|message| withheld.contains(&message))
         };
         let rest = self.steps.iter().filter(|(_, (obligations, _))| !can_deliver(obligations));
         (!withheld.is_empty()).then(|| rest.map(|(world, _)| *world).collect())
@@ -168,7 +173,8 @@ impl Cycles {
     /// Returns a short loop from `first` that serves every obligation of a livelock.
     pub(super) fn fair_loop(&self, first: u32) -> Vec<LoopStep> {
         let mut pending = self.obligations_from(first);
-        let (mut state, mut cycle) = (first, Vec::new());
+        let mut state = first;
+        let mut cycle = Vec::new();
         while !pending.is_empty() || state != first {
             let path = self.path(state, |step| {
                 if pending.is_empty() {

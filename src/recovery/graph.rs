@@ -160,7 +160,9 @@ impl<'a> Graph<'a> {
         self.is_merged.clear();
         self.absolute.clear();
         self.panics.clear();
-        (self.expanded, self.key_bytes, self.cut_off) = (0, 0, None);
+        self.expanded = 0;
+        self.key_bytes = 0;
+        self.cut_off = None;
     }
 
     /// Returns the number of states, and the approximate memory of the graph and its analysis.
@@ -168,7 +170,8 @@ impl<'a> Graph<'a> {
         // An entry of an index with its allocation, and what the search and the analysis add.
         const ENTRY: usize = 56;
         const PER_STATE: usize = ENTRY + 64;
-        let (states, nodes) = (self.worlds.len(), self.parts.scenario.nodes);
+        let states = self.worlds.len();
+        let nodes = self.parts.scenario.nodes;
         let bytes = self.key_bytes
             + states * PER_STATE
             + self.statuses.len() * (ENTRY + nodes * size_of::<u32>())
@@ -412,7 +415,8 @@ impl<'a> Graph<'a> {
             return;
         }
         let mut is_merged = std::mem::take(&mut self.is_merged);
-        let mut work: Vec<u32> = (0..).zip(&is_merged).filter(|it| *it.1).map(|it| it.0).collect();
+        let mut work: Vec<u32> =
+            (0..).zip(&is_merged).filter(|entry| *entry.1).map(|entry| entry.0).collect();
         while let Some(world) = work.pop() {
             let next = self.edges(world).iter().filter_map(|edge| edge.to());
             work.extend(next.filter(|to| !std::mem::replace(&mut is_merged[*to as usize], true)));

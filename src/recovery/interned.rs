@@ -224,7 +224,9 @@ impl<'a> InternedParts<'a> {
         let mut messages = Vec::new();
         if fate == InFlightFate::Delivered {
             for (to, mailbox) in self.scenario.node_ids().zip(&world.mail) {
-                messages.extend(mailbox.envelopes().iter().map(|it| self.intern_message(to, it)));
+                messages.extend(
+                    mailbox.envelopes().iter().map(|envelope| self.intern_message(to, envelope)),
+                );
             }
             if self.scenario.links == Links::Set {
                 let sent = messages.clone();
@@ -403,8 +405,8 @@ impl<'a> InternedParts<'a> {
             for outcome in &**self.calls.get(&(key[node], action))? {
                 outcome.panicked.is_none().then_some(())?;
                 let mut next = self.after_step(key, node, action, outcome);
-                self.cached_flush(&mut next, |to, it| {
-                    to == node || outcome.messages.contains(&it)
+                self.cached_flush(&mut next, |to, message| {
+                    to == node || outcome.messages.contains(&message)
                 })?;
                 visit((node, action), &next)?;
             }
@@ -420,14 +422,16 @@ impl<'a> InternedParts<'a> {
         mut visit: impl FnMut(WorldStep, Key),
     ) {
         for outcome in &*self.outcomes(key[node], action) {
-            let (mut next, mut flushed) = (Vec::new(), Vec::new());
+            let mut next = Vec::new();
+            let mut flushed = Vec::new();
             if outcome.panicked.is_none() {
                 next = self.after_step(key, node, action, outcome);
                 flushed = self.flush(&mut next, |to, message| {
                     to == node || outcome.messages.contains(&message)
                 });
             }
-            let (choices, panicked) = (outcome.choices.clone(), outcome.panicked.clone());
+            let choices = outcome.choices.clone();
+            let panicked = outcome.panicked.clone();
             visit(WorldStep { node, before: key[node], action, choices, flushed, panicked }, next);
         }
     }
@@ -462,7 +466,8 @@ impl<'a> InternedParts<'a> {
         deferred: &mut Vec<(u32, u32)>,
     ) -> Option<(usize, RecoveryAction)> {
         let InFlight { to, payload } = &self.messages[message_id as usize];
-        let (index, protocol) = (to.index(), &self.scenario.protocol);
+        let index = to.index();
+        let protocol = &self.scenario.protocol;
         let node = self.node(key, index);
         let arrives = match payload {
             // It waits for the restart.
@@ -535,7 +540,7 @@ impl<'a> InternedParts<'a> {
     fn is_held_back(&self, key: &[u32], index: usize, timer: &Value) -> bool {
         let scenario = self.scenario;
         let mut rules =
-            (0..scenario.patience.len()).filter(|&it| scenario.rules().is_held_back(it, timer));
+            (0..scenario.patience.len()).filter(|&rule| scenario.rules().is_held_back(rule, timer));
         rules.any(|rule| {
             self.in_flight(key).iter().any(|&message_id| {
                 match &self.messages[message_id as usize] {
@@ -567,7 +572,8 @@ impl<'a> InternedParts<'a> {
     /// Calls the handler once for each combination of its choices.
     pub(super) fn call(&mut self, before: u32, action: RecoveryAction) -> Vec<RecoveryOutcome> {
         let (me, node) = self.nodes[before as usize].clone();
-        let (mut outcomes, mut script) = (Vec::new(), Vec::new());
+        let mut outcomes = Vec::new();
+        let mut script = Vec::new();
         loop {
             let mut next = AnyNode::clone(&node);
             self.out.choices.chooser = Chooser::Script(script);

@@ -88,14 +88,15 @@ struct ShortestPaths {
 }
 
 impl ShortestPaths {
-    fn of(graph: &Graph<'_>) -> ShortestPaths {
+    fn new(graph: &Graph<'_>) -> ShortestPaths {
         let count = graph.worlds.len();
         let mut paths = ShortestPaths {
             order: Vec::new(),
             length: vec![u32::MAX; count],
             parent: vec![0; count],
         };
-        let (mut origins, mut next) = (graph.origins.iter().peekable(), 0);
+        let mut origins = graph.origins.iter().peekable();
+        let mut next = 0;
         loop {
             let queued = paths.order.get(next).map(|&world| (world, paths.length[world as usize]));
             let is_due = |depth: u32| queued.is_none_or(|(_, length)| depth <= length);
@@ -114,7 +115,8 @@ impl ShortestPaths {
 
     fn reach(&mut self, world: u32, parent: u32, length: u32) {
         if self.length[world as usize] == u32::MAX {
-            (self.length[world as usize], self.parent[world as usize]) = (length, parent);
+            self.length[world as usize] = length;
+            self.parent[world as usize] = parent;
             self.order.push(world);
         }
     }
@@ -126,7 +128,8 @@ impl ShortestPaths {
         last: u32,
         cycle: Vec<(u32, Option<(usize, RecoveryAction)>)>,
     ) -> Lasso {
-        let (mut worlds, mut first) = (Vec::new(), last);
+        let mut worlds = Vec::new();
+        let mut first = last;
         while self.parent[first as usize] != first {
             first = self.parent[first as usize];
             worlds.push((first, None));
@@ -152,12 +155,13 @@ pub(super) struct Analysis {
 }
 
 impl Analysis {
-    pub(super) fn of(graph: &mut Graph<'_>) -> Analysis {
-        let mut summary = LoopSummary::of(graph);
-        let (mut livelocks, mut undecided) = (Vec::new(), None);
+    pub(super) fn new(graph: &mut Graph<'_>) -> Analysis {
+        let mut summary = LoopSummary::new(graph);
+        let mut livelocks = Vec::new();
+        let mut undecided = None;
         let mut components = summary.looping_components(graph.parts.has_deferred());
         while let Some(members) = components.pop() {
-            let cycles = Cycles::of(graph, &members);
+            let cycles = Cycles::new(graph, &members);
             if cycles.can_deliver_deferred() {
                 summary.clear_timed_loop(members[0]);
             } else if summary.is_on_timed_loop(members[0]) {
@@ -184,7 +188,7 @@ impl Analysis {
 /// Returns the failing run with the fewest steps, counting those before faults stop and one round
 /// of its loop. A panic comes before all others.
 fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]) -> Lasso {
-    let paths = ShortestPaths::of(graph);
+    let paths = ShortestPaths::new(graph);
     let order = || paths.order.iter().copied();
     let length = |world: u32| paths.length[world as usize] as usize;
     if let Some(world) = order().find(|world| graph.panics.contains_key(world)) {
@@ -210,7 +214,7 @@ fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]
     for first in nearest.take(MAX_LOOP_STARTS) {
         let members = &livelocks[component[&first]];
         if length(first) + 1 < best_len(&best) {
-            let cycle = Cycles::of(graph, members).fair_loop(first);
+            let cycle = Cycles::new(graph, members).fair_loop(first);
             let total = length(first) + cycle.len();
             if total < best_len(&best) {
                 let cycle = cycle.into_iter().map(|(world, action)| (world, Some(action)));

@@ -38,7 +38,7 @@ pub(super) struct LoopSummary {
 }
 
 impl LoopSummary {
-    pub(super) fn of(graph: &Graph<'_>) -> LoopSummary {
+    pub(super) fn new(graph: &Graph<'_>) -> LoopSummary {
         let (scc, order) = find_sccs(graph.worlds.len(), |world| graph.edges(world));
         let count = scc.iter().max().map_or(0, |last| *last as usize + 1);
         let mut components = vec![Component::default(); count];
@@ -126,14 +126,15 @@ impl LoopSummary {
 pub(super) fn components_within(graph: &Graph<'_>, members: &[u32]) -> Vec<Vec<u32>> {
     let inner = |world: &u32| -> Vec<Edge> {
         let indices =
-            graph.edges(*world).iter().filter_map(|it| members.binary_search(&it.to()?).ok());
+            graph.edges(*world).iter().filter_map(|edge| members.binary_search(&edge.to()?).ok());
         indices.map(|index| Edge::new(index as u32, false)).collect()
     };
     let edges: Vec<Vec<Edge>> = members.iter().map(inner).collect();
     let (scc, _) = find_sccs(members.len(), |index| &edges[index as usize]);
     let mut components: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
     for (index, &world) in members.iter().enumerate() {
-        if edges[index].iter().filter_map(|it| it.to()).any(|to| scc[to as usize] == scc[index]) {
+        if edges[index].iter().filter_map(|edge| edge.to()).any(|to| scc[to as usize] == scc[index])
+        {
             components.entry(scc[index]).or_default().push(world);
         }
     }

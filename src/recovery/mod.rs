@@ -150,7 +150,7 @@ impl<'a> Recovery<'a> {
     /// soonest, however long the path to it is.
     pub(crate) fn nearest_origin(&mut self) -> Option<usize> {
         self.graph.origins.iter_mut().for_each(|origin| origin.depth = 0);
-        Analysis::of(&mut self.graph).lasso.map(|lasso| lasso.start)
+        Analysis::new(&mut self.graph).lasso.map(|lasso| lasso.start)
     }
 
     /// Searches the cases in order until a run fails. Returns the last case and its analysis.
@@ -194,7 +194,7 @@ impl<'a> Recovery<'a> {
         })?;
         loop {
             graph.expand(graph.expanded.max(FIRST_ANALYSIS), limit)?;
-            let analysis = Analysis::of(graph);
+            let analysis = Analysis::new(graph);
             let mut cycle = analysis.lasso.iter().flat_map(|lasso| lasso.cycle());
             if cycle.any(|world| graph.recovers_with_higher_terms(world)) {
                 graph.parts.terms.invariant_differs();
@@ -231,7 +231,9 @@ impl<'a> Recovery<'a> {
 
     fn failing_run_within(&mut self, world: &AnyWorld, max: usize) -> Option<FailingRun> {
         let mut found = self.search_from(self.cases(), world, max).ok();
-        if found.as_ref().is_some_and(|(_, it)| it.lasso.is_none()) && !self.flushed_soundly() {
+        if found.as_ref().is_some_and(|(_, analysis)| analysis.lasso.is_none())
+            && !self.flushed_soundly()
+        {
             found = self.search_from(self.cases(), world, max).ok();
         }
         let Some((fate, Analysis { summary, lasso: Some(lasso), .. })) = found else {
@@ -280,7 +282,11 @@ impl<'a> Recovery<'a> {
                     self.graph = self.graph.empty_like();
                     Ok(self.failing_run(world))
                 }
-                Ok((_, it)) if it.undecided.is_none() && self.graph.cut_off.is_none() => Ok(None),
+                Ok((_, analysis))
+                    if analysis.undecided.is_none() && self.graph.cut_off.is_none() =>
+                {
+                    Ok(None)
+                }
                 Ok(_) | Err(_) => Err(Undecided),
             },
         }
@@ -302,7 +308,8 @@ impl<'a> Recovery<'a> {
                 let will_restart = !world.nodes[to.index()].up && scenario.faults.restarts > 0;
                 let is_on_set = scenario.links == Links::Set;
                 if parts.in_flight(&delivered).contains(&number) || is_on_set && will_restart {
-                    let (from, message) = (envelope.from, envelope.message.clone());
+                    let from = envelope.from;
+                    let message = envelope.message.clone();
                     drops.push(Step::new(to, Act::Drop { from, message }));
                 }
             }

@@ -124,7 +124,9 @@ impl InternedParts<'_> {
         let mut claims: BTreeMap<u32, Vec<u64>> = BTreeMap::new();
         for (before, action) in self.calls() {
             let messages = &by_receiver[self.node_of(before).0.index()];
-            for outcome in self.outcomes(before, action).iter().filter(|it| it.panicked.is_none()) {
+            for outcome in
+                self.outcomes(before, action).iter().filter(|outcome| outcome.panicked.is_none())
+            {
                 for node in [before, outcome.node] {
                     if let Entry::Vacant(unknown) = claims.entry(node) {
                         unknown.insert(self.claimed(node, messages)?);
@@ -132,7 +134,8 @@ impl InternedParts<'_> {
                 }
                 let mut words = claims[&before].iter().zip(&claims[&outcome.node]);
                 if words.any(|(old, new)| old & !new != 0) {
-                    let ((me, old), (_, new)) = (self.node_of(before), self.node_of(outcome.node));
+                    let (me, old) = self.node_of(before);
+                    let (_, new) = self.node_of(outcome.node);
                     let (old, new) = (&old.state, &new.state);
                     return Err(format!(
                         "{me} ignores a message in {old:?}, but no longer in {new:?}"

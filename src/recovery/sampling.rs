@@ -41,7 +41,8 @@ pub(super) fn sample(graph: &mut Graph<'_>, first: &Key) -> Sample {
 
 fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
     // Simulated clusters are larger than explored ones, so the limits apply to each node.
-    let (config, nodes) = (graph.parts.rules.config, graph.parts.scenario.nodes);
+    let config = graph.parts.rules.config;
+    let nodes = graph.parts.scenario.nodes;
     let max_steps = config.steps() as usize * nodes;
     let max_timeouts = usize::from(config.timeouts) * nodes;
     let mut rng = stream(SEED, run, Purpose::Run);
@@ -65,13 +66,12 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
             graph.check(&current).err().map(|reason| reason.to_string()).unwrap_or_default()
         };
         let fails = |steps, loop_start, reason: String| {
-            let (dropped, unrecoverable_at, can_recover) = (0, None, false);
             Sample::Fails(FailingRun {
                 steps,
-                dropped,
+                dropped: 0,
                 loop_start,
-                unrecoverable_at,
-                can_recover,
+                unrecoverable_at: None,
+                can_recover: false,
                 reason,
             })
         };
@@ -101,7 +101,11 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
             if let Some((before, state)) = visited.insert(normal, (steps.len(), current.clone()))
                 && graph.parts.terms.refuted.is_none()
                 && (state == current || absolute < Some(before))
-                && graph.parts.in_flight(&current).iter().all(|it| skipped.get(it) < Some(&before))
+                && graph
+                    .parts
+                    .in_flight(&current)
+                    .iter()
+                    .all(|message| skipped.get(message) < Some(&before))
             {
                 return fails(steps, Some(before), reason(graph));
             }

@@ -258,7 +258,8 @@ impl InternedParts<'_> {
             return Ok(None);
         }
         let parts = self.parts_of(key);
-        let (mut min, mut has_zero) = (u64::MAX, false);
+        let mut min = u64::MAX;
+        let mut has_zero = false;
         for part in parts.clone() {
             for &(kind, term) in self.terms.cached(part)? {
                 match (kind, term) {
@@ -309,7 +310,7 @@ impl InternedParts<'_> {
             || min.is_none()
                 && !from
                     .iter()
-                    .all(|it| self.commutes(before, action, outcomes, TermChange::Up(*it)))
+                    .all(|term| self.commutes(before, action, outcomes, TermChange::Up(*term)))
         {
             self.terms.absolute.insert((before, action));
         }
@@ -358,7 +359,8 @@ impl InternedParts<'_> {
     /// Raises the terms of these nodes by one, unless they have none or one has reached
     /// [`MAX_TERM`].
     pub(super) fn raise(&mut self, nodes: &mut [u32]) -> bool {
-        let highest = |node: &u32| self.terms_in(PartId::Node(*node)).iter().map(|it| it.1).max();
+        let highest =
+            |node: &u32| self.terms_in(PartId::Node(*node)).iter().map(|entry| entry.1).max();
         let highest = nodes.iter().filter_map(highest).max();
         let can_raise = highest.is_some_and(|highest| (1..MAX_TERM).contains(&highest));
         for node in nodes.iter_mut().filter(|_| can_raise) {

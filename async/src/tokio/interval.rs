@@ -47,7 +47,8 @@ impl Interval {
     /// Polls for the next tick.
     pub fn poll_tick(&mut self, context: &mut Context<'_>) -> Poll<Instant> {
         ready!(Pin::new(&mut self.next).poll(context));
-        let (due, now) = (self.next.deadline(), Instant::now());
+        let due = self.next.deadline();
+        let now = Instant::now();
         // Of two equal instants, the one from this step orders more sleeps.
         let next = if due == now { now } else { due } + self.period;
         self.reset_at(match self.missed {

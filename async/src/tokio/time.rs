@@ -148,7 +148,8 @@ impl SimulatedSleep {
 
     fn deadline(&self) -> Instant {
         *self.deadline.get_or_init(|| {
-            let (node, (mut from, exact, duration)) = (&self.alarm.node, self.created);
+            let node = &self.alarm.node;
+            let (mut from, exact, duration) = self.created;
             let now = node.time();
             let elapsed = node.inner().schedule.time_after(from.clock, exact);
             from.clock = if from.step == now.step { now.clock } else { from.clock + elapsed };

@@ -15,7 +15,7 @@ pub fn build() {
 fn simulate(seed: u64, runs: u64, workload: &[&str]) -> Seen {
     let path = std::env::current_exe().expect("this executable has a path");
     let mut command = Command::new(path.with_file_name("on-process"));
-    command.args([seed, runs].map(|it| it.to_string())).args(workload).stderr(Stdio::inherit());
+    command.args([seed, runs].map(|number| number.to_string())).args(workload).stderr(Stdio::inherit());
     let output = command.output().expect("`on-process` starts");
     assert!(output.status.success(), "`on-process` fails");
     let text = String::from_utf8_lossy(&output.stdout);

@@ -107,7 +107,8 @@ fn client(sim: &mut Sim<'_>, name: &str, watcher: &Watcher, run: impl AsyncFnOnc
 }
 
 pub fn ping_pong(seed: u64) -> Seen {
-    let (mut sim, watcher) = (simulation(seed, 1, 0.0), Watcher::default());
+    let mut sim = simulation(seed, 1, 0.0);
+let watcher = Watcher::default();
     client(&mut sim, "ping", &watcher, async |net| baselines::ping(net, node("pong")).await);
     client(&mut sim, "pong", &watcher, baselines::pong);
     sim.run().expect("no host fails");
@@ -115,7 +116,8 @@ pub fn ping_pong(seed: u64) -> Seen {
 }
 
 pub fn heartbeats(seed: u64) -> Seen {
-    let (mut sim, watcher) = (simulation(seed, 5, 0.0), Watcher::default());
+    let mut sim = simulation(seed, 5, 0.0);
+let watcher = Watcher::default();
     let leader = async |net| baselines::leader(net, FOLLOWERS.map(node)).await;
     client(&mut sim, "leader", &watcher, leader);
     for name in FOLLOWERS {

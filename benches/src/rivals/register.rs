@@ -52,7 +52,8 @@ pub struct State {
 impl State {
     fn record(&mut self, timestamp: Timestamp, value: char) {
         if timestamp > self.label {
-            (self.label, self.value) = (timestamp, value);
+            self.label = timestamp;
+            self.value = value;
         }
     }
 }
@@ -85,7 +86,8 @@ impl Server {
         if newest.len() != self.majority() {
             return;
         }
-        let (request, client) = (*request, *client);
+        let request = *request;
+        let client = *client;
         let (last, stored) = *newest.values().max().expect("a majority is not empty");
         let (timestamp, value, read) = match write {
             Some(value) => ((last.0 + 1, id), *value, None),

@@ -146,7 +146,8 @@ fn commands(duration: Span, clients: u8, think: Span) -> Plan {
 /// Returns a plan that isolates one of three servers for 2 s, every 1.5 s. `number` picks the
 /// order.
 fn partitions(duration: Span, number: u64) -> Plan {
-    let (interval, outage) = (Span::millis(1_500), Span::seconds(2));
+    let interval = Span::millis(1_500);
+    let outage = Span::seconds(2);
     let count = duration.as_micros() / interval.as_micros();
     let faults = (1..count).map(|k| TimedFault {
         at: interval * k,
@@ -180,7 +181,9 @@ pub fn table(prefixes: &[String], samples: usize) -> String {
         (row.work)(0);
         let mut speeds: Vec<f64> = (1..=samples)
             .map(|sample| {
-                let (before, mut done, mut elapsed) = (cpu_time(), 0, 0.0);
+                let before = cpu_time();
+                let mut done = 0;
+                let mut elapsed = 0.0;
                 for seed in (sample as u64..).step_by(samples) {
                     done += (row.work)(seed);
                     elapsed = cpu_time() - before;

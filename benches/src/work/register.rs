@@ -142,7 +142,8 @@ impl Server for SharedMemory {
 impl State {
     fn record(&mut self, label: Label, value: Value) {
         if label > self.label {
-            (self.label, self.value) = (label, value);
+            self.label = label;
+            self.value = value;
         }
     }
 
@@ -153,7 +154,8 @@ impl State {
         if newest.len() != out.majority() {
             return;
         }
-        let (request, client) = (*request, *client);
+        let request = *request;
+        let client = *client;
         let (last, stored) = *newest.values().max().expect("a majority is not empty");
         let (label, value) = match write {
             Some(value) => (Label(last.0 + 1, out.me()), *value),

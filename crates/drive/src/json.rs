@@ -35,7 +35,8 @@ where
     // Fields with `#[serde(skip)]` are lost on purpose, so values that serde cannot distinguish are
     // equal.
     let is_same = |read: &T| {
-        read == value || explicit(read).is_ok_and(|read| explicit(value).is_ok_and(|it| it == read))
+        read == value
+            || explicit(read).is_ok_and(|read| explicit(value).is_ok_and(|written| written == read))
     };
     let plain = serde_json::to_string(&(label, value));
     let reason = match plain.and_then(|plain| Ok((decode::<L, T>(plain.as_bytes())?.1, plain))) {

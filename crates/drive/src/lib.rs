@@ -203,9 +203,11 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
     pub fn start(self, events: impl FnMut(P::Event) + Send + 'static) -> io::Result<Running<P>> {
         let (inbox, receiver) = sync_channel(QUEUE_CAPACITY);
         let address = self.nodes[self.me.index()];
-        let (nodes, tick) = (self.nodes, self.tick);
+        let nodes = self.nodes;
+        let tick = self.tick;
         let thread = thread::Builder::new().name(self.me.to_string());
-        let (cluster, own_inbox) = (nodes.clone(), inbox.clone());
+        let cluster = nodes.clone();
+        let own_inbox = inbox.clone();
         let node = thread.spawn(move || {
             Node::new(self.protocol, self.me, &cluster, tick, (self.file, self.log), own_inbox)
                 .run(&receiver, events)

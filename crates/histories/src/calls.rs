@@ -261,7 +261,7 @@ fn key_format(records: &[Record], keyed: Option<bool>) -> Result<KeyFormat, Pars
         (None, _) => KeyFormat::None,
     };
     let mut ends = records.iter().filter(|record| keys == KeyFormat::None && record.key.is_some());
-    if let Some(other) = ends.next().and_then(|first| ends.find(|it| it.key != first.key)) {
+    if let Some(other) = ends.next().and_then(|first| ends.find(|end| end.key != first.key)) {
         let message = "the operations end with different keys, and begin without one; write the `key` in \
                     every invoke";
         return Err(ParseError::at(other.position, message));

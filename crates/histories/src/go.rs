@@ -46,12 +46,14 @@ impl GoEvents {
         let entry = |name: &str, value| (Datum::Name(name.to_string()), value);
         self.first.get_or_insert(position);
         self.clock += 1;
-        let (id, now) = (get("id"), Datum::Int(self.clock));
+        let id = get("id");
+        let now = Datum::Int(self.clock);
         let error =
             |message| Err(ParseError::at(position, format!("the event with `Id` {id} {message}")));
         match (get("kind") == Datum::Bool(true), self.open.remove(&id)) {
             (false, None) => {
-                let (client, input) = (get("client-id"), get("value"));
+                let client = get("client-id");
+                let input = get("value");
                 let fields = [entry("client", client), entry("input", input), entry("call", now)];
                 self.open.insert(id, (position, fields.into()));
                 Ok(())

@@ -60,7 +60,8 @@ impl<'a> Response<'a> {
     /// Returns the values of these fields, in the output and beside it.
     fn all(&self, names: &'a [&'a str]) -> impl Iterator<Item = &'a Datum> {
         let maps = self.output.into_iter().chain([self.operation]);
-        let values = maps.flat_map(move |map| names.iter().filter_map(move |it| field(map, &[it])));
+        let values =
+            maps.flat_map(move |map| names.iter().filter_map(move |name| field(map, &[name])));
         values.filter(|value| **value != Datum::Nil)
     }
 
@@ -84,7 +85,8 @@ impl<'a> Response<'a> {
 
     /// Returns whether the error says that the key is missing, and no other field contradicts it.
     fn reports_missing_key(&self) -> bool {
-        let is_error_status = |it: &Datum| it.as_str().is_some_and(|it| is_one_of(it, &["error"]));
+        let is_error_status =
+            |status: &Datum| status.as_str().is_some_and(|text| is_one_of(text, &["error"]));
         self.all(ERROR).any(is_missing_key)
             && self.value.is_none_or(is_zero)
             && self.has(EXISTS, true) == Ok(false)
@@ -182,10 +184,11 @@ impl Records {
         let input = field(operation, &["input"]);
         // A field of the request may be in the input or beside it.
         let request_field =
-            |names| input.and_then(|it| field(it, names)).or_else(|| field(operation, names));
+            |names| input.and_then(|input| field(input, names)).or_else(|| field(operation, names));
         let f = request_field(FUNCTION).ok_or_else(|| missing("an op"))?;
         let f = self.dialect.name_of(f).map_err(|message| ParseError::at(position, message))?;
-        let (function, f) = (Function::from_name(f), Arc::<str>::from(f));
+        let function = Function::from_name(f);
+        let f = Arc::<str>::from(f);
         // A record with a single `value` holds there what was read.
         let shared = field(operation, &["value"]);
         let shared = shared.filter(|_| function.is_fetch() || function == Function::Transaction);
@@ -204,8 +207,10 @@ impl Records {
         response.all(ERROR).for_each(|error| self.count_error(error));
         // Beside the input such a field may be a result, but an error may be a rejection.
         let outer = field(operation, CONDITION).filter(|_| unchecked == Some(Unchecked::Error));
-        let condition = input.and_then(|it| field(it, CONDITION)).or(outer);
-        if function == Function::Write && condition.is_some_and(|it| *it != Datum::Nil) {
+        let condition = input.and_then(|input| field(input, CONDITION)).or(outer);
+        if function == Function::Write
+            && condition.is_some_and(|condition| *condition != Datum::Nil)
+        {
             let message = format!(
                 "the {f} has an expected version or value, and a write is unconditional; record it \
                  as a cas of [expected new] values, with \"ok\": false if it was rejected"
@@ -236,8 +241,8 @@ impl Records {
         // Go writes every field of an output struct, also those that the operation does not use.
         // Likewise, an update returns a bare zero if the output is a number or a string.
         let may_be_unset = matches!(output, Some(Datum::Map(_))) || !function.is_fetch();
-        let zero = value.filter(|it| {
-            may_be_unset && is_zero(it) && matches!(it, Datum::Int(_) | Datum::Text(_))
+        let zero = value.filter(|value| {
+            may_be_unset && is_zero(value) && matches!(value, Datum::Int(_) | Datum::Text(_))
         });
         let has_field = |names| response.all(names).next().is_some();
         let is_unused = !function.is_fetch() && (!function.is_conditional() || has_field(OK));

@@ -151,7 +151,8 @@ impl<'de> Visitor<'de> for ParsedVisitor {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<Parsed, A::Error> {
-        let (mut items, mut has_double) = (Vec::new(), false);
+        let mut items = Vec::new();
+        let mut has_double = false;
         while let Some(item) = access.next_element::<Parsed>()? {
             has_double |= item.has_double;
             items.push(item.datum);
@@ -160,7 +161,8 @@ impl<'de> Visitor<'de> for ParsedVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Parsed, A::Error> {
-        let (mut fields, mut has_double) = (Vec::new(), false);
+        let mut fields = Vec::new();
+        let mut has_double = false;
         while let Some((key, value)) = access.next_entry::<String, Parsed>()? {
             has_double |= value.has_double;
             fields.push((Datum::Text(key), value.datum));

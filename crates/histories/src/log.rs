@@ -47,8 +47,8 @@ pub(super) fn for_each(
             }
         }
         let mut words = rest.rest().split_whitespace();
-        if words.next().is_some_and(|it| it.parse::<u64>().is_ok())
-            && words.next().is_some_and(|it| TYPES.contains(&it))
+        if words.next().is_some_and(|word| word.parse::<u64>().is_ok())
+            && words.next().is_some_and(|word| TYPES.contains(&word))
         {
             return Err(ParseError::at(
                 position,

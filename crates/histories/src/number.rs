@@ -40,8 +40,8 @@ impl Decimal {
     pub(crate) fn scaled(&self, places: i64) -> Option<i128> {
         let length = (self.digits.len() as i64 + self.exponent + places).max(0);
         let digits = self.digits.bytes().chain(std::iter::repeat(b'0')).take(length as usize);
-        let size =
-            (length <= 30).then(|| digits.fold(0, |all, it| 10 * all + i128::from(it - b'0')))?;
+        let size = (length <= 30)
+            .then(|| digits.fold(0, |all, digit| 10 * all + i128::from(digit - b'0')))?;
         Some(if self.negative { -size } else { size })
     }
 }
@@ -101,7 +101,8 @@ fn ratio(text: &str) -> Option<Datum> {
 fn double(text: &str) -> Option<Datum> {
     let exact = Decimal::parse(text)?;
     let fits = |double: &f64| double.is_normal() && exact.digits.len() <= MAX_DOUBLE_DIGITS;
-    let rounded = text.parse().ok().filter(fits).and_then(|it| Decimal::parse(&format!("{it:e}")));
+    let rounded =
+        text.parse().ok().filter(fits).and_then(|float| Decimal::parse(&format!("{float:e}")));
     Some(Datum::Number(rounded.unwrap_or(exact).to_string()))
 }
 

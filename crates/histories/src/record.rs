@@ -224,7 +224,8 @@ impl Records {
         text: &str,
         should_continue: &mut dyn FnMut() -> bool,
     ) -> Result<Records, ParseError> {
-        let (text, mut empty) = (text.trim_end(), self.clone());
+        let text = text.trim_end();
+        let mut empty = self.clone();
         let mut go_events = GoEvents::default();
         let mut add = |position, event: Datum| {
             ParseError::stop_unless(should_continue())?;
@@ -278,7 +279,8 @@ impl Records {
             return Err(invalid(format!("expected a map, found {event}; {hint}")));
         };
         for name in fields.iter().filter_map(|(name, _)| name.as_str()) {
-            let is_known = [FIELDS, PROCESS, TIME, ERROR].iter().any(|it| is_one_of(name, it));
+            let is_known =
+                [FIELDS, PROCESS, TIME, ERROR].iter().any(|names| is_one_of(name, names));
             if !is_known && !self.ignored.contains(name) {
                 self.ignored.insert(name.to_string());
             }
@@ -300,7 +302,8 @@ impl Records {
             None => return Err(missing("f")),
             Some(f) => self.dialect.name_of(f).map_err(invalid)?,
         };
-        let (function, f) = (Function::from_name(f), Arc::from(f));
+        let function = Function::from_name(f);
+        let f = Arc::from(f);
         if let Some(error) = field(event, ERROR) {
             self.count_error(error);
         }
@@ -411,9 +414,11 @@ impl Records {
         if is_transaction && !self.is_transactional && !is_bare_end {
             let value = record.value.take();
             let (f, key, value) = single_operation(value.as_ref())
-                .map_err(|it| ParseError::at(record.position, it))?;
-            (record.function, record.f) = (Function::from_name(f), f.into());
-            (record.key, record.value) = (key.cloned(), value.cloned());
+                .map_err(|message| ParseError::at(record.position, message))?;
+            record.function = Function::from_name(f);
+            record.f = f.into();
+            record.key = key.cloned();
+            record.value = value.cloned();
         }
         if record.kind == Type::Fail {
             self.interpret_failure(&mut record);
@@ -486,7 +491,7 @@ pub(crate) fn is_missing_key(error: &Datum) -> bool {
         "keydoesnotexist",
     ];
     let Some(text) = error.as_str() else { return false };
-    let text = text.to_ascii_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
+    let text = text.to_ascii_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
     let name = text.strip_prefix("error").or_else(|| text.strip_prefix("err")).unwrap_or(&text);
     MISSING.contains(&name)
 }

@@ -39,7 +39,8 @@ pub(super) fn instant(text: &str) -> Option<String> {
     let (days, rest) = (timestamp.div_euclid(DAY), timestamp.rem_euclid(DAY));
     let year = (0..=days / 365 + 1).rev().find(|year| day_of(*year, 1) < days)?;
     let month = (1..=12).rev().find(|month| day_of(year, *month) < days)?;
-    let (day, minutes) = (days - day_of(year, month), rest / TICKS_PER_UNIT / 60);
+    let day = days - day_of(year, month);
+    let minutes = rest / TICKS_PER_UNIT / 60;
     let seconds = format_ticks(100 * TICKS_PER_UNIT + rest % (60 * TICKS_PER_UNIT));
     let hour = minutes / 60;
     let minute = minutes % 60;

@@ -167,7 +167,8 @@ impl Transactions {
         initial: Option<&Datum>,
         should_continue: &mut dyn FnMut() -> bool,
     ) -> Result<Transactions, ParseError> {
-        let (mut skipped, ranks) = (records.skipped, records.ranks());
+        let mut skipped = records.skipped;
+        let ranks = records.ranks();
         let mut all = pair_events(records.records, &mut skipped, should_continue)?;
         if all.is_empty() {
             return Err(ParseError::in_file(match skipped {
@@ -182,8 +183,11 @@ impl Transactions {
         }
         // No verdict depends on the order. The search is quick where it is near that of the
         // commits.
-        let mut order: Vec<(Option<i128>, usize)> =
-            all.iter().map(|events| events.as_ref().and_then(|it| it.last.time)).zip(0..).collect();
+        let mut order: Vec<(Option<i128>, usize)> = all
+            .iter()
+            .map(|events| events.as_ref().and_then(|events| events.last.time))
+            .zip(0..)
+            .collect();
         if order.iter().all(|(time, _)| time.is_some()) {
             order.sort_unstable();
         }
@@ -203,17 +207,21 @@ impl Transactions {
         if let Some((ranks, Some("time"))) = &ranks {
             let mut latest = BTreeMap::new();
             for Events { last, span, .. } in all.iter().flatten() {
-                if latest.insert(&last.process, ranks[span.0]).is_some_and(|it| it > ranks[span.0])
+                if latest
+                    .insert(&last.process, ranks[span.0])
+                    .is_some_and(|previous| previous > ranks[span.0])
                 {
                     disordered.insert(last.process.clone());
                 }
             }
         }
-        let (mut sessions, mut clients) = (BTreeMap::new(), BTreeMap::new());
+        let mut sessions = BTreeMap::new();
+        let mut clients = BTreeMap::new();
         for mut events in order.into_iter().filter_map(|(_, index)| all[index].take()) {
             ParseError::stop_unless(should_continue())?;
             let partition = events.take_independent_key()?;
-            let (Events { last, span, .. }, next) = (&events, sessions.len());
+            let Events { last, span, .. } = &events;
+            let next = sessions.len();
             // Jepsen checks the parts of an independent history separately, so no session spans
             // two.
             let session =
@@ -370,7 +378,8 @@ impl Transactions {
             let missing =
                 all.filter(|(txn, timing)| txn.fate != TransactionOutcome::Aborted && !has(timing));
             let lines: Vec<usize> = missing.map(|(txn, _)| txn.begun.line).collect();
-            let (first, all) = (lines.iter().min()?, self.listings.len());
+            let first = lines.iter().min()?;
+            let all = self.listings.len();
             Some(format!(
                 "{message} in {} of {all} transactions, first in line {first}",
                 lines.len()
@@ -381,11 +390,11 @@ impl Transactions {
                        neither orders all events";
             Some(reason.to_string())
         } else if level.orders_real_time() {
-            missing("real time is unknown: the invoke is missing", |it| it.begun.is_some())
+            missing("real time is unknown: the invoke is missing", |timing| timing.begun.is_some())
         } else if level.orders_sessions() {
             let message = "sessions are unknown: the process is missing, runs several transactions at once, or has \
                  times that go back";
-            missing(message, |it| it.session.is_some())
+            missing(message, |timing| timing.session.is_some())
         } else {
             None
         }
@@ -398,7 +407,7 @@ impl Transactions {
         });
         let mut accesses = self.transactions.iter().flat_map(|txn| &txn.accesses);
         let is_blind = level == Isolation::ReadUncommitted
-            && accesses.any(|it| matches!(it, Access::Write(..)));
+            && accesses.any(|access| matches!(access, Access::Write(..)));
         let blind =
             "registers do not show the order of their writes, so G0 can be found only in lists";
         let changed = self.changed.iter().min().map(|first| {
@@ -409,10 +418,12 @@ impl Transactions {
                 first.line
             )
         });
-        let is_read = |it: &Operation| matches!(it, Access::Read(..) | Access::ReadList(..));
+        let is_read =
+            |access: &Operation| matches!(access, Access::Read(..) | Access::ReadList(..));
         let all = self.listings.iter().zip(&self.transactions);
         let aborted = all.filter(|(txn, _)| txn.fate == TransactionOutcome::Aborted);
-        let unchecked = aborted.flat_map(|(_, txn)| &txn.accesses).filter(|it| is_read(it)).count();
+        let unchecked =
+            aborted.flat_map(|(_, txn)| &txn.accesses).filter(|access| is_read(access)).count();
         let unchecked = (unchecked > 0).then(|| {
             format!("the reads of aborted transactions are not checked ({unchecked} here)")
         });
@@ -502,7 +513,8 @@ fn pair_events(
     skipped: &mut usize,
     should_continue: &mut dyn FnMut() -> bool,
 ) -> Result<Vec<Option<Events>>, ParseError> {
-    let (mut all, mut number) = (Vec::new(), 0);
+    let mut all = Vec::new();
+    let mut number = 0;
     let mut open: BTreeMap<(Process, Slot), Events> = BTreeMap::new();
     for (index, record) in records.into_iter().enumerate() {
         ParseError::stop_unless(should_continue())?;
@@ -574,8 +586,8 @@ fn operations(
     for operation in listed {
         let Datum::List(mut parts) = operation else { return error(&operation) };
         let function = parts.first().and_then(Datum::as_str).map(Function::from_name);
-        let [reads, writes, appends] =
-            [Function::Read, Function::Write, Function::Append].map(|it| function == Some(it));
+        let [reads, writes, appends] = [Function::Read, Function::Write, Function::Append]
+            .map(|known| function == Some(known));
         // A read that has not completed may omit its value.
         if reads && parts.len() == 2 && record.kind != Type::Ok {
             parts.push(Datum::Nil);

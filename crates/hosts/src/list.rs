@@ -25,13 +25,14 @@ impl Hosts {
         me: usize,
         is_local: impl Fn(IpAddr) -> bool,
     ) -> Result<Vec<SocketAddr>, String> {
-        let is_this_host = |it: &SocketAddr| it.ip().is_loopback() || is_local(it.ip());
+        let is_this_host =
+            |address: &SocketAddr| address.ip().is_loopback() || is_local(address.ip());
         let is_remote =
             |other: &usize| *other != me && !self.addresses(*other).iter().any(is_this_host);
         let mut own = self.addresses(me).to_vec();
         let Some(remote) = (0..self.processes()).find(is_remote) else { return Ok(own) };
         let Some(first) = own.first().map(SocketAddr::ip) else { return Ok(own) };
-        own.retain(|it| !it.ip().is_loopback());
+        own.retain(|address| !address.ip().is_loopback());
         if own.is_empty() {
             return Err(format!(
                 "{} has the loopback address {first} here, which {} cannot reach; list this \
@@ -99,7 +100,8 @@ mod tests {
     #[test]
     fn a_loopback_address_serves_only_processes_on_one_machine() {
         let reachable = |own: &[&str], other: &str| {
-            let parsed = |texts: &[&str]| texts.iter().map(|it| it.parse().expect(it)).collect();
+            let parsed =
+                |texts: &[&str]| texts.iter().map(|text| text.parse().expect(text)).collect();
             let hosts =
                 Hosts(vec![("alpha".into(), parsed(own)), ("beta".into(), parsed(&[other]))]);
             let own = hosts.reachable_addresses(0, |ip| ip == IpAddr::from([192, 0, 2, 1]));

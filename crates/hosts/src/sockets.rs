@@ -31,10 +31,12 @@ pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, S
             format!("{} cannot listen: {error}; list a free address of this host", hosts.name(me))
         })?;
     let mut sockets: Vec<Option<TcpStream>> = (0..total).map(|_| None).collect();
-    let (start, mut unlisted_note) = (Clock::now(), String::new());
-    while let Some(missing) = (0..total).find(|&it| it != me && sockets[it].is_none()) {
+    let start = Clock::now();
+    let mut unlisted_note = String::new();
+    while let Some(missing) = (0..total).find(|&peer| peer != me && sockets[peer].is_none()) {
         if start.elapsed() > STARTUP_TIMEOUT {
-            let (name, seconds) = (hosts.name(missing), STARTUP_TIMEOUT.as_secs());
+            let name = hosts.name(missing);
+            let seconds = STARTUP_TIMEOUT.as_secs();
             return Err(format!("{name} did not connect within {seconds} s{unlisted_note}"));
         }
         if missing < me
@@ -110,7 +112,9 @@ mod tests {
     #[test]
     fn a_process_connects_from_its_listed_address() {
         let leader = TcpListener::bind("127.0.0.2:0").expect("a port");
-        let free = TcpListener::bind("127.0.0.3:0").and_then(|it| it.local_addr()).expect("a port");
+        let free = TcpListener::bind("127.0.0.3:0")
+            .and_then(|listener| listener.local_addr())
+            .expect("a port");
         let hosts = format!("{}\n{free}", leader.local_addr().expect("bound"));
         let _sockets = open(&hosts.parse().expect("hosts"), 1).expect("the leader listens");
         let (socket, from) = leader.accept().expect("a connection");

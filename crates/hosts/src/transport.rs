@@ -46,7 +46,8 @@ impl Bytesable for Frame {
     }
 
     fn into_bytes<W: Write>(&self, writer: &mut W) {
-        let header = [self.from, self.kind, self.bytes.len()].map(|it| (it as u64).to_le_bytes());
+        let header =
+            [self.from, self.kind, self.bytes.len()].map(|word| (word as u64).to_le_bytes());
         let padding = &[0; 8][..self.bytes.len().wrapping_neg() % 8];
         for part in [header.as_flattened(), &self.bytes, padding] {
             writer.write_all(part).expect("timely has made room for it");
@@ -101,7 +102,8 @@ impl TcpPeers {
         let transport = thread::spawn(move || {
             run_transport(Allocator::Tcp(builder.build()), &hosts, &event_rx, senders)
         });
-        let (transport, failed) = (transport.thread().clone(), AtomicBool::new(false));
+        let transport = transport.thread().clone();
+        let failed = AtomicBool::new(false);
         Ok(TcpPeers { me, events, transport, inboxes, failed })
     }
 
@@ -139,7 +141,8 @@ impl Peers for TcpPeers {
 impl Drop for TcpPeers {
     /// Exchanges goodbyes with the other processes, because exiting would discard unsent messages.
     fn drop(&mut self) {
-        let (start, me) = (Clock::now(), self.me);
+        let start = Clock::now();
+        let me = self.me;
         let others = (0..self.workers()).filter(|process| *process != me);
         for to in others.clone() {
             self.notify(Event::Send(to, Frame { from: me, kind: GOODBYE, bytes: Vec::new() }));
@@ -159,7 +162,8 @@ fn run_transport(
     events: &Receiver<Event>,
     mut inboxes: Vec<Option<Sender<Received>>>,
 ) {
-    let (me, mut heartbeat) = (timely.index(), Clock::now());
+    let me = timely.index();
+    let mut heartbeat = Clock::now();
     let (mut outgoing, mut incoming) = timely.allocate::<Frame>(0);
     loop {
         // Deliver a process's messages before reporting its loss.

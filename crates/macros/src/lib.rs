@@ -30,7 +30,8 @@ pub fn data(args: TokenStream, item: TokenStream) -> TokenStream {
         "::core::clone::Clone, ::core::cmp::PartialEq, ::core::cmp::Eq, ::core::cmp::PartialOrd, \
          ::core::cmp::Ord, ::core::hash::Hash, ::core::fmt::Debug",
     );
-    let (mut serde_attr, mut names) = ("", String::new());
+    let mut serde_attr = "";
+    let mut names = String::new();
     for word in args {
         match word {
             TokenTree::Ident(name) if name.to_string() == "Named" => match named(item.clone()) {
@@ -86,7 +87,8 @@ fn compile_error(message: &str, item: TokenStream) -> TokenStream {
 /// Generates the `Named` items, or returns `None` if the item is not a fieldless enum.
 fn named(item: TokenStream) -> Option<String> {
     let mut item = item.into_iter().skip_while(|token| token.to_string() != "enum").skip(1);
-    let (ty, body) = (item.next()?, item.next()?);
+    let ty = item.next()?;
+    let body = item.next()?;
     let TokenTree::Group(body) = body else { return None };
     let mut all = String::new();
     let mut names = String::new();

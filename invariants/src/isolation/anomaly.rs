@@ -169,11 +169,11 @@ impl Anomaly {
 
     /// Classifies a cycle. `name` gives the name of a transaction.
     pub(super) fn from_cycle(cycle: Vec<Dependency>, name: &dyn Fn(usize) -> String) -> Anomaly {
-        let count = |kind| cycle.iter().filter(|it| it.kind == kind).count();
+        let count = |kind| cycle.iter().filter(|edge| edge.kind == kind).count();
         let is_anti = |index: usize| cycle[index % cycle.len()].kind == "rw";
         use Phenomenon as P;
         let [plain, process, realtime] = match count("rw") {
-            _ if cycle.iter().any(|it| it.inferred) => [P::NoOrder; 3],
+            _ if cycle.iter().any(|edge| edge.inferred) => [P::NoOrder; 3],
             0 if count("wr") == 0 => [P::G0, P::G0Process, P::G0Realtime],
             0 => [P::G1c, P::G1cProcess, P::G1cRealtime],
             1 => [P::GSingle, P::GSingleProcess, P::GSingleRealtime],

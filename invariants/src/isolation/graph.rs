@@ -200,7 +200,8 @@ impl<'a, N: Debug> Graph<'a, N> {
         let versions = self.versions;
         let mut version = first;
         loop {
-            let (writer, readers) = (versions.writer(version), &versions.readers[version]);
+            let writer = versions.writer(version);
+            let readers = &versions.readers[version];
             if let Some(writer) = writer {
                 for &reader in readers {
                     self.link(self.commit(writer), self.snapshot(reader), Cause::Read(version));
@@ -355,7 +356,9 @@ impl<'a, N: Debug> Graph<'a, N> {
     ) -> Result<Vec<usize>, Vec<Edge>> {
         let start = if forward { closing.to } else { closing.from };
         let range = self.position[closing.to]..=self.position[closing.from];
-        let (mut nodes, mut done, mut depth) = (vec![start], 0, 0);
+        let mut nodes = vec![start];
+        let mut done = 0;
+        let mut depth = 0;
         while done < nodes.len() && depth < max_depth && self.parent_edge[closing.from].is_none() {
             for index in std::mem::replace(&mut done, nodes.len())..done {
                 let edges = if forward { &self.outgoing } else { &self.incoming };
@@ -371,7 +374,8 @@ impl<'a, N: Debug> Graph<'a, N> {
             }
             depth += 1;
         }
-        let (mut path, mut node) = (Vec::new(), closing.from);
+        let mut path = Vec::new();
+        let mut node = closing.from;
         while let Some(edge) = self.parent_edge[node] {
             path.push(self.edges[edge]);
             node = self.edges[edge].from;
@@ -398,7 +402,8 @@ impl<'a, N: Debug> Graph<'a, N> {
             };
             let later = self.bfs(edge, true, usize::MAX, true).map_err(closed)?;
             let earlier = self.bfs(edge, false, usize::MAX, true).map_err(closed)?;
-            let (mut positions, mut nodes) = (Vec::new(), Vec::new());
+            let mut positions = Vec::new();
+            let mut nodes = Vec::new();
             for part in [earlier, later] {
                 let mut part: Vec<usize> = part.iter().map(|node| self.position[*node]).collect();
                 sort(&mut part);
@@ -407,7 +412,8 @@ impl<'a, N: Debug> Graph<'a, N> {
             }
             sort(&mut positions);
             for (position, node) in positions.into_iter().zip(nodes) {
-                (self.order[position], self.position[node]) = (node, position);
+                self.order[position] = node;
+                self.position[node] = position;
                 self.moved.push(node);
             }
         }
@@ -447,19 +453,22 @@ impl<'a, N: Debug> Graph<'a, N> {
         edges.rotate_left(first + 1);
         let mut from = edges[edges.len() - 1].to / self.width;
         // Without an `rw` edge, nothing in the cycle shows why an update precedes the other writes.
-        let is_forced =
-            edges.iter().all(|it| it.choice.is_none() && !matches!(it.cause, Cause::Missed(..)));
+        let is_forced = edges
+            .iter()
+            .all(|edge| edge.choice.is_none() && !matches!(edge.cause, Cause::Missed(..)));
         let mut readers = Vec::new();
         let mut dependencies = Vec::new();
         for edge in edges {
             let to = edge.to / self.width;
             let read = |reader, version| {
-                let (name, key) = (versions.name(reader), versions.key(version));
+                let name = versions.name(reader);
+                let key = versions.key(version);
                 format!("{name} read {key} {}", versions.describe_state(version))
             };
             let (kind, mut reason) = match edge.cause {
                 Cause::Overwritten(earlier, later) => {
-                    let (key, earlier) = (versions.key(earlier), versions.describe_write(earlier));
+                    let key = versions.key(earlier);
+                    let earlier = versions.describe_write(earlier);
                     ("ww", format!("{earlier} to {key}, before {}", versions.describe_write(later)))
                 }
                 Cause::Read(earlier) => (

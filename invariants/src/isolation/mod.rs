@@ -368,7 +368,9 @@ impl<N: Value, K: Value, V: Value> Isolated<N, K, V> {
     pub fn record(&mut self, mut transaction: Transaction<N, K, V>) -> InvariantResult {
         let fate = transaction.fate;
         if fate != TransactionOutcome::Committed {
-            transaction.accesses.retain(|it| matches!(it, Access::Write(..) | Access::Append(..)));
+            transaction
+                .accesses
+                .retain(|access| matches!(access, Access::Write(..) | Access::Append(..)));
         }
         match self.transactions.binary_search_by(|other| other.name.cmp(&transaction.name)) {
             Ok(index) => self.transactions[index] = transaction,

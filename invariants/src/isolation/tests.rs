@@ -176,7 +176,8 @@ fn random_history(workload: Workload, rng: &mut Rng) -> Vec<Txn> {
     let mut value = 0;
     for name in 0..workload.transactions {
         let old = |rng: &mut Rng| states.len() - 1 - rng.below(states.len().min(workload.lag + 1));
-        let (snapshot, mut accesses) = (old(rng), Vec::new());
+        let snapshot = old(rng);
+        let mut accesses = Vec::new();
         for _ in 0..=rng.below(4) {
             let number = rng.below(workload.keys);
             let key = char::from(b'a' + number as u8);
@@ -226,8 +227,10 @@ fn compare(history: &[Txn], timings: &[Timing], level: Isolation) -> Option<Phen
             assert!(!definition.holds(), "{level:?}, {anomaly}: {history:?} {timings:?}");
             let next = anomaly.cycle.iter().cycle().skip(1);
             assert!(anomaly.cycle.iter().zip(next).all(|(edge, next)| edge.to == next.from));
-            for it in anomaly.cycle.iter().filter(|it| ["process", "realtime"].contains(&it.kind)) {
-                assert!(definition.precedes(it.from, it.to), "{anomaly}: {timings:?}");
+            for edge in
+                anomaly.cycle.iter().filter(|edge| ["process", "realtime"].contains(&edge.kind))
+            {
+                assert!(definition.precedes(edge.from, edge.to), "{anomaly}: {timings:?}");
             }
             Some(anomaly.phenomenon)
         }
@@ -269,7 +272,7 @@ fn random_histories_match_the_definition() {
             };
             assert!(verdicts[from..].iter().all(Option::is_some), "{verdicts:?}");
         }
-        pass_counts[verdicts.iter().filter(|it| it.is_none()).count()] += 1;
+        pass_counts[verdicts.iter().filter(|verdict| verdict.is_none()).count()] += 1;
         found.extend(verdicts.into_iter().flatten());
     }
     assert!(
@@ -282,7 +285,8 @@ fn random_histories_match_the_definition() {
 /// Times near the order of the commits. A session is a sequence of transactions that do not
 /// overlap.
 fn random_timings(history: &[Txn], rng: &mut Rng) -> Vec<Timing> {
-    let (spread, mut free_from) = (1 + rng.below(12), Vec::new());
+    let spread = 1 + rng.below(12);
+    let mut free_from = Vec::new();
     let timing = |txn: &Txn| {
         let begun = 3 * txn.name + rng.below(spread);
         let ended = begun + rng.below(spread);
@@ -317,7 +321,8 @@ fn every_level_agrees_with_its_definition_and_with_the_partial_order() {
         };
         let history = random_history(workload, &mut rng);
         let timings = random_timings(&history, &mut rng);
-        let verdicts = Isolation::ALL.iter().map(|it| (*it, compare(&history, &timings, *it)));
+        let verdicts =
+            Isolation::ALL.iter().map(|level| (*level, compare(&history, &timings, *level)));
         let verdicts: Vec<_> = verdicts.collect();
         for (holding, _) in verdicts.iter().filter(|(_, anomaly)| anomaly.is_none()) {
             let violated = verdicts.iter().filter(|(_, anomaly)| anomaly.is_some());
@@ -371,7 +376,8 @@ fn a_check_can_be_stopped_at_any_poll_and_then_gives_no_verdict() {
 /// Uses `NO_ORDER`, shuffled and with up to two reads removed.
 #[test]
 fn search_verdicts_match_the_definition() {
-    let (mut rng, mut refuted) = (Rng(2), 0);
+    let mut rng = Rng(2);
+    let mut refuted = 0;
     for _ in 0..cases(30) {
         let mut all = history(NO_ORDER);
         for _ in 0..rng.below(3) {
@@ -391,7 +397,8 @@ fn search_verdicts_match_the_definition() {
 fn shuffled_serial_history_passes() {
     let mut rng = Rng(3);
     for _ in 0..cases(60) {
-        let (keys, fault_period) = (2 + rng.below(8), usize::MAX);
+        let keys = 2 + rng.below(8);
+        let fault_period = usize::MAX;
         let workload =
             Workload { transactions: 40, keys, lists: 0, lag: 0, fault_period, disorder: 400 };
         assert_eq!(compare_classic_levels(&random_history(workload, &mut rng)), [None; 3]);

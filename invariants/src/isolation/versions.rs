@@ -57,7 +57,7 @@ impl<'a, N: Debug> Versions<'a, N> {
             committed: history
                 .transactions
                 .iter()
-                .map(|it| it.fate == TransactionOutcome::Committed)
+                .map(|transaction| transaction.fate == TransactionOutcome::Committed)
                 .collect(),
             readers: vec![Vec::new(); versions],
             next: vec![None; versions],
@@ -74,7 +74,8 @@ impl<'a, N: Debug> Versions<'a, N> {
                 }
             }
             for values in own.values() {
-                let (mut previous, version) = (None, values[values.len() - 1]);
+                let mut previous = None;
+                let version = values[values.len() - 1];
                 for &value in values {
                     this.record_write(value, Write { transaction, previous, version })?;
                     previous = Some(value);
@@ -227,7 +228,8 @@ impl<'a, N: Debug> Versions<'a, N> {
                 let detail = format!(", which {} wrote, and that aborted", self.name(writer));
                 return anomaly(Phenomenon::G1a, &[reader, writer], detail);
             } else if index + 1 == others.len() && version != value {
-                let (name, last) = (self.name(writer), self.value(version));
+                let name = self.name(writer);
+                let last = self.value(version);
                 let detail = format!(", which {name} wrote before it went on to write {last}");
                 return anomaly(Phenomenon::G1b, &[reader, writer], detail);
             }
@@ -248,7 +250,8 @@ impl<'a, N: Debug> Versions<'a, N> {
         let describe = |(reader, list): (usize, &[usize])| {
             format!("{} read {}", self.name(reader), self.value(list[index]))
         };
-        let (key, position) = (self.key(one.1[index]), index + 1);
+        let key = self.key(one.1[index]);
+        let position = index + 1;
         let reason =
             format!("in place {position} of {key}, {} and {}", describe(one), describe(other));
         Err(Anomaly::new(Phenomenon::IncompatibleOrder, &[one.0, other.0], reason))
@@ -291,7 +294,8 @@ impl<'a, N: Debug> Versions<'a, N> {
     /// Checks that each transaction saw one version of each key.
     pub(super) fn check_repeated_reads(&self) -> Result<(), Anomaly> {
         if let Some((reader, first, second)) = self.non_repeatable {
-            let (name, key) = (self.name(reader), self.key(first));
+            let name = self.name(reader);
+            let key = self.key(first);
             let first = self.describe_state(first);
             let second = self.describe_state(second);
             let reason = format!("{name} read {key} {first}, and then {second}");
@@ -307,7 +311,8 @@ impl<'a, N: Debug> Versions<'a, N> {
         for (updater, read, written) in std::mem::take(&mut self.updates) {
             if let Some(other) = updated[read].replace(updater) {
                 let (one, two) = (self.name(other), self.name(updater));
-                let (key, state) = (self.key(read), self.describe_state(read));
+                let key = self.key(read);
+                let state = self.describe_state(read);
                 let reason = format!("{one} and {two} both read {key} {state}, and both wrote it");
                 return Err(Anomaly::new(Phenomenon::LostUpdate, &[other, updater], reason));
             }
@@ -331,7 +336,8 @@ impl<'a, N: Debug> Versions<'a, N> {
         let keys = 0..self.history.keys.len();
         let mut heads: Vec<Vec<usize>> = keys.map(|key| vec![self.empty(key)]).collect();
         for (value, write) in self.writes.iter().enumerate() {
-            let is_version = |it: Write| it.version == value && self.committed[it.transaction];
+            let is_version =
+                |write: Write| write.version == value && self.committed[write.transaction];
             if write.is_some_and(is_version) && !self.has_predecessor[value] {
                 heads[self.key_of(value)].push(value);
             }

@@ -259,7 +259,8 @@ impl<S: Searchable> ConfigurationOf<S> {
                 }
             }
             let Some(step) = reached.get(next) else { return false };
-            (current, next) = (step, next + 1);
+            current = step;
+            next = next + 1;
         }
     }
 
@@ -536,7 +537,8 @@ impl<'a, S: Searchable> Search<'a, S> {
             if next == related {
                 break;
             }
-            (from, next) = (choices[next], next + 1);
+            from = choices[next];
+            next = next + 1;
         }
         choices.truncate(related);
         choices

@@ -340,7 +340,7 @@ fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Fa
     let Numbering { states, operations, outputs, .. } = context.into_inner();
     let next = next.map_err(|failure| match failure {
         Failure::Unexplained(all) => {
-            Failure::Unexplained(map_vec(&all, |it| outputs.position(*it)))
+            Failure::Unexplained(map_vec(&all, |output| outputs.position(*output)))
         }
         Failure::OverBudget => Failure::OverBudget,
     })?;
@@ -357,7 +357,7 @@ fn into_sorted_positions(
         tables.each_ref().map(|(ranks, _)| move |id: Id| ranks[id as usize]);
     let ranked = configurations
         .into_iter()
-        .map(|config| config.renumber(|it| state_rank(it.0), operation_rank, output_rank));
+        .map(|config| config.renumber(|state| state_rank(state.0), operation_rank, output_rank));
     let mut ranked: Vec<_> = ranked.map(Configuration::with_sorted_lists).collect();
     ranked.sort_unstable();
     let [state, operation, output] =
@@ -388,7 +388,8 @@ mod tests {
     /// Runs both searches at each event of random histories, and compares their results.
     fn compare<S: Specification>(initial: &S, operations: &[S::Operation]) {
         let mut rng = Rng(7);
-        let (mut large, mut unexplained) = (0, 0);
+        let mut large = 0;
+        let mut unexplained = 0;
         for _ in 0..60 {
             let mut possible = Possible::<S, usize>::new(initial.clone());
             for _ in 0..20 {
@@ -412,7 +413,8 @@ mod tests {
                 }
                 let output = Some(&output).filter(|_| rng.below(8) > 0);
                 let mut lookahead = Lookahead { answers: Vec::new(), budget: u64::MAX };
-                let waiting: Vec<_> = possible.waiting.iter().map(|(_, it)| it.as_ref()).collect();
+                let waiting: Vec<_> =
+                    possible.waiting.iter().map(|(_, operation)| operation.as_ref()).collect();
                 let before = &possible.configurations;
                 let search_context =
                     SearchContext::<S>::new(&(), waiting.clone(), Vec::new(), lookahead.budget);

@@ -97,7 +97,8 @@ impl<V: Value> Specification for VersionedRegister<V> {
     type Output = VersionedRegisterOutput<V>;
 
     fn apply(&mut self, operation: &Self::Operation) -> Self::Output {
-        let (version, value) = (self.version, self.value.clone());
+        let version = self.version;
+        let value = self.value.clone();
         let new = match operation {
             VersionedRegisterOperation::Read => {
                 return VersionedRegisterOutput::Holds { version, value };

@@ -123,7 +123,8 @@ impl<'a> FairComponents<'a> {
 
     /// Numbers a new component and decides its kind. It `is_maximal` unless states were removed.
     fn classify(&mut self, states: &[u32], is_maximal: bool) {
-        let (graph, fair) = (self.graph, &self.labeller.fair);
+        let graph = self.graph;
+        let fair = &self.labeller.fair;
         let component = self.kinds.len() as u32;
         self.labels.clear();
         for &state in states {
@@ -141,7 +142,8 @@ impl<'a> FairComponents<'a> {
             }
         }
         let has_request = self.claim.is_none_or(|claim| claim.requests(&self.labels.in_any));
-        let matters = has_request || self.claim.is_some_and(|it| it.claim.kind.tracks_pending());
+        let matters =
+            has_request || self.claim.is_some_and(|tracked| tracked.claim.kind.tracks_pending());
         self.has_dead_end |= matters && is_maximal && !has_exit;
         self.labels.list_neglected(fair, &mut self.neglected);
         if matters && self.neglected.is_empty() {

@@ -119,9 +119,11 @@ impl<'a> LivenessCheck<'a> {
         (starts, extent): (usize, GraphExtent),
         poll: &mut Poll<'_>,
     ) -> Result<LivenessResult, String> {
-        let (graph, labeller) = (&self.graph, &self.labeller);
+        let graph = &self.graph;
+        let labeller = &self.labeller;
         let claims = || labeller.claims.iter().filter(|claim| claim.property == name);
-        let (mut best, mut cut_off) = (None::<GraphLasso>, None);
+        let mut best = None::<GraphLasso>;
+        let mut cut_off = None;
         for claim in claims() {
             poll()?;
             let was_pending = match &self.prefix {
@@ -167,7 +169,8 @@ impl<'a> LivenessCheck<'a> {
                 LivenessResult::Vacuous(format!("the left side of `{name}`"))
             } else {
                 LivenessResult::Holds(idle.first().map(|first| {
-                    let (first, all) = (parameters(first), claims().count());
+                    let first = parameters(first);
+                    let all = claims().count();
                     let count = format!("{} of {all} formulas", idle.len());
                     format!("the left side of `{name}` never holds{first} ({count})")
                 }))

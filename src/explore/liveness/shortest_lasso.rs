@@ -46,7 +46,8 @@ impl LassoSearch<'_> {
                 .filter_map(move |step| Some((step, self.successor(from, step)?)))
         };
         let starts = 0..starts.min(self.graph.states());
-        let mut search = BreadthFirst::from_roots(starts.map(|it| self.enter(was_pending, it)));
+        let mut search =
+            BreadthFirst::from_roots(starts.map(|start| self.enter(was_pending, start)));
         let mut level = 0..search.len();
         while !level.clone().any(|index| self.starts_loop(search.vertex(index))) {
             assert!(!level.is_empty(), "a fair component is reachable");
@@ -98,11 +99,14 @@ impl LassoSearch<'_> {
         let graph = self.graph;
         let fair = &self.labeller.fair;
         let first = entry / 2;
-        let (mut labels, mut neglected) = (self.labeller.empty_loop(), Vec::new());
-        let (mut cycle, mut current) = (Vec::new(), first);
+        let mut labels = self.labeller.empty_loop();
+        let mut neglected = Vec::new();
+        let mut cycle = Vec::new();
+        let mut current = first;
         let component = self.components.component_of(first);
         let edges = |state| {
-            let inner = graph.steps(state).filter(|&it| self.components.stays_in(component, it));
+            let inner =
+                graph.steps(state).filter(|&step| self.components.stays_in(component, step));
             inner.map(|step| (step, graph.target(step)))
         };
         labels.add_state(graph.state(first));

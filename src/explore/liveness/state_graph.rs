@@ -69,7 +69,8 @@ impl StateGraph {
         &mut self,
         mut resolve: impl FnMut(u32) -> Option<u32>,
     ) {
-        let (mut first, mut kept) = (0, 0);
+        let mut first = 0;
+        let mut kept = 0;
         for end in &mut self.ends[1..] {
             for step in first..*end {
                 let Some(target) = resolve(self.targets[step]) else { continue };

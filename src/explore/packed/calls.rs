@@ -51,7 +51,8 @@ impl Values<'_> {
         wanted: &[Call],
         threads: Threads,
     ) -> Result<(), String> {
-        let (mut calls, mut orbits) = (Interned::default(), Vec::new());
+        let mut calls = Interned::default();
+        let mut orbits = Vec::new();
         for &call @ (node_index, local, cause) in wanted {
             if self.calls[node_index].cache.get(local, cause).is_none() && calls.add(call).1 {
                 let images = self.calls_under_renamings(call);
@@ -74,7 +75,8 @@ impl Values<'_> {
 
     /// Calls a handler twice with each combination of choices.
     fn call(&self, (node_index, local, cause): Call) -> Vec<CallOutput> {
-        let (protocol, me) = (&self.scenario.protocol, NodeId::at(node_index));
+        let protocol = &self.scenario.protocol;
+        let me = NodeId::at(node_index);
         let step = self.step_for(me, cause);
         let occurrence = step.act.occurrence().expect("an action happens to its node");
         let call = |script: &[u32], out: &mut AnyOutbox| {
@@ -83,7 +85,8 @@ impl Values<'_> {
             let panicked = node.try_handle(protocol, me, occurrence.clone(), out).err();
             (Answer::capture(&node, panicked.as_ref(), out), node, panicked)
         };
-        let (mut out, mut outputs) = (self.scenario.outbox(), Vec::new());
+        let mut out = self.scenario.outbox();
+        let mut outputs = Vec::new();
         let mut next = Some(Vec::new());
         while let Some(script) = next {
             let (first, mut node, panicked) = call(&script, &mut out);
@@ -91,7 +94,8 @@ impl Values<'_> {
             next = out.choices.next_script();
             // Invariants read the node often, and then need no copy.
             protocol.update(&mut node);
-            let (mut shown, mut events) = (Observations::default(), None);
+            let mut shown = Observations::default();
+            let mut events = None;
             if panicked.is_none() && is_observable(&step, &out) {
                 Dispatcher::new(protocol, &self.scenario.goals, &mut [], &mut shown)
                     .observe_step(&step, &node, &out);
@@ -180,9 +184,11 @@ impl Values<'_> {
         for (to, envelope) in sends {
             sent.push((u32::from(to.0), self.nodes[to.index()].envelopes.resolve(envelope).0));
         }
-        let (mut own, mut batches) = (0, Vec::new());
+        let mut own = 0;
+        let mut batches = Vec::new();
         for (to, receiver) in (0..).zip(&mut self.nodes) {
-            let mut envelopes = sent.iter().filter(|it| it.0 == to).map(|it| it.1).peekable();
+            let mut envelopes =
+                sent.iter().filter(|entry| entry.0 == to).map(|entry| entry.1).peekable();
             if envelopes.peek().is_some() {
                 match receiver.intern_batch(self.scenario.links, me, envelopes) {
                     batch if to == u32::from(me.0) => own = batch + 1,
@@ -208,7 +214,8 @@ impl Values<'_> {
         wanted: &[(u32, u32)],
         threads: Threads,
     ) -> Result<(), String> {
-        let (mut pairs, mut orbits) = (Interned::default(), Vec::new());
+        let mut pairs = Interned::default();
+        let mut orbits = Vec::new();
         for &pair @ (monitors, observed) in wanted {
             if tables.observations.get(monitors, observed).is_none() && pairs.add(pair).1 {
                 let images = self.observations_under_renamings(tables, pair);

@@ -129,7 +129,8 @@ impl CheckedParts {
         is_outside: bool,
     ) -> bool {
         let tuples = if is_outside { &self.outside_constraint } else { &self.tuples };
-        let (node, nodes) = (state.node, tables.nodes.len());
+        let node = state.node;
+        let nodes = tables.nodes.len();
         let usage = state.key.field(state.layout.field(nodes)) as usize;
         if tables.panicked[usage] {
             return !is_marked(&self.panics, usage);
@@ -157,7 +158,8 @@ impl CheckedParts {
         open_goals: bool,
         is_outside: bool,
     ) -> bool {
-        let (node, nodes) = (state.node, tables.nodes.len());
+        let node = state.node;
+        let nodes = tables.nodes.len();
         let usage = state.key.field(state.layout.field(nodes)) as usize;
         if tables.panicked[usage] {
             return mark(&mut self.panics, usage);
@@ -191,7 +193,8 @@ impl CheckedParts {
     /// Frees the tuples. Any that recur are checked again.
     pub(super) fn clear_tuples(&mut self) {
         let nodes = self.locals.len();
-        (self.tuples, self.outside_constraint) = (Tuples::new(nodes), Tuples::new(nodes));
+        self.tuples = Tuples::new(nodes);
+        self.outside_constraint = Tuples::new(nodes);
         self.quiescent = Tuples::new(nodes + 1);
     }
 
@@ -221,7 +224,8 @@ impl Tuples {
     /// Returns the key of a tuple, if its ids fit the layout.
     #[inline]
     fn key(&self, tuple: impl Iterator<Item = u32>) -> Option<u128> {
-        let (mut key, mut node) = (0_u128, 0);
+        let mut key = 0_u128;
+        let mut node = 0;
         for id in tuple {
             if id as usize >= self.counts[node] {
                 return None;

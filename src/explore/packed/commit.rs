@@ -140,16 +140,19 @@ impl Core<'_> {
         threads: usize,
     ) -> Result<(), String> {
         if self.scenario.boundary.is_some() {
-            parallel::for_each("constraint", threads, &mut *workers, &|_, it| {
-                self.mark_outside(visited, values, it)
+            parallel::for_each("constraint", threads, &mut *workers, &|_, worker| {
+                self.mark_outside(visited, values, worker)
             });
             workers.iter_mut().find_map(|worker| worker.asymmetry.take()).map_or(Ok(()), Err)?;
         }
         let base = visited.len();
         let end = workers.last().expect("a worker").states.end;
-        let lists: Vec<_> =
-            workers.iter().map(|it| (&it.candidates.keys[..], &it.outside[..])).collect();
-        let (mut first, mut stop) = (base, end);
+        let lists: Vec<_> = workers
+            .iter()
+            .map(|worker| (&worker.candidates.keys[..], &worker.outside[..]))
+            .collect();
+        let mut first = base;
+        let mut stop = end;
         for (fresh, worker) in visited.insert_batch(&lists, threads).into_iter().zip(&mut *workers)
         {
             if let Some(max_states) = max_states
@@ -199,12 +202,14 @@ impl Core<'_> {
     /// Prepares what a worker adds to the search, for its states before `stop`.
     fn prepare<W: Word>(&self, visited: &Visited<W>, worker: &mut Worker<W>, stop: usize) {
         let Worker { states, candidates, spans, impure, outside, new, .. } = worker;
-        let (tables, layout) = (&self.tables, &visited.layout);
+        let tables = &self.tables;
+        let layout = &visited.layout;
         new.sleep_sets.clear();
         new.parents.clear();
         new.orbit_sizes.clear();
         new.checks.clear();
-        (new.count, new.cut_transitions) = (0, 0);
+        new.count = 0;
+        new.cut_transitions = 0;
         // States at the depth bound are never expanded.
         let keeps_sleep_sets =
             self.limits.fingerprint.is_some() || !self.is_max_depth(self.depth + 1);
@@ -226,7 +231,8 @@ impl Core<'_> {
             self.checked_parts.may_need_check(tables, &state, open_goals, is_outside)
         };
         for parent in states.start..states.end.min(stop) {
-            let ((mut next, end), before) = (spans[parent - states.start], new.count);
+            let (mut next, end) = spans[parent - states.start];
+            let before = new.count;
             if checks_steps {
                 new.checks.push((parent, BatchCheck::Steps));
             }
@@ -326,15 +332,19 @@ impl Core<'_> {
         visited: &Visited<W>,
         workers: &[Worker<W>],
     ) -> Vec<PendingCheck<W>> {
-        let (mut pending, open_goals) = (Vec::new(), !self.open_goals.is_empty());
+        let mut pending = Vec::new();
+        let open_goals = !self.open_goals.is_empty();
         for Worker { candidates, new, .. } in workers {
             for &(from, check) in &new.checks {
-                let (mut key, mut node) = (W::default(), 0);
-                let (mut needs_check, mut becomes_quiescent) = (true, false);
+                let mut key = W::default();
+                let mut node = 0;
+                let mut needs_check = true;
+                let mut becomes_quiescent = false;
                 if let BatchCheck::Successor { index, stored } = check {
                     key = candidates.keys[index as usize];
                     node = candidates.origins[index as usize].node.into();
-                    let (layout, before) = (&visited.layout, visited.keys.get(from));
+                    let layout = &visited.layout;
+                    let before = visited.keys.get(from);
                     let state = CheckedState { layout, key, before, node };
                     let parts = &mut self.checked_parts;
                     needs_check = parts.is_new(&self.tables, &state, open_goals, stored.is_none());
@@ -366,7 +376,7 @@ impl Core<'_> {
         let result =
             Interrupt::default().run(|| values.check_state(ids, node, self.goals_in(is_stored)));
         let Ok(Ok((violations, reached))) = result else { return true };
-        !reached.is_empty() || violations.iter().any(|it| self.findings.is_new(it))
+        !reached.is_empty() || violations.iter().any(|violation| self.findings.is_new(violation))
     }
 
     /// Checks `key`, which a step of `node` leads to from the state `from`.
@@ -424,7 +434,8 @@ impl Core<'_> {
         values: &mut Values<'_>,
         states: Range<usize>,
     ) -> Result<u64, String> {
-        let (mut quiescent, mut cursor) = (0, states.start);
+        let mut quiescent = 0;
+        let mut cursor = states.start;
         // Only a search that ended early has such states. Its verdict stands even if the disk
         // fails.
         while cursor < states.end

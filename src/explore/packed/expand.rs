@@ -184,8 +184,10 @@ impl Expander {
         if tables.panicked[usage as usize] {
             return ExpansionResult::Complete { enabled: false, impure: false };
         }
-        let (mut deliverable, mut incomplete) = (false, false);
-        let (fields, slots) = (&layout.fields()[..nodes], &mut self.slots[..nodes]);
+        let mut deliverable = false;
+        let mut incomplete = false;
+        let fields = &layout.fields()[..nodes];
+        let slots = &mut self.slots[..nodes];
         for node in 0..nodes {
             let slot = key.field(fields[node]);
             let head = &tables.nodes[node].heads[slot as usize];
@@ -227,7 +229,8 @@ impl Expander {
             incomplete: false,
         };
         for node in 0..nodes {
-            let (slot, table) = (expansion.expander.slots[node], &tables.nodes[node]);
+            let slot = expansion.expander.slots[node];
+            let table = &tables.nodes[node];
             expansion.expand_node(Actor { node, slot, table });
         }
         let Expansion { transitions, enabled, impure, incomplete: false, .. } = expansion else {
@@ -303,7 +306,8 @@ impl<'a, W: Word> Expansion<'a, W> {
             &actor.table.actions[head.actions as usize..][..(head.count.0 + head.count.1) as usize]
         };
         let mut asleep = base.map_or(&[][..], actions);
-        let (mut id, middle) = (head.actions, head.actions + head.count.0);
+        let mut id = head.actions;
+        let middle = head.actions + head.count.0;
         let takes_input = self.may_take_input(actor, head);
         for action in actions(head) {
             if takes_input && id == middle {
@@ -327,7 +331,8 @@ impl<'a, W: Word> Expansion<'a, W> {
         if head.has_void {
             self.cut(CONSTRAINT);
         }
-        let (first, (early, late)) = (head.specials, head.special_count);
+        let first = head.specials;
+        let (early, late) = head.special_count;
         for special in first..first + early {
             self.take_special(actor, actor.table.specials[special as usize], false);
         }
@@ -347,7 +352,8 @@ impl<'a, W: Word> Expansion<'a, W> {
 
     /// Tries the next input of each client at a node.
     fn take_inputs(&mut self, actor: Actor<'a>, head: &SlotHead, awake: bool) {
-        let (node, slot) = (actor.node as u8, actor.slot);
+        let node = actor.node as u8;
+        let slot = actor.slot;
         let tables = self.tables;
         let (first, count) =
             tables.input_ranges[self.usage as usize * tables.nodes.len() + actor.node];
@@ -479,7 +485,8 @@ impl<'a, W: Word> Expansion<'a, W> {
             return false;
         }
         for outcome in outcomes {
-            let (tables, monitors) = (self.tables, self.monitors);
+            let tables = self.tables;
+            let monitors = self.monitors;
             let observed = tables.extras[outcome.extra as usize].observed;
             if observed != 0 && tables.observations.get(monitors, observed) != Some(monitors) {
                 return false;
@@ -523,7 +530,8 @@ impl<'a, W: Word> Expansion<'a, W> {
         let mut key = key.xor_field(layout.field(nodes), self.usage ^ usage);
         let mut changes_monitors = false;
         if extra.observed != 0 {
-            let (monitors, observed) = (self.monitors, extra.observed);
+            let monitors = self.monitors;
+            let observed = extra.observed;
             let after = tables.observations.get(monitors, observed);
             changes_monitors = after != Some(monitors);
             match after {
@@ -548,7 +556,9 @@ impl<'a, W: Word> Expansion<'a, W> {
         nth: u32,
         outcome: &ActionOutcome,
     ) -> W {
-        let (tables, layout, mut key) = (self.tables, self.layout, self.key);
+        let tables = self.tables;
+        let layout = self.layout;
+        let mut key = self.key;
         match outcome.to {
             UNKNOWN => {
                 self.hole(Miss::Target { node: actor.node as u8, slot: actor.slot, action, nth })

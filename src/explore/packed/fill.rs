@@ -135,7 +135,8 @@ impl Values<'_> {
                 }
             }
         });
-        let (mut blocked, mut needs) = (Vec::new(), Vec::new());
+        let mut blocked = Vec::new();
+        let mut needs = Vec::new();
         for filler in fillers {
             blocked.resize_with(lists.len(), Misses::default);
             for (list, misses) in blocked.iter_mut().zip(filler.blocked) {

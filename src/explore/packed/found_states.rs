@@ -84,10 +84,10 @@ impl FoundStates {
 
     /// Returns the layout and the width of a key.
     fn packing(&self) -> (&Layout, u32) {
-        fn of<W: Word>(visited: &Visited<W>) -> (&Layout, u32) {
+        fn layout_and_width<W: Word>(visited: &Visited<W>) -> (&Layout, u32) {
             (&visited.layout, W::BITS)
         }
-        in_any_width!(self, visited => of(visited))
+        in_any_width!(self, visited => layout_and_width(visited))
     }
 
     /// Repacks the keys to fit `counts` ids per field, in a search of `states` states. Returns
@@ -114,7 +114,7 @@ impl FoundStates {
         tracing::debug!(bits = layout.bits(), width, "repacking keys");
         let fingerprint_bits =
             limits.fingerprint.map(|fingerprint| fingerprint.bits()).filter(|&bits| bits < width);
-        self.repack(layout, width, fingerprint_bits, Threads::of(limits, states).count);
+        self.repack(layout, width, fingerprint_bits, Threads::new(limits, states).count);
         true
     }
 

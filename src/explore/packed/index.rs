@@ -167,7 +167,8 @@ impl Index {
         lists: &[(&[S], &[bool])],
         threads: usize,
     ) -> Vec<Vec<u32>> {
-        let (mut lists, mut end) = (Lists { lists, offsets: Vec::new() }, keys.len());
+        let mut lists = Lists { lists, offsets: Vec::new() };
+        let mut end = keys.len();
         for (list, _) in lists.lists {
             lists.offsets.push(end);
             end += list.len();
@@ -204,7 +205,8 @@ impl Index {
         shared: bool,
         claims: &mut CellClaims,
     ) {
-        let ((candidates, skipped), first) = (lists.lists[list], lists.offsets[list]);
+        let (candidates, skipped) = lists.lists[list];
+        let first = lists.offsets[list];
         claims.won.reserve(candidates.len());
         let mut hashes = [0; PREFETCH_LEN];
         for start in (0..candidates.len()).step_by(PREFETCH_LEN) {
@@ -220,7 +222,8 @@ impl Index {
                 if skipped.get(index) == Some(&true) {
                     continue;
                 }
-                let (own, mut pos) = (self.cell(hash, first + index), self.home(hash));
+                let own = self.cell(hash, first + index);
+                let mut pos = self.home(hash);
                 loop {
                     let cell = self.cells[pos].load(Relaxed);
                     if cell == 0 {
@@ -280,7 +283,8 @@ impl Index {
     /// Reads the cells of some hashes, and then the keys that they point to.
     #[inline]
     fn prefetch<S: Narrow>(&self, keys: &KeyList<S>, hashes: &[u64]) {
-        let (mut cells, mut read) = ([0; PREFETCH_LEN], 0);
+        let mut cells = [0; PREFETCH_LEN];
+        let mut read = 0;
         for nth in 0..hashes.len() {
             cells[nth] = self.cells[self.home(hashes[nth])].load(Relaxed);
         }
@@ -341,7 +345,8 @@ impl Index {
     fn allocate(&mut self, capacity: usize, threads: usize) {
         let bits = usize::BITS - capacity.max(1).leading_zeros();
         assert!(bits <= 32, "fewer than 2^32 states");
-        (self.capacity, self.id_mask) = (capacity, u32::MAX >> (32 - bits));
+        self.capacity = capacity;
+        self.id_mask = u32::MAX >> (32 - bits);
         // Free the old cells first, to keep the peak memory low.
         self.clear();
         let mut cells = vec![0; (capacity * 10).div_ceil(MAX_LOAD_TENTHS) + 1];
@@ -356,7 +361,8 @@ impl Index {
     fn add_distinct<S: Narrow>(&self, keys: &KeyList<S>, ids: Range<usize>, shared: bool) {
         let mut hashes = [0; PREFETCH_LEN];
         for start in ids.clone().step_by(PREFETCH_LEN) {
-            let (hashes, mut read) = (&mut hashes[..PREFETCH_LEN.min(ids.end - start)], 0);
+            let hashes = &mut hashes[..PREFETCH_LEN.min(ids.end - start)];
+            let mut read = 0;
             for (nth, hash) in hashes.iter_mut().enumerate() {
                 *hash = keys.get(start + nth).hash();
             }
@@ -365,7 +371,8 @@ impl Index {
             }
             std::hint::black_box(read);
             for (nth, &hash) in hashes.iter().enumerate() {
-                let (cell, mut pos) = (self.cell(hash, start + nth), self.home(hash));
+                let cell = self.cell(hash, start + nth);
+                let mut pos = self.home(hash);
                 while self.cells[pos].load(Relaxed) != 0 || !self.occupy(pos, cell, shared) {
                     pos = self.next(pos);
                 }

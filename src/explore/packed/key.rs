@@ -272,7 +272,8 @@ impl Layout {
     /// Converts a key to another layout.
     #[inline]
     pub(super) fn convert<W: Word, V: Word>(&self, key: W, to: &Layout) -> V {
-        let (to, mut converted) = (&to.fields[..self.fields.len()], V::default());
+        let to = &to.fields[..self.fields.len()];
+        let mut converted = V::default();
         for (index, &field) in to.iter().enumerate() {
             converted = converted.xor_field(field, key.field(self.fields[index]));
         }

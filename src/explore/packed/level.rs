@@ -161,7 +161,7 @@ impl<'a> Core<'a> {
             parents: Parents::new(initial.len()),
             initial,
             checked_parts: CheckedParts::new(scenario),
-            step_check: StepCheck::of(scenario),
+            step_check: StepCheck::new(scenario),
             open_goals: node_goals(scenario),
             findings,
             noted: Vec::new(),
@@ -268,7 +268,7 @@ impl<'a> Core<'a> {
             let mut keys = Vec::new().into_iter();
             for index in 0..self.len() {
                 if keys.len() == 0 {
-                    keys = self.keys_from(visited, index).map_err(|it| it.to_string())?.into_iter();
+                    keys = self.keys_from(visited, index).map_err(|error| error.to_string())?.into_iter();
                 }
                 let key = keys.next().expect("a block has states");
                 let parts = (0..nodes).map(|node| {
@@ -400,7 +400,8 @@ impl Core<'_> {
         end: usize,
         scratch: &mut BatchScratch<'_, W>,
     ) -> Result<bool, Halt> {
-        let (layout, at_max_depth) = (&visited.layout, self.is_max_depth(self.depth));
+        let layout = &visited.layout;
+        let at_max_depth = self.is_max_depth(self.depth);
         let threads = self.threads(visited);
         // Successors outside the state constraint are subtracted from the transitions, so all must
         // be kept.
@@ -414,14 +415,15 @@ impl Core<'_> {
         for (nth, worker) in scratch.workers.iter_mut().enumerate() {
             worker.begin(first + nth * states / parts..first + (nth + 1) * states / parts);
         }
-        let expand = |tables: &Tables, it: &mut Worker<W>| it.expand(tables, visited, at_max_depth);
+        let expand =
+            |tables: &Tables, worker: &mut Worker<W>| worker.expand(tables, visited, at_max_depth);
         let fits = self.until_complete("expand", layout, values, scratch, threads, &expand)?;
         if !fits || self.tables.symmetry.is_none() {
             return Ok(fits);
         }
         scratch.workers.iter_mut().for_each(Worker::begin_renaming);
-        self.until_complete("rename", layout, values, scratch, threads, &|tables, it| {
-            it.rename(tables, layout)
+        self.until_complete("rename", layout, values, scratch, threads, &|tables, worker| {
+            worker.rename(tables, layout)
         })
     }
 
@@ -435,14 +437,14 @@ impl Core<'_> {
         values: &Values<'_>,
         scratch: &mut BatchScratch<'_, W>,
     ) -> Result<(), String> {
-        let successors = scratch.workers.iter().map(|it| it.candidates.keys.len()).sum();
+        let successors = scratch.workers.iter().map(|worker| worker.candidates.keys.len()).sum();
         let threads = self.threads(visited).for_items(successors, PARALLEL_THRESHOLD);
         self.commit(visited, values, &mut scratch.workers, scratch.max_states, threads)
     }
 
     /// Returns the number of threads that the search uses at its current size.
     fn threads<W: Word>(&self, visited: &Visited<W>) -> Threads {
-        Threads::of(self.limits, visited.len().max(if self.on_disk { self.len() } else { 0 }))
+        Threads::new(self.limits, visited.len().max(if self.on_disk { self.len() } else { 0 }))
     }
 
     /// Runs `work` on all workers and fills in the entries that they miss, until none is missing.
@@ -457,7 +459,8 @@ impl Core<'_> {
         work: &(dyn Fn(&Tables, &mut Worker<W>) + Sync),
     ) -> Result<bool, Halt> {
         loop {
-            let (tables, workers) = (&self.tables, &mut scratch.workers);
+            let tables = &self.tables;
+            let workers = &mut scratch.workers;
             let unfinished = workers.iter().map(Worker::unfinished).sum();
             let thread_count = threads.for_items(unfinished, PARALLEL_THRESHOLD);
             parallel::for_each(phase, thread_count, &mut *workers, &|_, worker| {

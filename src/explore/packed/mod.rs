@@ -127,7 +127,8 @@ fn explore_once(
             if limits.coverage && scenario.has_refinement(RefinementKind::State) {
                 // Only the packed search collects coverage, which those checks do not affect.
                 let mut rest = scenario.clone();
-                rest.invariants.retain(|it| it.refinement() != Some(RefinementKind::State));
+                rest.invariants
+                    .retain(|invariant| invariant.refinement() != Some(RefinementKind::State));
                 let limits = Limits { states: Some(explored.states + 1), ..limits.clone() };
                 explored.coverage = explore_once(&rest, &limits, observer)?.coverage;
             }

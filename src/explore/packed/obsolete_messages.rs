@@ -52,7 +52,8 @@ pub(super) fn prove_obsolete(values: &Values<'_>) -> ObsoleteMessages {
 
 /// Proves the claims of one node. Returns the number of checks, or the claim that fails.
 fn prove_node(values: &Values<'_>, index: usize) -> Result<u64, String> {
-    let (node_data, me) = (&values.nodes[index], NodeId::at(index));
+    let node_data = &values.nodes[index];
+    let me = NodeId::at(index);
     if node_data.discarded.is_empty() {
         return Ok(0);
     }
@@ -69,7 +70,8 @@ fn prove_node(values: &Values<'_>, index: usize) -> Result<u64, String> {
             if protocol.ignores(me, &node.state, envelope.from, &envelope.message) {
                 claimed[bit / 64] |= 1_u64 << (bit % 64);
                 if node.can_receive(protocol, me, envelope.from, &envelope.message) {
-                    let (from, message) = (envelope.from, envelope.message.clone());
+                    let from = envelope.from;
+                    let message = envelope.message.clone();
                     let cause = AnyOccurrence::Message { from, message };
                     check_no_effect(protocol, me, node, cause, &mut out)?;
                 }

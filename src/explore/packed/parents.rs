@@ -44,7 +44,8 @@ impl Parents {
     /// Removes all expanded states.
     pub(super) fn clear(&mut self) {
         self.bits.clear();
-        (self.len, self.expanded) = (0, 0);
+        self.len = 0;
+        self.expanded = 0;
     }
 
     /// Records the parent of the next new state.
@@ -66,7 +67,8 @@ impl Parents {
         while let Some(ones) = self.bits.get(word).map(|bits| bits.count_ones() as usize)
             && children + ones <= skipped
         {
-            (word, children) = (word + 1, children + ones);
+            word = word + 1;
+            children = children + ones;
         }
         let ones = (word * 64..self.len).filter(|pos| self.bits[pos / 64] >> (pos % 64) & 1 == 1);
         let parents = ones.zip(children..).map(|(pos, ones_before)| pos - ones_before);

@@ -120,7 +120,8 @@ impl Cells {
     /// Stores the value in a column that has none.
     pub(super) fn put(&mut self, row: &mut RowSpan, column: u32, value: u32) {
         assert!(self.get(*row, column).is_none(), "each entry is written once");
-        let (len, bits) = (row.len(), row.bits());
+        let len = row.len();
+        let bits = row.bits();
         if bits == 0 {
             *row = RowSpan::new(self.allocate(INITIAL_BITS), 0, INITIAL_BITS);
         } else if (len + 1) * 4 > (1 << bits) * 3 {

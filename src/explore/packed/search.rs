@@ -79,11 +79,9 @@ impl<'a> Search<'a> for Packed<'a> {
                 continue;
             }
             // The tables apply such a constraint only to the node that takes a step.
-            if scenario
-                .boundary
-                .as_ref()
-                .is_some_and(|it| matches!(it.within, ConstraintPredicate::Nodes(_)))
-                && !scenario.includes(&state.world)
+            if scenario.boundary.as_ref().is_some_and(|constraint| {
+                matches!(constraint.within, ConstraintPredicate::Nodes(_))
+            }) && !scenario.includes(&state.world)
             {
                 return Err("it starts outside the constraint on nodes".to_string());
             }
@@ -260,7 +258,8 @@ fn reached(
     state: &SearchState,
     goals: &[usize],
 ) -> (Vec<usize>, Vec<Violation>) {
-    let (mut reached, mut panics) = (Vec::new(), Vec::new());
+    let mut reached = Vec::new();
+    let mut panics = Vec::new();
     for &goal in goals {
         match state.reaches(scenario, &scenario.goals[goal]) {
             Ok(true) => reached.push(goal),
@@ -329,7 +328,8 @@ impl Values<'_> {
 
     /// Returns the violation for a nondeterministic handler.
     pub(super) fn impurity(&self, step: PackedStep) -> Violation {
-        let (mismatch, step) = (self.mismatch(step), self.step(step));
+        let mismatch = self.mismatch(step);
+        let step = self.step(step);
         Violation::nondeterminism(&AnyStep { choices: Vec::new(), ..step }, mismatch)
     }
 }

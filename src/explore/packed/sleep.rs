@@ -73,7 +73,8 @@ impl<W: Word> SleepSet<W> {
         permutation: &[u8],
         renamed: impl Fn(usize, u32) -> Option<u32>,
     ) -> SleepSet<W> {
-        let (mut nodes, mut bases) = (0, W::default());
+        let mut nodes = 0;
+        let mut bases = W::default();
         for (node, &to) in permutation.iter().enumerate() {
             let asleep = self.nodes >> node & NODE_MASK;
             if asleep != 0
@@ -88,7 +89,7 @@ impl<W: Word> SleepSet<W> {
 
     /// Serializes the sleep sets of several states.
     pub(super) fn write_all(layout: &Layout, all: &[SleepSet<W>]) -> Vec<u8> {
-        let encoding = Encoding::of(layout);
+        let encoding = Encoding::new(layout);
         let mut bytes = Vec::with_capacity(all.len() * encoding.size());
         all.iter().for_each(|sleep| encoding.write(sleep, &mut bytes));
         bytes
@@ -96,9 +97,9 @@ impl<W: Word> SleepSet<W> {
 
     /// Deserializes sleep sets, and converts them to the layout `to`.
     pub(super) fn read_all(bytes: &[u8], from: &Layout, to: &Layout) -> Vec<SleepSet<W>> {
-        let encoding = Encoding::of(from);
+        let encoding = Encoding::new(from);
         let mut all: Vec<SleepSet<W>> =
-            bytes.chunks_exact(encoding.size()).map(|it| encoding.read(it)).collect();
+            bytes.chunks_exact(encoding.size()).map(|bytes| encoding.read(bytes)).collect();
         if from != to {
             all.iter_mut().for_each(|sleep| sleep.bases = from.convert(sleep.bases, to));
         }
@@ -171,7 +172,7 @@ struct Encoding {
 }
 
 impl Encoding {
-    fn of(layout: &Layout) -> Encoding {
+    fn new(layout: &Layout) -> Encoding {
         let nodes = layout.nodes().min(NODES);
         let bases = layout.offset(nodes).div_ceil(8) as usize;
         Encoding { nodes, bytes: ((4 * nodes).div_ceil(8).max(1), bases) }
@@ -214,7 +215,8 @@ impl Encoding {
 impl<W: Word> SleepQueue<W> {
     /// Creates an empty list.
     pub(super) fn new(layout: &Layout) -> SleepQueue<W> {
-        let (encoding, word) = (Encoding::of(layout), std::marker::PhantomData);
+        let encoding = Encoding::new(layout);
+        let word = std::marker::PhantomData;
         SleepQueue { encoding, chunks: VecDeque::new(), next: 0, end: 0, word }
     }
 
@@ -282,7 +284,8 @@ impl<W: Word> SleepQueue<W> {
         to: &Layout,
         threads: usize,
     ) -> SleepQueue<V> {
-        let (old, encoding) = (self.encoding, Encoding::of(to));
+        let old = self.encoding;
+        let encoding = Encoding::new(to);
         parallel::for_each("repack", threads, self.chunks.make_contiguous(), &|_, (_, bytes)| {
             let states = bytes.len() / old.size();
             let mut repacked = Vec::with_capacity(states * encoding.size() + size_of::<V>());
@@ -316,8 +319,9 @@ impl<W: Word> SleepReader<'_, W> {
     pub(super) fn get(&mut self, state: usize) -> SleepSet<W> {
         let SleepQueue { encoding, chunks, .. } = self.queue;
         if state < self.first || (state - self.first) * encoding.size() >= self.chunk.len() {
-            let (first, chunk) = &chunks[chunks.partition_point(|it| it.0 <= state) - 1];
-            (self.first, self.chunk) = (*first, chunk);
+            let (first, chunk) = &chunks[chunks.partition_point(|chunk| chunk.0 <= state) - 1];
+            self.first = *first;
+            self.chunk = chunk;
         }
         encoding.read(&self.chunk[(state - self.first) * encoding.size()..])
     }

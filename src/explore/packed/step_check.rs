@@ -41,7 +41,7 @@ pub(super) struct StepCheck {
 
 impl StepCheck {
     /// Returns `None` if the scenario has no mapping of states.
-    pub(super) fn of(scenario: &AnyScenario) -> Option<Box<StepCheck>> {
+    pub(super) fn new(scenario: &AnyScenario) -> Option<Box<StepCheck>> {
         let reads_messages = scenario.has_refinement(RefinementKind::World);
         scenario.maps_states().then(|| Box::new(StepCheck { reads_messages, ..Default::default() }))
     }
@@ -111,8 +111,10 @@ impl Core<'_> {
     ) -> Result<(), String> {
         let Some(check) = &mut self.step_check else { return Ok(()) };
         check.limit_caches();
-        let (layout, state) = (&visited.layout, visited.keys.get(index));
-        let (awake, mut successors) = ((state, SleepSet::none()), Candidates::new());
+        let layout = &visited.layout;
+        let state = visited.keys.get(index);
+        let awake = (state, SleepSet::none());
+        let mut successors = Candidates::new();
         let expanded = check.expander.expand(&self.tables, layout, awake, false, &mut successors);
         if expanded == ExpansionResult::Incomplete || !successors.holes.is_empty() {
             return Err("a step that the refinement mapping must see was skipped".to_string());

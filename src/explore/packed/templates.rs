@@ -148,7 +148,8 @@ impl WantsOutcomes {
             WantsOutcomes::No => false,
             WantsOutcomes::Yes => true,
             WantsOutcomes::IfAllowed(usage) => {
-                guard == 0 && (cost == 0 || costs.get(usage, cost).is_some_and(|it| it < FORBIDDEN))
+                guard == 0
+                    && (cost == 0 || costs.get(usage, cost).is_some_and(|next| next < FORBIDDEN))
             }
         }
     }
@@ -165,7 +166,8 @@ impl Values<'_> {
         needs: &[(usize, TemplateRequest)],
         threads: Threads,
     ) -> Result<(), String> {
-        let (mut incomplete, mut calls) = (Vec::new(), Vec::new());
+        let mut incomplete = Vec::new();
+        let mut calls = Vec::new();
         for &(node, TemplateRequest { local, code, outcomes }) in needs {
             let own = code.is_none().then(|| self.list_own_actions(node, local));
             for &code in own.as_deref().unwrap_or(code.as_slice()) {
@@ -236,7 +238,8 @@ impl Values<'_> {
         if let Some(known) = self.calls[node_index].templates.index.get(local, code) {
             return Ok(known as usize);
         }
-        let (me, node) = (NodeId::at(node_index), self.nodes[node_index].local(local));
+        let me = NodeId::at(node_index);
+        let node = self.nodes[node_index].local(local);
         let (enabled, cost, guard) = match ActionKind::from_code(code) {
             ActionKind::Message(MessageAction::Deliver, message) => {
                 let accepted = self.nodes[node_index].takes(self.scenario, node, message);
@@ -310,7 +313,8 @@ impl Values<'_> {
                 }
                 Some((cause, (first, count))) => {
                     template.first_result = first;
-                    let (mut outcomes, mut class) = (Vec::new(), Class::Free);
+                    let mut outcomes = Vec::new();
+                    let mut class = Class::Free;
                     for result in &self.calls[node].results[first as usize..][..count as usize] {
                         let extra = self.extra_of(node, local, cause, result, before);
                         class = class.and(extra.class);

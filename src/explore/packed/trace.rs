@@ -80,8 +80,9 @@ impl Core<'_> {
         violation: Violation,
         (from, key): (usize, W),
     ) {
-        let is_target =
-            |next, _| self.canonicalize(&visited.layout, next).is_some_and(|it| it.0 == key);
+        let is_target = |next, _| {
+            self.canonicalize(&visited.layout, next).is_some_and(|canonical| canonical.0 == key)
+        };
         match self.find_step(&visited.layout, visited.keys.get(from), &is_target) {
             Some((_, step)) => self.record_trace(visited, violation, from, step),
             None => self.record_untraceable(violation),

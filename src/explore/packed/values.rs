@@ -170,8 +170,10 @@ impl<'a> Values<'a> {
                 subjects: match offered {
                     InputGuard::Nodes(_) | InputGuard::World(_) => Vec::new(),
                     InputGuard::About(..) => {
-                        let subject =
-                            values.inputs.iter().filter_map(|(.., it)| scenario.input_subject(it));
+                        let subject = values
+                            .inputs
+                            .iter()
+                            .filter_map(|(.., input)| scenario.input_subject(input));
                         subject.map(|node| u32::from(node.0)).collect()
                     }
                 },

@@ -189,7 +189,8 @@ impl<W: Word> Visited<W> {
             KeyStore::Fingerprints { bits, fingerprints, frontier } => {
                 let mut buffers = vec![Vec::new(); lists.len()];
                 let mut fingerprinted = Vec::new();
-                let (bits, layout) = (*bits, &self.layout);
+                let bits = *bits;
+                let layout = &self.layout;
                 parallel::for_each("fingerprints", threads, &mut buffers, &|id,
                                                                             buffer: &mut Vec<
                     u128,
@@ -294,7 +295,8 @@ mod tests {
     ) -> Vec<u32> {
         let mut lists: Vec<_> = parts.iter().map(|part| (*part, &[][..])).collect();
         lists[0].1 = skipped;
-        let (mut all, mut first) = (Vec::new(), 0);
+        let mut all = Vec::new();
+        let mut first = 0;
         for (fresh, part) in visited.insert_batch(&lists, parts.len()).into_iter().zip(parts) {
             all.extend(fresh.into_iter().map(|id| first + id));
             first += part.len() as u32;
@@ -307,7 +309,8 @@ mod tests {
         for threads in [1, 2, 3, 7] {
             let layout = Layout::tight(&[1 << 16, 1 << 16]);
             let mut visited = Visited::<u64>::new(layout);
-            let (mut known, mut order) = (BTreeSet::new(), Vec::new());
+            let mut known = BTreeSet::new();
+            let mut order = Vec::new();
             for candidates in random_keys(60_000, 30_000).chunks(777) {
                 let expected: Vec<u32> = (0..candidates.len())
                     .filter(|&id| known.insert(candidates[id]))

@@ -122,7 +122,8 @@ mod tests {
 
         /// Returns random id counts whose fields take at most `bits` bits in total.
         fn counts(&mut self, bits: u64) -> Vec<usize> {
-            let (mut counts, mut left) = (Vec::new(), bits);
+            let mut counts = Vec::new();
+            let mut left = bits;
             while left > 0 && counts.len() < 40 {
                 let width = self.next(32.min(left) + 1);
                 counts.push(1_usize << width);

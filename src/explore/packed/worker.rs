@@ -80,7 +80,9 @@ impl<W: Word> Worker<W> {
         self.impure.clear();
         self.outside.clear();
         self.expander.take_counts();
-        (self.states, self.unordered, self.has_enabled_step) = (states, false, false);
+        self.states = states;
+        self.unordered = false;
+        self.has_enabled_step = false;
         self.expander.emitted_outside = false;
     }
 
@@ -96,9 +98,11 @@ impl<W: Word> Worker<W> {
         let layout = &visited.layout;
         expander.misses.clear();
         candidates.patch(tables, layout);
-        let (mut still_pending, mut sleep_sets) = (0, visited.sleep_sets.reader());
+        let mut still_pending = 0;
+        let mut sleep_sets = visited.sleep_sets.reader();
         for nth in 0..pending.len() {
-            let (state, first) = (pending[nth], candidates.keys.len());
+            let state = pending[nth];
+            let first = candidates.keys.len();
             let index = self.states.start + state as usize;
             let sleep = if at_max_depth { SleepSet::none() } else { sleep_sets.get(index) };
             candidates.state = index as u32;
@@ -166,8 +170,8 @@ impl<W: Word> Worker<W> {
             let SuccessorOrigin { sleep, node, .. } = origins[index as usize];
             let node = symmetry.group.node(renaming, node.into()) as u8;
             let orbit_size = orbit_size as u8;
-            (keys[index as usize], origins[index as usize]) =
-                (key, SuccessorOrigin { sleep, node, orbit_size, renaming });
+            keys[index as usize] = key;
+            origins[index as usize] = SuccessorOrigin { sleep, node, orbit_size, renaming };
             false
         });
     }

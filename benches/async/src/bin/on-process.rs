@@ -47,7 +47,7 @@ impl Program for Workload {
         let socket = UdpSocket::bind(("0.0.0.0", PORT)).await.expect("the port is free");
         let net = Net { socket: Arc::new(socket), host: host.clone() };
         let node = |name: &str| {
-            let index = host.names().iter().position(|it| it == name).expect("the host is known");
+            let index = host.names().iter().position(|known| known == name).expect("the host is known");
             Node::from((host.address(NodeId::at(index)), PORT))
         };
         match (self, host.name()) {
@@ -109,7 +109,8 @@ fn main() {
     let uniform = |max: u64| Latency::Uniform { least: 1.ms(), most: max.ms() };
     let (workload, hosts, latency, loss) = match workload {
         ["shop", orders, careful] => {
-            let (orders, careful) = (orders.parse().expect(USAGE), careful.parse().expect(USAGE));
+            let orders = orders.parse().expect(USAGE);
+let careful = careful.parse().expect(USAGE);
             let hosts = vec!["customer", "shop", "backup"];
             (Workload::Shop { orders, careful }, hosts, uniform(100), 50_000)
         }
@@ -125,7 +126,8 @@ fn main() {
         .simulation(SimulationConfig::default().repeats(false))
         .invariant(invariant);
     let plans = Plans::Given(Box::new(Plan { latency, loss, ..Plan::fault_free(1_000_000.s()) }));
-    let (runs, seed) = (runs.parse().expect(USAGE), seed.parse().expect(USAGE));
+    let runs = runs.parse().expect(USAGE);
+let seed = seed.parse().expect(USAGE);
     let campaign = Campaign { plans, ..Campaign::new(runs, seed) };
     let simulation = simulate(&scenario, &campaign, &mut NoObserver).expect("the plan fits");
     assert_eq!(simulation.cut_short, 0, "every run finishes");

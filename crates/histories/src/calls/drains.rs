@@ -79,7 +79,8 @@ impl Calls {
                 calls.events.extend(numbers.clone());
                 continue;
             }
-            let (first, call) = (calls.calls.len(), &self.calls[event]);
+            let first = calls.calls.len();
+            let call = &self.calls[event];
             if call.function == Function::Drain {
                 let max_values =
                     (call.outcome == Completion::Unknown).then(|| enqueued.remove(&call.key));

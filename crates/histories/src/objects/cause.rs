@@ -13,19 +13,23 @@ const MAX_SHOWN: usize = 3;
 /// Describes the elements that a read of a set lost, and the values that no operation stored.
 pub(super) fn likely_cause(calls: &Calls, report: &HistoryReport) -> Option<String> {
     let HistoryVerdict::Violated { operation, own, .. } = &report.told else { return None };
-    let (call, times) = (&calls.calls[*operation], &report.operations[*operation]);
+    let call = &calls.calls[*operation];
+    let times = &report.operations[*operation];
     let Completion::Ok(Some(answer)) = &call.outcome else { return None };
     let earlier = own.iter().filter(|index| Some(report.operations[**index].from) < times.to);
     let earlier = earlier.map(|index| (&calls.calls[*index], report.operations[*index].to));
     let is_set = report.object == Object::Set;
-    let has_elements = is_set || earlier.clone().any(|(it, _)| it.function == Function::Append);
+    let has_elements =
+        is_set || earlier.clone().any(|(other, _)| other.function == Function::Append);
     let returned: BTreeSet<&Datum> = match answer {
         _ if !call.function.is_fetch() || report.object == Object::Counter => return None,
         Datum::List(values) | Datum::Set(values) if has_elements => values.iter().collect(),
         value => [value].into(),
     };
-    let (mut stored, mut removed) = (BTreeSet::new(), BTreeSet::new());
-    let (mut failed, mut added) = (BTreeMap::new(), BTreeMap::new());
+    let mut stored = BTreeSet::new();
+    let mut removed = BTreeSet::new();
+    let mut failed = BTreeMap::new();
+    let mut added = BTreeMap::new();
     for (other, ended) in earlier {
         let value = match other.function {
             Function::Write | Function::Append | Function::Add | Function::Enqueue => &other.value,
@@ -48,7 +52,9 @@ pub(super) fn likely_cause(calls: &Calls, report: &HistoryReport) -> Option<Stri
             added.insert(value, other);
         }
     }
-    let lost = added.iter().filter(|(it, _)| !returned.contains(*it) && !removed.contains(*it));
+    let lost = added
+        .iter()
+        .filter(|(element, _)| !returned.contains(*element) && !removed.contains(*element));
     let lost = lost
         .map(|(value, add)| format!("{value} is missing, although {} completed", describe(add)));
     let unexplained = returned.iter().filter(|value| !stored.contains(*value));

@@ -151,8 +151,10 @@ fn check_as(
     let mut records = Records::read_operations(text, dialect, &mut || should_continue(None))?;
     let skew = if options.sort { records.sort().map(|()| None) } else { records.in_order() }?;
     let mut notes: Vec<String> = skew.into_iter().chain(records.notes()).collect();
-    let (errors, zero) = (records.errors(), records.zero.take());
-    let (unanswered, usage) = (records.unanswered(), records.ok_usage);
+    let errors = records.errors();
+    let zero = records.zero.take();
+    let unanswered = records.unanswered();
+    let usage = records.ok_usage;
     let may_sort = !options.sort && records.depends_on_sorting();
     let object = options.object.map_or_else(|| Object::of(&records), Ok)?;
     let has_alternative = options.object.is_none() && object.alternative().is_some();
@@ -201,7 +203,7 @@ fn check_as(
         .calls
         .iter()
         .filter_map(|call| call.drain_step)
-        .filter(|it| it.is_last && it.after > 0);
+        .filter(|step| step.is_last && step.after > 0);
     let operations = calls.calls.len() - ends.count();
     if let (Some(zero), HistoryVerdict::Violated { .. }) = (&zero, &report.told)
         && calls.calls.iter().any(|call| call.function == Function::Delete)

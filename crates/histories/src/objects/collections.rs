@@ -35,7 +35,7 @@ impl<'a> Collections<'a> {
         let mut keys = BTreeMap::<_, Vec<usize>>::new();
         let mut enqueued = BTreeSet::new();
         for (number, call) in
-            calls.iter().enumerate().filter(|(_, it)| it.outcome != Completion::Fail)
+            calls.iter().enumerate().filter(|(_, call)| call.outcome != Completion::Fail)
         {
             match call.function {
                 Function::Remove | Function::Delete => return None,
@@ -73,7 +73,7 @@ impl<'a> Collections<'a> {
     fn set(&self, indices: &[usize], until: usize, schedule: &mut Schedule) -> Option<()> {
         let mut adds = BTreeMap::<_, Vec<usize>>::new();
         let mut reads = BTreeMap::<_, Vec<_>>::new();
-        for &number in indices.iter().filter(|it| self.start(**it) < until) {
+        for &number in indices.iter().filter(|number| self.start(**number) < until) {
             let call = &self.calls[number];
             match (call.function, &call.outcome) {
                 (Function::Add, _) => adds.entry(&call.value).or_default().push(number),
@@ -91,12 +91,13 @@ impl<'a> Collections<'a> {
             schedule.push((time, number));
             (time < self.end(number)).then_some(time)
         };
-        let (mut present, mut last_read) = (BTreeSet::new(), 0);
+        let mut present = BTreeSet::new();
+        let mut last_read = 0;
         for (size, reads) in reads {
             let mut last_add = last_read;
             for (_, members) in &reads {
                 let distinct: BTreeSet<&Datum> = members.iter().collect();
-                for &member in distinct.iter().filter(|it| present.insert(**it)) {
+                for &member in distinct.iter().filter(|member| present.insert(**member)) {
                     for (index, add) in adds.remove(member)?.into_iter().enumerate() {
                         let time = assign(add, last_read)?;
                         last_add = if index == 0 { last_add.max(time) } else { last_add };
@@ -118,26 +119,27 @@ impl<'a> Collections<'a> {
     /// Dequeues of unknown outcome take the values that no dequeue returns. The enqueue that ends
     /// first blocks the queue first, so it gets the earliest of them.
     fn pairs(&self, indices: &[usize], until: usize) -> Vec<(Option<usize>, usize)> {
-        let is_enqueue = |it: &usize| self.calls[*it].function == Function::Enqueue;
+        let is_enqueue = |number: &usize| self.calls[*number].function == Function::Enqueue;
         let (enqueues, mut dequeues): (Vec<usize>, Vec<usize>) =
             indices.iter().copied().partition(is_enqueue);
         let mut waiting: BTreeMap<&Datum, usize> =
-            enqueues.into_iter().map(|it| (&self.calls[it].value, it)).collect();
+            enqueues.into_iter().map(|enqueue| (&self.calls[enqueue].value, enqueue)).collect();
         // If two dequeues return one value, one that has completed gets it.
-        dequeues.sort_by_key(|it| self.end(*it) >= until);
-        let (mut pairs, mut unknown) = (Vec::new(), Vec::new());
+        dequeues.sort_by_key(|dequeue| self.end(*dequeue) >= until);
+        let mut pairs = Vec::new();
+        let mut unknown = Vec::new();
         for dequeue in dequeues {
             match &self.calls[dequeue].outcome {
                 Completion::Ok(Some(Datum::Nil)) if self.end(dequeue) >= until => {}
                 Completion::Ok(Some(Datum::Nil)) => pairs.push((None, dequeue)),
                 Completion::Ok(Some(value)) => {
-                    pairs.extend(waiting.remove(value).map(|it| (Some(it), dequeue)))
+                    pairs.extend(waiting.remove(value).map(|enqueue| (Some(enqueue), dequeue)))
                 }
                 _ => unknown.push(dequeue),
             }
         }
         let mut lost: Vec<usize> = waiting.into_values().collect();
-        lost.sort_unstable_by_key(|it| self.end(*it));
+        lost.sort_unstable_by_key(|enqueue| self.end(*enqueue));
         pairs.extend(lost.into_iter().map(Some).zip(unknown));
         pairs
     }
@@ -147,8 +149,8 @@ impl<'a> Collections<'a> {
     fn queue(&self, indices: &[usize], until: usize, schedule: &mut Schedule) -> Option<()> {
         let is_fifo = self.object == Object::Queue;
         let deadlines = |function| -> BTreeSet<(usize, usize)> {
-            let all = indices.iter().filter(|it| self.calls[**it].function == function);
-            all.map(|it| (self.end(*it), *it)).filter(|(end, _)| *end < until).collect()
+            let all = indices.iter().filter(|number| self.calls[**number].function == function);
+            all.map(|number| (self.end(*number), *number)).filter(|(end, _)| *end < until).collect()
         };
         let mut enqueues = deadlines(Function::Enqueue);
         let mut dequeues = deadlines(Function::Dequeue);
@@ -156,7 +158,8 @@ impl<'a> Collections<'a> {
         pairs.sort_unstable();
         let mut pairs = pairs.into_iter().peekable();
         // The candidates by their earliest time, and those that wait for their turn in a drain.
-        let (mut values, mut empties) = (BTreeSet::new(), BTreeSet::new());
+        let mut values = BTreeSet::new();
+        let mut empties = BTreeSet::new();
         let mut blocked = BTreeMap::<_, Vec<_>>::new();
         let mut drained = BTreeMap::new();
         let mut released = Vec::new();
@@ -165,19 +168,21 @@ impl<'a> Collections<'a> {
         while let Some(&(out_deadline, _)) = dequeues.first() {
             let in_deadline = enqueues.first().map_or(NEVER, |(end, _)| *end);
             let can_enter = |(enqueue, _): &(Option<usize>, usize)| {
-                !is_fifo || enqueue.is_none_or(|it| self.start(it) < in_deadline)
+                !is_fifo || enqueue.is_none_or(|enqueue| self.start(enqueue) < in_deadline)
             };
             while let Some((enqueue, dequeue)) = released.pop().or_else(|| pairs.next_if(can_enter))
             {
                 let step = self.calls[dequeue].drain_step;
-                match (step.filter(|it| drained.get(&it.drain).unwrap_or(&0) < &it.after), enqueue)
-                {
+                match (
+                    step.filter(|step| drained.get(&step.drain).unwrap_or(&0) < &step.after),
+                    enqueue,
+                ) {
                     (Some(step), _) => blocked
                         .entry((step.drain, step.after))
                         .or_default()
                         .push((enqueue, dequeue)),
-                    (None, Some(it)) => {
-                        values.insert((self.start(it.max(dequeue)), it, dequeue));
+                    (None, Some(enqueue)) => {
+                        values.insert((self.start(enqueue.max(dequeue)), enqueue, dequeue));
                     }
                     (None, None) => {
                         empties.insert((self.start(dequeue), dequeue));
@@ -193,7 +198,7 @@ impl<'a> Collections<'a> {
                 }
                 _ => {
                     let (time, enqueue, dequeue) =
-                        values.pop_first().filter(|it| it.0 < out_deadline)?;
+                        values.pop_first().filter(|earliest| earliest.0 < out_deadline)?;
                     let entered = last_in.max(self.start(enqueue));
                     schedule.push((entered, enqueue));
                     enqueues.remove(&(self.end(enqueue), enqueue));
@@ -210,7 +215,9 @@ impl<'a> Collections<'a> {
             schedule.push((last_out, dequeue));
             dequeues.remove(&(self.end(dequeue), dequeue));
         }
-        schedule.extend(enqueues.into_iter().map(|(_, it)| (last_in.max(self.start(it)), it)));
+        schedule.extend(
+            enqueues.into_iter().map(|(_, enqueue)| (last_in.max(self.start(enqueue)), enqueue)),
+        );
         Some(())
     }
 }

@@ -221,7 +221,8 @@ fn check_kind<K: Kind>(
     calls: &Calls,
     should_continue: &mut dyn FnMut(Option<u64>) -> bool,
 ) -> Result<(HistoryReport, Answers), ParseError> {
-    let (mut history, mut answers) = (History::new(), Answers::default());
+    let mut history = History::new();
+    let mut answers = Answers::default();
     let mut operations: Vec<Operation> = Vec::new();
     let mut processes: BTreeMap<&Process, u64> = BTreeMap::new();
     for &number in &calls.events {
@@ -279,7 +280,9 @@ fn check_kind<K: Kind>(
     let initial = |key: &Atom| Guarded::new(kind.initial(*key));
     let direct = Collections::new(object, &calls.calls, &operations)
         .filter(|_| operations.len() > MAX_SHORT_HISTORY)
-        .and_then(|it| decide(&it, initial, &history, &mut || should_continue(Some(0))));
+        .and_then(|collections| {
+            decide(&collections, initial, &history, &mut || should_continue(Some(0)))
+        });
     let is_direct = direct.is_some();
     let parts = direct.unwrap_or_else(|| {
         linearize_together(initial, &history, &mut |states| should_continue(Some(states)))

@@ -15,11 +15,12 @@ impl Records {
         position: Position,
         event: &'a Datum,
     ) -> Option<&'a Datum> {
-        let (client, process) = (field(event, PROCESS), field(event, &["process"]));
+        let client = field(event, PROCESS);
+        let process = field(event, &["process"]);
         match process {
             Some(Datum::Int(number @ 0..)) if client != process && !self.dialect.prefers_client => {
                 self.has_both_ids = true;
-                if let Some(client) = client.filter(|it| **it != Datum::Nil)
+                if let Some(client) = client.filter(|client| **client != Datum::Nil)
                     && self.first_clients.entry(*number).or_insert_with(|| client.clone()) != client
                 {
                     self.other_clients.insert(position, client.clone());
@@ -61,7 +62,8 @@ impl Records {
                 } else if let Some(start) = open.remove(&(&record.process, record.slot))
                     && events[start].time == record.time
                 {
-                    (ranks[start], ranks[index]) = (index, index);
+                    ranks[start] = index;
+                    ranks[index] = index;
                 }
             }
             let mut sorted: Vec<_> = events.into_iter().zip(ranks).collect();
@@ -81,7 +83,8 @@ impl Records {
         let mut is_client: BTreeMap<&Process, bool> = BTreeMap::new();
         for record in &self.records {
             let has_accesses = record.value.as_ref().is_some_and(|value| {
-                is_transaction(value) || value.pair().is_some_and(|(_, it)| is_transaction(it))
+                is_transaction(value)
+                    || value.pair().is_some_and(|(_, inner)| is_transaction(inner))
             });
             *is_client.entry(&record.process).or_default() |=
                 record.kind != Type::Info || self.is_transactional && has_accesses;

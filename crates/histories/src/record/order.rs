@@ -25,7 +25,8 @@ impl Records {
             (None, _) => {
                 self.records.sort_by_key(|record| record.index);
                 for fault in &mut self.faults {
-                    fault.offset = self.records.partition_point(|it| it.index < fault.index);
+                    fault.offset =
+                        self.records.partition_point(|record| record.index < fault.index);
                 }
             }
             (_, None) => self.sort_by_time(),
@@ -92,10 +93,11 @@ impl Records {
     pub(super) fn sort_by_time(&mut self) {
         self.records.sort_by_key(|record| record.time);
         let mut slots: BTreeMap<Process, usize> = BTreeMap::new();
-        for instant in self.records.chunk_by_mut(|it, other| it.time == other.time) {
+        for instant in self.records.chunk_by_mut(|record, other| record.time == other.time) {
             // By process: whether an operation has ended, and how many have started after that.
             let mut restarts: BTreeMap<Process, usize> = BTreeMap::new();
-            for record in instant.iter_mut().filter(|it| matches!(it.slot, Slot::Shared(_))) {
+            for record in instant.iter_mut().filter(|record| matches!(record.slot, Slot::Shared(_)))
+            {
                 let slot = slots.entry(record.process.clone()).or_default();
                 record.slot = Slot::Shared(*slot);
                 if record.kind != Type::Invoke {
@@ -110,14 +112,14 @@ impl Records {
                 self.touching += restarts.into_values().sum::<usize>();
                 restarts = BTreeMap::new();
             }
-            instant.sort_by_key(|it| match (it.kind, it.slot) {
-                (_, Slot::Shared(_)) if restarts.contains_key(&it.process) => 1,
+            instant.sort_by_key(|record| match (record.kind, record.slot) {
+                (_, Slot::Shared(_)) if restarts.contains_key(&record.process) => 1,
                 (Type::Invoke, _) => 0,
                 _ => 2,
             });
         }
         for fault in &mut self.faults {
-            fault.offset = self.records.partition_point(|it| it.time < fault.time);
+            fault.offset = self.records.partition_point(|record| record.time < fault.time);
         }
     }
 
@@ -168,8 +170,9 @@ impl Records {
     pub fn unanswered(&self) -> Option<String> {
         let gaps = self.faults.windows(2).filter_map(|pair| {
             let between = self.records.get(pair[0].offset..pair[1].offset)?;
-            let ended = between.iter().filter(|it| it.kind != Type::Invoke).count();
-            let answered = between.iter().any(|it| matches!(it.kind, Type::Ok | Type::Negative));
+            let ended = between.iter().filter(|record| record.kind != Type::Invoke).count();
+            let answered =
+                between.iter().any(|record| matches!(record.kind, Type::Ok | Type::Negative));
             (ended > MAX_UNANSWERED && !answered).then_some((
                 ended,
                 pair[0].position.line,
@@ -177,7 +180,7 @@ impl Records {
             ))
         });
         let gaps: Vec<(usize, usize, usize)> = gaps.collect();
-        let (ended, from, to) = gaps.iter().max_by_key(|it| it.0)?;
+        let (ended, from, to) = gaps.iter().max_by_key(|gap| gap.0)?;
         let more = match gaps.len() - 1 {
             0 => String::new(),
             1 => ", nor in 1 other such time".to_string(),

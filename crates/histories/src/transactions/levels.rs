@@ -64,8 +64,10 @@ impl Findings {
 
     /// Returns the levels that hold and that no other level that holds implies, strongest first.
     pub fn strongest(&self) -> Vec<Isolation> {
-        let holding = || Isolation::ALL.iter().rev().filter(|it| *self.at(**it) == Finding::Holds);
-        let is_implied = |level: &Isolation| holding().any(|it| it != level && it.implies(*level));
+        let holding =
+            || Isolation::ALL.iter().rev().filter(|level| *self.at(**level) == Finding::Holds);
+        let is_implied =
+            |level: &Isolation| holding().any(|other| other != level && other.implies(*level));
         holding().filter(|level| !is_implied(level)).copied().collect()
     }
 

@@ -97,7 +97,8 @@ impl Definition<'_> {
 
     /// Returns whether `next` may commit after `order`, which led through `states`.
     fn may_commit(&self, next: usize, order: &[usize], states: &[Store]) -> bool {
-        let (txn, now) = (&self.history[next], order.len());
+        let txn = &self.history[next];
+        let now = order.len();
         let before: Vec<usize> =
             (0..self.history.len()).filter(|other| self.precedes(*other, next)).collect();
         if txn.fate == TransactionOutcome::Aborted
@@ -121,7 +122,7 @@ impl Definition<'_> {
             match txn.accesses[index] {
                 Access::Read(..) => visible.last() == seen.last(),
                 // A transaction appends to the list as it is at the commit.
-                _ if own.iter().filter_map(written).any(|it| it.0 == key) => {
+                _ if own.iter().filter_map(written).any(|write| write.0 == key) => {
                     visible == seen && values(&states[state], key) == values(&states[now], key)
                 }
                 _ => visible == seen,
@@ -133,7 +134,7 @@ impl Definition<'_> {
         match self.level {
             ReadUncommitted => txn.fate == TransactionOutcome::Committed,
             ReadCommitted => {
-                reads.iter().all(|index| (0..=now).any(|it| sees_some_own(*index, it)))
+                reads.iter().all(|index| (0..=now).any(|time| sees_some_own(*index, time)))
             }
             RepeatableRead => reads.iter().all(|index| sees_some_own(*index, now)),
             ReadAtomic => {
@@ -142,10 +143,11 @@ impl Definition<'_> {
                 (0..1_usize << now).any(|visible| {
                     reads.iter().all(|&index| {
                         let (key, _) = read(&txn.accesses[index]).expect("a read");
-                        let wrote =
-                            |it: usize| values(&states[it], key) != values(&states[it + 1], key);
-                        let last = (0..now).rfind(|it| visible >> it & 1 == 1 && wrote(*it));
-                        sees(index, last.map_or(0, |it| it + 1), index)
+                        let wrote = |time: usize| {
+                            values(&states[time], key) != values(&states[time + 1], key)
+                        };
+                        let last = (0..now).rfind(|time| visible >> time & 1 == 1 && wrote(*time));
+                        sees(index, last.map_or(0, |time| time + 1), index)
                     })
                 })
             }
@@ -170,7 +172,7 @@ impl Definition<'_> {
             let Some((key, seen)) = read(access) else { continue };
             for (index, value) in seen.iter().enumerate() {
                 if seen[..index].contains(value)
-                    || !all().any(|it| written(it) == Some((key, *value)))
+                    || !all().any(|access| written(access) == Some((key, *value)))
                 {
                     return false;
                 }

@@ -31,7 +31,8 @@ impl CommonPrefix {
             self.list.truncate(index);
             self.diverges = true;
         } else if !self.diverges && list.len() > self.list.len() {
-            (self.reader, self.list) = (reader, list);
+            self.reader = reader;
+            self.list = list;
         }
     }
 }
@@ -53,7 +54,8 @@ impl<N: Debug> Versions<'_, N> {
                     Access::Read(key, value) => (*key, value.as_slice()),
                     Access::ReadList(key, list) => (*key, list.as_slice()),
                 };
-                let (mut distinct, mut committed) = (BTreeSet::new(), Vec::new());
+                let mut distinct = BTreeSet::new();
+                let mut committed = Vec::new();
                 for &value in seen {
                     let writer = self.write_seen(reader, value)?.transaction;
                     if !distinct.insert(value) {
@@ -104,7 +106,8 @@ impl<N: Debug> Versions<'_, N> {
                         Some(other) if other == writer => {}
                         Some(_) => orders.push(order),
                         None => {
-                            let (involved, reason) = ([reader, writer], self.describe(order));
+                            let involved = [reader, writer];
+                            let reason = self.describe(order);
                             let phenomenon = Phenomenon::FracturedRead;
                             return Err(Anomaly::new(phenomenon, &involved, reason).into());
                         }

@@ -135,19 +135,19 @@ impl Blocks {
         let mut schedule: Vec<(usize, Vec<usize>)> =
             Vec::with_capacity(extended.len() + others.len());
         for block in &mut others {
-            let before = extended.partition_point(|it| it.first_end < block.last_start);
+            let before = extended.partition_point(|other| other.first_end < block.last_start);
             let enclosing = before.checked_sub(1).map(|at| &extended[at]);
-            let time = match enclosing.filter(|it| block.last_start < it.last_start) {
-                Some(it) if block.first_end < it.last_start => return None,
-                Some(it) => 2 * it.last_start + 1,
+            let time = match enclosing.filter(|outer| block.last_start < outer.last_start) {
+                Some(outer) if block.first_end < outer.last_start => return None,
+                Some(outer) => 2 * outer.last_start + 1,
                 None => 2 * block.last_start,
             };
             schedule.push((time, std::mem::take(&mut block.operations)));
         }
         schedule.extend(extended.into_iter().map(|block| (2 * block.first_end, block.operations)));
         schedule.sort_unstable();
-        let mut order: Vec<usize> = schedule.into_iter().flat_map(|(_, it)| it).collect();
-        for &number in self.origins.blind_reads.iter().filter(|it| self.times[**it].1 < until) {
+        let mut order: Vec<usize> = schedule.into_iter().flat_map(|(_, numbers)| numbers).collect();
+        for &number in self.origins.blind_reads.iter().filter(|read| self.times[**read].1 < until) {
             order.insert(self.earliest(number, &order), number);
         }
         Some(order)
@@ -171,7 +171,8 @@ impl Blocks {
         }
         // Each observed value has at most one successor.
         let mut next: BTreeMap<usize, usize> = BTreeMap::new();
-        let (mut needed, mut first) = (BTreeSet::new(), Vec::new());
+        let mut needed = BTreeSet::new();
+        let mut first = Vec::new();
         for &link in readers_of.keys() {
             let mut at = link;
             while needed.insert(at) {

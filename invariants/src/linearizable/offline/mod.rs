@@ -259,9 +259,11 @@ fn linearize_in_rounds<S: Product>(
     });
     let mut parts: Vec<Part<S>> = parts.collect();
     let mut waiting: Vec<usize> = (0..parts.len()).collect();
-    let (mut budget, mut stopped) = (INITIAL_BUDGET, false);
+    let mut budget = INITIAL_BUDGET;
+    let mut stopped = false;
     // The current total and its peak. The count passed to `should_continue` never decreases.
-    let (mut total, mut peak) = (0, 0);
+    let mut total = 0;
+    let mut peak = 0;
     while !waiting.is_empty() && !stopped {
         // The last remaining part needs no budget.
         let limit = if waiting.len() == 1 { u64::MAX } else { budget };

@@ -130,7 +130,8 @@ impl<'a> Search<'a> {
         should_continue: &mut dyn FnMut(u64) -> bool,
     ) -> Option<SearchResult> {
         // The order of the forgotten frames, and whether there are any.
-        let (mut order, mut has_forgotten) = (Vec::new(), false);
+        let mut order = Vec::new();
+        let mut has_forgotten = false;
         let start = Configuration { state: 0, done: Slots::default(), used: Used::default() };
         let mut frames: Vec<Frame> = Vec::new();
         frames.extend(self.enter(0, start));
@@ -302,7 +303,8 @@ impl<'a> Search<'a> {
         configuration: Configuration,
         number: usize,
     ) -> Option<Node> {
-        let (response, open) = (frame.response, &frame.open);
+        let response = frame.response;
+        let open = &frame.open;
         self.visit(response, open, configuration, Some(frame.next), vec![number])
     }
 
@@ -427,7 +429,8 @@ impl<'a> Search<'a> {
 
     /// Appends the operations linearized so far in `frame` to `order`.
     fn add_placed(&self, frame: &Frame, order: &mut Vec<usize>) {
-        let (mut at, responded) = (Some(frame.chosen.0), frame.chosen.1);
+        let mut at = Some(frame.chosen.0);
+        let responded = frame.chosen.1;
         let mut path = Vec::new();
         while let Some(node) = at.map(|at| &frame.nodes[at]) {
             path.push(&node.placed);

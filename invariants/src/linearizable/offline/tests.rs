@@ -355,7 +355,8 @@ fn check_hints<S: Specification>(initial: &S, operations: &[S::Operation]) {
     let mut next = 0;
     while next < states.len().min(40) {
         for operation in operations {
-            let (before, mut after) = (&states[next], states[next].clone());
+            let before = &states[next];
+            let mut after = states[next].clone();
             let output = after.apply(operation);
             let claims = S::observes(operation, &output) || S::reads_only(operation);
             assert!(!claims || after == *before, "{operation:?} in {before:?}");

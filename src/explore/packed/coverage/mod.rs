@@ -109,8 +109,14 @@ mod tests {
             State { asked: 0, role: Role::Free }
         }
 
-        fn on_message(&self, state: &mut State, from: NodeId, it: Message, out: &mut Outbox<Self>) {
-            match (it, &state.role) {
+        fn on_message(
+            &self,
+            state: &mut State,
+            from: NodeId,
+            message: Message,
+            out: &mut Outbox<Self>,
+        ) {
+            match (message, &state.role) {
                 (Message::Ping, _) => out.send(from, Message::Pong { again: false }),
                 (Message::Pong { .. }, Role::Busy) => {
                     state.role = Role::Free;
@@ -261,7 +267,7 @@ mod tests {
             .may_crash([])
             .faults(Faults { crashes: 1, drops: 1, ..Faults::NONE });
         let found = coverage(&scenario);
-        let name = |it: &Unreached| format!("{:?} {}: {}", it.sort, it.name, it.why);
+        let name = |item: &Unreached| format!("{:?} {}: {}", item.sort, item.name, item.why);
         pin_lines(&found.never.iter().map(name).collect::<Vec<_>>());
         assert_eq!(kinds(&found), ["Input Ask 1/0 [n0] 1/0 0/0"]);
     }

@@ -97,12 +97,14 @@ impl TableSnapshot {
                 .map(|index| node_snapshot(values, tables, index))
                 .collect(),
             acts: acts(values),
-            events: kind_names(sorted_kinds(values.observations.iter().flat_map(|it| &it.events)))
-                .collect(),
+            events: kind_names(sorted_kinds(
+                values.observations.iter().flat_map(|observed| &observed.events),
+            ))
+            .collect(),
             observations: values
                 .observations
                 .iter()
-                .map(|it| it.events.iter().map(kind).collect())
+                .map(|observed| observed.events.iter().map(kind).collect())
                 .collect(),
             notes: values.notes.iter().map(|(goals, _)| goals.clone()).collect(),
             goals: scenario
@@ -128,7 +130,9 @@ impl TableSnapshot {
             scripts: scenario
                 .lanes
                 .iter()
-                .map(|script| script.inputs.iter().map(|(_, it)| simplified_debug(it)).collect())
+                .map(|script| {
+                    script.inputs.iter().map(|(_, input)| simplified_debug(input)).collect()
+                })
                 .collect(),
             faults: scenario.faults,
             set_links: scenario.links == Links::Set,
@@ -252,7 +256,8 @@ fn monitors(values: &Values<'_>) -> Vec<Vec<(String, String)>> {
 
 /// Takes the snapshot of one node.
 fn node_snapshot(values: &Values<'_>, tables: &Tables, index: usize) -> NodeSnapshot {
-    let (node_data, calls) = (&values.nodes[index], &values.calls[index]);
+    let node_data = &values.nodes[index];
+    let calls = &values.calls[index];
     let locals = node_data.locals.iter().take(MOST).map(|node| LocalSnapshot {
         state: debug(&node.state),
         timers: debug(&node.timers),
@@ -272,9 +277,13 @@ fn node_snapshot(values: &Values<'_>, tables: &Tables, index: usize) -> NodeSnap
         slots: node_data.slots.len(),
         locals: locals.collect(),
         local_count: node_data.locals.len(),
-        envelopes: node_data.envelopes.iter().map(|it| (it.from, debug(&it.message))).collect(),
+        envelopes: node_data
+            .envelopes
+            .iter()
+            .map(|envelope| (envelope.from, debug(&envelope.message)))
+            .collect(),
         mailboxes: mailboxes
-            .map(|it| it.envelopes().iter().map(|it| it.message).collect())
+            .map(|mailbox| mailbox.envelopes().iter().map(|envelope| envelope.message).collect())
             .collect(),
         mailbox_count: node_data.mailboxes.len(),
         causes: causes.collect(),

@@ -86,7 +86,8 @@ fn of_mailboxes(node: &NodeSnapshot) -> (ValueSummary, usize) {
     let kinds: Vec<String> =
         node.envelopes.iter().map(|(_, text)| debug_fields::kind(text)).collect();
     let mailboxes = &node.mailboxes;
-    let (count, different) = (node.mailbox_count, distinct(mailboxes).len());
+    let count = node.mailbox_count;
+    let different = distinct(mailboxes).len();
     let max = mailboxes.iter().map(Vec::len).max().unwrap_or(0);
     let seen = distinct(mailboxes.iter().flatten().copied());
     let names = distinct(seen.iter().map(|envelope| &kinds[*envelope as usize]));

@@ -62,7 +62,8 @@ fn chain_digest(digest: u64, sum: u64) -> u64 {
 impl RecordFile {
     /// Appends a record, and returns its offset and its checksum.
     fn append(&mut self, record: &[u8]) -> io::Result<(u64, u64)> {
-        let (offset, sum) = (self.end, checksum(record));
+        let offset = self.end;
+        let sum = checksum(record);
         self.file.seek(SeekFrom::Start(offset))?;
         self.file.write_all(encode_header(record.len() as u64, sum).as_flattened())?;
         self.file.write_all(record)?;
@@ -71,7 +72,8 @@ impl RecordFile {
     }
 
     fn read(&self, offset: u64) -> io::Result<RecordAt> {
-        let (mut file, mut header) = (&self.file, [[0; 8]; 3]);
+        let mut file = &self.file;
+        let mut header = [[0; 8]; 3];
         let Some(remaining) = file.metadata()?.len().checked_sub(offset.saturating_add(HEADER_LEN))
         else {
             return Ok(RecordAt::Incomplete);
@@ -137,12 +139,14 @@ impl ArchiveContents {
                 [CHECKPOINT, rest @ ..] => {
                     let checkpoint: Option<Checkpoint> =
                         rest.strip_prefix(&before).and_then(|mut rest| try_value(&mut rest));
-                    if !checkpoint.is_some_and(|it| it.can_follow(&summary)) {
+                    if !checkpoint.is_some_and(|checkpoint| checkpoint.can_follow(&summary)) {
                         return Err(damaged(&contents));
                     }
                     contents.checkpoints.push(offset);
                     contents.summary.clone_from(&summary);
-                    (contents.end, contents.depth, contents.digest) = (next, depth, digest);
+                    contents.end = next;
+                    contents.depth = depth;
+                    contents.digest = digest;
                 }
                 _ => return Err(damaged(&contents)),
             }
@@ -172,8 +176,9 @@ impl ArchiveContents {
 /// Returns the files of states in `dir`. One exploration may keep several.
 pub(super) fn archives_in(dir: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|file| file.path());
-    let mut paths: Vec<_> =
-        paths.filter(|path| path.extension().is_some_and(|it| it == EXTENSIONS[0])).collect();
+    let mut paths: Vec<_> = paths
+        .filter(|path| path.extension().is_some_and(|extension| extension == EXTENSIONS[0]))
+        .collect();
     paths.shared_sort();
     paths
 }
@@ -228,7 +233,8 @@ impl Archive {
         sync_dir(dir).map_err(|error| io_context("write to", dir, &error))?;
         let ArchiveContents { end, depth, blocks, checkpoints, summary, digest } =
             ArchiveContents::scan(&path(EXTENSIONS[0]))?;
-        (archive.records.end, archive.has_stale_tail) = (end, true);
+        archive.records.end = end;
+        archive.has_stale_tail = true;
         let states = summary.states;
         Ok((Archive { depth, blocks, checkpoints, states, digest, ..archive }, summary))
     }

@@ -31,7 +31,8 @@ impl StateBlock {
         sleep: &[SleepSet<W>],
         parents: &[usize],
     ) -> StateBlock {
-        let (mut deltas, mut before) = (Vec::new(), 0);
+        let mut deltas = Vec::new();
+        let mut before = 0;
         for &parent in parents {
             put_varint(parent - std::mem::replace(&mut before, parent), &mut deltas);
         }
@@ -65,12 +66,13 @@ impl StateBlock {
         let layout = &visited.layout;
         let all = SleepSet::<W>::read_all(&self.sleep, &take_layout(&mut &self.keys[..]), layout);
         let mut nodes = slots.iter().enumerate();
-        nodes.all(|(node, slots)| all.iter().all(|it| (it.base(layout, node) as usize) < *slots))
+        nodes.all(|(node, slots)| all.iter().all(|set| (set.base(layout, node) as usize) < *slots))
     }
 
     /// Returns the number of each state's parent.
     pub(super) fn parents(&self) -> impl Iterator<Item = usize> {
-        let (mut deltas, mut parent) = (&self.parents[..], 0);
+        let mut deltas = &self.parents[..];
+        let mut parent = 0;
         (0..self.states).map(move |_| {
             parent += try_varint(&mut deltas).expect("a parent for each state");
             parent
@@ -148,7 +150,8 @@ impl BlockSummary {
         {
             return None;
         }
-        let (mut deltas, mut parent) = (&block.parents[..], 0_usize);
+        let mut deltas = &block.parents[..];
+        let mut parent = 0_usize;
         for state in self.states..self.states + block.states {
             parent = parent.checked_add(try_varint(&mut deltas)?)?;
             // An initial state is written with the parent 0.

@@ -150,7 +150,9 @@ impl Core<'_> {
             levels: self.findings.levels.clone(),
             unreduced: self.findings.unreduced.clone(),
             counts: self.counts(),
-            found: found.map(|(it, steps)| (it.invariant, it.reason, steps)).collect(),
+            found: found
+                .map(|(violation, steps)| (violation.invariant, violation.reason, steps))
+                .collect(),
             answers: values.tables_digest(&self.tables),
         });
         self.archive.as_mut().expect("an archive").add_checkpoint([&checkpoint, &miss_log])?;
@@ -178,7 +180,8 @@ impl Core<'_> {
         let mut last: Option<Checkpoint> = None;
         // The bytes of the miss log replayed so far, and the count at which the limits are checked
         // next.
-        let (mut replayed, mut next_check) = (0, FIRST_LOG_BYTES);
+        let mut replayed = 0;
+        let mut next_check = FIRST_LOG_BYTES;
         for record in archive.checkpoints() {
             let mut miss_log = &record?[..];
             last = Some(take_value(&mut miss_log));
@@ -215,8 +218,11 @@ impl Core<'_> {
                 dir.display()
             )));
         }
-        (self.cursor, self.saved, self.on_disk) = (last.at, last.at, true);
-        (self.findings.levels, self.findings.unreduced) = (last.levels, last.unreduced);
+        self.cursor = last.at;
+        self.saved = last.at;
+        self.on_disk = true;
+        self.findings.levels = last.levels;
+        self.findings.unreduced = last.unreduced;
         self.add_counts(&last.counts);
         let found = |(invariant, reason, steps)| (Violation { invariant, reason }, steps);
         self.findings.found = last.found.into_iter().map(found).collect();
@@ -239,8 +245,10 @@ impl Core<'_> {
         let bounds = bound_id(Bound::Timer(self.scenario.timers.len())) as usize;
         let is_cut = |bound: usize| counts.cut[bound / 64] >> (bound % 64) & 1 == 1;
         // A start outside the state constraint is not stored, but may violate an invariant.
-        let violating = self.findings.found.iter().filter_map(|(_, it)| it.first()?.as_start());
-        let starts: Vec<usize> = self.initial.iter().map(|(it, _)| *it).chain(violating).collect();
+        let violating =
+            self.findings.found.iter().filter_map(|(_, steps)| steps.first()?.as_start());
+        let starts: Vec<usize> =
+            self.initial.iter().map(|(start, _)| *start).chain(violating).collect();
         let is_known = |step: &PackedStep| match step.as_start() {
             Some(start) => starts.contains(&start),
             None => node::try_user_code(|| values.renamed_step(*step)).is_ok(),
@@ -308,8 +316,7 @@ impl Core<'_> {
             in_any_width!(&mut self.states, visited => block.load(first, &all, self.cursor, visited));
             let children = block.parents().skip(self.initial.len().saturating_sub(first));
             children.for_each(|parent| self.parents.add_child_of(parent));
-            let states =
-                in_any_width!(&self.states, it => it.bytes_with(0) + it.len() * SPARE_INDEX);
+            let states = in_any_width!(&self.states, visited => visited.bytes_with(0) + visited.len() * SPARE_INDEX);
             if max.is_some_and(|max| states + tables > max) {
                 return Ok(Some(self.out_of_memory()));
             }
@@ -320,7 +327,7 @@ impl Core<'_> {
             }
         }
         self.parents.advance_to(self.cursor);
-        in_any_width!(&mut self.states, visited => visited.index_all(Threads::of(self.limits, visited.len()).count));
+        in_any_width!(&mut self.states, visited => visited.index_all(Threads::new(self.limits, visited.len()).count));
         self.on_disk = false;
         Ok(None)
     }

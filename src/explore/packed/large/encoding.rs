@@ -72,7 +72,8 @@ pub(super) fn take_value<T: DeserializeOwned>(bytes: &mut &[u8]) -> T {
 
 /// Writes a layout followed by keys, so that they can be read after the layout has changed.
 pub(super) fn write_keys<W: Word>(layout: &Layout, keys: &[W]) -> Vec<u8> {
-    let (mut bytes, stride) = (Vec::new(), layout.stride());
+    let mut bytes = Vec::new();
+    let stride = layout.stride();
     put_part(&layout.widths(), &mut bytes);
     bytes.reserve(keys.len() * stride);
     keys.iter().for_each(|key| key.put(stride, &mut bytes));
@@ -96,7 +97,8 @@ pub(super) fn take_layout(bytes: &mut &[u8]) -> Layout {
 /// Reads keys, and converts them to `layout`.
 pub(super) fn read_keys<W: Word>(mut bytes: &[u8], layout: &Layout) -> Vec<W> {
     let old = take_layout(&mut bytes);
-    let (stride, bits) = (old.stride(), old.bits());
+    let stride = old.stride();
+    let bits = old.bits();
     // A whole word is faster to read than part of one.
     let key = |offset: usize| match bytes.get(offset..offset + size_of::<W>()) {
         Some(word) => W::from_bytes(word).splice(bits, W::default()),

@@ -37,11 +37,11 @@ impl Drop for DirLock {
 pub(super) struct Identity(String);
 
 impl Identity {
-    pub(super) fn of(scenario: &AnyScenario, limits: &Limits) -> Result<Identity, String> {
+    pub(super) fn new(scenario: &AnyScenario, limits: &Limits) -> Result<Identity, String> {
         if let Some(capture) = Capture::find(&scenario.invariants, &scenario.goals) {
             return Err(capture.refusal("checkpoints or several machines"));
         }
-        let or_none = |it: Option<String>| it.unwrap_or_else(|| "none".to_string());
+        let or_none = |value: Option<String>| value.unwrap_or_else(|| "none".to_string());
         let no_symmetry = limits.by_name == Some(usize::MAX) || limits.states.is_some();
         let mut lines = vec![
             format!("version: {}", env!("CARGO_PKG_VERSION")),
@@ -58,8 +58,10 @@ impl Identity {
             format!("--symmetric: {:?}", limits.alike),
             format!("build of the program: {:016x}", executable_checksum()?),
         ]);
-        let invariants = scenario.invariants.iter().map(|it| (it.name, it.predicate));
-        let predicates = invariants.chain(scenario.goals.iter().map(|it| (it.name, it.predicate)));
+        let invariants =
+            scenario.invariants.iter().map(|invariant| (invariant.name, invariant.predicate));
+        let predicates =
+            invariants.chain(scenario.goals.iter().map(|goal| (goal.name, goal.predicate)));
         lines.extend(predicates.map(|(name, id)| format!("predicate of {name}: {id:?}")));
         lines.extend([
             format!("settings of the scenario: {:016x}", settings_checksum(scenario)),
@@ -150,7 +152,7 @@ fn settings_checksum(scenario: &AnyScenario) -> u64 {
     let printed = format!("{scenario:?}");
     let parts = printed.split("0x");
     let parts = parts.map(|part| {
-        let rest = part.trim_start_matches(|it: char| it.is_ascii_hexdigit());
+        let rest = part.trim_start_matches(|c: char| c.is_ascii_hexdigit());
         let number = usize::from_str_radix(&part[..part.len() - rest.len()], 16).ok();
         let function = number.map(FunctionId::at).filter(|id| id.is_in_executable());
         function.map_or_else(|| part.to_string(), |id| format!("{id:?}{rest}"))

@@ -44,7 +44,8 @@ pub(crate) fn gather_misses(
     for (table, node_data) in tables.nodes.iter().zip(&values.nodes) {
         sizes.extend([table.actions.len(), table.outcomes.len(), node_data.batches.len()]);
     }
-    let (nodes, mut message) = (tables.nodes.len(), value_part(&sizes));
+    let nodes = tables.nodes.len();
+    let mut message = value_part(&sizes);
     log_misses(own, nodes, &mut message);
     let mut all = Vec::new();
     for (worker, message) in gather(peers, message)?.iter().enumerate() {

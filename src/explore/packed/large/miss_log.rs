@@ -17,7 +17,8 @@ use crate::protocol::node::try_user_code;
 
 /// Appends misses that are filled together to the log, without duplicates.
 pub(crate) fn log_misses(lists: &[&Misses], nodes: usize, out: &mut Vec<u8>) {
-    let (mut logged, mut part) = (Interned::default(), Vec::new());
+    let mut logged = Interned::default();
+    let mut part = Vec::new();
     for list in lists {
         for &miss in list.iter() {
             let mut state_slots: &[u32] = &[];
@@ -38,7 +39,10 @@ pub(crate) fn log_misses(lists: &[&Misses], nodes: usize, out: &mut Vec<u8>) {
                 Miss::Usage { usage } => &[9, usage],
                 Miss::Order { pattern } => &[10, pattern],
             };
-            numbers.iter().chain(state_slots).for_each(|it| put_varint(*it as usize, &mut part));
+            numbers
+                .iter()
+                .chain(state_slots)
+                .for_each(|number| put_varint(*number as usize, &mut part));
         }
     }
     put_part(&part, out);
@@ -46,11 +50,13 @@ pub(crate) fn log_misses(lists: &[&Misses], nodes: usize, out: &mut Vec<u8>) {
 
 /// Reads what one call of [`log_misses`] wrote. Returns `None` if it is malformed.
 pub(super) fn try_misses(log: &mut &[u8], nodes: usize) -> Option<Misses> {
-    let (mut bytes, mut misses) = (try_part(log)?, Misses::default());
+    let mut bytes = try_part(log)?;
+    let mut misses = Misses::default();
     while !bytes.is_empty() {
         let mut next = || u32::try_from(try_varint(&mut bytes)?).ok();
         let kind = next()?;
-        let node = if kind <= 6 { next().filter(|it| (*it as usize) < nodes)? as u8 } else { 0 };
+        let node =
+            if kind <= 6 { next().filter(|node| (*node as usize) < nodes)? as u8 } else { 0 };
         let miss = match kind {
             0 => {
                 let input = next()?;

@@ -60,7 +60,7 @@ pub(crate) fn explore(
     if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {
         return Err(unsupported_error(reason));
     }
-    let identity = Identity::of(scenario, limits)?;
+    let identity = Identity::new(scenario, limits)?;
     if let Some(peers) = limits.peers.as_deref() {
         identity.check_peers(peers)?;
         if peers.me() > 0 {
@@ -151,7 +151,8 @@ impl Core<'_> {
 
     fn free_memory(&mut self) {
         self.states.clear();
-        (self.parents, self.measured) = (Parents::default(), (0, 0));
+        self.parents = Parents::default();
+        self.measured = (0, 0);
         if self.limits.bytes.is_some_and(|max| self.checked_parts.bytes() > max / 8) {
             self.checked_parts.clear_tuples();
         }
@@ -166,8 +167,8 @@ impl Core<'_> {
     /// Returns the number of states that fit in memory, or 0 if that is too few to make progress.
     fn state_capacity(&self, values: &Values<'_>) -> usize {
         let available = self.available_bytes(self.bytes() + values.bytes());
-        let capacity =
-            available / (in_any_width!(&self.states, it => it.bytes_per_state()) + OVERHEAD);
+        let capacity = available
+            / (in_any_width!(&self.states, visited => visited.bytes_per_state()) + OVERHEAD);
         let too_few =
             capacity < BATCH_LEN || self.limits.bytes.is_some_and(|max| available < max / 16);
         self.limits.in_memory.unwrap_or(if too_few { 0 } else { capacity.min(MAX_IN_MEMORY) })

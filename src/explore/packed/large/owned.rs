@@ -61,7 +61,7 @@ impl OwnedStates {
     pub(super) fn insert_batch(&mut self, window: &FoundStates, lists: &[Vec<u8>]) -> Vec<Vec<u8>> {
         self.states.pack_like(window, self.threads);
         in_any_width!(&mut self.states, visited => {
-            let keys: Vec<_> = lists.iter().map(|it| read_keys(it, &visited.layout)).collect();
+            let keys: Vec<_> = lists.iter().map(|list| read_keys(list, &visited.layout)).collect();
             let lists: Vec<_> = keys.iter().map(|keys| (&keys[..], &[][..])).collect();
             let mut known: Vec<_> = keys.iter().map(|keys| vec![1; keys.len()]).collect();
             for (fresh, known) in visited.insert_batch(&lists, self.threads).iter().zip(&mut known) {
@@ -91,11 +91,12 @@ impl OwnedStates {
     /// Returns whether the states and the tables will soon exceed `bytes`, or run out of state
     /// numbers.
     pub(super) fn exceeds(&mut self, bytes: Option<usize>, tables: &dyn Fn() -> usize) -> bool {
-        let (states, (measured_at, _)) = (self.states.len(), self.measured);
+        let states = self.states.len();
+        let (measured_at, _) = self.measured;
         if states > measured_at + measured_at / REMEASURE_DIVISOR {
             self.measured = (states, tables());
         }
         let available = bytes.unwrap_or(usize::MAX).saturating_sub(self.measured.1);
-        in_any_width!(&self.states, it => it.bytes_with(8 * BATCH_LEN) > available || it.id_count() >= MAX_IN_MEMORY)
+        in_any_width!(&self.states, visited => visited.bytes_with(8 * BATCH_LEN) > available || visited.id_count() >= MAX_IN_MEMORY)
     }
 }

@@ -92,7 +92,7 @@ fn broadcast(peers: &dyn Peers, instruction: &Instruction, bytes: &[u8]) {
 
 /// Sends the result of the exploration to the other workers.
 pub(super) fn broadcast_result(peers: &dyn Peers, explored: &Result<Exploration, String>) {
-    let end = explored.as_ref().map(|it| it.evidence.clone()).map_err(String::clone);
+    let end = explored.as_ref().map(|explored| explored.evidence.clone()).map_err(String::clone);
     broadcast(peers, &Instruction::End(end), &[]);
 }
 
@@ -167,7 +167,8 @@ impl Core<'_> {
         peers: &dyn Peers,
         owned: &mut OwnedStates,
     ) -> io::Result<Option<String>> {
-        let (mut cursor, mut stop) = (0, None);
+        let mut cursor = 0;
+        let mut stop = None;
         while cursor < self.len() && stop.is_none() {
             let partitions = in_any_width!(&self.states, visited => {
                 let mut keys = Vec::new();
@@ -198,7 +199,8 @@ impl Core<'_> {
         let per_worker = (end - self.cursor).div_ceil(peers.workers());
         let per_worker = per_worker.min(self.limits.in_memory.unwrap_or(MAX_SHARE));
         let first = |worker: usize| end.min(self.cursor + worker * per_worker);
-        let shares = (0..peers.workers()).map(|it| self.share(first(it)..first(it + 1)));
+        let shares =
+            (0..peers.workers()).map(|worker| self.share(first(worker)..first(worker + 1)));
         let mut shares = shares.collect::<io::Result<Vec<_>>>()?;
         let (own, own_blocks) = shares.remove(0);
         for (to, (share, blocks)) in others(peers).zip(shares) {
@@ -222,15 +224,18 @@ impl Core<'_> {
 
     /// Returns the share of the worker that expands these states, and their blocks.
     fn share(&self, states: Range<usize>) -> io::Result<(RoundShare, Vec<u8>)> {
-        let (mut blocks, mut bytes) = (Vec::new(), Vec::new());
+        let mut blocks = Vec::new();
+        let mut bytes = Vec::new();
         for block in self.archive().blocks(states.clone(), true) {
             let (first, block) = block?;
             blocks.push(first);
             block.put(&mut bytes);
         }
         let goals = self.findings.goals.iter().map(|(_, depth)| *depth).collect();
-        let violated = self.findings.found.iter().map(|(it, _)| it.invariant.clone()).collect();
-        let (depth, stored) = (self.depth, self.len());
+        let violated =
+            self.findings.found.iter().map(|(violation, _)| violation.invariant.clone()).collect();
+        let depth = self.depth;
+        let stored = self.len();
         Ok((RoundShare { states, blocks, depth, stored, goals, broken: violated }, bytes))
     }
 
@@ -314,7 +319,8 @@ impl Core<'_> {
             in_any_width!(states, visited => core.fill_window_in_lockstep(visited, values, peers))
         })?;
         let known = owned.query_known(peers, &self.states, states.len())?;
-        let (untraced, mut new) = (self.take_untraced(), Vec::new());
+        let untraced = self.take_untraced();
+        let mut new = Vec::new();
         let unreduced = self.close_window(&known, &mut |block| {
             block.put(&mut new);
             Ok(())

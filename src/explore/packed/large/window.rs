@@ -66,7 +66,8 @@ impl Core<'_> {
             if capacity == 0 {
                 return Ok(SearchEnd::Stopped(self.out_of_memory(), self.cursor));
             }
-            let (before, first) = (self.len(), self.cursor);
+            let before = self.len();
+            let first = self.cursor;
             let states =
                 first..self.level_end(first, before).min(first + capacity.div_ceil(WINDOW_DIVISOR));
             self.with_archive(|core, archive| {
@@ -131,8 +132,9 @@ impl Core<'_> {
             let (first, block) = block?;
             in_any_width!(&mut self.states, visited => block.load(first, &states, 0, visited));
         }
-        in_any_width!(&mut self.states, visited => visited.index_all(Threads::of(self.limits, visited.len()).count));
-        (self.cursor, self.parents) = (0, Parents::new(states.len()));
+        in_any_width!(&mut self.states, visited => visited.index_all(Threads::new(self.limits, visited.len()).count));
+        self.cursor = 0;
+        self.parents = Parents::new(states.len());
         self.window = Some(OpenWindow { states, untraced: Vec::new(), quiescent: Vec::new() });
         Ok(())
     }
@@ -150,7 +152,8 @@ impl Core<'_> {
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
     ) -> Result<Option<Option<String>>, Halt> {
-        let (range, archived) = (self.window_range(), self.len());
+        let range = self.window_range();
+        let archived = self.len();
         let max = self.limits.states.map(|max| max - archived + range.len());
         let mut scratch = BatchScratch::new(max, None);
         loop {
@@ -209,7 +212,8 @@ impl Core<'_> {
             let keys: Vec<W> = read_keys(&block?.1.keys, &visited.layout);
             let hashes: Vec<u64> = keys.iter().map(|key| Word::hash(*key)).collect();
             for index in filter.possible_matches(&hashes) {
-                if let Some(state) = visited.find(keys[index]).filter(|it| successors.contains(it))
+                if let Some(state) =
+                    visited.find(keys[index]).filter(|state| successors.contains(state))
                 {
                     known[state - successors.start] = true;
                 }
@@ -235,7 +239,7 @@ impl Core<'_> {
         while new.peek().is_some() {
             let (states, parents): (Vec<usize>, Vec<usize>) = new.by_ref().take(BLOCK_LEN).unzip();
             sink(
-                in_any_width!(&self.states, it => StateBlock::from_visited(it, &states, &parents, is_frontier)),
+                in_any_width!(&self.states, visited => StateBlock::from_visited(visited, &states, &parents, is_frontier)),
             )?;
         }
         let window = self.window.take().expect("a window is open");

@@ -57,13 +57,15 @@ impl Asymmetry {
             calls_left: MAX_CALLS,
         };
         let Some(starts) = search.starts() else { return Asymmetry::Unproved };
-        let (mut found, mut max_steps) = (Asymmetry::Unproved, MAX_STEPS);
+        let mut found = Asymmetry::Unproved;
+        let mut max_steps = MAX_STEPS;
         for swap in swaps.iter().cycle() {
             if search.consume_call().is_none() {
                 break;
             }
             if let Some((steps, evidence)) = search.random_run(&starts, &swap.nodes, max_steps) {
-                (found, max_steps) = (Asymmetry::Differs(evidence), steps - 1);
+                found = Asymmetry::Differs(evidence);
+                max_steps = steps - 1;
                 search.calls_left = search.calls_left.min(CALLS_TO_SHORTEN);
             }
         }
@@ -128,7 +130,8 @@ impl MirrorSearch<'_> {
     /// Calls a handler with every combination of choices. Returns `None` if that is not possible:
     /// the budget is spent, or the handler samples, so that its alternatives are unknown.
     fn with_all_choices<T>(&mut self, mut call: impl FnMut(&mut AnyOutbox) -> T) -> Option<Vec<T>> {
-        let (mut results, mut next) = (Vec::new(), Some(Vec::new()));
+        let mut results = Vec::new();
+        let mut next = Some(Vec::new());
         while let Some(script) = next {
             self.consume_call()?;
             self.out.choices.chooser = Chooser::Script(script);
@@ -180,7 +183,7 @@ impl MirrorSearch<'_> {
         let scenario = self.scenario;
         let mut state = self.choose(starts.iter().collect())?.clone();
         let mut mirrors: BTreeSet<AnyWorld> =
-            collect_by_insert(starts.iter().map(|it| it.world.clone()));
+            collect_by_insert(starts.iter().map(|start| start.world.clone()));
         let mut run = Vec::new();
         while run.len() < max_steps && mirrors.len() <= MAX_MIRRORS {
             let mut steps = state.acts(scenario, &mut BTreeSet::new());
@@ -192,7 +195,9 @@ impl MirrorSearch<'_> {
             for mirror in std::mem::take(&mut mirrors) {
                 for image in images(scenario, &mirror, &step, permutation) {
                     let results = self.results(&mirror, &image)?.into_iter();
-                    mirrors.extend(results.filter(|it| it.1 == expected).map(|(.., world)| world));
+                    mirrors.extend(
+                        results.filter(|result| result.1 == expected).map(|(.., world)| world),
+                    );
                 }
             }
             if let Ok(Some(usage)) = state.ledger.after(scenario, &step) {
@@ -242,14 +247,15 @@ fn images(
             let from = NodeId(permutation[from.index()]);
             let mailbox = mirror.mail[me.index()].deliverable(scenario.links);
             mailbox
-                .filter(|it| {
-                    it.from == from && node.can_receive(&scenario.protocol, me, from, &it.message)
+                .filter(|envelope| {
+                    envelope.from == from
+                        && node.can_receive(&scenario.protocol, me, from, &envelope.message)
                 })
-                .map(|it| AnyAct::Deliver { from, message: it.message.clone() })
+                .map(|envelope| AnyAct::Deliver { from, message: envelope.message.clone() })
                 .collect()
         }
         AnyAct::Timeout(_) => {
-            node.timers.iter().map(|(it, _)| AnyAct::Timeout(it.clone())).collect()
+            node.timers.iter().map(|(timer, _)| AnyAct::Timeout(timer.clone())).collect()
         }
         AnyAct::Input { .. } => {
             let inputs = scenario.lanes.iter().flat_map(|script| &script.inputs);

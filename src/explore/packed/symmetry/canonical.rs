@@ -140,7 +140,9 @@ impl CanonicalForms {
                 continue;
             };
             if ids < min {
-                (min, best, ties) = (ids, renaming, 0);
+                min = ids;
+                best = renaming;
+                ties = 0;
             }
             ties += usize::from(ids == min);
         }
@@ -156,7 +158,8 @@ impl CanonicalForms {
         renaming: u16,
         misses: &mut Misses,
     ) -> Option<Ids> {
-        let (nodes, mut ids) = (self.nodes.len(), [0; MAX_NODES + 2]);
+        let nodes = self.nodes.len();
+        let mut ids = [0; MAX_NODES + 2];
         let mut complete = true;
         for node in 0..nodes {
             let slot = key.field(layout.field(node));
@@ -225,8 +228,9 @@ impl CanonicalForms {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        let bytes =
-            |it: &SlotImages| it.kinds.capacity() * 8 + it.images.bytes() + it.mailboxes.bytes();
+        let bytes = |node: &SlotImages| {
+            node.kinds.capacity() * 8 + node.images.bytes() + node.mailboxes.bytes()
+        };
         self.nodes.iter().map(bytes).sum::<usize>() + self.usages.bytes() + self.monitors.bytes()
     }
 }

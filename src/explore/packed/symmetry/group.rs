@@ -40,7 +40,8 @@ pub(crate) struct Group {
 impl Group {
     /// Returns the group that `swaps` generate, or `None` if it exceeds [`MAX_RENAMINGS`].
     pub(crate) fn generate(swaps: &[Renaming], scenario: &AnyScenario) -> Option<Group> {
-        let (nodes, scripts) = (scenario.nodes as u8, scenario.lanes.len() as u8);
+        let nodes = scenario.nodes as u8;
+        let scripts = scenario.lanes.len() as u8;
         let mut renamings = Interned::default();
         renamings.add(Renaming { nodes: (0..nodes).collect(), clients: (0..scripts).collect() });
         let mut next = 0;
@@ -54,7 +55,8 @@ impl Group {
                 return None;
             }
         }
-        let index_of = |it: &Renaming| renamings.find(it).expect("it is one of them") as u16;
+        let index_of =
+            |renaming: &Renaming| renamings.find(renaming).expect("it is one of them") as u16;
         let pairs =
             renamings.iter().flat_map(|one| renamings.iter().map(move |other| (one, other)));
         let products: Vec<u16> = pairs.map(|(one, other)| index_of(&one.compose(other))).collect();
@@ -84,14 +86,16 @@ impl Group {
 
     /// Returns the sets of symmetric nodes.
     pub(crate) fn symmetric_nodes(&self) -> Vec<Vec<usize>> {
-        nontrivial_orbits(self.renamings().map(|it| &it.nodes[..]))
+        nontrivial_orbits(self.renamings().map(|renaming| &renaming.nodes[..]))
     }
 
     /// Returns the sets of clients that are symmetric even if no node is renamed.
     pub(crate) fn symmetric_clients(&self) -> Vec<Vec<usize>> {
         let identity = &self.renaming(0).nodes;
         nontrivial_orbits(
-            self.renamings().filter(|it| it.nodes == *identity).map(|it| &it.clients[..]),
+            self.renamings()
+                .filter(|renaming| renaming.nodes == *identity)
+                .map(|renaming| &renaming.clients[..]),
         )
     }
 
@@ -139,7 +143,8 @@ pub(crate) fn swaps(scenario: &AnyScenario) -> Vec<Renaming> {
         Some(Renaming { nodes, clients: scripts })
     });
     let clients = pairs(scenario.lanes.len()).filter_map(|(one, other)| {
-        let (nodes, scripts) = ((0..scenario.nodes as u8).collect(), &scenario.lanes);
+        let nodes = (0..scenario.nodes as u8).collect();
+        let scripts = &scenario.lanes;
         let targets = |client: usize| scripts[client].inputs.iter().map(|(to, _)| to);
         let scripts = exchanged(scripts.len(), one, other);
         targets(one).eq(targets(other)).then_some(Renaming { nodes, clients: scripts })
@@ -189,8 +194,9 @@ fn client_permutation(scenario: &AnyScenario, permutation: &[u8]) -> Option<Vec<
         for client in 0..scripts.len() {
             let is_open = |other: &usize| partner[*other].is_none();
             let open = is_open(&client).then(|| (client..scripts.len()).filter(is_open));
-            let other =
-                open.and_then(|mut it| it.find(|it| scripts_match(client, *it, match_inputs)));
+            let other = open.and_then(|mut open| {
+                open.find(|other| scripts_match(client, *other, match_inputs))
+            });
             if let Some(other) = other {
                 (partner[client], partner[other]) = (Some(other), Some(client));
             }

@@ -70,10 +70,10 @@ impl Values<'_> {
         let (Some(value_images), Some(slot_images)) = (&self.images, &mut tables.symmetry) else {
             return Ok(());
         };
-        let (scenario, mut nodes) = (self.scenario, Vec::new());
+        let scenario = self.scenario;
+        let mut nodes = Vec::new();
         let parts = self.nodes.iter_mut().zip(&mut tables.nodes).zip(&mut slot_images.nodes);
         for (node_index, ((values, table), slot_images)) in parts.enumerate() {
-            let (images, described) = (Vec::new(), IndexSet::default());
             nodes.push(NodeImages {
                 scenario,
                 value_images,
@@ -81,8 +81,8 @@ impl Values<'_> {
                 values,
                 table,
                 slot_images,
-                images,
-                described,
+                images: Vec::new(),
+                described: IndexSet::default(),
             });
         }
         let threads_for = |slots: usize| threads.for_items(slots, PARALLEL_THRESHOLD);
@@ -94,9 +94,11 @@ impl Values<'_> {
                 Some(list) => node.describe_images(lists[list]),
             }
         });
-        let images: Vec<_> = nodes.iter_mut().map(|it| std::mem::take(&mut it.images)).collect();
+        let images: Vec<_> =
+            nodes.iter_mut().map(|node| std::mem::take(&mut node.images)).collect();
         let threads = threads.min(threads_for(images.iter().map(Vec::len).sum()));
-        let parts: Vec<&[SlotImage]> = images.iter().flat_map(|it| it.chunks(1 << 11)).collect();
+        let parts: Vec<&[SlotImage]> =
+            images.iter().flat_map(|images| images.chunks(1 << 11)).collect();
         parallel::round_robin("images", threads, &mut nodes, parts.len(), &|part, node| {
             node.intern_images(parts[part]);
         });
@@ -178,7 +180,8 @@ impl NodeImages<'_> {
                 });
             let to = group.node(renaming, node);
             let local = locals.image(group, node, local, renaming);
-            let (kind, ids) = (self.slot_images.kinds[slot as usize], OnceLock::new());
+            let kind = self.slot_images.kinds[slot as usize];
+            let ids = OnceLock::new();
             self.images.push(SlotImage { slot, renaming, kind, to, local, mailbox, ids });
         }
     }

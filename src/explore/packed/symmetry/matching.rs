@@ -58,10 +58,10 @@ pub(super) fn mentions_node(value: &dyn Debug) -> bool {
 pub(super) fn timer_image(timer: &Value, permutation: &[u8], other: &AnyNode) -> Option<usize> {
     let mut timers = other.timers.iter().map(|(timer, _)| timer);
     if !mentions_node(timer) {
-        return timers.position(|it| it == timer);
+        return timers.position(|other| other == timer);
     }
     let renamed = renamed_text(timer, permutation);
-    timers.position(|it| renamed_text(it, &[]) == renamed)
+    timers.position(|other| renamed_text(other, &[]) == renamed)
 }
 
 /// Returns whether the timers of `one` correspond one to one to those of `other`, with the same
@@ -124,11 +124,11 @@ impl Values<'_> {
             self.calls[index].results[first as usize..][..count as usize].iter()
         };
         let sent_to = |renaming| {
-            results(renaming).map(|it| receivers(it, inverse(renaming))).collect::<Vec<_>>()
+            results(renaming).map(|result| receivers(result, inverse(renaming))).collect::<Vec<_>>()
         };
         let texts = |renaming: usize| -> Vec<String> {
             results(renaming)
-                .map(|it| self.result_text(calls[renaming].0, it, inverse(renaming)))
+                .map(|result| self.result_text(calls[renaming].0, result, inverse(renaming)))
                 .collect()
         };
         let own_receivers = sent_to(0);
@@ -148,7 +148,7 @@ impl Values<'_> {
     fn result_text(&self, index: usize, result: &HandlerResult, permutation: &[u8]) -> String {
         let node = self.nodes[index].local(result.local);
         let mut parts: Vec<String> =
-            node.timers.iter().map(|it| renamed_text(it, permutation)).collect();
+            node.timers.iter().map(|timer| renamed_text(timer, permutation)).collect();
         for &(to, id) in &result.sent {
             let message = &self.nodes[to as usize].envelope(id).message;
             parts.push(renamed_text(&(NodeId::at(to as usize), message), permutation));

@@ -112,10 +112,11 @@ pub(super) fn explore_declared_symmetry(
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
     let named = scenario.nodes_named(&limits.alike)?;
-    let is_fixed =
-        |it: &Renaming, node: NodeId| usize::from(it.nodes[node.index()]) == node.index();
+    let is_fixed = |renaming: &Renaming, node: NodeId| {
+        usize::from(renaming.nodes[node.index()]) == node.index()
+    };
     let is_declared =
-        |it: &Renaming| named.iter().filter(|node| !is_fixed(it, **node)).count() == 2;
+        |renaming: &Renaming| named.iter().filter(|node| !is_fixed(renaming, **node)).count() == 2;
     let exchanges: Vec<Renaming> = swaps(scenario).into_iter().filter(is_declared).collect();
     let why = match symmetry_obstacle(scenario, limits) {
         Some(why) => Some(why),
@@ -233,7 +234,8 @@ fn detect_symmetries(
         _ => "the scenario treats each node differently".to_string(),
     };
     let probe_limits = Limits { states: Some(probe), spill: None, ..limits.for_auxiliary_search() };
-    let (mut found, mut known) = (Vec::new(), Group::generate(&[], scenario));
+    let mut found = Vec::new();
+    let mut known = Group::generate(&[], scenario);
     for swap in swaps(scenario) {
         if known.as_ref().is_some_and(|known| known.contains(&swap)) {
             continue;
@@ -241,7 +243,10 @@ fn detect_symmetries(
         let extended = [&found[..], std::slice::from_ref(&swap)].concat();
         let Some(larger) = Group::generate(&extended, scenario) else { continue };
         match explore_with(scenario, &probe_limits, &mut NoObserver, &[swap]) {
-            Ok(_) => (found, known) = (extended, Some(larger)),
+            Ok(_) => {
+                found = extended;
+                known = Some(larger);
+            }
             Err(error) => reason = error,
         }
     }
@@ -258,7 +263,7 @@ fn explore_with(
     observer: &mut dyn Observer,
     swaps: &[Renaming],
 ) -> Result<Exploration, String> {
-    let swaps = swaps.iter().map(|it| [it.nodes.clone(), it.clients.clone()]).collect();
+    let swaps = swaps.iter().map(|swap| [swap.nodes.clone(), swap.clients.clone()]).collect();
     let limits = Limits { interchangeable: swaps, ..limits.clone() };
     explore_via_waypoints::<Packed<'_>>(scenario, &limits, observer)
         .map_err(|reason| scenario.with_node_names(&reason))

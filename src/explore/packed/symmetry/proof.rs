@@ -65,7 +65,8 @@ impl Values<'_> {
         group: Group,
         ids: &[u32],
     ) -> Result<(), String> {
-        let (group, nodes) = (Arc::new(group), self.nodes.len());
+        let group = Arc::new(group);
+        let nodes = self.nodes.len();
         let mut forms = CanonicalForms::new(Arc::clone(&group), nodes);
         let mut value_images = ValueImages {
             group: Arc::clone(&group),
@@ -109,8 +110,9 @@ impl Values<'_> {
                     renamed.map(|(_, envelope)| envelope).nth(before)
                 };
                 let images: Option<Vec<u32>> = group.renamings().map(image).collect();
-                let consistent = images
-                    .is_some_and(|it| value_images.envelopes.learn(&group, node, &it).is_ok());
+                let consistent = images.is_some_and(|images| {
+                    value_images.envelopes.learn(&group, node, &images).is_ok()
+                });
                 if !consistent {
                     return Err(format!("the initial messages to n{node} are not symmetric"));
                 }
@@ -252,8 +254,9 @@ impl Values<'_> {
         }
         let partners = (count > 1).then(|| self.pair_results(&group, &first_results, count));
         for nth in 0..count {
-            let partner =
-                |renaming: usize| partners.as_ref().map_or(nth, |it| it[renaming][nth as usize]);
+            let partner = |renaming: usize| {
+                partners.as_ref().map_or(nth, |partners| partners[renaming][nth as usize])
+            };
             let results = first_results.iter().enumerate();
             let results: Vec<_> =
                 results.map(|(renaming, (to, first))| (*to, first + partner(renaming))).collect();
@@ -324,7 +327,8 @@ impl Values<'_> {
             let all: Vec<Vec<u32>> =
                 (0..group.len()).map(|renaming| sent(renaming).collect()).collect();
             envelopes.extend(
-                (0..count).map(|position| (to, all.iter().map(|it| it[position]).collect())),
+                (0..count)
+                    .map(|position| (to, all.iter().map(|images| images[position]).collect())),
             );
         }
         let value_images = self.images.as_mut().expect("symmetry reduction is in use");
@@ -367,7 +371,8 @@ impl Values<'_> {
     ) -> Result<(), String> {
         let group = &self.value_images().group;
         let after = |pair: &(u32, u32)| tables.observations.get(pair.0, pair.1);
-        let images: Vec<u32> = pairs.iter().map(|it| after(it).expect("it is cached")).collect();
+        let images: Vec<u32> =
+            pairs.iter().map(|pair| after(pair).expect("it is cached")).collect();
         let is_violated = |image: u32| tables.violated[image as usize];
         let other = images.iter().position(|image| is_violated(*image) != is_violated(images[0]));
         let learned = forms_of(tables).monitors.learn(group, 0, &images);
@@ -451,7 +456,8 @@ impl Values<'_> {
     pub(crate) fn check_ignores_symmetric(&mut self) -> Result<(), String> {
         let Some(ValueImages { group, envelopes, .. }) = &self.images else { return Ok(()) };
         let ignores = |node: usize, local: u32, envelope: u32| {
-            let (node_data, protocol) = (&self.nodes[node], &self.scenario.protocol);
+            let node_data = &self.nodes[node];
+            let protocol = &self.scenario.protocol;
             let envelope = node_data.envelope(envelope);
             let state = &node_data.local(local).state;
             protocol.ignores(NodeId::at(node), state, envelope.from, &envelope.message)
@@ -459,7 +465,7 @@ impl Values<'_> {
         let mut discarded = Vec::new();
         for (node, node_data) in self.nodes.iter().enumerate() {
             // A message that was already obsolete in the initial state has no images.
-            for &envelope in node_data.discarded.iter().filter(|it| envelopes.contains(node, **it))
+            for &envelope in node_data.discarded.iter().filter(|id| envelopes.contains(node, **id))
             {
                 let image = |renaming: u16| envelopes.image(group, node, envelope, renaming);
                 for local in 0..node_data.locals.len() as u32 {
@@ -501,7 +507,7 @@ impl Values<'_> {
             let image = self.renamed_state(ids, renaming);
             let (others, other_reached) = self.evaluate(&image, group.node(renaming, node), goals);
             let names = |found: &[Violation]| {
-                collect_by_insert(found.iter().map(|it| it.invariant.clone()))
+                collect_by_insert(found.iter().map(|violation| violation.invariant.clone()))
             };
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =
                 (names(violated), names(&others));
@@ -581,7 +587,8 @@ impl Values<'_> {
         else {
             return original;
         };
-        let (node, to) = (step.node, group.node(step.by, step.node));
+        let node = step.node;
+        let to = group.node(step.by, step.node);
         let kind = ActionKind::from_code(step.action);
         if let ActionKind::Message(fate, envelope) = kind
             && kind.is_link_fault()

@@ -42,7 +42,8 @@ impl Values<'_> {
     ) -> Result<(), String> {
         let Some(value_images) = &self.images else { return Ok(()) };
         let group = &*value_images.group;
-        let (nodes, envelopes) = (Orbits::global(), Orbits::global());
+        let nodes = Orbits::global();
+        let envelopes = Orbits::global();
         let mut proof = RecoveryImages { group, parts: recovery.parts(), nodes, envelopes };
         self.copy_images(&mut proof)?;
         proof.check_queries()?;
@@ -72,22 +73,22 @@ impl Values<'_> {
         let group = &*value_images.group;
         for (index, node_data) in self.nodes.iter().enumerate() {
             for local in (0..node_data.locals.len() as u32)
-                .filter(|it| value_images.locals.contains(index, *it))
+                .filter(|local| value_images.locals.contains(index, *local))
             {
-                let images = proof.map_renamings(|it, renaming| {
+                let images = proof.map_renamings(|proof, renaming| {
                     let to = group.node(renaming, index);
                     let local = value_images.locals.image(group, index, local, renaming);
-                    it.parts.intern_node(NodeId::at(to), self.nodes[to].local(local))
+                    proof.parts.intern_node(NodeId::at(to), self.nodes[to].local(local))
                 });
                 proof.learn_nodes(&images)?;
             }
             for envelope in (0..node_data.envelopes.len() as u32)
-                .filter(|it| value_images.envelopes.contains(index, *it))
+                .filter(|id| value_images.envelopes.contains(index, *id))
             {
-                let images = proof.map_renamings(|it, renaming| {
+                let images = proof.map_renamings(|proof, renaming| {
                     let to = group.node(renaming, index);
                     let envelope = value_images.envelopes.image(group, index, envelope, renaming);
-                    it.parts.intern_message(NodeId::at(to), self.nodes[to].envelope(envelope))
+                    proof.parts.intern_message(NodeId::at(to), self.nodes[to].envelope(envelope))
                 });
                 proof.learn_envelopes(&images)?;
             }
@@ -160,15 +161,17 @@ impl RecoveryImages<'_, '_> {
                     _ if !is_known => deferred.push(query),
                     RecoveryQuery::Handler(node, action) => self.call(node, action)?,
                     RecoveryQuery::TermShift(PartId::Node(node), change) => {
-                        let images = self.map_renamings(|it, renaming| {
-                            it.parts.shifted(PartId::Node(it.node(node, renaming)), &change)
+                        let images = self.map_renamings(|proof, renaming| {
+                            proof.parts.shifted(PartId::Node(proof.node(node, renaming)), &change)
                         });
                         self.learn_nodes(&images)?;
                     }
                     RecoveryQuery::TermShift(PartId::Message(envelope), change) => {
-                        let images = self.map_renamings(|it, renaming| {
-                            it.parts
-                                .shifted(PartId::Message(it.envelope(envelope, renaming)), &change)
+                        let images = self.map_renamings(|proof, renaming| {
+                            proof.parts.shifted(
+                                PartId::Message(proof.envelope(envelope, renaming)),
+                                &change,
+                            )
                         });
                         self.learn_envelopes(&images)?;
                     }
@@ -182,16 +185,18 @@ impl RecoveryImages<'_, '_> {
             pending = deferred;
         }
         for (node, envelope) in self.parts.waiting() {
-            let defers = |it: &mut Self, renaming| {
-                it.parts.defers(it.node(node, renaming), it.envelope(envelope, renaming))
+            let defers = |proof: &mut Self, renaming| {
+                proof.parts.defers(proof.node(node, renaming), proof.envelope(envelope, renaming))
             };
             if self.map_renamings(defers).contains(&false) {
                 return Err("only one node defers a message after faults stop".to_string());
             }
         }
         for (node, envelope) in self.parts.flushed() {
-            let ignores = |it: &mut Self, renaming| {
-                it.parts.is_flushed(it.node(node, renaming), it.envelope(envelope, renaming))
+            let ignores = |proof: &mut Self, renaming| {
+                proof
+                    .parts
+                    .is_flushed(proof.node(node, renaming), proof.envelope(envelope, renaming))
             };
             if self.map_renamings(ignores).contains(&false) {
                 return Err("only one node ignores a message after faults stop".to_string());
@@ -239,10 +244,10 @@ impl RecoveryImages<'_, '_> {
                 outcome.messages.iter().map(|envelope| self.parts.receiver(*envelope)).collect();
             for (position, to) in receivers.iter().enumerate() {
                 let before = receivers[..position].iter().filter(|other| *other == to).count();
-                let sent = self.map_renamings(|it, renaming| {
-                    let to = NodeId::at(it.group.node(renaming, to.index()));
+                let sent = self.map_renamings(|proof, renaming| {
+                    let to = NodeId::at(proof.group.node(renaming, to.index()));
                     let envelopes = results[usize::from(renaming)][nth].messages.iter().copied();
-                    envelopes.filter(|envelope| it.parts.receiver(*envelope) == to).nth(before)
+                    envelopes.filter(|envelope| proof.parts.receiver(*envelope) == to).nth(before)
                 });
                 let sent: Option<Vec<u32>> = sent.into_iter().collect();
                 self.learn_envelopes(

@@ -64,7 +64,8 @@ impl<S: Specification> Specification for Guarded<S> {
     }
 
     fn observes(request: &Self::Operation, output: &Self::Output) -> bool {
-        Self::reads_only(request) || output.as_ref().is_none_or(|it| S::observes(&request.0, it))
+        Self::reads_only(request)
+            || output.as_ref().is_none_or(|output| S::observes(&request.0, output))
     }
 
     fn related((one, _): &Self::Operation, (other, _): &Self::Operation) -> bool {

@@ -245,7 +245,9 @@ fn fingerprint<S: Specification>(
     mut generate: impl FnMut(&mut Rng, usize) -> S::Operation,
     alter: impl Fn(&S::Output) -> Option<S::Output>,
 ) -> (usize, u64, u64) {
-    let (mut holding, mut states, mut orders) = (0, 0, 0);
+    let mut holding = 0;
+    let mut states = 0;
+    let mut orders = 0;
     let mut mix = |number: usize| orders = (orders ^ number as u64).wrapping_mul(0x100_0000_01b3);
     for seed in 0..500 {
         let processes = 2 + seed % 5;

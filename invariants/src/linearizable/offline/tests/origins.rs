@@ -56,7 +56,8 @@ fn compare_random<S: Specification>(
     let mut decided = Decided::default();
     for seed in 0..1_500 {
         let mut rng = Rng(seed);
-        let (operations, processes) = (3 + rng.below(10), 2 + rng.below(4) as u64);
+        let operations = 3 + rng.below(10);
+        let processes = 2 + rng.below(4) as u64;
         let workload = Workload { operations, processes, lost: rng.below(8), seed };
         let mut history = workload.history(initial, &generate);
         for _ in 0..rng.below(3) {
