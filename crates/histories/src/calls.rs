@@ -10,7 +10,10 @@ use super::function::Function;
 use super::record::{Process, Record, Records, Slot, Type, Unchecked};
 use super::{ParseError, Position};
 
-pub(crate) use drains::Turn;
+pub(crate) use drains::DrainStep;
+
+/// The number of records after which their memory is released.
+const RELEASE_INTERVAL: usize = 1 << 16;
 
 /// The outcome of an operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -41,8 +44,28 @@ pub(crate) struct Call {
     pub(crate) outcome: Completion,
     /// Why the answer, if it has one, cannot be checked.
     pub(crate) unchecked: Option<Unchecked>,
-    /// The place of a dequeue within a drain.
-    pub(crate) drain_step: Option<Turn>,
+    /// The position of a dequeue within a drain.
+    pub(crate) drain_step: Option<DrainStep>,
+}
+
+impl Call {
+    /// Returns the value with which the operation succeeded.
+    pub(crate) fn response(&self) -> Option<&Datum> {
+        match &self.outcome {
+            Completion::Ok(value) => value.as_ref(),
+            _ => None,
+        }
+    }
+
+    /// Returns an error at the invocation.
+    pub(crate) fn request_error(&self, message: impl Into<String>) -> ParseError {
+        ParseError::at(self.invoked_at, message)
+    }
+
+    /// Returns an error at the completion.
+    pub(crate) fn response_error(&self, message: impl Into<String>) -> ParseError {
+        ParseError::at(self.completed_at.unwrap_or(self.invoked_at), message)
+    }
 }
 
 /// The operations that have not ended, by number.
@@ -84,7 +107,7 @@ impl Calls {
         let mut rest = records.records;
         rest.reverse();
         while let Some(record) = rest.pop() {
-            if rest.len().is_multiple_of(1 << 16) {
+            if rest.len().is_multiple_of(RELEASE_INTERVAL) {
                 rest.shrink_to_fit();
             }
             match record.kind {
@@ -107,14 +130,14 @@ impl Calls {
     ) -> Result<(), ParseError> {
         if let Some(&other) = open.get(&(record.process.clone(), record.slot)) {
             let line = self.calls[other].invoked_at.line;
-            return Err(ParseError::at(
+            return err_at!(
                 record.position,
-                format!(
-                    "process {} begins {} while its {} of line {line} has not ended; end that with \
-                     ok, fail or info, or give each client a process of its own",
-                    record.process, record.f, self.calls[other].f
-                ),
-            ));
+                "process {} begins {} while its {} of line {line} has not ended; end that with \
+                 ok, fail or info, or give each client a process of its own",
+                record.process,
+                record.f,
+                self.calls[other].f
+            );
         }
         let (key, value) = split_key(&record, keys)?;
         if record.function == Function::Write && value.is_none() {
@@ -195,14 +218,11 @@ impl Calls {
                     )?,
                 };
                 if key.is_some() && key != call.key {
-                    let (one, other) = (call.key.as_ref(), key.as_ref());
-                    let name = |key: Option<&Datum>| key.map_or(String::new(), Datum::to_string);
+                    let [first, last] = [&call.key, &key]
+                        .map(|key| key.as_ref().map_or(String::new(), Datum::to_string));
                     return error(format!(
-                        "the {} of process {} begins with key {} and ends with key {}",
-                        call.f,
-                        call.process,
-                        name(one),
-                        name(other)
+                        "the {} of process {} begins with key {first} and ends with key {last}",
+                        call.f, call.process
                     ));
                 }
                 self.events.push(number);
@@ -236,25 +256,20 @@ fn key_format(records: &[Record], keyed: Option<bool>) -> Result<KeyFormat, Pars
             (Function::Cas, Some((_, value))) => value.pair().is_some(),
             (_, Some((_, value))) => value == Datum::Nil || keyed == Some(true),
         };
-        !invokes.is_empty()
-            && invokes
-                .iter()
-                .all(|record| pair_of(record).is_some_and(|(key, _)| key != Datum::Nil))
-            && invokes.iter().any(is_unambiguous)
-            && invokes
-                .iter()
-                .all(|record| record.function != Function::Cas || is_unambiguous(record))
+        let has_key = |record: &&Record| {
+            pair_of(record).is_some_and(|(key, _)| key != Datum::Nil)
+                && (record.function != Function::Cas || is_unambiguous(record))
+        };
+        invokes.iter().all(has_key) && invokes.iter().any(is_unambiguous)
     };
     let keys = match (with_key, without_key) {
         (Some(with_key), Some(without_key)) => {
-            return Err(ParseError::at(
+            return err_at!(
                 without_key.position,
-                format!(
-                    "this operation has no `key`, and that of line {} has one; expected a key \
-                     with every invoke or with none",
-                    with_key.position.line
-                ),
-            ));
+                "this operation has no `key`, and that of line {} has one; expected a key \
+                 with every invoke or with none",
+                with_key.position.line
+            );
         }
         (Some(_), None) => KeyFormat::Field,
         (None, _) if tuples() => KeyFormat::Tuples,
@@ -267,15 +282,15 @@ fn key_format(records: &[Record], keyed: Option<bool>) -> Result<KeyFormat, Pars
         return Err(ParseError::at(other.position, message));
     }
     match (keyed, keys, invokes.first()) {
-        (Some(true), KeyFormat::None, Some(first)) => Err(ParseError::at(
+        (Some(true), KeyFormat::None, Some(first)) => err_at!(
             first.position,
             "expected a key: write it as \"key\", or as the first of two values ([key value], as \
-             jepsen.independent does), or ask for one object with --as register",
-        )),
-        (Some(false), KeyFormat::Field | KeyFormat::Tuples, Some(first)) => Err(ParseError::at(
+             jepsen.independent does), or ask for one object with --as register"
+        ),
+        (Some(false), KeyFormat::Field | KeyFormat::Tuples, Some(first)) => err_at!(
             first.position,
-            "expected one register, and the operations have keys; ask for --as key-value",
-        )),
+            "expected one register, and the operations have keys; ask for --as key-value"
+        ),
         _ => Ok(keys),
     }
 }
@@ -292,13 +307,11 @@ fn split_key(
             Some((key, value)) => Ok((Some(key), Some(value))),
             None => {
                 let found = record.value.as_ref().map_or("nothing".to_string(), Datum::to_string);
-                Err(ParseError::at(
+                err_at!(
                     record.position,
-                    format!(
-                        "expected [key value] as in the other operations, found {found}; \
-                         write the key, too"
-                    ),
-                ))
+                    "expected [key value] as in the other operations, found {found}; \
+                     write the key, too"
+                )
             }
         },
     }

@@ -27,10 +27,7 @@ impl<'a> Reader<'a> {
     pub(super) fn value(&mut self) -> Result<Option<(Position, Datum)>, ParseError> {
         self.skip_whitespace()?;
         let position = self.position;
-        match self.peek() {
-            None => Ok(None),
-            Some(_) => Ok(Some((position, self.datum()?))),
-        }
+        self.peek().map(|_| Ok((position, self.datum()?))).transpose()
     }
 
     /// Returns the text that has not been read.
@@ -53,16 +50,21 @@ impl<'a> Reader<'a> {
     /// Consumes `end` and returns `true` if the list ends here.
     pub(super) fn exit_list(&mut self, end: char) -> Result<bool, ParseError> {
         self.skip_whitespace()?;
-        match self.peek() {
-            None => Err(self.unexpected_eof("the list", end)),
-            Some(ch) => {
-                let ends = ch == end;
-                if ends {
-                    self.next();
-                }
-                Ok(ends)
-            }
+        if self.peek().is_none() {
+            return Err(self.unexpected_eof(format_args!("`{end}` at the end of the list")));
         }
+        Ok(self.eat(end))
+    }
+
+    /// Consumes the next character if it is `expected`.
+    fn eat(&mut self, expected: char) -> bool {
+        self.peek() == Some(expected) && self.next().is_some()
+    }
+
+    /// Returns whether the collection that began at `start` continues, or else consumes `end`.
+    fn has_element(&mut self, start: Position, end: char) -> Result<bool, ParseError> {
+        self.skip_whitespace()?;
+        self.peek().map(|_| !self.eat(end)).ok_or_else(|| unclosed(start, end))
     }
 
     fn peek(&self) -> Option<char> {
@@ -92,8 +94,7 @@ impl<'a> Reader<'a> {
                 Some(ch) if ch.is_whitespace() || ch == ',' => self.skip(1),
                 Some(';') => while self.next().is_some_and(|ch| !matches!(ch, '\n' | '\r')) {},
                 Some('#') if self.rest.starts_with("#_") => {
-                    self.next();
-                    self.next();
+                    self.skip(2);
                     self.nested("a value after `#_`")?;
                 }
                 Some(_) | None => return Ok(()),
@@ -110,10 +111,7 @@ impl<'a> Reader<'a> {
         self.depth += 1;
         self.skip_whitespace()?;
         if self.peek().is_none() {
-            return Err(ParseError::at(
-                self.position,
-                format!("expected {expected}, and the text ends; is the file cut off?"),
-            ));
+            return Err(self.unexpected_eof(expected));
         }
         let datum = self.datum();
         self.depth -= 1;
@@ -123,18 +121,15 @@ impl<'a> Reader<'a> {
     fn datum(&mut self) -> Result<Datum, ParseError> {
         let position = self.position;
         match self.peek().expect("there is something") {
-            '[' => self.list(']'),
-            '(' => self.list(')'),
+            '[' => self.list(']').map(Datum::List),
+            '(' => self.list(')').map(Datum::List),
             '{' => self.map(),
             '"' => self.text(),
             '\\' => self.character(),
             '#' => {
                 self.next();
                 match self.peek() {
-                    Some('{') => self.list('}').map(|set| match set {
-                        Datum::List(values) => Datum::set(values),
-                        other => other,
-                    }),
+                    Some('{') => self.list('}').map(Datum::set),
                     Some(':') => self.namespaced(),
                     Some(ch) if ch.is_alphabetic() => {
                         let tag = self.token();
@@ -145,70 +140,52 @@ impl<'a> Reader<'a> {
                         self.next();
                         Ok(Datum::Number(format!("##{}", self.token())))
                     }
-                    Some(_) | None => Err(ParseError::at(
-                        position,
-                        "expected a tag or a set after `#`; see edn-format.org",
-                    )),
+                    Some(_) | None => {
+                        err_at!(position, "expected a tag or a set after `#`; see edn-format.org")
+                    }
                 }
             }
-            ch @ (']' | ')' | '}') => Err(ParseError::at(
+            ch @ (']' | ')' | '}') => err_at!(
                 position,
-                format!("expected a value, found `{ch}`, which closes nothing; take it out"),
-            )),
+                "expected a value, found `{ch}`, which closes nothing; take it out"
+            ),
             _ => self.atom(),
         }
     }
 
-    fn list(&mut self, end: char) -> Result<Datum, ParseError> {
+    fn list(&mut self, end: char) -> Result<Vec<Datum>, ParseError> {
         let position = self.position;
         self.next();
         let mut values = Vec::new();
-        loop {
-            self.skip_whitespace()?;
-            match self.peek() {
-                None => return Err(unclosed(position, end)),
-                Some(ch) if ch == end => {
-                    self.next();
-                    return Ok(Datum::List(values));
-                }
-                Some(_) => values.push(self.nested("a value")?),
-            }
+        while self.has_element(position, end)? {
+            values.push(self.nested("a value")?);
         }
+        Ok(values)
     }
 
     fn map(&mut self) -> Result<Datum, ParseError> {
         let position = self.position;
         self.next();
         let mut fields: Vec<(Datum, Position, Datum)> = Vec::with_capacity(8);
-        loop {
-            self.skip_whitespace()?;
+        while self.has_element(position, '}')? {
             let key_position = self.position;
-            match self.peek() {
-                None => return Err(unclosed(position, '}')),
-                Some('}') => {
-                    self.next();
-                    fields.sort();
-                    if let Some(pair) = fields.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-                        let (key, position, _) = &pair[1];
-                        let message = format!("the key {key} appears twice; keep one");
-                        return Err(ParseError::at(*position, message));
-                    }
-                    let fields = fields.into_iter().map(|(key, _, value)| (key, value));
-                    return Ok(Datum::Map(fields.collect()));
-                }
-                Some(_) => {}
-            }
             let key = self.nested("a key")?;
             self.skip_whitespace()?;
             if self.peek() == Some('}') {
-                return Err(ParseError::at(
+                return err_at!(
                     self.position,
-                    format!("expected a value for {key}, found `}}`; a map has keys and values"),
-                ));
+                    "expected a value for {key}, found `}}`; a map has keys and values"
+                );
             }
             let value = self.nested(format_args!("a value for {key}"))?;
             fields.push((key, key_position, value));
         }
+        fields.sort();
+        if let Some(pair) = fields.windows(2).find(|pair| pair[0].0 == pair[1].0) {
+            let (key, position, _) = &pair[1];
+            return err_at!(*position, "the key {key} appears twice; keep one");
+        }
+        Ok(Datum::Map(fields.into_iter().map(|(key, _, value)| (key, value)).collect()))
     }
 
     /// A map whose keys are all of one namespace: `#:a{:b 1}` is `{:a/b 1}`.
@@ -217,7 +194,7 @@ impl<'a> Reader<'a> {
         self.skip_whitespace()?;
         let position = self.position;
         let Some('{') = self.peek() else {
-            return Err(ParseError::at(position, format!("expected a map after `#:{namespace}`")));
+            return err_at!(position, "expected a map after `#:{namespace}`");
         };
         let Datum::Map(fields) = self.map()? else { unreachable!("a map is read") };
         let key = |key: Datum| match key {
@@ -263,10 +240,7 @@ impl<'a> Reader<'a> {
                 self.skip(4);
                 Ok(ch)
             }
-            Some(ch) => Err(ParseError::at(
-                position,
-                format!("unknown escape `\\{ch}`; write `\\\\` for a backslash"),
-            )),
+            Some(ch) => err_at!(position, "unknown escape `\\{ch}`; write `\\\\` for a backslash"),
             None => Err(unclosed(position, '"')),
         }
     }
@@ -313,7 +287,7 @@ impl<'a> Reader<'a> {
             "nil" => Ok(Datum::Nil),
             "true" => Ok(Datum::Bool(true)),
             "false" => Ok(Datum::Bool(false)),
-            ":" => Err(ParseError::at(position, "expected a keyword after `:`, such as :read")),
+            ":" => err_at!(position, "expected a keyword after `:`, such as :read"),
             _ if first == Some(':') => Ok(Datum::Name(token[1..].to_string())),
             _ if digit(first) || (matches!(first, Some('-' | '+')) && digit(second)) => {
                 Ok(number(token))
@@ -322,13 +296,9 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn unexpected_eof(&self, context: &str, end: char) -> ParseError {
-        ParseError::at(
-            self.position,
-            format!(
-                "expected `{end}` at the end of {context}, and the text ends; is the file cut off?"
-            ),
-        )
+    fn unexpected_eof(&self, expected: impl fmt::Display) -> ParseError {
+        let message = format!("expected {expected}, and the text ends; is the file cut off?");
+        ParseError::at(self.position, message)
     }
 }
 

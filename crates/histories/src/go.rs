@@ -48,8 +48,7 @@ impl GoEvents {
         self.clock += 1;
         let id = get("id");
         let now = Datum::Int(self.clock);
-        let error =
-            |message| Err(ParseError::at(position, format!("the event with `Id` {id} {message}")));
+        let error = |message| err_at!(position, "the event with `Id` {id} {message}");
         match (get("kind") == Datum::Bool(true), self.open.remove(&id)) {
             (false, None) => {
                 let client = get("client-id");
@@ -85,11 +84,11 @@ impl GoEvents {
             self.add_operation(records, [position; 2], fields)?;
         }
         match self.first.filter(|_| self.added < records.records.len()) {
-            Some(position) => Err(ParseError::at(
+            Some(position) => err_at!(
                 position,
                 "events with `Kind` and `Id` have no time, so they cannot be ordered among the \
-                 other records; keep one format in a file",
-            )),
+                 other records; keep one format in a file"
+            ),
             None => Ok(()),
         }
     }

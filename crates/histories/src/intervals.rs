@@ -208,14 +208,12 @@ impl Records {
         // Beside the input such a field may be a result, but an error may be a rejection.
         let outer = field(operation, CONDITION).filter(|_| unchecked == Some(Unchecked::Error));
         let condition = input.and_then(|input| field(input, CONDITION)).or(outer);
-        if function == Function::Write
-            && condition.is_some_and(|condition| *condition != Datum::Nil)
-        {
-            let message = format!(
+        if function == Function::Write && condition.is_some_and(|value| *value != Datum::Nil) {
+            return err_at!(
+                position,
                 "the {f} has an expected version or value, and a write is unconditional; record it \
                  as a cas of [expected new] values, with \"ok\": false if it was rejected"
             );
-            return Err(ParseError::at(position, message));
         }
         let is_blank =
             output.is_none_or(is_zero) && value.is_none_or(is_zero) && !response.reports_success();

@@ -1,4 +1,4 @@
-//! Values in JSON with the places where they begin: one a line, over several lines, or in an array.
+//! Reads JSON values and their positions, from a stream of values or from one array.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -42,19 +42,12 @@ pub(super) fn for_each(
             return match rest.trim_start() {
                 "" => Ok(()),
                 _ => {
-                    Err(ParseError::at(position, "expected nothing after the array of all events"))
+                    err_at!(position, "expected nothing after the array of all events")
                 }
             };
         }
-        if rest.is_empty() {
-            return if is_array {
-                Err(ParseError::at(
-                    position,
-                    "the array has no `]` at its end; is the file cut off?",
-                ))
-            } else {
-                Ok(())
-            };
+        if is_array && rest.is_empty() {
+            return err_at!(position, "the array has no `]` at its end; is the file cut off?");
         }
         let mut values = Deserializer::from_str(rest).into_iter::<Parsed>();
         match values.next() {
@@ -86,10 +79,7 @@ pub(super) fn for_each(
                 if message == "recursion limit exceeded" {
                     return Err(ParseError::too_deep(position));
                 }
-                return Err(ParseError::at(
-                    position,
-                    format!("expected events as JSON objects: {message}"),
-                ));
+                return err_at!(position, "expected events as JSON objects: {message}");
             }
             None => return Ok(()),
         }

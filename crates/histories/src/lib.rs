@@ -22,6 +22,13 @@
 // `intervals` splits whole operations into events, `time` reads their times, and `function` knows
 // the spellings of names. `record` turns each event into a typed record, and later stages see only
 // those.
+/// Evaluates to an `Err` with a position and a formatted message.
+macro_rules! err_at {
+    ($position:expr, $($format:tt)+) => {
+        Err($crate::ParseError::at($position, format!($($format)+)))
+    };
+}
+
 pub mod calls;
 mod datum;
 mod edn;

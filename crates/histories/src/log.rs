@@ -50,10 +50,7 @@ pub(super) fn for_each(
         if words.next().is_some_and(|word| word.parse::<u64>().is_ok())
             && words.next().is_some_and(|word| TYPES.contains(&word))
         {
-            return Err(ParseError::at(
-                position,
-                "two events are in one line; put each in its own",
-            ));
+            return err_at!(position, "two events are in one line; put each in its own");
         }
         fields.push((name("error"), Datum::Text(rest.rest().trim().to_string())));
         visit(position, Datum::Map(fields))?;

@@ -192,15 +192,12 @@ const KNOWN_OPERATIONS: &str = "the known ones are read, write, cas, append and 
 /// Returns the error for an operation that `object` does not have.
 fn unknown_operation(object: Object, call: &Call) -> ParseError {
     let names: Vec<&str> = object.functions().iter().map(|function| function.name()).collect();
-    ParseError::at(
-        call.invoked_at,
-        format!(
-            "`{}` is not an operation of a {}; expected one of {}, or another --as",
-            call.f,
-            object.name(),
-            names.join(", ")
-        ),
-    )
+    call.request_error(format!(
+        "`{}` is not an operation of a {}; expected one of {}, or another --as",
+        call.f,
+        object.name(),
+        names.join(", ")
+    ))
 }
 
 // Former names.

@@ -253,12 +253,12 @@ impl Records {
         let events = || self.records.iter().filter(|record| matches!(record.slot, Slot::Shared(_)));
         let named = events().find(|record| record.is_session);
         if let Some((named, unnamed)) = named.zip(events().find(|record| !record.is_session)) {
-            let message = format!(
+            return err_at!(
+                unnamed.position,
                 "the event has no `process`, and that of line {} has one; expected a process in \
                  every event or in none",
                 named.position.line
             );
-            return Err(ParseError::at(unnamed.position, message));
         }
         if events().count() < self.records.len() {
             if let Some(untimed) = events().find(|record| record.time.is_none()) {

@@ -183,11 +183,8 @@ impl Transactions {
         }
         // No verdict depends on the order. The search is quick where it is near that of the
         // commits.
-        let mut order: Vec<(Option<i128>, usize)> = all
-            .iter()
-            .map(|events| events.as_ref().and_then(|events| events.last.time))
-            .zip(0..)
-            .collect();
+        let times = all.iter().map(|events| events.as_ref()?.last.time);
+        let mut order: Vec<(Option<i128>, usize)> = times.zip(0..).collect();
         if order.iter().all(|(time, _)| time.is_some()) {
             order.sort_unstable();
         }
@@ -207,10 +204,7 @@ impl Transactions {
         if let Some((ranks, Some("time"))) = &ranks {
             let mut latest = BTreeMap::new();
             for Events { last, span, .. } in all.iter().flatten() {
-                if latest
-                    .insert(&last.process, ranks[span.0])
-                    .is_some_and(|previous| previous > ranks[span.0])
-                {
+                if latest.insert(&last.process, ranks[span.0]) > Some(ranks[span.0]) {
                     disordered.insert(last.process.clone());
                 }
             }
@@ -278,12 +272,13 @@ impl Transactions {
         {
             accesses = invoked;
         } else if accesses.is_empty() {
-            let message = format!(
+            return err_at!(
+                last.position,
                 "process {} ends with other operations than it began with in line {}; expected the \
                  same ones, with what the reads found",
-                last.process, begun.line
+                last.process,
+                begun.line
             );
-            return Err(ParseError::at(last.position, message));
         } else if !invoked.is_empty() && !same_operations(&invoked, &accesses) {
             // As in Elle, the completion says what the transaction did.
             self.changed.push(last.position);
@@ -294,10 +289,7 @@ impl Transactions {
                 && outcome != TransactionOutcome::Aborted
             {
                 let message = format!("{value} is written to key {key}, but is its initial value");
-                return Err(ParseError::at(
-                    last.position,
-                    format!("{message}; {UNIQUE_VALUES_HINT}"),
-                ));
+                return err_at!(last.position, "{message}; {UNIQUE_VALUES_HINT}");
             }
         }
         let name = format!("T{number}");
@@ -522,12 +514,13 @@ fn pair_events(
         let is_list = matches!(record.value, Some(Datum::List(_)));
         match (open.remove(&slot), record.kind) {
             (Some(pending), Type::Invoke) => {
-                let message = format!(
+                return err_at!(
+                    record.position,
                     "process {} begins a transaction while that of line {} has not ended; end that \
                      with ok, fail or info, or give each client a process of its own",
-                    record.process, pending.last.position.line
+                    record.process,
+                    pending.last.position.line
                 );
-                return Err(ParseError::at(record.position, message));
             }
             (Some(Events { number, last, span, .. }), _) => {
                 all.push(Some(Events {
@@ -570,11 +563,11 @@ fn operations(
             Function::Transaction => "",
             _ => "; the command `linearize` checks single operations",
         };
-        let message = format!(
+        err_at!(
+            record.position,
             "expected a transaction as the value: a list of [r key found], [w key value] and \
              [append key value]; found {found}{other}"
-        );
-        Err(ParseError::at(record.position, message))
+        )
     };
     let listed = match record.value.take() {
         _ if record.key.is_some() => return error(&"an event with a `key` of its own"),

@@ -11,9 +11,9 @@ use crate::ParseError;
 use crate::datum::Datum;
 use crate::function::Function;
 
-/// The place of a dequeue within a drain.
+/// The position of a dequeue within a drain.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Turn {
+pub(crate) struct DrainStep {
     /// Identifies the drain.
     pub(crate) drain: usize,
     /// How many dequeues of the drain must take effect before this one.
@@ -25,9 +25,7 @@ pub(crate) struct Turn {
 /// Returns the dequeues of a drain. If its outcome is unknown, it may have taken up to `max_values`
 /// values.
 fn dequeues(call: &Call, drain: usize, max_values: usize) -> Result<Vec<Call>, ParseError> {
-    let error = |message: String| {
-        Err(ParseError::at(call.completed_at.unwrap_or(call.invoked_at), message))
-    };
+    let error = |message: String| Err(call.response_error(message));
     let dequeue =
         Call { function: Function::Dequeue, outcome: Completion::Unknown, ..call.clone() };
     let (values, are_ordered) = match &call.outcome {
@@ -53,7 +51,8 @@ fn dequeues(call: &Call, drain: usize, max_values: usize) -> Result<Vec<Call>, P
     }
     let to_call = |(index, value): (usize, &Datum)| {
         let is_last = index == values.len();
-        let step = Turn { drain, after: if are_ordered || is_last { index } else { 0 }, is_last };
+        let step =
+            DrainStep { drain, after: if are_ordered || is_last { index } else { 0 }, is_last };
         Call {
             outcome: Completion::Ok(Some(value.clone())),
             drain_step: Some(step),

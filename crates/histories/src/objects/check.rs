@@ -1,6 +1,7 @@
 //! Checks the text of a history from start to end, and tries the other plausible readings of it.
 
 use std::borrow::Cow;
+use std::mem::discriminant;
 
 use super::cause::likely_cause;
 use super::report::{Answers, HistoryReport, HistoryVerdict, check_and_count};
@@ -91,19 +92,16 @@ fn check_text(
         return Ok(None);
     };
     for Interpretation { options, condition, flag, blocks_pass } in interpretations {
-        let verdict = match ParseError::or_stopped(check_as(
-            &mut Cow::Borrowed(&text),
-            &options,
-            should_continue,
-        )) {
-            Ok(Some((other, _))) => word(&other.looked.told),
-            Ok(None) => UNDECIDED,
-            // The file cannot be read in that way.
-            Err(_) => continue,
+        let result = check_as(&mut Cow::Borrowed(&text), &options, should_continue);
+        // An error means that the file cannot be read in that way.
+        let Ok(other) = ParseError::or_stopped(result) else { continue };
+        let verdict = match other.map(|(other, _)| other.looked.told) {
+            Some(same) if discriminant(&same) == discriminant(&checked.looked.told) => continue,
+            Some(HistoryVerdict::Vacuous { .. }) => continue,
+            Some(HistoryVerdict::Holds) => "holds",
+            Some(HistoryVerdict::Violated { .. }) => "is violated",
+            Some(HistoryVerdict::Inconclusive { .. }) | None => "was not decided",
         };
-        if verdict == word(&checked.looked.told) || verdict == VACUOUS {
-            continue;
-        }
         let note = format!("{condition} it {verdict}; if that is what it is: {flag}");
         if blocks_pass && checked.looked.told == HistoryVerdict::Holds {
             checked.ambiguity = Some(format!("{note}; otherwise: --ok-false unknown"));
@@ -112,18 +110,6 @@ fn check_text(
         }
     }
     Ok(Some(checked))
-}
-
-const UNDECIDED: &str = "was not decided";
-const VACUOUS: &str = "is vacuous";
-
-fn word(verdict: &HistoryVerdict) -> &'static str {
-    match verdict {
-        HistoryVerdict::Holds => "holds",
-        HistoryVerdict::Violated { .. } => "is violated",
-        HistoryVerdict::Inconclusive { .. } => UNDECIDED,
-        HistoryVerdict::Vacuous { .. } => VACUOUS,
-    }
 }
 
 /// Another way to read a file.

@@ -4,10 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain_invariants::{History, Part, Placement, linearize_together};
 
-use super::super::calls::{Call, Calls, Completion};
-use super::super::datum::Datum;
-use super::super::record::{Process, Unchecked};
-use super::super::{ParseError, Position};
 use super::Object;
 use super::collections::Collections;
 use super::direct::decide;
@@ -15,6 +11,10 @@ use super::kinds::{
     Atom, Atoms, Banks, Counters, Documents, Guard, Guarded, Kind, Locks, Mutexes, Queues, Sets,
     Stores, UnorderedQueues, VersionedRegisters,
 };
+use crate::calls::{Call, Calls, Completion};
+use crate::datum::Datum;
+use crate::record::{Process, Unchecked};
+use crate::{ParseError, Position};
 
 /// Up to this many operations are always searched, because the search lists every possible state.
 const MAX_SHORT_HISTORY: usize = 32;
@@ -174,27 +174,27 @@ pub(super) fn check_and_count(
         (Object::Register | Object::KeyValue, _) => {
             let absent = atoms.intern(calls.absent.as_ref().unwrap_or(&Datum::Nil));
             let initial = value.map_or(absent, |value| atoms.intern(value));
-            let mut stores = Stores { object, initial, absent, nil_is_unknown };
+            let stores = Stores { object, initial, absent, nil_is_unknown };
             if !Documents::has_appends(&calls.calls) {
-                return check_kind(object, &mut stores, atoms, calls, should_continue);
+                return check_kind(object, &stores, atoms, calls, should_continue);
             }
-            let mut documents = Documents::new(stores, &calls.calls, &mut atoms)?;
-            check_kind(object, &mut documents, atoms, calls, should_continue)
+            let documents = Documents::new(stores, &calls.calls, &mut atoms)?;
+            check_kind(object, &documents, atoms, calls, should_continue)
         }
         (Object::VersionedRegister, _) => {
             let initial = value.map(|value| atoms.intern(value));
-            let mut registers = VersionedRegisters { initial, nil_is_unknown };
-            check_kind(object, &mut registers, atoms, calls, should_continue)
+            let registers = VersionedRegisters { initial, nil_is_unknown };
+            check_kind(object, &registers, atoms, calls, should_continue)
         }
         (Object::Bank, _) => {
-            let mut banks = Banks::new(initial, &mut atoms)?;
-            check_kind(object, &mut banks, atoms, calls, should_continue)
+            let banks = Banks::new(initial, &mut atoms)?;
+            check_kind(object, &banks, atoms, calls, should_continue)
         }
         (Object::Counter, None) => {
-            check_kind(object, &mut Counters { initial: 0 }, atoms, calls, should_continue)
+            check_kind(object, &Counters { initial: 0 }, atoms, calls, should_continue)
         }
         (Object::Counter, Some(Datum::Int(initial))) => {
-            check_kind(object, &mut Counters { initial: *initial }, atoms, calls, should_continue)
+            check_kind(object, &Counters { initial: *initial }, atoms, calls, should_continue)
         }
         (Object::Counter, Some(other)) => Err(ParseError::in_file(format!(
             "a counter needs an integer as --initial, found {other}"
@@ -204,19 +204,19 @@ pub(super) fn check_and_count(
              banks",
             object.words()
         ))),
-        (Object::Lock, None) => check_kind(object, &mut Locks, atoms, calls, should_continue),
-        (Object::Mutex, None) => check_kind(object, &mut Mutexes, atoms, calls, should_continue),
-        (Object::Queue, None) => check_kind(object, &mut Queues, atoms, calls, should_continue),
+        (Object::Lock, None) => check_kind(object, &Locks, atoms, calls, should_continue),
+        (Object::Mutex, None) => check_kind(object, &Mutexes, atoms, calls, should_continue),
+        (Object::Queue, None) => check_kind(object, &Queues, atoms, calls, should_continue),
         (Object::UnorderedQueue, None) => {
-            check_kind(object, &mut UnorderedQueues, atoms, calls, should_continue)
+            check_kind(object, &UnorderedQueues, atoms, calls, should_continue)
         }
-        (Object::Set, None) => check_kind(object, &mut Sets, atoms, calls, should_continue),
+        (Object::Set, None) => check_kind(object, &Sets, atoms, calls, should_continue),
     }
 }
 
 fn check_kind<K: Kind>(
     object: Object,
-    kind: &mut K,
+    kind: &K,
     mut atoms: Atoms,
     calls: &Calls,
     should_continue: &mut dyn FnMut(Option<u64>) -> bool,
@@ -236,7 +236,7 @@ fn check_kind<K: Kind>(
             let process = *processes.entry(&call.process).or_insert(next);
             let guard = match (&call.outcome, call.drain_step) {
                 (Completion::Refused, _) => kind.refusal().map_or(Guard::None, Guard::Refused),
-                (_, Some(step)) => Guard::Turn(step),
+                (_, Some(step)) => Guard::DrainStep(step),
                 (_, None) => Guard::None,
             };
             history.invoke(process, (request.operation, guard));
@@ -259,7 +259,7 @@ fn check_kind<K: Kind>(
             });
         } else {
             let answer = match &call.outcome {
-                Completion::Ok(value) => kind.parse_response(call, value.as_ref(), &mut atoms)?,
+                Completion::Ok(_) => kind.parse_response(call, &mut atoms)?,
                 _ => kind.refusal(),
             };
             answers.count::<K>(call, answer.is_some());
@@ -289,28 +289,28 @@ fn check_kind<K: Kind>(
     });
     let states = parts.iter().map(|part| part.linearization.states).sum();
     let count = |end: &dyn Fn(&Completion) -> bool| {
-        calls.calls.iter().filter(|one| end(&one.outcome)).count()
+        calls.calls.iter().filter(|call| end(&call.outcome)).count()
     };
-    let told = match verdict(kind, &atoms, calls, &operations, parts) {
+    let verdict = match verdict(kind, &atoms, calls, &operations, parts) {
         HistoryVerdict::Holds if answers.checked == 0 => {
             HistoryVerdict::Vacuous { ended: count(&|end| matches!(end, Completion::Ok(_))) }
         }
-        told => told,
+        other => other,
     };
     let mut report = HistoryReport {
         object,
         processes: processes.len(),
         keys: calls.keyed.then(|| {
-            calls.calls.iter().filter_map(|one| one.key.as_ref()).collect::<BTreeSet<_>>().len()
+            calls.calls.iter().filter_map(|call| call.key.as_ref()).collect::<BTreeSet<_>>().len()
         }),
         unknown: count(&|end| *end == Completion::Unknown),
         failed: count(&|end| *end == Completion::Fail),
         skipped: calls.skipped,
         operations,
         states,
-        told,
+        told: verdict,
     };
-    if let (true, HistoryVerdict::Violated { undecided, .. }) = (is_direct, &mut report.told) {
+    if is_direct && let HistoryVerdict::Violated { undecided, .. } = &mut report.told {
         *undecided = report.keys.map_or(0, |keys| keys - 1);
     }
     Ok((report, answers))

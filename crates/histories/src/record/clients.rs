@@ -40,11 +40,11 @@ impl Records {
                 && self.other_clients.contains_key(&record.position)
         });
         let Some(Record { position, process, .. }) = ambiguous else { return Ok(()) };
-        let message = format!(
+        err_at!(
+            *position,
             "process {process} has several clients, so the holder of the lock is unknown; write \
              it as the `value`, or keep only one of `process` and `client`"
-        );
-        Err(ParseError::at(*position, message))
+        )
     }
 
     /// Returns whether a process begins an operation before its previous one has ended.

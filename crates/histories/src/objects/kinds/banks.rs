@@ -2,7 +2,7 @@
 
 use splitbrain_invariants::{Bank, BankOperation, BankOutput, Keyed};
 
-use super::{Atom, Atoms, Kind, Request, check_success, response_error};
+use super::{Atom, Atoms, Kind, Output, Parsed, Request, check_success, found};
 use crate::ParseError;
 use crate::calls::Call;
 use crate::datum::Datum;
@@ -16,10 +16,7 @@ pub(in crate::objects) struct Banks {
 }
 
 impl Banks {
-    pub(in crate::objects) fn new(
-        initial: Option<&Datum>,
-        atoms: &mut Atoms,
-    ) -> Result<Banks, ParseError> {
+    pub(in crate::objects) fn new(initial: Option<&Datum>, atoms: &mut Atoms) -> Parsed<Banks> {
         let message = "a bank needs its initial balances: --initial '{0 10, 1 10}'";
         let initial = initial.and_then(|initial| balances(initial, atoms));
         initial.map(|initial| Banks { initial }).ok_or_else(|| ParseError::in_file(message))
@@ -38,13 +35,8 @@ fn balances(value: &Datum, atoms: &mut Atoms) -> Option<Bank<Atom>> {
 
 /// Interns an account name. JSON keys are strings, so numeric ones are parsed.
 fn account_of(name: &Datum, atoms: &mut Atoms) -> Atom {
-    match name {
-        Datum::Text(text) => match text.parse() {
-            Ok(number) => atoms.intern(&Datum::Int(number)),
-            Err(_) => atoms.intern(name),
-        },
-        _ => atoms.intern(name),
-    }
+    let Datum::Text(text) = name else { return atoms.intern(name) };
+    atoms.intern(&text.parse().map_or_else(|_| name.clone(), Datum::Int))
 }
 
 impl Kind for Banks {
@@ -54,15 +46,9 @@ impl Kind for Banks {
         Keyed::new(self.initial.clone())
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
+    fn parse_request(&self, call: &Call, key: Atom, atoms: &mut Atoms) -> Parsed<Request<Self>> {
         if call.function == Function::Read {
-            let operation = (key, BankOperation::Read);
-            return Ok(Request { operation, text: "read".to_string() });
+            return Ok(Request::new((key, BankOperation::Read), "read"));
         }
         if call.function != Function::Transfer {
             return Err(unknown_operation(Object::Bank, call));
@@ -76,37 +62,25 @@ impl Kind for Banks {
                  found {}",
                 call.value
             );
-            return Err(ParseError::at(call.invoked_at, message));
+            return Err(call.request_error(message));
         };
         let text = format!("transfer {amount} from {from} to {to}");
         let (from, to) = (account_of(from, atoms), account_of(to, atoms));
         let operation = BankOperation::Transfer { from, to, amount: *amount };
-        Ok(Request { operation: (key, operation), text })
+        Ok(Request::new((key, operation), text))
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        atoms: &mut Atoms,
-    ) -> Result<Option<BankOutput<Atom>>, ParseError> {
+    fn parse_response(&self, call: &Call, atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
         if call.function != Function::Read {
-            check_success(call, value)?;
+            check_success(call)?;
             return Ok(Some(BankOutput::Transferred));
         }
-        match value.and_then(|value| balances(value, atoms)) {
-            Some(bank) => Ok(Some(BankOutput::Balances(bank.balances().clone()))),
-            None => {
-                let found = value.map_or("none".to_string(), Datum::to_string);
-                response_error(
-                    call,
-                    format!(
-                        "a read of a bank needs the integer balance of each account as its \
-                         value: {{0 10, 1 10}}; found {found}"
-                    ),
-                )
-            }
-        }
+        let Some(bank) = call.response().and_then(|value| balances(value, atoms)) else {
+            let needs = "the integer balance of each account as its value: {0 10, 1 10}";
+            let message = format!("a read of a bank needs {needs}; found {}", found(call));
+            return Err(call.response_error(message));
+        };
+        Ok(Some(BankOutput::Balances(bank.balances().clone())))
     }
 
     fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {

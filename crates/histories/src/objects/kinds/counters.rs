@@ -3,9 +3,8 @@
 use splitbrain_invariants::{Keyed, Sum, SumOperation};
 
 use super::{
-    Atom, Atoms, Kind, Request, check_not_refused, number, required_value, response_error,
+    Atom, Atoms, Kind, Output, Parsed, Request, check_not_refused, found, number, required_value,
 };
-use crate::ParseError;
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
@@ -23,49 +22,31 @@ impl Kind for Counters {
         Keyed::new(Sum::new(self.initial))
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        _atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
+    fn parse_request(&self, call: &Call, key: Atom, _atoms: &mut Atoms) -> Parsed<Request<Self>> {
         let amount = |call: &Call| match &call.value {
             Datum::Nil => Ok(1),
             value => number(call, value),
         };
         let delta = match call.function {
-            Function::Read => {
-                let operation = (key, SumOperation::Read);
-                return Ok(Request { operation, text: "read".to_string() });
-            }
+            Function::Read => return Ok(Request::new((key, SumOperation::Read), "read")),
             Function::Add => number(call, required_value(call, "how much to add")?)?,
             Function::Increment => amount(call)?,
             Function::Decrement => amount(call)?.wrapping_neg(),
             _ => return Err(unknown_operation(Object::Counter, call)),
         };
-        Ok(Request { operation: (key, SumOperation::Add(delta)), text: format!("add {delta}") })
+        Ok(Request::new((key, SumOperation::Add(delta)), format!("add {delta}")))
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        _atoms: &mut Atoms,
-    ) -> Result<Option<i64>, ParseError> {
+    fn parse_response(&self, call: &Call, _atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
         if call.function != Function::Read {
-            check_not_refused(call, value)?;
+            check_not_refused(call)?;
             return Ok(None);
         }
-        match value {
-            Some(Datum::Int(total)) => Ok(Some(*total)),
-            other => {
-                let found = other.map_or("none".to_string(), Datum::to_string);
-                response_error(
-                    call,
-                    format!("a read of a counter needs a whole number as its value, found {found}"),
-                )
-            }
-        }
+        let Some(Datum::Int(total)) = call.response() else {
+            let expected = "a read of a counter needs a whole number as its value";
+            return Err(call.response_error(format!("{expected}, found {}", found(call))));
+        };
+        Ok(Some(*total))
     }
 
     fn format_state(&self, state: &Self::Spec, key: Atom, _atoms: &Atoms) -> String {

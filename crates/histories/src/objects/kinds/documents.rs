@@ -4,7 +4,7 @@ use splitbrain_invariants::{
     Append, Document, DocumentOperation, DocumentOutput, KeyValueOperation, KeyValueOutput, Keyed,
 };
 
-use super::{Atom, Atoms, Kind, Request, Stores, check_success, required_value};
+use super::{Atom, Atoms, Kind, Output, Parsed, Request, Stores, check_success, required_value};
 use crate::ParseError;
 use crate::calls::{Call, Completion};
 use crate::datum::Datum;
@@ -62,7 +62,7 @@ impl Documents {
         stores: Stores,
         calls: &[Call],
         atoms: &mut Atoms,
-    ) -> Result<Documents, ParseError> {
+    ) -> Parsed<Documents> {
         let finds_list = |call: &Call| {
             call.function == Function::Read
                 && matches!(call.outcome, Completion::Ok(Some(Datum::List(_))))
@@ -106,16 +106,10 @@ impl Kind for Documents {
         Keyed::new(Document::new(self.initial.clone()))
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
-        let error = |message: String| ParseError::at(call.invoked_at, message);
+    fn parse_request(&self, call: &Call, key: Atom, atoms: &mut Atoms) -> Parsed<Request<Self>> {
+        let error = |message: String| call.request_error(message);
         if call.function == Function::Delete {
-            let operation = (key, DocumentOperation::Delete);
-            return Ok(Request { operation, text: "delete".to_string() });
+            return Ok(Request::new((key, DocumentOperation::Delete), "delete"));
         }
         if call.function == Function::Append {
             let value = required_value(call, "the one to append")?;
@@ -127,7 +121,7 @@ impl Kind for Documents {
                 Some(content) => DocumentOperation::Append(content),
                 None => DocumentOperation::Read,
             };
-            return Ok(Request { operation: (key, operation), text: format!("append {value}") });
+            return Ok(Request::new((key, operation), format!("append {value}")));
         }
         let Request { operation, text } = self.stores.parse_request(call, key, atoms)?;
         let mut content = |value| self.content(value, atoms).map_err(error);
@@ -144,24 +138,18 @@ impl Kind for Documents {
                 DocumentOperation::CompareAndSwap { expected, new }
             }
         };
-        Ok(Request { operation: (key, operation), text })
+        Ok(Request::new((key, operation), text))
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        atoms: &mut Atoms,
-    ) -> Result<Option<DocumentOutput<Content>>, ParseError> {
+    fn parse_response(&self, call: &Call, atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
         if call.function == Function::Append || call.function == Function::Delete {
-            check_success(call, value)?;
+            check_success(call)?;
             return Ok(None);
         }
-        Ok(match self.stores.parse_response(call, value, atoms)? {
+        Ok(match self.stores.parse_response(call, atoms)? {
             None => None,
             Some(KeyValueOutput::Found(value)) => {
-                let error =
-                    |message| ParseError::at(call.completed_at.unwrap_or(call.invoked_at), message);
+                let error = |message| call.response_error(message);
                 Some(DocumentOutput::Holds(self.content(value, atoms).map_err(error)?))
             }
             Some(_) => Some(DocumentOutput::Done),

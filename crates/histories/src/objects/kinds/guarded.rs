@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use splitbrain_invariants::{OperationRef, Origins, Outcome, Product, Specification};
 
-use crate::calls::Turn;
+use crate::calls::DrainStep;
 
 /// What else is known of an operation whose output has the type `R`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -14,7 +14,7 @@ pub(in crate::objects) enum Guard<R> {
     /// stands for every refusal.
     Refused(R),
     /// The operation is part of a drain.
-    Turn(Turn),
+    DrainStep(DrainStep),
 }
 
 /// An object, and the progress of each drain. The output is `None` for a dequeue that is out of
@@ -46,7 +46,7 @@ impl<S: Specification> Specification for Guarded<S> {
                 let output = self.object.clone().apply(operation);
                 Some(if S::observes(operation, &output) { refusal.clone() } else { output })
             }
-            Guard::Turn(step) => {
+            Guard::DrainStep(step) => {
                 if self.dequeued.get(&step.drain).unwrap_or(&0) < &step.after {
                     return None;
                 }

@@ -4,8 +4,7 @@ use splitbrain_invariants::{
     Keyed, Lock, LockOperation, LockOutput, Mutex, MutexOperation, Specification,
 };
 
-use super::{Atom, Atoms, Kind, Request, response_error};
-use crate::ParseError;
+use super::{Atom, Atoms, Kind, Output, Parsed, Request};
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
@@ -14,15 +13,6 @@ use crate::objects::{Object, unknown_operation};
 /// Locks that know their holder: it is the process, or the value that it gives as its name.
 pub(in crate::objects) struct Locks;
 
-impl Locks {
-    fn holder(call: &Call) -> Datum {
-        match &call.value {
-            Datum::Nil => Datum::Name(format!("process {}", call.process)),
-            name => name.clone(),
-        }
-    }
-}
-
 impl Kind for Locks {
     type Spec = Keyed<Atom, Lock<Atom>>;
 
@@ -30,37 +20,27 @@ impl Kind for Locks {
         Keyed::new(Lock::default())
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
-        let holder = Locks::holder(call);
+    fn parse_request(&self, call: &Call, key: Atom, atoms: &mut Atoms) -> Parsed<Request<Self>> {
         let is_implicit = call.value == Datum::Nil;
         if is_implicit && !call.is_session {
             let message = "the holder of the lock is unknown, because the operation has no process or \
                         its process runs several at once; write the holder as the value, or use \
                         --as mutex";
-            return Err(ParseError::at(call.invoked_at, message));
+            return Err(call.request_error(message));
         }
-        let by = if is_implicit { String::new() } else { format!(" by {holder}") };
-        let holder = atoms.intern(&holder);
+        let by = if is_implicit { String::new() } else { format!(" by {}", call.value) };
+        let process = Datum::Name(format!("process {}", call.process));
+        let holder = atoms.intern(if is_implicit { &process } else { &call.value });
         let (operation, text) = match call.function {
             Function::Acquire => (LockOperation::Acquire(holder), "acquire"),
             Function::Release => (LockOperation::Release(holder), "release"),
             _ => return Err(unknown_operation(Object::Lock, call)),
         };
-        Ok(Request { operation: (key, operation), text: format!("{text}{by}") })
+        Ok(Request::new((key, operation), format!("{text}{by}")))
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        _atoms: &mut Atoms,
-    ) -> Result<Option<LockOutput>, ParseError> {
-        lock_output(call, value).map(Some)
+    fn parse_response(&self, call: &Call, _atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
+        lock_output(call).map(Some)
     }
 
     fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
@@ -88,27 +68,17 @@ impl Kind for Mutexes {
         Keyed::new(Mutex::default())
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        _atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
+    fn parse_request(&self, call: &Call, key: Atom, _atoms: &mut Atoms) -> Parsed<Request<Self>> {
         let (operation, text) = match call.function {
             Function::Acquire => (MutexOperation::Acquire, "acquire"),
             Function::Release => (MutexOperation::Release, "release"),
             _ => return Err(unknown_operation(Object::Mutex, call)),
         };
-        Ok(Request { operation: (key, operation), text: text.to_string() })
+        Ok(Request::new((key, operation), text))
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        _atoms: &mut Atoms,
-    ) -> Result<Option<LockOutput>, ParseError> {
-        lock_output(call, value).map(Some)
+    fn parse_response(&self, call: &Call, _atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
+        lock_output(call).map(Some)
     }
 
     fn format_state(&self, state: &Self::Spec, key: Atom, _atoms: &Atoms) -> String {
@@ -121,20 +91,17 @@ impl Kind for Mutexes {
 }
 
 /// Parses the response of a lock operation.
-fn lock_output(call: &Call, value: Option<&Datum>) -> Result<LockOutput, ParseError> {
-    let done = match value {
+fn lock_output(call: &Call) -> Parsed<LockOutput> {
+    let done = match call.response() {
         None | Some(Datum::Nil | Datum::Bool(true)) => true,
         Some(Datum::Bool(false)) => false,
         Some(value) if *value == call.value => true,
         Some(value) => {
-            return response_error(
-                call,
-                format!(
-                    "the {} is ok with {value}; expected nil or true for done, false for \
+            return Err(call.response_error(format!(
+                "the {} is ok with {value}; expected nil or true for done, false for \
                      refused. Fencing tokens are not checked: leave them out",
-                    call.f
-                ),
-            );
+                call.f
+            )));
         }
     };
     Ok(match (call.function == Function::Acquire, done) {

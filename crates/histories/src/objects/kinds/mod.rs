@@ -14,10 +14,10 @@ use std::collections::BTreeMap;
 
 use splitbrain_invariants::{Product, Specification};
 
-use super::super::ParseError;
-use super::super::calls::Call;
-use super::super::datum::Datum;
-use super::super::function::Function;
+use crate::ParseError;
+use crate::calls::Call;
+use crate::datum::Datum;
+use crate::function::Function;
 
 pub(super) use banks::Banks;
 pub(super) use counters::Counters;
@@ -60,62 +60,60 @@ impl Atoms {
     }
 }
 
+type Parsed<T> = Result<T, ParseError>;
+type Operation<K> = <<K as Kind>::Spec as Specification>::Operation;
+type Output<K> = <<K as Kind>::Spec as Specification>::Output;
+
 /// A parsed operation and its description.
-pub(super) struct Request<S: Specification> {
-    pub(super) operation: S::Operation,
+pub(super) struct Request<K: Kind> {
+    pub(super) operation: Operation<K>,
     pub(super) text: String,
 }
 
+impl<K: Kind> Request<K> {
+    fn new(operation: Operation<K>, text: impl Into<String>) -> Self {
+        Request { operation, text: text.into() }
+    }
+}
+
 /// A kind of object that a history can be checked against.
-pub(super) trait Kind {
+pub(super) trait Kind: Sized {
     type Spec: Product<Key = Atom>;
 
     /// Returns the initial state of the object for `key`.
     fn initial(&self, key: Atom) -> Self::Spec;
     /// Parses an invocation.
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError>;
+    fn parse_request(&self, call: &Call, key: Atom, atoms: &mut Atoms) -> Parsed<Request<Self>>;
     /// Parses a response. Returns `None` if it carries no information.
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        atoms: &mut Atoms,
-    ) -> Result<Option<<Self::Spec as Specification>::Output>, ParseError>;
+    fn parse_response(&self, call: &Call, atoms: &mut Atoms) -> Parsed<Option<Output<Self>>>;
     /// Returns whether the response to `function` depends on the state.
     fn has_answer(function: Function) -> bool {
         function.has_answer()
     }
     /// Returns one of the outputs of a refused cas, if the object has a cas.
-    fn refusal(&self) -> Option<<Self::Spec as Specification>::Output> {
+    fn refusal(&self) -> Option<Output<Self>> {
         None
     }
     /// Formats the state of the object for `key`.
     fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String;
     /// Formats an output.
-    fn format_output(
-        &self,
-        output: &<Self::Spec as Specification>::Output,
-        atoms: &Atoms,
-    ) -> String;
+    fn format_output(&self, output: &Output<Self>, atoms: &Atoms) -> String;
 }
 
-fn response_error<T>(call: &Call, message: String) -> Result<T, ParseError> {
-    Err(ParseError::at(call.completed_at.unwrap_or(call.invoked_at), message))
+/// Formats the response of `call` for an error message.
+fn found(call: &Call) -> String {
+    call.response().map_or("none".to_string(), Datum::to_string)
 }
 
 /// Checks that the completion value of an update indicates success.
-fn check_success(call: &Call, value: Option<&Datum>) -> Result<(), ParseError> {
-    match value {
+fn check_success(call: &Call) -> Parsed<()> {
+    match call.response() {
         None | Some(Datum::Nil | Datum::Bool(true)) => Ok(()),
         Some(value) if *value == call.value => Ok(()),
         Some(Datum::Bool(false)) => {
             let f = &call.f;
-            response_error(call, format!("the {f} is ok with false; if it was refused, write fail"))
+            Err(call
+                .response_error(format!("the {f} is ok with false; if it was refused, write fail")))
         }
         Some(value) => {
             let Call { f, value: argument, .. } = call;
@@ -128,36 +126,31 @@ fn check_success(call: &Call, value: Option<&Datum>) -> Result<(), ParseError> {
             } else {
                 "repeat its value, or leave it out"
             };
-            response_error(call, format!("the {f} of {argument} is ok with {value}; {hint}"))
+            Err(call.response_error(format!("the {f} of {argument} is ok with {value}; {hint}")))
         }
     }
 }
 
 /// Like [`check_success`], for an update that may return a value of its own, such as a length.
-fn check_not_refused(call: &Call, value: Option<&Datum>) -> Result<(), ParseError> {
-    check_success(call, value.filter(|value| **value == Datum::Bool(false)))
+fn check_not_refused(call: &Call) -> Parsed<()> {
+    if call.response() == Some(&Datum::Bool(false)) { check_success(call) } else { Ok(()) }
 }
 
 /// Returns the required argument of `call`.
-fn required_value<'a>(call: &'a Call, message: &str) -> Result<&'a Datum, ParseError> {
+fn required_value<'a>(call: &'a Call, message: &str) -> Parsed<&'a Datum> {
     match &call.value {
-        Datum::Nil => Err(ParseError::at(
-            call.invoked_at,
-            format!(
-                "a {} needs a value, {message}, other than nil; write it with the invoke",
-                call.f
-            ),
-        )),
+        Datum::Nil => Err(call.request_error(format!(
+            "a {} needs a value, {message}, other than nil; write it with the invoke",
+            call.f
+        ))),
         value => Ok(value),
     }
 }
 
-fn number(call: &Call, value: &Datum) -> Result<i64, ParseError> {
+fn number(call: &Call, value: &Datum) -> Parsed<i64> {
     match value {
         Datum::Int(number) => Ok(*number),
-        other => Err(ParseError::at(
-            call.invoked_at,
-            format!("a {} needs a whole number of 64 bits, found {other}", call.f),
-        )),
+        other => Err(call
+            .request_error(format!("a {} needs a whole number of 64 bits, found {other}", call.f))),
     }
 }

@@ -5,8 +5,7 @@ use splitbrain_invariants::{
     UnorderedQueueOutput,
 };
 
-use super::{Atom, Atoms, Kind, Request, check_not_refused, required_value, response_error};
-use crate::ParseError;
+use super::{Atom, Atoms, Kind, Output, Parsed, Request, check_not_refused, required_value};
 use crate::calls::{Call, Completion};
 use crate::datum::Datum;
 use crate::function::Function;
@@ -22,12 +21,7 @@ impl Kind for Queues {
         Keyed::new(Queue::default())
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
+    fn parse_request(&self, call: &Call, key: Atom, atoms: &mut Atoms) -> Parsed<Request<Self>> {
         if call.function == Function::Dequeue {
             let operation = (key, QueueOperation::Dequeue);
             let is_last = call.drain_step.is_some_and(|step| step.is_last);
@@ -42,24 +36,17 @@ impl Kind for Queues {
         Ok(Request { operation, text: format!("enqueue {value}") })
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        atoms: &mut Atoms,
-    ) -> Result<Option<QueueOutput<Atom>>, ParseError> {
+    fn parse_response(&self, call: &Call, atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
         if call.function == Function::Enqueue {
-            check_not_refused(call, value)?;
+            check_not_refused(call)?;
             return Ok(Some(QueueOutput::Enqueued));
         }
-        match value {
+        match call.response() {
             Some(Datum::Nil) => Ok(Some(QueueOutput::Empty)),
             Some(value) => Ok(Some(QueueOutput::Dequeued(atoms.intern(value)))),
-            None => response_error(
-                call,
-                "the dequeue is ok and has no value; write what came out, nil if it was empty"
-                    .to_string(),
-            ),
+            None => Err(call.response_error(
+                "the dequeue is ok and has no value; write what came out, nil if it was empty",
+            )),
         }
     }
 
@@ -86,12 +73,7 @@ impl Kind for UnorderedQueues {
         Keyed::new(UnorderedQueue::default())
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
+    fn parse_request(&self, call: &Call, key: Atom, atoms: &mut Atoms) -> Parsed<Request<Self>> {
         let Request { operation: (_, operation), text } = Queues.parse_request(call, key, atoms)?;
         let operation = match (operation, &call.outcome) {
             (QueueOperation::Enqueue(value), _) => UnorderedQueueOperation::Enqueue(value),
@@ -103,16 +85,11 @@ impl Kind for UnorderedQueues {
             }
             (QueueOperation::Dequeue, _) => UnorderedQueueOperation::DequeueAny,
         };
-        Ok(Request { operation: (key, operation), text })
+        Ok(Request::new((key, operation), text))
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        atoms: &mut Atoms,
-    ) -> Result<Option<UnorderedQueueOutput<Atom>>, ParseError> {
-        let answer = Queues.parse_response(call, value, atoms)?;
+    fn parse_response(&self, call: &Call, atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
+        let answer = Queues.parse_response(call, atoms)?;
         Ok(answer.map(|answer| match answer {
             QueueOutput::Enqueued => UnorderedQueueOutput::Enqueued,
             QueueOutput::Dequeued(value) => UnorderedQueueOutput::Dequeued(value),

@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 
 use splitbrain_invariants::{Keyed, Set, SetOperation, SetOutput};
 
-use super::{Atom, Atoms, Kind, Request, check_success, required_value, response_error};
-use crate::ParseError;
+use super::{Atom, Atoms, Kind, Output, Parsed, Request, check_success, found, required_value};
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
 use crate::objects::{Object, unknown_operation};
 
-/// Values that are in or out.
+/// Sets that are read atomically.
 pub(in crate::objects) struct Sets;
 
 impl Sets {
@@ -33,64 +32,38 @@ impl Kind for Sets {
         Keyed::new(Set::default())
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
-        if call.function == Function::Read {
-            let operation = (key, SetOperation::Read);
-            return Ok(Request { operation, text: "read".to_string() });
-        }
+    fn parse_request(&self, call: &Call, key: Atom, atoms: &mut Atoms) -> Parsed<Request<Self>> {
         let (variant, text): (fn(Atom) -> SetOperation<Atom>, _) = match call.function {
+            Function::Read => return Ok(Request::new((key, SetOperation::Read), "read")),
             Function::Add => (SetOperation::Add, "add"),
             Function::Remove | Function::Delete => (SetOperation::Remove, "remove"),
             _ => return Err(unknown_operation(Object::Set, call)),
         };
         let value = required_value(call, "the element")?;
-        Ok(Request {
-            operation: (key, variant(atoms.intern(value))),
-            text: format!("{text} {value}"),
-        })
+        Ok(Request::new((key, variant(atoms.intern(value))), format!("{text} {value}")))
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        atoms: &mut Atoms,
-    ) -> Result<Option<SetOutput<Atom>>, ParseError> {
+    fn parse_response(&self, call: &Call, atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
         if call.function != Function::Read {
-            check_success(call, value)?;
+            check_success(call)?;
             return Ok(Some(SetOutput::Done));
         }
-        match value {
-            Some(Datum::Set(values) | Datum::List(values)) => {
-                let mut members = BTreeSet::new();
-                for value in values {
-                    // No state has a member twice, so a duplicate becomes a member that no state
-                    // has.
-                    if !members.insert(atoms.intern(value)) {
-                        members.insert(atoms.intern(&Datum::Name(format!("{value} again"))));
-                    }
-                }
-                Ok(Some(SetOutput::Members(members)))
+        let Some(Datum::Set(values) | Datum::List(values)) = call.response() else {
+            let mut message =
+                format!("a read of a set needs all members as its value, found {}", found(call));
+            if call.response() == Some(&Datum::Nil) {
+                message += "; record an empty set as [] (Go writes a nil slice as null)";
             }
-            other => {
-                let found = other.map_or("none".to_string(), Datum::to_string);
-                let hint = match other {
-                    Some(Datum::Nil) => {
-                        "; record an empty set as [] (Go writes a nil slice as null)"
-                    }
-                    _ => "",
-                };
-                response_error(
-                    call,
-                    format!("a read of a set needs all members as its value, found {found}{hint}"),
-                )
+            return Err(call.response_error(message));
+        };
+        let mut members = BTreeSet::new();
+        for value in values {
+            // No state has a member twice, so a duplicate becomes a member that no state has.
+            if !members.insert(atoms.intern(value)) {
+                members.insert(atoms.intern(&Datum::Name(format!("{value} again"))));
             }
         }
+        Ok(Some(SetOutput::Members(members)))
     }
 
     fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {

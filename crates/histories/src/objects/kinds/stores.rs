@@ -2,8 +2,7 @@
 
 use splitbrain_invariants::{KeyValue, KeyValueOperation, KeyValueOutput, Specification};
 
-use super::{Atom, Atoms, Kind, Request, check_success, response_error};
-use crate::ParseError;
+use super::{Atom, Atoms, Kind, Output, Parsed, Request, check_success};
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
@@ -29,64 +28,43 @@ impl Kind for Stores {
         store
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
-        if call.function == Function::Read {
-            return Ok(Request {
-                operation: KeyValueOperation::Get(key),
-                text: "read".to_string(),
-            });
-        }
-        if call.function == Function::Delete {
-            let operation = KeyValueOperation::Put(key, self.absent);
-            return Ok(Request { operation, text: "delete".to_string() });
-        }
-        if call.function == Function::Write {
-            let value = &call.value;
-            let operation = KeyValueOperation::Put(key, atoms.intern(value));
-            return Ok(Request { operation, text: format!("write {value}") });
-        }
-        if call.function != Function::Cas {
-            return Err(unknown_operation(self.object, call));
-        }
-        let Some((expected, new)) = call.value.pair() else {
-            return Err(ParseError::at(
-                call.invoked_at,
-                format!("a cas needs two values, [expected new], found {}", call.value),
-            ));
-        };
-        let text = format!("cas {expected} to {new}");
-        let expected = Some(atoms.intern(expected));
-        let new = atoms.intern(new);
-        Ok(Request { operation: KeyValueOperation::CompareAndSwap { key, expected, new }, text })
+    fn parse_request(&self, call: &Call, key: Atom, atoms: &mut Atoms) -> Parsed<Request<Self>> {
+        use KeyValueOperation::{CompareAndSwap, Get, Put};
+        let value = &call.value;
+        Ok(match call.function {
+            Function::Read => Request::new(Get(key), "read"),
+            Function::Delete => Request::new(Put(key, self.absent), "delete"),
+            Function::Write => {
+                Request::new(Put(key, atoms.intern(value)), format!("write {value}"))
+            }
+            Function::Cas => {
+                let Some((expected, new)) = value.pair() else {
+                    let message = format!("a cas needs two values, [expected new], found {value}");
+                    return Err(call.request_error(message));
+                };
+                let text = format!("cas {expected} to {new}");
+                let expected = Some(atoms.intern(expected));
+                Request::new(CompareAndSwap { key, expected, new: atoms.intern(new) }, text)
+            }
+            _ => return Err(unknown_operation(self.object, call)),
+        })
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        atoms: &mut Atoms,
-    ) -> Result<Option<KeyValueOutput<Atom>>, ParseError> {
+    fn parse_response(&self, call: &Call, atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
         if call.function == Function::Cas {
-            check_success(call, value)?;
+            check_success(call)?;
             return Ok(Some(KeyValueOutput::Swapped));
         }
         if matches!(call.function, Function::Write | Function::Delete) {
-            check_success(call, value)?;
+            check_success(call)?;
             return Ok(Some(KeyValueOutput::Written));
         }
-        match value {
+        match call.response() {
             Some(Datum::Nil) if self.nil_is_unknown => Ok(None),
             Some(value) => Ok(Some(KeyValueOutput::Found(Some(atoms.intern(value))))),
-            None => response_error(
-                call,
-                "the read is ok and has no value; write what was read, nil if there was nothing"
-                    .to_string(),
-            ),
+            None => Err(call.response_error(
+                "the read is ok and has no value; write what was read, nil if there was nothing",
+            )),
         }
     }
 

@@ -4,8 +4,7 @@ use splitbrain_invariants::{
     Keyed, VersionedRegister, VersionedRegisterOperation, VersionedRegisterOutput,
 };
 
-use super::{Atom, Atoms, Kind, Request, response_error};
-use crate::ParseError;
+use super::{Atom, Atoms, Kind, Output, Parsed, Request};
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
@@ -26,15 +25,9 @@ impl Kind for VersionedRegisters {
         Keyed::new(VersionedRegister::new(self.initial))
     }
 
-    fn parse_request(
-        &mut self,
-        call: &Call,
-        key: Atom,
-        atoms: &mut Atoms,
-    ) -> Result<Request<Self::Spec>, ParseError> {
+    fn parse_request(&self, call: &Call, key: Atom, atoms: &mut Atoms) -> Parsed<Request<Self>> {
         if call.function == Function::Read {
-            let operation = (key, VersionedRegisterOperation::Read);
-            return Ok(Request { operation, text: "read".to_string() });
+            return Ok(Request::new((key, VersionedRegisterOperation::Read), "read"));
         }
         let is_cas = call.function == Function::Cas;
         if !is_cas && call.function != Function::Write {
@@ -58,31 +51,26 @@ impl Kind for VersionedRegisters {
                      found {}",
                     call.f, call.value
                 );
-                return Err(ParseError::at(call.invoked_at, message));
+                return Err(call.request_error(message));
             }
         };
-        Ok(Request { operation: (key, operation), text })
+        Ok(Request::new((key, operation), text))
     }
 
-    fn parse_response(
-        &mut self,
-        call: &Call,
-        value: Option<&Datum>,
-        atoms: &mut Atoms,
-    ) -> Result<Option<VersionedRegisterOutput<Atom>>, ParseError> {
+    fn parse_response(&self, call: &Call, atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
         let is_read = call.function == Function::Read;
+        let value = call.response();
         let absent = (is_read && value == Some(&Datum::Nil)).then_some((&Datum::Nil, &Datum::Nil));
         let Some((version, value)) = value.and_then(Datum::pair).or(absent) else {
-            return response_error(
-                call,
-                format!("the {} is ok without a version; write [version value]", call.f),
-            );
+            return Err(call.response_error(format!(
+                "the {} is ok without a version; write [version value]",
+                call.f
+            )));
         };
         let argument = call.value.pair().map(|(_, argument)| argument);
         if !is_read && argument != Some(value) {
-            return response_error(
-                call,
-                format!("the {} is ok with another value, {value}", call.f),
+            return Err(
+                call.response_error(format!("the {} is ok with another value, {value}", call.f))
             );
         }
         let absent = *value == Datum::Nil;
@@ -100,10 +88,8 @@ impl Kind for VersionedRegisters {
                     VersionedRegisterOutput::Written { version }
                 }))
             }
-            other => response_error(
-                call,
-                format!("expected the version as a number from 0, found {other}"),
-            ),
+            other => Err(call
+                .response_error(format!("expected the version as a number from 0, found {other}"))),
         }
     }
 
