@@ -144,7 +144,8 @@ fn plural(noun: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::{pin, pin_case};
+    use crate::golden::pin;
+    use crate::result::assert_case;
 
     type Row<'a> = (&'a str, &'a [(u32, &'static str)], bool);
 
@@ -167,11 +168,7 @@ mod tests {
             ("an old key is not forgotten", &[(1, "n0"), (5, "n1"), (3, "n2"), (1, "n1")], false),
         ];
         for (description, history, holds) in table {
-            let (_, result) = run(history);
-            assert_eq!(result.is_ok(), *holds, "{description}");
-            if let Err(error) = result {
-                pin_case(description, &error);
-            }
+            assert_case(description, run(history).1, *holds);
         }
     }
 

@@ -122,7 +122,8 @@ mod tests {
     }
     use Step::{Deliver, Send};
 
-    use crate::golden::{pin, pin_case};
+    use crate::golden::pin;
+    use crate::result::assert_case;
 
     fn run(steps: &[Step]) -> (CausalOrder<char, u8>, InvariantResult) {
         let mut monitor = CausalOrder::among(3);
@@ -179,11 +180,7 @@ mod tests {
             ),
         ];
         for (description, steps, holds) in table {
-            let (_, result) = run(steps);
-            assert_eq!(result.is_ok(), *holds, "{description}");
-            if let Err(error) = result {
-                pin_case(description, &error);
-            }
+            assert_case(description, run(steps).1, *holds);
         }
     }
 

@@ -79,7 +79,7 @@ impl<T: Value> Durability<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::pin_case;
+    use crate::result::assert_case;
 
     type Row<'a> = (&'a str, &'a [u8], &'a [u8], bool);
 
@@ -96,10 +96,7 @@ mod tests {
             let mut monitor = Durability::new();
             acknowledged.iter().for_each(|&item| monitor.acknowledge(item));
             let result = monitor.survives(|item| kept.contains(item));
-            assert_eq!(result.is_ok(), *holds, "{description}");
-            if let Err(error) = result {
-                pin_case(description, &error);
-            }
+            assert_case(description, result, *holds);
         }
     }
 

@@ -202,7 +202,8 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::{pin, pin_case};
+    use crate::golden::pin;
+    use crate::result::assert_case;
 
     /// A process, an event, the send that it receives, and its timestamp.
     type Row = (char, u8, Option<u8>, (u8, u8));
@@ -268,15 +269,8 @@ mod tests {
         for (description, rows, consistent, characterized) in table {
             let monitor = run(rows);
             let (_, last, ..) = rows.last().expect("an event");
-            let holds = |result: InvariantResult| {
-                result.inspect_err(|error| pin_case(description, error)).is_ok()
-            };
-            assert_eq!(holds(monitor.consistent(last, smaller)), *consistent, "{description}");
-            assert_eq!(
-                holds(monitor.characterized(last, smaller)),
-                *characterized,
-                "{description}"
-            );
+            assert_case(description, monitor.consistent(last, smaller), *consistent);
+            assert_case(description, monitor.characterized(last, smaller), *characterized);
         }
     }
 

@@ -96,7 +96,7 @@ impl<T: Value> ListOrder<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::pin_case;
+    use crate::result::assert_case;
 
     fn run(lists: &[&str]) -> (ListOrder<char>, InvariantResult) {
         let mut order = ListOrder::new();
@@ -120,11 +120,7 @@ mod tests {
             ("three lists agree in pairs, and not all together", &["ab", "bc", "ca"], false),
         ];
         for (description, lists, holds) in table {
-            let (_, result) = run(lists);
-            assert_eq!(result.is_ok(), *holds, "{description}");
-            if let Err(error) = result {
-                pin_case(description, &error);
-            }
+            assert_case(description, run(lists).1, *holds);
         }
     }
 

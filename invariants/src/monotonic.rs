@@ -98,7 +98,7 @@ impl<K: Value, V: Value> Monotonic<K, V> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::pin_case;
+    use crate::result::assert_case;
 
     type Observe = fn(&mut Monotonic<char, u32>, char, u32) -> InvariantResult;
     type Row<'a> = (&'a str, Observe, &'a [(char, u32)], bool);
@@ -120,10 +120,7 @@ mod tests {
             let mut monitor = Monotonic::new();
             let result =
                 history.iter().try_for_each(|&(key, value)| observe(&mut monitor, key, value));
-            assert_eq!(result.is_ok(), *holds, "{description}");
-            if let Err(error) = result {
-                pin_case(description, &error);
-            }
+            assert_case(description, result, *holds);
         }
     }
 

@@ -108,7 +108,8 @@ mod tests {
     }
     use Event::{Enter, Leave, ReleaseAll};
 
-    use crate::golden::{pin, pin_case};
+    use crate::golden::pin;
+    use crate::result::assert_case;
 
     type Row<'a> = (&'a str, &'a [Event], bool);
 
@@ -143,11 +144,7 @@ mod tests {
             ("nobody leaves what is free", &[Leave('a', 1)], false),
         ];
         for (description, history, holds) in table {
-            let (_, result) = run(history);
-            assert_eq!(result.is_ok(), *holds, "{description}");
-            if let Err(error) = result {
-                pin_case(description, &error);
-            }
+            assert_case(description, run(history).1, *holds);
         }
     }
 

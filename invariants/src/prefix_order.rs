@@ -113,7 +113,7 @@ pub fn compatible<T: PartialEq + Debug>(histories: &[&[T]]) -> InvariantResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::pin_case;
+    use crate::result::assert_case;
 
     type Row<'a> = (&'a str, &'a [&'a [char]], bool);
 
@@ -128,11 +128,7 @@ mod tests {
             ("neighbours have different entries", &[&['a', 'b'], &['a', 'c']], false),
         ];
         for (description, histories, holds) in table {
-            let result = prefix_order(histories);
-            assert_eq!(result.is_ok(), *holds, "{description}");
-            if let Err(error) = result {
-                pin_case(description, &error);
-            }
+            assert_case(description, prefix_order(histories), *holds);
         }
     }
 
@@ -149,11 +145,7 @@ mod tests {
             ),
         ];
         for (description, histories, holds) in table {
-            let result = compatible(histories);
-            assert_eq!(result.is_ok(), *holds, "{description}");
-            if let Err(error) = result {
-                pin_case(description, &error);
-            }
+            assert_case(description, compatible(histories), *holds);
         }
     }
 

@@ -82,6 +82,16 @@ pub fn violated(reason: impl Into<String>) -> InvariantResult {
     Err(InvariantError::new(reason))
 }
 
+/// Asserts whether a test case holds, and pins its message if it does not.
+#[cfg(test)]
+#[track_caller]
+pub(crate) fn assert_case(description: &str, result: InvariantResult, holds: bool) {
+    assert_eq!(result.is_ok(), holds, "{description}");
+    if let Err(error) = result {
+        crate::golden::pin_case(description, &error);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

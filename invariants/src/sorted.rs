@@ -37,7 +37,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn values_stand_as_the_standard_library_puts_them(values: Vec<u8>) {
+        fn agrees_with_the_standard_sort(values: Vec<u8>) {
             let (mut ours, mut theirs) = (values.clone(), values);
             sort(&mut ours);
             theirs.sort_unstable();

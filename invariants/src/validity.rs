@@ -75,7 +75,7 @@ impl<V: Value> Validity<V> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::pin_case;
+    use crate::result::assert_case;
 
     #[test]
     fn histories() {
@@ -90,11 +90,7 @@ mod tests {
         for (description, proposed, decided, holds) in table {
             let mut monitor = Validity::new();
             proposed.iter().for_each(|&value| monitor.propose(value));
-            let result = monitor.decide(decided);
-            assert_eq!(result.is_ok(), *holds, "{description}");
-            if let Err(error) = result {
-                pin_case(description, &error);
-            }
+            assert_case(description, monitor.decide(decided), *holds);
         }
     }
 

@@ -87,7 +87,7 @@ impl<S: Specification, C: Value> Since<S, C> {
     pub(super) fn flush_into(&mut self, frontier: &mut Possible<S, C>, budget: u64) {
         let events = self.events.len();
         if events > 1 && events.is_power_of_two() {
-            let applied = flush_into(frontier, (&self.events, events), usize::MAX, budget);
+            let applied = flush_into(frontier, &self.events, events, usize::MAX, budget);
             self.events.drain(..applied);
             self.glimpse.take_if(|_| applied > 0);
         }
@@ -98,7 +98,7 @@ impl<S: Specification, C: Value> Since<S, C> {
             let events = &self.events[offset..];
             let until = events.len() - LOOKAHEAD;
             checkpoint.behind +=
-                flush_into(&mut checkpoint.possible, (events, until), CHECKPOINT_WIDTH, budget);
+                flush_into(&mut checkpoint.possible, events, until, CHECKPOINT_WIDTH, budget);
             self.glimpse = Some(checkpoint);
         }
     }
@@ -130,7 +130,8 @@ impl<'a, C: Ord, R> Answers<'a, C, R> {
 /// rule out most configurations; at most `width` of the rest are kept.
 fn flush_into<S: Specification, C: Value>(
     frontier: &mut Possible<S, C>,
-    (events, until): (&[EventOf<S, C>], usize),
+    events: &[EventOf<S, C>],
+    until: usize,
     width: usize,
     budget: u64,
 ) -> usize {

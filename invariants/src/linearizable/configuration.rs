@@ -260,7 +260,7 @@ impl<S: Searchable> ConfigurationOf<S> {
             }
             let Some(step) = reached.get(next) else { return false };
             current = step;
-            next = next + 1;
+            next += 1;
         }
     }
 
@@ -538,7 +538,7 @@ impl<'a, S: Searchable> Search<'a, S> {
                 break;
             }
             from = choices[next];
-            next = next + 1;
+            next += 1;
         }
         choices.truncate(related);
         choices

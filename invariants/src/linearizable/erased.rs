@@ -21,6 +21,8 @@ type Positions = Configuration<Position, Position, Position>;
 
 /// Up to this many configurations times open operations, converting costs more than searching.
 const MAX_DIRECT_SIZE: usize = 4;
+/// Room for the distinct values of a small search. Lists with duplicates start with a multiple.
+const INITIAL_CAPACITY: usize = 16;
 
 /// Returns whether these configurations are worth converting.
 pub(super) fn is_worthwhile<S: Specification>(configurations: &[ConfigurationOf<S>]) -> bool {
@@ -135,20 +137,17 @@ pub(super) fn advance<S: Specification>(
     lookahead: &Lookahead<'_, S::Output>,
 ) -> Result<Vec<ConfigurationOf<S>>, Failure<S::Output>> {
     let mut lists = Lists::<S> {
-        states: Vec::with_capacity(32),
-        operations: Vec::with_capacity(16),
-        outputs: Vec::with_capacity(32),
+        states: Vec::with_capacity(2 * INITIAL_CAPACITY),
+        operations: Vec::with_capacity(INITIAL_CAPACITY),
+        outputs: Vec::with_capacity(2 * INITIAL_CAPACITY),
     };
     let Lists { states, operations, outputs } = &mut lists;
     let mut add_operation = |operation: &S::Operation| append(operations, operation.clone());
     let mut add_output = |output: &S::Output| append(outputs, output.clone());
     let problem = Problem {
         configurations: map_vec(configurations, |config| {
-            config.convert(
-                append(states, config.state.clone()),
-                &mut add_operation,
-                &mut add_output,
-            )
+            let state = append(states, config.state.clone());
+            config.convert(state, &mut add_operation, &mut add_output)
         }),
         client,
         output: output.map(&mut add_output),
@@ -182,7 +181,11 @@ struct Interner {
 impl Interner {
     #[inline]
     fn new(kind: Kind) -> Interner {
-        Interner { kind, positions: Vec::with_capacity(16), sorted: Vec::with_capacity(16) }
+        Interner {
+            kind,
+            positions: Vec::with_capacity(INITIAL_CAPACITY),
+            sorted: Vec::with_capacity(INITIAL_CAPACITY),
+        }
     }
 
     /// Returns the number of the value at `position`.
@@ -328,7 +331,7 @@ fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Fa
     answers.iter_mut().flatten().for_each(|at| *at = output(*at));
 
     let reads_only = operations.positions.iter().map(|at| values.reads_only(*at)).collect();
-    let effects = Vec::with_capacity(64);
+    let effects = Vec::with_capacity(4 * INITIAL_CAPACITY);
     let context =
         RefCell::new(Numbering { values, states, operations, outputs, reads_only, effects });
     let waiting = waiting.iter().map(Option::as_ref).collect();

@@ -14,7 +14,8 @@ enum Event<S: Specification> {
 }
 use Event::{Abandon, Invoke, Respond};
 
-use crate::golden::{pin, pin_case};
+use crate::golden::pin;
+use crate::result::assert_case;
 
 fn observe<S: Specification>(monitor: &mut Linearizable<S>, event: &Event<S>) -> InvariantResult {
     match event.clone() {
@@ -401,10 +402,7 @@ fn register_histories() {
     for (description, history, holds) in table {
         let mut monitor = Linearizable::new(Register::new(0));
         let result = history.iter().try_for_each(|event| observe(&mut monitor, event));
-        assert_eq!(result.is_ok(), *holds, "{description}");
-        if let Err(error) = result {
-            pin_case(description, &error);
-        }
+        assert_case(description, result, *holds);
     }
 }
 

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
-use super::super::{Access, Anomaly, Halt, Phenomenon, Poll, poll};
 use super::Versions;
+use crate::isolation::{Access, Anomaly, Halt, Phenomenon, Poll, poll};
 
 /// An order of two versions of a key that read atomic requires: `reader` read `witness`, so it saw
 /// `older`, which the same transaction wrote. It also read `newer`.
 #[derive(Clone, Copy)]
-pub(in super::super) struct VisibilityOrder {
-    pub(in super::super) reader: usize,
-    pub(in super::super) witness: usize,
-    pub(in super::super) older: usize,
-    pub(in super::super) newer: usize,
+pub(in crate::isolation) struct VisibilityOrder {
+    pub(in crate::isolation) reader: usize,
+    pub(in crate::isolation) witness: usize,
+    pub(in crate::isolation) older: usize,
+    pub(in crate::isolation) newer: usize,
 }
 
 /// The longest list that is a prefix of some read of a key and contradicts no other read.
@@ -40,7 +40,7 @@ impl CommonPrefix {
 impl<N: Debug> Versions<'_, N> {
     /// Orders the committed appends as far as all reads agree on their order. A read may be dirty,
     /// so it creates no dependency and does not prove that a writer committed.
-    pub(in super::super) fn read_uncommitted(
+    pub(in crate::isolation) fn read_uncommitted(
         &mut self,
         should_continue: Poll<'_>,
     ) -> Result<(), Halt> {
@@ -77,7 +77,7 @@ impl<N: Debug> Versions<'_, N> {
 
     /// Returns the orders of versions that atomic visibility requires. Each transaction must have
     /// read at most one version of each key.
-    pub(in super::super) fn visible(
+    pub(in crate::isolation) fn visible(
         &self,
         should_continue: Poll<'_>,
     ) -> Result<Vec<VisibilityOrder>, Halt> {
@@ -106,10 +106,9 @@ impl<N: Debug> Versions<'_, N> {
                         Some(other) if other == writer => {}
                         Some(_) => orders.push(order),
                         None => {
-                            let involved = [reader, writer];
                             let reason = self.describe(order);
                             let phenomenon = Phenomenon::FracturedRead;
-                            return Err(Anomaly::new(phenomenon, &involved, reason).into());
+                            return Err(Anomaly::new(phenomenon, &[reader, writer], reason).into());
                         }
                     }
                 }
@@ -119,7 +118,7 @@ impl<N: Debug> Versions<'_, N> {
     }
 
     /// Describes the reads that require an order.
-    pub(in super::super) fn describe(&self, order: VisibilityOrder) -> String {
+    pub(in crate::isolation) fn describe(&self, order: VisibilityOrder) -> String {
         let VisibilityOrder { reader, witness, older, newer } = order;
         format!(
             "{} to {} and {} to {}; {} read the first key {} and the second {}",

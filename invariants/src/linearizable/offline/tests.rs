@@ -21,23 +21,23 @@ enum Action {
     /// Its operation completes with an unknown output.
     End,
     /// It abandons its operation.
-    GiveUp,
-    /// Its operation turns out to have had no effect.
+    Abandon,
+    /// Its operation actions out to have had no effect.
     Fail,
 }
 
-/// Turns of up to three processes, which ask for an operation where they are idle.
+/// Actions of up to three processes, which invoke an operation when they are idle.
 fn actions() -> impl Strategy<Value = Vec<(u64, usize, Action)>> {
     let action = prop_oneof![
         8 => (0..16_usize).prop_map(Action::Answer),
         1 => Just(Action::End),
-        2 => Just(Action::GiveUp),
+        2 => Just(Action::Abandon),
         1 => Just(Action::Fail),
     ];
     vec((0..3_u64, 0..16_usize, action), 0..13)
 }
 
-/// The history of these turns, of at most six operations.
+/// The history of these actions, of at most six operations.
 fn build_history<S: Specification>(
     actions: &[(u64, usize, Action)],
     operations: &[S::Operation],
@@ -58,7 +58,7 @@ fn build_history<S: Specification>(
                 history.answer(number, outputs[output % outputs.len()].clone())
             }
             Action::End => history.end(number),
-            Action::GiveUp => {}
+            Action::Abandon => {}
             Action::Fail => history.never_happened(number),
         }
     }
@@ -89,8 +89,20 @@ fn explainable<S: Specification>(initial: &S, history: &HistoryOf<S>, until: usi
     can_extend(initial, history, until, &mut Vec::new())
 }
 
-/// Checks the search against the definition, and returns whether the history is linearizable.
-fn check_against_definition<S: Specification>(initial: &S, history: &HistoryOf<S>) -> bool {
+/// Returns the first operation that a complete search could not linearize.
+fn first_violation<S: Specification>(found: &Linearization<S>) -> Option<usize> {
+    match &found.placement {
+        Placement::Found { .. } => None,
+        Placement::Impossible(unplaceable) => Some(unplaceable.operation),
+        Placement::GaveUp { .. } => panic!("the search has no limit"),
+    }
+}
+
+/// Checks the search against the definition, and returns its first violation.
+fn check_against_definition<S: Specification>(
+    initial: &S,
+    history: &HistoryOf<S>,
+) -> Option<usize> {
     let found = linearize(initial, history, &mut |_| true);
     let expected = explainable(initial, history, history.events());
     match &found.placement {
@@ -110,11 +122,10 @@ fn check_against_definition<S: Specification>(initial: &S, history: &HistoryOf<S
                 assert_ne!(op.outcome, seen, "{history:?}");
             }
         }
-        Placement::GaveUp { .. } => panic!("it was not asked to"),
+        Placement::GaveUp { .. } => panic!("the search has no limit"),
     }
-    let holds = matches!(found.placement, Placement::Found { .. });
-    assert_eq!(holds, expected, "{history:?}");
-    holds
+    assert_eq!(first_violation(&found).is_none(), expected, "{history:?}");
+    first_violation(&found)
 }
 
 /// Checks that the search and the monitor agree. The monitor does not know future responses, so it
@@ -141,11 +152,7 @@ fn check_against_monitor<S: Specification>(initial: &S, history: &HistoryOf<S>) 
         }
         Err((number, output)) => monitor.respond(process, output).is_err().then_some(number),
     });
-    let found = match linearize(initial, history, &mut |_| true).placement {
-        Placement::Found { .. } => None,
-        Placement::Impossible(unplaceable) => Some(unplaceable.operation),
-        Placement::GaveUp { .. } => panic!("it was not asked to"),
-    };
+    let found = first_violation(&linearize(initial, history, &mut |_| true));
     let end = |number: Option<usize>| number.map(|at| history.operations()[at].ended());
     assert_eq!(found.is_some(), impossible.is_some(), "{history:?}");
     assert!(end(found) <= end(impossible), "{history:?}");
@@ -234,95 +241,85 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn registers_agree_with_definition_and_monitor(turns in actions()) {
+    fn registers_agree_with_definition_and_monitor(actions in actions()) {
         let (initial, operations, outputs) = register();
-        compare(&initial, &operations, &outputs, &turns);
+        compare(&initial, &operations, &outputs, &actions);
     }
 
     #[test]
-    fn stores_agree_with_definition_and_monitor(turns in actions()) {
+    fn stores_agree_with_definition_and_monitor(actions in actions()) {
         let (initial, operations, outputs) = store();
-        compare(&initial, &operations, &outputs, &turns);
+        compare(&initial, &operations, &outputs, &actions);
     }
 
     #[test]
-    fn queues_agree_with_definition_and_monitor(turns in actions()) {
+    fn queues_agree_with_definition_and_monitor(actions in actions()) {
         let (initial, operations, outputs) = queue();
-        compare(&initial, &operations, &outputs, &turns);
+        compare(&initial, &operations, &outputs, &actions);
     }
 
     #[test]
-    fn locks_agree_with_definition_and_monitor(turns in actions()) {
+    fn locks_agree_with_definition_and_monitor(actions in actions()) {
         let (initial, operations, outputs) = lock();
-        compare(&initial, &operations, &outputs, &turns);
+        compare(&initial, &operations, &outputs, &actions);
     }
 
     #[test]
-    fn sums_agree_with_definition_and_monitor(turns in actions()) {
+    fn sums_agree_with_definition_and_monitor(actions in actions()) {
         use SumOperation::{Add, Read};
-        compare(&Sum::default(), &[Add(1), Add(2), Add(-1), Read], &[0, 1, 2, 3], &turns);
+        compare(&Sum::default(), &[Add(1), Add(2), Add(-1), Read], &[0, 1, 2, 3], &actions);
     }
 
     #[test]
-    fn mutexes_agree_with_definition_and_monitor(turns in actions()) {
+    fn mutexes_agree_with_definition_and_monitor(actions in actions()) {
         use LockOutput::{Granted, NotHeld, Refused, Released};
         let outputs = [Granted, Granted, Released, Released, Refused, NotHeld];
-        compare(&Mutex::default(), &mutex(), &outputs, &turns);
+        compare(&Mutex::default(), &mutex(), &outputs, &actions);
     }
 
     #[test]
-    fn unordered_queues_agree_with_definition_and_monitor(turns in actions()) {
+    fn unordered_queues_agree_with_definition_and_monitor(actions in actions()) {
         use UnorderedQueueOutput::{Dequeued, Empty, Enqueued, Others};
         let outputs = [Enqueued, Enqueued, Dequeued(1), Dequeued(2), Others, Empty];
-        compare(&UnorderedQueue::default(), &unordered_queue(), &outputs, &turns);
+        compare(&UnorderedQueue::default(), &unordered_queue(), &outputs, &actions);
     }
 
     #[test]
-    fn documents_agree_with_definition_and_monitor(turns in actions()) {
+    fn documents_agree_with_definition_and_monitor(actions in actions()) {
         use DocumentOutput::{Done, Holds};
         let text = |text: &str| Holds(Some(text.to_string()));
         let outputs = [Done, Done, Done, Holds(None), text("a"), text("aa"), text("ab")];
-        compare(&Document::default(), &document(), &outputs, &turns);
+        compare(&Document::default(), &document(), &outputs, &actions);
     }
 
     #[test]
-    fn versioned_registers_agree_with_definition_and_monitor(turns in actions()) {
+    fn versioned_registers_agree_with_definition_and_monitor(actions in actions()) {
         use VersionedRegisterOutput::{Holds, Written};
         let holds = |version, value| Holds { version, value: Some(value) };
         let written = |version| Written { version };
         let outputs = [written(1), written(2), written(3), holds(1, 1), holds(2, 2)];
-        compare(&VersionedRegister::default(), &versioned_register(), &outputs, &turns);
+        compare(&VersionedRegister::default(), &versioned_register(), &outputs, &actions);
     }
 
     #[test]
-    fn banks_agree_with_definition_and_monitor(turns in actions()) {
+    fn banks_agree_with_definition_and_monitor(actions in actions()) {
         use BankOutput::{Balances, Transferred};
         let balances = |a, b| Balances([('a', a), ('b', b)].into());
         let outputs = [Transferred, Transferred, balances(2, 0), balances(1, 1), balances(0, 2)];
-        compare(&Bank::new([('a', 2), ('b', 0)]), &bank(), &outputs, &turns);
+        compare(&Bank::new([('a', 2), ('b', 0)]), &bank(), &outputs, &actions);
     }
 
     /// A store is linearizable exactly if each key is.
     #[test]
-    fn parts_agree_with_the_whole(turns in actions()) {
+    fn parts_agree_with_the_whole(actions in actions()) {
         let (initial, operations, outputs) = store();
-        let history = build_history::<Store>(&turns, &operations, &outputs);
+        let history = build_history::<Store>(&actions, &operations, &outputs);
         let whole = linearize(&initial, &history, &mut |_| true);
         let parts = linearize_parts(|_| Store::new(), &history, &mut |_| true);
-        let found = |placement: &_| matches!(placement, Placement::Found { .. });
-        let all = parts.iter().all(|part| found(&part.linearization.placement));
-        prop_assert_eq!(found(&whole.placement), all);
         // The first violating response of the whole history is also the first of its part.
-        let first = parts.iter().filter_map(|part| match &part.linearization.placement {
-            Placement::Impossible(unplaceable) => Some(unplaceable.operation),
-            Placement::Found { .. } | Placement::GaveUp { .. } => None,
-        });
+        let first = parts.iter().filter_map(|part| first_violation(&part.linearization));
         let first = first.min_by_key(|&number| history.operations()[number].ended());
-        let expected = match whole.placement {
-            Placement::Impossible(unplaceable) => Some(unplaceable.operation),
-            Placement::Found { .. } | Placement::GaveUp { .. } => None,
-        };
-        prop_assert_eq!(first, expected);
+        prop_assert_eq!(first, first_violation(&whole));
     }
 
     /// The parts of a product do not affect each other's outputs.

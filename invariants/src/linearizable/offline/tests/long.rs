@@ -5,9 +5,9 @@ use super::*;
 /// What a process of a simulated system is doing.
 enum ProcessState<S: Specification> {
     Idle,
-    /// The operation was asked for and has not taken effect.
+    /// The operation was invoked and has not taken effect.
     Waiting(usize, S::Operation),
-    /// It has taken effect, and the answer is on its way.
+    /// It has taken effect, and the answer is in flight.
     Done(usize, S::Output),
 }
 
@@ -78,10 +78,7 @@ pub(super) fn altered<S: Specification>(
         events.extend(op.ended().map(|at| (at, number, true)));
     }
     events.sort_unstable();
-    let answer = |number: usize| match &history.operations()[number].outcome {
-        Outcome::Answered { output, .. } => Some(output.clone()),
-        Outcome::Ended { .. } | Outcome::Unknown | Outcome::NeverHappened => None,
-    };
+    let answer = |number: usize| history.operations()[number].outcome.output().cloned();
     let changed = (from..history.operations().len())
         .find(|&number| answer(number).is_some_and(|output| alter(&output).is_some()))?;
     let mut copy = History::new();
@@ -230,10 +227,7 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
             (0, holder) => (holder as u64 % 2, LockOperation::Acquire(holder)),
             (_, holder) => (holder as u64 % 2, LockOperation::Release(holder)),
         },
-        |output| match output {
-            LockOutput::Refused => Some(LockOutput::NotHeld),
-            LockOutput::Granted | LockOutput::Released | LockOutput::NotHeld => None,
-        },
+        |output| (*output == LockOutput::Refused).then_some(LockOutput::NotHeld),
     );
     assert!(states.0 < 10_000 && states.1 < 10_000, "lock: {states:?}");
 }
@@ -268,7 +262,7 @@ fn fingerprint<S: Specification>(
                 mix(unplaceable.operation);
                 unplaceable.placed.into_iter().for_each(&mut mix);
             }
-            Placement::GaveUp { .. } => panic!("it was not asked to"),
+            Placement::GaveUp { .. } => panic!("the search has no limit"),
         }
     }
     (holding, states, orders)

@@ -34,10 +34,8 @@ impl Decided {
                     let (fixed, at) =
                         altered::<S>(history, direct.operation, answer).expect("an answer");
                     assert_eq!(at, direct.operation);
-                    let first = match search(initial, &fixed, &mut |_| true).placement {
-                        Placement::Impossible(next) => fixed.operations()[next.operation].ended(),
-                        Placement::Found { .. } | Placement::GaveUp { .. } => None,
-                    };
+                    let first = first_violation(&search(initial, &fixed, &mut |_| true));
+                    let first = first.and_then(|number| fixed.operations()[number].ended());
                     assert!(first.is_none_or(|first| first > end), "{output:?} in {history:?}");
                 }
                 self.violated += 1;
@@ -111,12 +109,8 @@ fn origins_agree_with_search() {
         };
         let decided = compare_random(&Document::new(initial.clone()), generate, other);
         let minimum = if twice || deletes > 0 { 75 } else { 250 };
-        assert!(
-            decided.holding > minimum && decided.violated > minimum,
-            "{initial:?}, {writes}, {deletes}: {} and {}",
-            decided.holding,
-            decided.violated
-        );
+        let fewest = decided.holding.min(decided.violated);
+        assert!(fewest > minimum, "{initial:?}, {writes}, {deletes}: {fewest}");
     }
     let decided = compare_random(
         &Register::new(100),
@@ -185,18 +179,13 @@ fn fifty_concurrent_appenders_need_few_states() {
             violated.push(key);
         }
         let parts = linearize_parts(|_| store.clone(), &history, &mut |_| true);
-        let impossible =
-            |part: &&Part<Store>| matches!(part.linearization.placement, Placement::Impossible(_));
+        let impossible = |part: &&Part<Store>| first_violation(&part.linearization).is_some();
         let found: Vec<usize> = parts.iter().filter(impossible).map(|part| part.key).collect();
         assert_eq!(found, violated);
         for part in &parts {
             let limit = ORIGINS_THRESHOLD + 5 * part.operations.len() as u64;
-            assert!(
-                part.linearization.states < limit,
-                "{}: {}",
-                part.key,
-                part.linearization.states
-            );
+            let states = part.linearization.states;
+            assert!(states < limit, "{}: {states}", part.key);
         }
     }
 }
@@ -219,9 +208,7 @@ fn hard_key_does_not_block_others() {
     let store: Store = Keyed::new(Register::new(0));
     let parts = linearize_together(|_| store.clone(), &history, &mut |_| true);
     assert!(matches!(parts[0].linearization.placement, Placement::GaveUp { .. }));
-    assert!(
-        matches!(&parts[1].linearization.placement, Placement::Impossible(one) if one.operation == read)
-    );
+    assert_eq!(first_violation(&parts[1].linearization), Some(read));
     // `linearize_parts` continues after the first violation.
     let parts =
         linearize_parts(|_| store.clone(), &history, &mut |states| states < 3 * INITIAL_BUDGET / 2);

@@ -1,57 +1,50 @@
-//! Tables of valid and invalid histories.
+//! Examples of valid and invalid histories.
 
 use super::*;
 use crate::golden::{pin, pin_panic};
 
-/// An operation: its process, the operation, its invocation event and its completion.
-type Row<S> = (
-    u64,
-    <S as Specification>::Operation,
-    usize,
-    Option<(usize, Option<<S as Specification>::Output>)>,
-);
-
-/// A description, a history, and the row that cannot be linearized.
-type Case<'a, S> = (&'a str, Vec<Row<S>>, Option<usize>);
-
-/// The history of rows whose events are all different.
-fn history<S: Specification>(rows: &[Row<S>]) -> HistoryOf<S> {
-    let mut history = History::new();
-    let mut numbers = BTreeMap::new();
-    let events = rows.iter().flat_map(|row| [Some(row.2), row.3.as_ref().map(|end| end.0)]);
-    let last = events.flatten().max().unwrap_or(0);
-    for event in 0..=last {
-        for (at, (process, operation, invoked, end)) in rows.iter().enumerate() {
-            if *invoked == event {
-                numbers.insert(at, history.invoke(*process, operation.clone()));
-            }
-            match end {
-                Some((end, Some(output))) if *end == event => {
-                    history.answer(numbers[&at], output.clone());
-                }
-                Some((end, None)) if *end == event => history.end(numbers[&at]),
-                Some(_) | None => {}
-            }
-        }
-    }
-    history
+/// A history that is written event by event. Each method extends a copy, so cases share prefixes.
+#[derive(Clone)]
+struct Case<S: Specification> {
+    initial: S,
+    history: HistoryOf<S>,
 }
 
-/// Checks the row at which the search fails, if any, for each case.
-fn check<S: Specification>(initial: &S, table: &[Case<'_, S>]) {
-    for (description, rows, expected) in table {
-        let history = history::<S>(rows);
-        let stuck = match linearize(initial, &history, &mut |_| true).placement {
-            Placement::Found { .. } => None,
-            Placement::Impossible(unplaceable) => Some(unplaceable.operation),
-            Placement::GaveUp { .. } => panic!("it was not asked to"),
-        };
-        assert_eq!(stuck, *expected, "{description}");
-        assert_eq!(
-            check_against_definition(initial, &history),
-            expected.is_none(),
-            "{description}"
-        );
+impl<S: Specification> Case<S> {
+    fn new(initial: S) -> Self {
+        Case { initial, history: History::new() }
+    }
+
+    fn invoke(&self, process: u64, operation: S::Operation) -> Self {
+        let mut next = self.clone();
+        next.history.invoke(process, operation);
+        next
+    }
+
+    /// Completes the last operation of `process`. The output is `None` if it was not recorded.
+    fn respond(&self, process: u64, output: impl Into<Option<S::Output>>) -> Self {
+        let last = self.history.operations().iter().rposition(|op| op.process == process);
+        let last = last.expect("an invocation");
+        let mut next = self.clone();
+        match output.into() {
+            Some(output) => next.history.answer(last, output),
+            None => next.history.end(last),
+        }
+        next
+    }
+
+    fn call(&self, process: u64, operation: S::Operation, output: S::Output) -> Self {
+        self.invoke(process, operation).respond(process, output)
+    }
+
+    #[track_caller]
+    fn assert_holds(&self) {
+        assert_eq!(check_against_definition(&self.initial, &self.history), None);
+    }
+
+    #[track_caller]
+    fn assert_fails_at(&self, operation: usize) {
+        assert_eq!(check_against_definition(&self.initial, &self.history), Some(operation));
     }
 }
 
@@ -59,302 +52,106 @@ fn check<S: Specification>(initial: &S, table: &[Case<'_, S>]) {
 fn histories_of_registers() {
     use RegisterOperation::{Read, Write};
     use RegisterOutput::{Holds, Written};
-    let written = |at| Some((at, Some(Written)));
-    let holds = |at, value| Some((at, Some(Holds(value))));
-    check(
-        &Register::new(0),
-        &[
-            ("nothing happened", vec![], None),
-            ("the initial value is read", vec![(0, Read, 0, holds(1, 0))], None),
-            ("a value comes from nowhere", vec![(0, Read, 0, holds(1, 7))], Some(0)),
-            (
-                "a read sees a write that has not ended",
-                vec![(0, Write(1), 0, written(3)), (1, Read, 1, holds(2, 1))],
-                None,
-            ),
-            (
-                "reads of two values that were written at the same time, one order",
-                vec![
-                    (0, Write(1), 0, written(3)),
-                    (1, Write(2), 1, written(2)),
-                    (2, Read, 4, holds(5, 1)),
-                    (2, Read, 6, holds(7, 1)),
-                ],
-                None,
-            ),
-            (
-                "two orders at once",
-                vec![
-                    (0, Write(1), 0, written(3)),
-                    (1, Write(2), 1, written(2)),
-                    (2, Read, 4, holds(5, 1)),
-                    (2, Read, 6, holds(7, 2)),
-                ],
-                Some(3),
-            ),
-            (
-                "a write of unknown outcome is seen late, after others",
-                vec![
-                    (0, Write(1), 0, None),
-                    (1, Write(2), 1, written(2)),
-                    (1, Read, 3, holds(4, 2)),
-                    (1, Read, 5, holds(6, 1)),
-                ],
-                None,
-            ),
-            (
-                "a write of unknown outcome takes effect twice",
-                vec![
-                    (0, Write(1), 0, None),
-                    (1, Read, 1, holds(2, 1)),
-                    (1, Write(2), 3, written(4)),
-                    (1, Read, 5, holds(6, 1)),
-                ],
-                Some(3),
-            ),
-            (
-                "a write of unknown outcome is seen before it was asked for",
-                vec![(1, Read, 0, holds(1, 1)), (0, Write(1), 2, None)],
-                Some(0),
-            ),
-            (
-                "of two equal writes of unknown outcome each takes effect",
-                vec![
-                    (0, Write(1), 0, None),
-                    (2, Write(1), 1, None),
-                    (1, Read, 2, holds(3, 1)),
-                    (1, Write(2), 4, written(5)),
-                    (1, Read, 6, holds(7, 1)),
-                ],
-                None,
-            ),
-            ("a read of unknown outcome stands in no way", vec![(0, Read, 0, None)], None),
-            (
-                "a read whose answer nobody looked at stands in no way",
-                vec![(0, Write(1), 0, written(1)), (0, Read, 2, Some((3, None)))],
-                None,
-            ),
-            (
-                "a write whose answer nobody looked at has been done",
-                vec![(0, Write(1), 0, Some((1, None))), (1, Read, 2, holds(3, 0))],
-                Some(1),
-            ),
-        ],
-    );
+    let empty = Case::new(Register::new(0));
+    empty.assert_holds();
+    empty.call(0, Read, Holds(0)).assert_holds();
+    empty.call(0, Read, Holds(7)).assert_fails_at(0);
+
+    // A pending write is visible, and concurrent writes have one order.
+    let writing = empty.invoke(0, Write(1));
+    writing.call(1, Read, Holds(1)).respond(0, Written).assert_holds();
+    let ordered = writing.call(1, Write(2), Written).respond(0, Written).call(2, Read, Holds(1));
+    ordered.call(2, Read, Holds(1)).assert_holds();
+    ordered.call(2, Read, Holds(2)).assert_fails_at(3);
+
+    // A write of unknown outcome takes effect at most once, at any time after its invocation.
+    let overtaken = writing.call(1, Write(2), Written).call(1, Read, Holds(2));
+    overtaken.call(1, Read, Holds(1)).assert_holds();
+    let seen_twice = |case: &Case<Register<i32>>| {
+        case.call(1, Read, Holds(1)).call(1, Write(2), Written).call(1, Read, Holds(1))
+    };
+    seen_twice(&writing).assert_fails_at(3);
+    seen_twice(&writing.invoke(2, Write(1))).assert_holds();
+    empty.call(1, Read, Holds(1)).invoke(0, Write(1)).assert_fails_at(0);
+
+    // Without an output, a read constrains nothing, but a completed write has taken effect.
+    empty.invoke(0, Read).assert_holds();
+    writing.respond(0, Written).invoke(0, Read).respond(0, None).assert_holds();
+    writing.respond(0, None).call(1, Read, Holds(0)).assert_fails_at(1);
 }
 
+/// H1 to H4 are from Herlihy and Wing (1990), Figure 1.
 #[test]
 fn histories_of_queues() {
     use QueueOperation::{Dequeue, Enqueue};
     use QueueOutput::{Dequeued, Empty, Enqueued};
-    let put = |at| Some((at, Some(Enqueued)));
-    let got = |at, value| Some((at, Some(Dequeued(value))));
-    check(
-        &Queue::default(),
-        &[
-            // Herlihy and Wing (1990), Figure 1: H1 to H4.
-            (
-                "H1: what was put in at the same time comes out in either order",
-                vec![
-                    (0, Enqueue('x'), 0, put(2)),
-                    (1, Enqueue('y'), 1, put(3)),
-                    (1, Dequeue, 4, got(6, 'x')),
-                    (0, Dequeue, 5, got(7, 'y')),
-                    (0, Enqueue('z'), 8, None),
-                ],
-                None,
-            ),
-            (
-                "H2: what was put in later comes out first",
-                vec![
-                    (0, Enqueue('x'), 0, put(1)),
-                    (1, Enqueue('y'), 2, put(4)),
-                    (0, Dequeue, 3, got(5, 'y')),
-                ],
-                Some(2),
-            ),
-            (
-                "H3: it comes out while it is still being put in",
-                vec![(0, Enqueue('x'), 0, put(3)), (1, Dequeue, 1, got(2, 'x'))],
-                None,
-            ),
-            (
-                "H4: it comes out twice",
-                vec![
-                    (0, Enqueue('x'), 0, put(3)),
-                    (1, Dequeue, 1, got(4, 'x')),
-                    (2, Dequeue, 2, got(5, 'x')),
-                ],
-                Some(2),
-            ),
-            (
-                "a dequeue of unknown outcome has taken one",
-                vec![
-                    (0, Enqueue('x'), 0, put(1)),
-                    (0, Enqueue('y'), 2, put(3)),
-                    (1, Dequeue, 4, None),
-                    (0, Dequeue, 5, got(6, 'y')),
-                    (0, Dequeue, 7, Some((8, Some(Empty)))),
-                ],
-                None,
-            ),
-            (
-                "it is empty while something is in it",
-                vec![(0, Enqueue('x'), 0, put(1)), (0, Dequeue, 2, Some((3, Some(Empty))))],
-                Some(1),
-            ),
-        ],
-    );
+    let pending = Case::new(Queue::default()).invoke(0, Enqueue('x'));
+    let has_x = pending.respond(0, Enqueued);
+
+    // H1: concurrent enqueues have either order.
+    let h1 = pending.invoke(1, Enqueue('y')).respond(0, Enqueued).respond(1, Enqueued);
+    let h1 = h1.invoke(1, Dequeue).invoke(0, Dequeue);
+    h1.respond(1, Dequeued('x')).respond(0, Dequeued('y')).invoke(0, Enqueue('z')).assert_holds();
+    // H2: the later value is dequeued first.
+    let h2 = has_x.invoke(1, Enqueue('y')).invoke(0, Dequeue).respond(1, Enqueued);
+    h2.respond(0, Dequeued('y')).assert_fails_at(2);
+    // H3: a value is dequeued before its enqueue completes.
+    pending.call(1, Dequeue, Dequeued('x')).respond(0, Enqueued).assert_holds();
+    // H4: a value is dequeued twice.
+    let h4 = pending.invoke(1, Dequeue).invoke(2, Dequeue).respond(0, Enqueued);
+    h4.respond(1, Dequeued('x')).respond(2, Dequeued('x')).assert_fails_at(2);
+
+    // Only a dequeue of unknown outcome explains a missing value.
+    let unknown = has_x.call(0, Enqueue('y'), Enqueued).invoke(1, Dequeue);
+    unknown.call(0, Dequeue, Dequeued('y')).call(0, Dequeue, Empty).assert_holds();
+    has_x.call(0, Dequeue, Empty).assert_fails_at(1);
 }
 
 #[test]
-fn histories_of_locks_and_sums() {
+fn a_lock_is_granted_again_only_after_a_release() {
     use LockOperation::{Acquire, Release};
     use LockOutput::{Granted, Released};
-    let granted = |at| Some((at, Some(Granted)));
-    check(
-        &Lock::default(),
-        &[
-            (
-                "a lock passes on",
-                vec![
-                    (0, Acquire(0), 0, granted(1)),
-                    (1, Acquire(1), 2, granted(5)),
-                    (0, Release(0), 3, Some((4, Some(Released)))),
-                ],
-                None,
-            ),
-            (
-                "two have it",
-                vec![(0, Acquire(0), 0, granted(1)), (1, Acquire(1), 2, granted(3))],
-                Some(1),
-            ),
-            (
-                "a release of unknown outcome has freed it",
-                vec![
-                    (0, Acquire(0), 0, granted(1)),
-                    (0, Release(0), 2, None),
-                    (1, Acquire(1), 3, granted(4)),
-                ],
-                None,
-            ),
-        ],
-    );
-    use SumOperation::{Add, Read};
-    check(
-        &Sum::new(10),
-        &[
-            (
-                "one of two additions is seen",
-                vec![
-                    (0, Add(1), 0, Some((4, None))),
-                    (1, Add(5), 1, Some((5, None))),
-                    (2, Read, 2, Some((3, Some(15)))),
-                ],
-                None,
-            ),
-            (
-                "an addition is seen and then is not",
-                vec![
-                    (0, Add(1), 0, None),
-                    (2, Read, 1, Some((2, Some(11)))),
-                    (2, Read, 3, Some((4, Some(10)))),
-                ],
-                Some(2),
-            ),
-        ],
-    );
+    let held = Case::new(Lock::default()).call(0, Acquire(0), Granted);
+    held.invoke(1, Acquire(1)).call(0, Release(0), Released).respond(1, Granted).assert_holds();
+    held.call(1, Acquire(1), Granted).assert_fails_at(1);
+    held.invoke(0, Release(0)).call(1, Acquire(1), Granted).assert_holds();
 }
 
 #[test]
-fn histories_of_unordered_queues() {
+fn a_pending_addition_is_optional_until_it_is_read() {
+    use SumOperation::{Add, Read};
+    let adding = Case::new(Sum::new(10)).invoke(0, Add(1));
+    adding.invoke(1, Add(5)).call(2, Read, 15).respond(0, None).respond(1, None).assert_holds();
+    adding.call(2, Read, 11).call(2, Read, 10).assert_fails_at(2);
+}
+
+#[test]
+fn an_unordered_queue_returns_each_value_once() {
     use UnorderedQueueOperation::{Dequeue, DequeueAny, Enqueue, FindEmpty};
     use UnorderedQueueOutput::{Dequeued, Empty, Enqueued};
-    let put = |at| Some((at, Some(Enqueued)));
-    let got = |at, value| Some((at, Some(Dequeued(value))));
-    let empty = |at| Some((at, Some(Empty)));
-    check(
-        &UnorderedQueue::default(),
-        &[
-            (
-                "what was put in later comes out first",
-                vec![
-                    (0, Enqueue('x'), 0, put(1)),
-                    (0, Enqueue('y'), 2, put(3)),
-                    (0, Dequeue('y'), 4, got(5, 'y')),
-                ],
-                None,
-            ),
-            (
-                "it comes out twice",
-                vec![
-                    (0, Enqueue('x'), 0, put(1)),
-                    (0, Dequeue('x'), 2, got(3, 'x')),
-                    (0, Dequeue('x'), 4, got(5, 'x')),
-                ],
-                Some(2),
-            ),
-            (
-                "a dequeue of unknown outcome has taken one of two, and the queue is empty",
-                vec![
-                    (0, Enqueue('x'), 0, put(1)),
-                    (0, Enqueue('y'), 2, put(3)),
-                    (1, DequeueAny, 4, None),
-                    (0, Dequeue('x'), 5, got(6, 'x')),
-                    (0, FindEmpty, 7, empty(8)),
-                ],
-                None,
-            ),
-            (
-                "it has taken one of two, and both come out",
-                vec![
-                    (0, Enqueue('x'), 0, put(1)),
-                    (0, Enqueue('y'), 2, put(3)),
-                    (1, DequeueAny, 4, None),
-                    (0, Dequeue('x'), 5, got(6, 'x')),
-                    (0, FindEmpty, 7, empty(8)),
-                    (0, Dequeue('y'), 9, got(10, 'y')),
-                ],
-                Some(5),
-            ),
-        ],
-    );
+    let has_x = Case::new(UnorderedQueue::default()).call(0, Enqueue('x'), Enqueued);
+    let has_both = has_x.call(0, Enqueue('y'), Enqueued);
+    let take =
+        |case: &Case<UnorderedQueue<char>>, value| case.call(0, Dequeue(value), Dequeued(value));
+    take(&has_both, 'y').assert_holds();
+    take(&take(&has_x, 'x'), 'x').assert_fails_at(2);
+
+    // The dequeue of unknown outcome must have taken y.
+    let drained = take(&has_both.invoke(1, DequeueAny), 'x').call(0, FindEmpty, Empty);
+    drained.assert_holds();
+    take(&drained, 'y').assert_fails_at(5);
 }
 
 #[test]
-fn histories_of_documents() {
+fn an_append_is_visible_once_until_it_is_deleted() {
     use DocumentOperation::{Append, Delete, Read};
-    let done = |at| Some((at, Some(DocumentOutput::Done)));
-    let holds = |at, text: &str| Some((at, Some(DocumentOutput::Holds(Some(text.to_string())))));
-    let append = |text: &str| Append(text.to_string());
-    check(
-        &Document::default(),
-        &[
-            (
-                "what was appended at the same time is there in either order",
-                vec![
-                    (0, append("a"), 0, done(2)),
-                    (1, append("b"), 1, done(3)),
-                    (0, Read, 4, holds(5, "ba")),
-                ],
-                None,
-            ),
-            (
-                "an append is there twice",
-                vec![(0, append("a"), 0, done(1)), (0, Read, 2, holds(3, "aa"))],
-                Some(1),
-            ),
-            (
-                "what was deleted is there",
-                vec![
-                    (0, append("a"), 0, done(1)),
-                    (0, Delete, 2, done(3)),
-                    (0, Read, 4, holds(5, "a")),
-                ],
-                Some(2),
-            ),
-        ],
-    );
+    use DocumentOutput::{Done, Holds};
+    let holds = |text: &str| Holds(Some(text.to_string()));
+    let pending = Case::new(Document::default()).invoke(0, Append("a".to_string()));
+    let concurrent = pending.invoke(1, Append("b".to_string())).respond(0, Done).respond(1, Done);
+    concurrent.call(0, Read, holds("ba")).assert_holds();
+    pending.respond(0, Done).call(0, Read, holds("aa")).assert_fails_at(1);
+    pending.respond(0, Done).call(0, Delete, Done).call(0, Read, holds("a")).assert_fails_at(2);
 }
 
 #[test]
