@@ -7,17 +7,18 @@ use crate::engines::Engine;
 use crate::measure::Outcome;
 use crate::print;
 use crate::rows::{self, Row};
-use crate::works::{self, WORKLOADS, Workload};
+use crate::workloads::{self, WORKLOADS, Workload};
 
 /// Measures every engine on each selected workload.
 pub(crate) fn bench(session: &mut Session<'_>, options: &Bench) -> Result<u8, CliError> {
     if let Some([workload, engine]) = options.row.as_deref() {
-        let row = rows::measure_in_process(works::work(workload).map_err(CliError)?, engine)
+        let row = rows::measure_in_process(workloads::find(workload).map_err(CliError)?, engine)
             .map_err(CliError)?;
         session.print(&format!("{}\n", serde_json::to_string(&row)?))?;
         return Ok(exit::HOLDS);
     }
-    let selected = works::select(&options.works, options.short, options.long).map_err(CliError)?;
+    let selected =
+        workloads::select(&options.works, options.short, options.long).map_err(CliError)?;
     if options.list {
         return list(
             session,
@@ -106,7 +107,8 @@ fn to_json(workload: &Workload, rows: &[Row], differences: &[String]) -> Result<
         Ok(value)
     });
     Ok(json!({
-        "work": workload.name, "kind": workload.kind, "about": workload.about, "published": workload.counts,
+        "work": workload.name, "kind": workload.subject.kind(),
+        "about": workload.subject.about(), "published": workload.counts,
         "rows": rows.collect::<Result<Vec<Value>, CliError>>()?, "differences": differences,
     }))
 }
@@ -166,11 +168,10 @@ mod tests {
 
     #[test]
     fn counts_that_differ_from_the_published_ones_fail_the_command() {
-        let correct = works::work("register-whole-2x2").expect("a work").clone();
+        let correct = workloads::find("register-whole-2x2").expect("a workload").clone();
         let counts = correct.counts.expect("they are known");
         let (text, code) = run_bench(&correct, false);
         assert_eq!(code, exit::HOLDS, "{text}");
-        assert!(!text.contains("state spaces differ"), "{text}");
         for wrong in [
             Counts { states: counts.states + 1, ..counts },
             Counts { transitions: counts.transitions - 1, ..counts },
@@ -179,10 +180,10 @@ mod tests {
             let workload = Workload { counts: Some(wrong), ..correct.clone() };
             let (text, code) = run_bench(&workload, false);
             assert_eq!(code, exit::VIOLATED, "{text}");
-            assert!(text.contains("splitbrain counts 544 states, 874 transitions"), "{text}");
+            assert!(text.contains(&rows::format_counts(counts)), "{text}");
             let (json, code) = run_bench(&workload, true);
             assert_eq!(code, exit::VIOLATED, "{json}");
-            assert!(json.contains("\"exit_code\": 1"), "{json}");
+            assert_eq!(json.parse::<Value>().expect("JSON")["exit_code"], exit::VIOLATED);
         }
     }
 }

@@ -1,20 +1,19 @@
 //! The engines under comparison, and how to run one on a workload.
 
 use serde::{Deserialize, Serialize};
-use splitbrain::InvariantKind;
 use splitbrain::catalog::{Model, Request, build};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::oracle::Oracle;
-use splitbrain::explore::{Exploration, Limits};
+use splitbrain::explore::{Exploration, Limits, explore, reference};
 use splitbrain::report::ExploreReport;
-use splitbrain::{Protocol, Scenario};
+use splitbrain::{InvariantKind, Protocol, Scenario};
 use splitbrain_models::lock::LockModel;
 use splitbrain_models::raft::RaftModel;
 
+use super::baselines::{self, Order};
 use super::measure::{Counts, Outcome, measure};
-use super::rivals::{self, Order};
-use super::work::{paxos, register, two_phase};
-use super::works::Subject;
+use super::protocols::{paxos, register, two_phase};
+use super::workloads::Subject;
 
 /// A model checker and its configuration.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -45,7 +44,7 @@ pub enum Engine {
     /// Stateright on a native model, depth first, on two threads.
     #[serde(rename = "stateright-dfs-2")]
     StaterightDfsTwoThreads,
-    /// Stateright on a model in the style of its book, breadth first: see [`rivals::paxos`].
+    /// Stateright on a model in the style of its book, breadth first: see [`baselines::paxos`].
     StaterightStyle,
     /// Stateright on a splitbrain scenario, through the adapter, breadth first.
     AdapterBfs,
@@ -95,23 +94,8 @@ impl Engine {
     }
 
     /// Returns the name used in JSON and on the command line.
-    pub fn id(self) -> &'static str {
-        match self {
-            Engine::Splitbrain => "splitbrain",
-            Engine::Symmetry => "symmetry",
-            Engine::TwoThreads => "splitbrain-2",
-            Engine::SymmetryTwoThreads => "symmetry-2",
-            Engine::TwoProcesses => "two-processes",
-            Engine::StaterightBfsTwoThreads => "stateright-bfs-2",
-            Engine::StaterightDfsTwoThreads => "stateright-dfs-2",
-            Engine::Plain => "plain",
-            Engine::StaterightBfs => "stateright-bfs",
-            Engine::StaterightDfs => "stateright-dfs",
-            Engine::StaterightStyle => "stateright-style",
-            Engine::AdapterBfs => "adapter-bfs",
-            Engine::AdapterDfs => "adapter-dfs",
-            Engine::Spin => "spin",
-        }
+    pub fn id(self) -> String {
+        serde_json::json!(self).as_str().expect("a unit variant").to_string()
     }
 
     /// Returns whether the engine is part of splitbrain.
@@ -142,31 +126,33 @@ pub fn search(subject: Subject, engine: Engine) -> Outcome {
         matches!(engine.sequential(), Engine::StaterightBfs | Engine::StaterightDfs);
     match subject {
         Subject::TwoPhase { resources } if engine == Engine::Spin => {
-            rivals::spin::search(resources)
+            baselines::spin::search(resources)
         }
         Subject::TwoPhase { resources } if is_stateright => {
-            search_stateright(engine, rivals::two_phase::model(resources))
+            search_stateright(engine, baselines::two_phase::model(resources))
         }
         Subject::TwoPhase { resources } => search_scenario(engine, two_phase::scenario(resources)),
         Subject::Paxos { clients, .. } if is_stateright => {
-            search_stateright(engine, rivals::paxos::model(clients))
+            search_stateright(engine, baselines::paxos::model(clients))
         }
         Subject::Paxos { clients, .. } if engine == Engine::StaterightStyle => {
-            search_stateright(engine, rivals::paxos::idiomatic_model(clients))
+            search_stateright(engine, baselines::paxos::idiomatic_model(clients))
         }
         Subject::Paxos { clients, history } => {
             search_scenario(engine, paxos::scenario(clients, history))
         }
         Subject::Register { clients, servers, .. } if is_stateright => {
-            search_stateright(engine, rivals::register::model(clients, servers))
+            search_stateright(engine, baselines::register::model(clients, servers))
         }
         Subject::Register { clients, servers, history } => {
             search_scenario(engine, register::scenario(clients, servers, history))
         }
-        Subject::Gallery(model) => measure(|| search_gallery(engine, model)),
+        Subject::Gallery(model, _) => measure(|| search_gallery(engine, model)),
         Subject::Raft(scenario) => search_catalog(engine, &RaftModel, scenario, &[]),
-        Subject::RaftWith { scenario, settings } => {
-            search_catalog(engine, &RaftModel, scenario, settings)
+        Subject::RaftAtMostOnce { crashes } => {
+            let mut settings = vec![("set-links", 0)];
+            settings.extend(crashes.map(|crashes| ("crashes", crashes)));
+            search_catalog(engine, &RaftModel, "deep-crash", &settings)
         }
         Subject::Lock(scenario) => search_catalog(engine, &LockModel, scenario, &[]),
     }
@@ -194,10 +180,14 @@ fn search_catalog<M: Model>(
 /// Measures a search of a splitbrain scenario.
 fn search_scenario<P: Protocol>(engine: Engine, scenario: Scenario<P>) -> Outcome {
     measure(|| match engine.sequential() {
-        Engine::Splitbrain | Engine::Symmetry => counts_of(&explore(&scenario, engine)?),
-        Engine::Plain => counts_of(&explore_reference(&scenario)?),
-        Engine::AdapterBfs => rivals::count(Oracle::new(scenario)?, Order::BreadthFirst),
-        Engine::AdapterDfs => rivals::count(Oracle::new(scenario)?, Order::DepthFirst),
+        Engine::Splitbrain | Engine::Symmetry => {
+            counts_of(&explore(&scenario, &limits(engine), &mut NoObserver)?)
+        }
+        Engine::Plain => {
+            counts_of(&reference::explore(&scenario, &Limits::default(), &mut NoObserver)?)
+        }
+        Engine::AdapterBfs => baselines::count(Oracle::new(scenario)?, Order::BreadthFirst, 1),
+        Engine::AdapterDfs => baselines::count(Oracle::new(scenario)?, Order::DepthFirst, 1),
         _ => Err(no_model_error(engine)),
     })
 }
@@ -224,10 +214,10 @@ fn search_gallery(engine: Engine, model: &str) -> Result<Counts, String> {
 }
 
 /// Measures a search of a native Stateright model.
-fn search_stateright<M: rivals::Checkable>(engine: Engine, model: M) -> Outcome {
+fn search_stateright<M: baselines::Checkable>(engine: Engine, model: M) -> Outcome {
     let depth_first = engine.sequential() == Engine::StaterightDfs;
     let order = if depth_first { Order::DepthFirst } else { Order::BreadthFirst };
-    measure(|| rivals::count_on_threads(model, order, engine.threads()))
+    measure(|| baselines::count(model, order, engine.threads()))
 }
 
 /// Returns the limits that give the same state space as the other checkers. Obsolete messages are
@@ -237,16 +227,8 @@ fn limits(engine: Engine) -> Limits {
     Limits { full: true, threads: engine.threads(), by_name, ..Limits::default() }
 }
 
-fn explore<P: Protocol>(scenario: &Scenario<P>, engine: Engine) -> Result<Exploration<P>, String> {
-    splitbrain::explore::explore(scenario, &limits(engine), &mut NoObserver)
-}
-
-fn explore_reference<P: Protocol>(scenario: &Scenario<P>) -> Result<Exploration<P>, String> {
-    splitbrain::explore::reference::explore(scenario, &Limits::default(), &mut NoObserver)
-}
-
 fn counts_of<P: Protocol>(exploration: &Exploration<P>) -> Result<Counts, String> {
-    if exploration.verdict.exit_code() != 0 {
+    if !exploration.verdict.holds() {
         return Err(format!("the exploration's verdict is {:?}", exploration.verdict));
     }
     Ok(Counts {

@@ -83,7 +83,11 @@ const GOLDENS: &[Golden] = &[
     Golden {
         name: "messages",
         files: "tests/messages/",
-        commands: &["cargo test", "cargo test -p splitbrain-async -p splitbrain-process"],
+        commands: &[
+            "cargo test",
+            "cargo test -p splitbrain-async -p splitbrain-process",
+            "cargo test -p splitbrain-hosts -p splitbrain-workshop",
+        ],
     },
     Golden {
         name: "console",
@@ -119,8 +123,7 @@ fn run_command(session: &Session<'_>, command: &str) -> Result<(), String> {
     let args = command.split(' ');
     if command.starts_with("splitbrain ") {
         let (mut out, mut err) = (Vec::new(), Vec::new());
-        let version = session.version;
-        let catalog = session.catalog;
+        let Session { version, catalog, .. } = session;
         let code =
             splitbrain_cli::run_with_args("splitbrain", version, catalog, args, &mut out, &mut err);
         return match code {

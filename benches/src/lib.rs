@@ -3,8 +3,8 @@
 //! `bench` compares exploration with other model checkers, on workloads with published state
 //! counts:
 //!
-//! - `work` has the workloads as splitbrain scenarios, and `rivals` has them for other checkers.
-//! - `works` lists their sizes and known counts.
+//! - `protocols` has the workloads as splitbrain scenarios, and `baselines` for other checkers.
+//! - `workloads` lists their sizes and known counts.
 //! - `engines` runs one engine on one workload, and `measure` records its time and memory.
 //!   `phases` records the time in which it runs in parallel.
 //! - `rows` runs each measurement in its own process, and compares the counts.
@@ -16,17 +16,17 @@
 
 #![warn(missing_docs)]
 
+pub mod baselines;
 mod bench;
 pub mod engines;
 mod goldens;
 pub mod measure;
 pub mod phases;
 mod print;
-pub mod rivals;
+pub mod protocols;
 pub mod rows;
 pub mod speed;
-pub mod work;
-pub mod works;
+pub mod workloads;
 
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -78,7 +78,7 @@ pub fn execute(line: &CommandLine, out: &mut dyn Write, err: &mut dyn Write) -> 
     session.run(line.common.verbose, |session| match &line.command {
         Command::Bench(options) => bench::bench(session, options),
         Command::Speed { named, once } => {
-            session.print(&if *once { speed::once(named) } else { speed::table(named, 5) })?;
+            session.print(&if *once { speed::once(named) } else { speed::table(named) })?;
             Ok(exit::HOLDS)
         }
         Command::Goldens { names } => goldens::write(session, names),

@@ -4,13 +4,16 @@ use splitbrain_cli::inside::{Page, Tone, count};
 
 use crate::measure::{Measured, Outcome};
 use crate::rows::{Row, Scaling, format_counts, relative_time, scaling};
-use crate::works::{Size, Workload};
+use crate::workloads::{Size, Workload};
+
+/// The width of an engine's name in front of a remark.
+const ENGINE_WIDTH: usize = 27;
 
 /// Prints the table of one workload: each engine's counts, rates, memory per state and time
 /// relative to splitbrain's explorer. Any differences in the counts follow.
 pub(crate) fn workload(page: &mut Page, workload: &Workload, rows: &[Row], differences: &[String]) {
     page.gap();
-    page.headline(Tone::Plain, &format!("{}: {}", workload.name, workload.about));
+    page.headline(Tone::Plain, &format!("{}: {}", workload.name, workload.subject.about()));
     page.line(&columns([
         "engine",
         "states",
@@ -25,13 +28,13 @@ pub(crate) fn workload(page: &mut Page, workload: &Workload, rows: &[Row], diffe
         match &row.outcome {
             Outcome::Measured(measured) => page.line(&format_row(row, measured, rows)),
             Outcome::Unavailable { why } | Outcome::Failed { why } => {
-                page.row_with_width(27, row.engine.name(), why);
+                page.row_with_width(ENGINE_WIDTH, row.engine.name(), why);
             }
         }
     }
     for row in rows {
         if let Some(scaling) = scaling(row, rows) {
-            page.row_with_width(27, row.engine.name(), &format_scaling(row, scaling));
+            page.row_with_width(ENGINE_WIDTH, row.engine.name(), &format_scaling(row, scaling));
         }
     }
     for difference in differences {
@@ -114,7 +117,7 @@ pub(crate) fn list(page: &mut Page, workloads: &[&Workload]) {
     for workload in workloads {
         page.gap();
         page.headline(Tone::Plain, workload.name);
-        page.row("about", workload.about);
+        page.row("about", &workload.subject.about());
         let counts = workload.counts.map(format_counts);
         page.row("expected", counts.as_deref().unwrap_or("the same for every engine"));
         let engines = workload.engines(true, false).into_iter();

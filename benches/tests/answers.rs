@@ -2,6 +2,9 @@
 //! ones, and wrong or trivial answers must fail. They are kept here so that students do not see
 //! them.
 
+#[path = "../../tests/golden.rs"]
+mod golden;
+
 use std::collections::BTreeSet;
 
 use exercises::lesson_1::{General, Name, Plan};
@@ -32,16 +35,18 @@ macro_rules! answers {
     };
 }
 
-/// Returns the grader's feedback on an answer.
-fn feedback(exercise: impl AnyModel) -> String {
-    grade(&exercise).description()
+#[track_caller]
+fn assert_correct(exercise: impl AnyModel) {
+    let grade = grade(&exercise);
+    assert!(grade.is_correct(), "{}", grade.description());
 }
 
-/// Asserts that the feedback on an answer contains `expected`.
+/// Asserts that the grader rejects an answer, and pins its feedback.
 #[track_caller]
-fn assert_feedback(exercise: impl AnyModel, expected: &str) {
-    let text = feedback(exercise);
-    assert!(text.contains(expected), "{text}");
+fn assert_wrong(exercise: impl AnyModel) {
+    let grade = grade(&exercise);
+    assert!(!grade.is_correct());
+    golden::pin(&grade.description());
 }
 
 answers! { Plan:
@@ -82,12 +87,12 @@ answers! { Plan:
 
 #[test]
 fn two_generals() {
-    assert_feedback(lesson_1::exercise::<TwoMessengers>(), "Correct");
-    assert_feedback(lesson_1::exercise::<TwoAnswers>(), "Correct");
-    assert_feedback(lesson_1::exercise::<OneAnswer>(), "Bob attacks alone");
-    assert_feedback(lesson_1::exercise::<AnswerToTheAnswer>(), "Alice attacks alone");
-    assert_feedback(lesson_1::exercise::<StayAtHome>(), "this never happens: Both attack.");
-    assert_feedback(lesson_1::exercise::<NeverQuiet>(), "ever terminate?");
+    assert_correct(lesson_1::exercise::<TwoMessengers>());
+    assert_correct(lesson_1::exercise::<TwoAnswers>());
+    assert_wrong(lesson_1::exercise::<OneAnswer>());
+    assert_wrong(lesson_1::exercise::<AnswerToTheAnswer>());
+    assert_wrong(lesson_1::exercise::<StayAtHome>());
+    assert_wrong(lesson_1::exercise::<NeverQuiet>());
 }
 
 answers! { Fence:
@@ -123,11 +128,11 @@ answers! { Fence:
 
 #[test]
 fn fences() {
-    assert_feedback(lesson_2::exercise::<Compares>(), "Correct");
-    assert_feedback(lesson_2::exercise::<TakesTheGreater>(), "Correct");
-    assert_feedback(lesson_2::exercise::<Forgets>(), "it took one of token 1 after one of token 2");
-    assert_feedback(lesson_2::exercise::<OneWriteEach>(), "it refused one of token 1");
-    assert_feedback(lesson_2::exercise::<TakesNothing>(), "it refused one of token 1");
+    assert_correct(lesson_2::exercise::<Compares>());
+    assert_correct(lesson_2::exercise::<TakesTheGreater>());
+    assert_wrong(lesson_2::exercise::<Forgets>());
+    assert_wrong(lesson_2::exercise::<OneWriteEach>());
+    assert_wrong(lesson_2::exercise::<TakesNothing>());
 }
 
 /// Grants one vote per term, as Raft does.
@@ -156,7 +161,8 @@ answers! { Voter:
         fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
             let votes = term > server.term;
             if votes {
-                (server.term, server.voted_for) = (term, Some(candidate));
+                server.term = term;
+                server.voted_for = Some(candidate);
             }
             votes
         }
@@ -180,7 +186,8 @@ answers! { Voter:
         fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
             let votes = term != server.term;
             if votes {
-                (server.term, server.voted_for) = (term, Some(candidate));
+                server.term = term;
+                server.voted_for = Some(candidate);
             }
             votes
         }
@@ -206,21 +213,22 @@ answers! { Voter:
 
 #[test]
 fn voters() {
-    assert_feedback(lesson_3::exercise::<OnceATerm>(), "Correct");
-    assert_feedback(lesson_3::exercise::<OnlyLaterTerms>(), "Correct");
-    assert_feedback(lesson_3::exercise::<ForgetsAll>(), "has two leaders");
-    assert_feedback(lesson_3::exercise::<ForgetsItsVote>(), "has two leaders");
-    assert_feedback(lesson_3::exercise::<AnyOtherTerm>(), "has two leaders");
-    assert_feedback(lesson_3::exercise::<OnceForAll>(), "in a later term for another one.");
-    assert_feedback(lesson_3::exercise::<NeverVotes>(), "this never happens: n0 is elected.");
-    assert_feedback(lesson_3::exercise::<HasAFavourite>(), "this never happens: n1 is elected.");
+    assert_correct(lesson_3::exercise::<OnceATerm>());
+    assert_correct(lesson_3::exercise::<OnlyLaterTerms>());
+    assert_wrong(lesson_3::exercise::<ForgetsAll>());
+    assert_wrong(lesson_3::exercise::<ForgetsItsVote>());
+    assert_wrong(lesson_3::exercise::<AnyOtherTerm>());
+    assert_wrong(lesson_3::exercise::<OnceForAll>());
+    assert_wrong(lesson_3::exercise::<NeverVotes>());
+    assert_wrong(lesson_3::exercise::<HasAFavourite>());
 }
 
 answers! { Paxos:
     OfTheHighest {
         fn accepts(promised: u8, ballot: u8) -> bool { ballot >= promised }
         fn proposes(own: Value, accepted: &[Proposal]) -> Value {
-            accepted.iter().max_by_key(|proposal| proposal.ballot).map_or(own, |proposal| proposal.value)
+            let highest = accepted.iter().max_by_key(|proposal| proposal.ballot);
+            highest.map_or(own, |proposal| proposal.value)
         }
     }
     OnlyAsPromised {
@@ -265,14 +273,14 @@ answers! { Paxos:
 
 #[test]
 fn one_value() {
-    assert_feedback(lesson_4::exercise::<OfTheHighest>(), "Correct");
-    assert_feedback(lesson_4::exercise::<OnlyAsPromised>(), "Correct");
-    assert_feedback(lesson_4::exercise::<BreaksPromises>(), "these are chosen");
-    assert_feedback(lesson_4::exercise::<ItsOwn>(), "these are chosen");
-    assert_feedback(lesson_4::exercise::<TheFirstReported>(), "these are chosen");
-    assert_feedback(lesson_4::exercise::<AcceptsOnlyAbove>(), "this never happens: Red is chosen.");
-    assert_feedback(lesson_4::exercise::<AcceptsNothing>(), "this never happens: Red is chosen.");
-    assert_feedback(lesson_4::exercise::<AlwaysRed>(), "this never happens: Blue is chosen.");
+    assert_correct(lesson_4::exercise::<OfTheHighest>());
+    assert_correct(lesson_4::exercise::<OnlyAsPromised>());
+    assert_wrong(lesson_4::exercise::<BreaksPromises>());
+    assert_wrong(lesson_4::exercise::<ItsOwn>());
+    assert_wrong(lesson_4::exercise::<TheFirstReported>());
+    assert_wrong(lesson_4::exercise::<AcceptsOnlyAbove>());
+    assert_wrong(lesson_4::exercise::<AcceptsNothing>());
+    assert_wrong(lesson_4::exercise::<AlwaysRed>());
 }
 
 /// Compares logs by their last terms, and then by their lengths.
@@ -327,18 +335,15 @@ answers! { Raft:
 
 #[test]
 fn many_values() {
-    assert_feedback(lesson_5::exercise::<OwnTerm>(), "Correct");
-    assert_feedback(lesson_5::exercise::<OrHeldByAll>(), "Correct");
+    assert_correct(lesson_5::exercise::<OwnTerm>());
+    assert_correct(lesson_5::exercise::<OrHeldByAll>());
     // Figure 8.
     let figure_8 = grade(&lesson_5::exercise::<CountsCopies>());
     assert_eq!(figure_8.report.counterexamples[0].steps, 8, "{}", figure_8.description());
-    assert_feedback(lesson_5::exercise::<TheLongerLog>(), "that was committed");
-    assert_feedback(lesson_5::exercise::<TheLaterEnd>(), "that was committed");
-    assert_feedback(
-        lesson_5::exercise::<CommitsNothing>(),
-        "this never happens: An entry is committed",
-    );
-    assert_feedback(lesson_5::exercise::<WaitsForAll>(), "that one server lacks");
+    assert_wrong(lesson_5::exercise::<TheLongerLog>());
+    assert_wrong(lesson_5::exercise::<TheLaterEnd>());
+    assert_wrong(lesson_5::exercise::<CommitsNothing>());
+    assert_wrong(lesson_5::exercise::<WaitsForAll>());
 }
 
 answers! { Changes:
@@ -375,18 +380,12 @@ answers! { Changes:
 
 #[test]
 fn members() {
-    assert_feedback(lesson_6::exercise::<OneAtATime>(), "Correct");
-    assert_feedback(lesson_6::exercise::<WhatMeets>(), "Correct");
-    assert_feedback(lesson_6::exercise::<DoesNotWait>(), "can, and so can");
-    assert_feedback(lesson_6::exercise::<AnyOnceHeard>(), "can, and so can");
-    assert_feedback(
-        lesson_6::exercise::<NoChange>(),
-        "this never happens: Three members become five.",
-    );
-    assert_feedback(
-        lesson_6::exercise::<OnlyMore>(),
-        "this never happens: Three members become two.",
-    );
+    assert_correct(lesson_6::exercise::<OneAtATime>());
+    assert_correct(lesson_6::exercise::<WhatMeets>());
+    assert_wrong(lesson_6::exercise::<DoesNotWait>());
+    assert_wrong(lesson_6::exercise::<AnyOnceHeard>());
+    assert_wrong(lesson_6::exercise::<NoChange>());
+    assert_wrong(lesson_6::exercise::<OnlyMore>());
 }
 
 /// Increments the replica's own count.
@@ -439,21 +438,12 @@ answers! { Counter:
 
 #[test]
 fn counters() {
-    assert_feedback(lesson_7::exercise::<OneNumberEach>(), "Correct");
-    assert_feedback(lesson_7::exercise::<InAnotherOrder>(), "Correct");
-    assert_feedback(
-        lesson_7::exercise::<AddsCopies>(),
-        "No replica counts more likes than there were.",
-    );
-    assert_feedback(
-        lesson_7::exercise::<TakesTheLarger>(),
-        "every replica has the right total. But",
-    );
-    assert_feedback(lesson_7::exercise::<LeavesOneOut>(), "every replica has the right total. But");
-    assert_feedback(
-        lesson_7::exercise::<CountsNothing>(),
-        "every replica has the right total. But",
-    );
+    assert_correct(lesson_7::exercise::<OneNumberEach>());
+    assert_correct(lesson_7::exercise::<InAnotherOrder>());
+    assert_wrong(lesson_7::exercise::<AddsCopies>());
+    assert_wrong(lesson_7::exercise::<TakesTheLarger>());
+    assert_wrong(lesson_7::exercise::<LeavesOneOut>());
+    assert_wrong(lesson_7::exercise::<CountsNothing>());
 }
 
 answers! { Rules:
@@ -485,12 +475,12 @@ answers! { Rules:
 
 #[test]
 fn rules() {
-    assert_feedback(lesson_8::exercise::<NoneMadeNoneLost>(), "Correct");
-    assert_feedback(lesson_8::exercise::<NeverEleven>(), "Correct");
-    assert_feedback(lesson_8::exercise::<TenAtAnyTime>(), "returns true. But it says no: Anna has");
-    assert_feedback(lesson_8::exercise::<OnlyAtRest>(), "bug: A coin leaves its account only when");
-    assert_feedback(lesson_8::exercise::<OnlyNoneMade>(), "bug: A coin that was overtaken");
-    assert_feedback(lesson_8::exercise::<NothingIsWell>(), "Anna has 5 coins, and Ben 5");
+    assert_correct(lesson_8::exercise::<NoneMadeNoneLost>());
+    assert_correct(lesson_8::exercise::<NeverEleven>());
+    assert_wrong(lesson_8::exercise::<TenAtAnyTime>());
+    assert_wrong(lesson_8::exercise::<OnlyAtRest>());
+    assert_wrong(lesson_8::exercise::<OnlyNoneMade>());
+    assert_wrong(lesson_8::exercise::<NothingIsWell>());
 }
 
 answers! { View:
@@ -513,10 +503,10 @@ answers! { View:
 
 #[test]
 fn views() {
-    assert_feedback(lesson_9::exercise::<OwnedUntilReceived>(), "Correct");
-    assert_feedback(lesson_9::exercise::<OwnedOnceSent>(), "bug: A coin may stay in flight");
-    assert_feedback(lesson_9::exercise::<OwnedByNobody>(), "from (3, 0) to (2, 0)");
-    assert_feedback(lesson_9::exercise::<StartsWrong>(), "not an initial state");
+    assert_correct(lesson_9::exercise::<OwnedUntilReceived>());
+    assert_wrong(lesson_9::exercise::<OwnedOnceSent>());
+    assert_wrong(lesson_9::exercise::<OwnedByNobody>());
+    assert_wrong(lesson_9::exercise::<StartsWrong>());
     assert!(!grade(&lesson_9::exercise::<NothingMoves>()).is_correct());
 }
 

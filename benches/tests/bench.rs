@@ -6,16 +6,16 @@ mod golden;
 use std::process::Command;
 
 use clap::Parser;
-use golden::golden;
+use golden::{golden, pin_case};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::{Protocol, Scenario};
 use splitbrain_workshop::engines::{Engine, search};
 use splitbrain_workshop::measure::Outcome;
+use splitbrain_workshop::protocols::cluster::History;
+use splitbrain_workshop::protocols::{paxos, register, two_phase};
 use splitbrain_workshop::rows::{Row, differences};
-use splitbrain_workshop::work::served::History;
-use splitbrain_workshop::work::{paxos, register, two_phase};
-use splitbrain_workshop::works::{Size, Subject, WORKLOADS};
+use splitbrain_workshop::workloads::{Size, Subject, WORKLOADS, find};
 use splitbrain_workshop::{CommandLine, execute};
 
 /// Returns the states, transitions and depth of a scenario, which must hold and reach its goals.
@@ -49,11 +49,11 @@ fn expected_counts(resources: u32) -> (u64, u64) {
 
 #[test]
 fn two_phase_commit_has_the_counts_that_a_formula_gives() {
-    for work in WORKLOADS {
-        if let Subject::TwoPhase { resources } = work.subject {
-            let counts = work.counts.expect("they are published");
-            let (states, transitions) = expected_counts(u32::from(resources));
-            assert_eq!((counts.states, counts.transitions), (states, transitions), "{}", work.name);
+    for workload in WORKLOADS {
+        if let Subject::TwoPhase { resources } = workload.subject {
+            let counts = workload.counts.expect("they are published");
+            let expected = expected_counts(u32::from(resources));
+            assert_eq!((counts.states, counts.transitions), expected, "{}", workload.name);
         }
     }
 }
@@ -73,33 +73,33 @@ fn the_register_has_the_counts_of_stateright() {
 
 #[test]
 fn every_engine_counts_the_same_in_the_small_sizes() {
-    for work in WORKLOADS.iter().filter(|work| work.size == Size::Short) {
+    for workload in WORKLOADS.iter().filter(|workload| workload.size == Size::Short) {
         // These are too slow in a debug build, and `bench` checks them itself.
-        if matches!(work.subject, Subject::Raft(_) | Subject::TwoPhase { resources: 7 }) {
+        if matches!(workload.subject, Subject::Raft(_) | Subject::TwoPhase { resources: 7 }) {
             continue;
         }
-        let others = work
+        let others = workload
             .engines(true, false)
             .into_iter()
             .filter(|engine| !matches!(engine, Engine::Spin | Engine::TwoThreads));
         // The table uses two threads only on large workloads, but the counts must agree on all.
         let engines = others.chain([Engine::TwoThreads]);
         let rows: Vec<Row> =
-            engines.map(|engine| Row::new(engine, search(work.subject, engine))).collect();
+            engines.map(|engine| Row::new(engine, search(workload.subject, engine))).collect();
         for row in &rows {
-            assert!(row.measured().is_some(), "{}: {row:?}", work.name);
+            assert!(row.measured().is_some(), "{}: {row:?}", workload.name);
         }
-        assert_eq!(differences(work, &rows), [""; 0]);
+        assert_eq!(differences(workload, &rows), [""; 0]);
     }
 }
 
 #[test]
 fn spin_counts_the_same_where_it_is_installed() {
     let engine = Engine::Spin;
-    let work = WORKLOADS.iter().find(|work| work.name == "two-phase-5").expect("a work");
-    let row = Row::new(engine, search(work.subject, engine));
+    let workload = find("two-phase-5").expect("a workload");
+    let row = Row::new(engine, search(workload.subject, engine));
     match &row.outcome {
-        Outcome::Measured(_) => assert_eq!(differences(work, &[row]), [""; 0]),
+        Outcome::Measured(_) => assert_eq!(differences(workload, &[row]), [""; 0]),
         Outcome::Unavailable { why } => assert!(why.contains("apt-get install"), "{why}"),
         Outcome::Failed { why } => panic!("{why}"),
     }
@@ -131,8 +131,8 @@ fn the_command_measures_each_row_in_its_own_process() {
     let output = bench("bench register-2x2 --no-progress");
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!((output.status.code(), output.stderr.len()), (Some(0), 0), "{text}");
-    assert!(text.contains("Stateright BFS, adapter"), "{text}");
-    assert!(text.contains("CPU time; wall-clock time"), "{text}");
+    assert!(text.contains(Engine::AdapterBfs.name()), "{text}");
+    pin_case("legend", text.trim_end().rsplit("\n\n").next().expect("a last paragraph"));
 }
 
 /// Runs a command line, and returns its standard output, standard error and exit code.
@@ -153,16 +153,9 @@ fn the_list_matches_its_golden() {
 
 #[test]
 fn invalid_requests_get_a_one_line_error() {
-    let table: [(&str, &[&str]); 3] = [
-        ("bench paxo", &["no workload `paxo`", "paxos, paxos-canonical", "paxos-2, paxos-3"]),
-        ("bench register-whole", &["pass --long", "--list"]),
-        ("bench --row paxos-2 none", &["no engine `none`", "splitbrain-2, symmetry-2"]),
-    ];
-    for (arguments, words) in table {
+    for arguments in ["bench paxo", "bench register-whole", "bench --row paxos-2 none"] {
         let (out, err, code) = run_command(arguments);
         assert_eq!((out.as_str(), code, err.lines().count()), ("", 2, 1), "{arguments}: {err}");
-        for word in words {
-            assert!(err.contains(word), "{arguments}: no `{word}` in {err}");
-        }
+        pin_case(arguments, err.trim_end());
     }
 }

@@ -22,7 +22,7 @@ use nix::sys::time::TimeValLike;
 use crate::workload::{FOLLOWERS, HEARTBEATS, PINGS};
 
 /// A long run of the shop.
-const LONG: Work = Work { orders: 10_000, careful: true };
+const LONG: ShopConfig = ShopConfig { orders: 10_000, rechecks: true };
 /// The number of runs whose speed is measured.
 const ROUNDS: u64 = 3;
 /// The number of seeds from which to look for the bug, and the orders per run to try. Each
@@ -30,55 +30,55 @@ const ROUNDS: u64 = 3;
 const SEEDS: u64 = 100;
 const ORDERS: [u16; 6] = [1, 3, 10, 20, 50, 100];
 /// More runs than any of them needs to find the bug.
-const ENOUGH: u64 = 10_000;
+const MAX_RUNS: u64 = 10_000;
 
 /// The configuration of the customer and the shop.
 #[derive(Clone, Copy)]
-struct Work {
+struct ShopConfig {
     /// How many tickets the customer buys.
     orders: u16,
     /// Whether the shop checks again that the ticket is unsold after waiting for its backup.
-    careful: bool,
+    rechecks: bool,
 }
 
 /// The results of one or more runs.
-struct Seen {
+struct RunResult {
     delivered: u64,
     sold_twice: bool,
 }
 
 /// Simulates one run with a seed.
-type Run = fn(Work, u64) -> Seen;
+type Run = fn(ShopConfig, u64) -> RunResult;
 /// Simulates one run of a fixed workload with a seed.
-type Measured = fn(u64) -> Seen;
+type FixedRun = fn(u64) -> RunResult;
 /// Looks for the bug, starting at a seed. Returns whether it was found.
-type Find = fn(Work, u64) -> bool;
+type Find = fn(ShopConfig, u64) -> bool;
 
-const SHOP: [(&str, Measured); 4] = [
+const SHOP: [(&str, FixedRun); 4] = [
     ("turmoil", |seed| on_turmoil::run(LONG, seed)),
     ("madsim", |seed| on_madsim::run(LONG, seed)),
     ("splitbrain-process", |seed| on_process::runs(LONG, seed, 1)),
     ("splitbrain-async", |seed| on_splitbrain::run(LONG, seed)),
 ];
 
-const PING_PONG: [(&str, Measured); 2] =
+const PING_PONG: [(&str, FixedRun); 2] =
     [("turmoil", on_turmoil::ping_pong), ("splitbrain-process", on_process::ping_pong)];
 
-const HEARTBEAT: [(&str, Measured); 2] =
+const HEARTBEAT: [(&str, FixedRun); 2] =
     [("turmoil", on_turmoil::heartbeats), ("splitbrain-process", on_process::heartbeats)];
 
 const FINDS: [(&str, Find); 6] = [
     ("turmoil", |config, seed| one_fails(on_turmoil::run, config, seed)),
     ("madsim", |config, seed| one_fails(on_madsim::run, config, seed)),
-    ("splitbrain-process", |config, seed| on_process::runs(config, seed, ENOUGH).sold_twice),
-    ("splitbrain-async", |config, seed| on_splitbrain::runs(config, seed, ENOUGH).sold_twice),
-    ("splitbrain-async, simulate()", |config, seed| on_splitbrain::test(config, seed, ENOUGH)),
+    ("splitbrain-process", |config, seed| on_process::runs(config, seed, MAX_RUNS).sold_twice),
+    ("splitbrain-async", |config, seed| on_splitbrain::runs(config, seed, MAX_RUNS).sold_twice),
+    ("splitbrain-async, simulate()", |config, seed| on_splitbrain::test(config, seed, MAX_RUNS)),
     ("splitbrain-async, explore()", |config, _| on_splitbrain::search(config)),
 ];
 
 /// Simulates runs with consecutive seeds until one fails.
-fn one_fails(run: Run, config: Work, seed: u64) -> bool {
-    (seed..seed + ENOUGH).any(|seed| run(config, seed).sold_twice)
+fn one_fails(run: Run, config: ShopConfig, seed: u64) -> bool {
+    (seed..seed + MAX_RUNS).any(|seed| run(config, seed).sold_twice)
 }
 
 /// Measures the simulators in turn, so that other load affects them equally. Returns each median.
@@ -111,10 +111,10 @@ fn cpu_seconds() -> f64 {
 }
 
 /// Prints how many messages each simulator delivers in a run, and per CPU second.
-fn print_speeds(title: &str, simulators: &[(&str, Measured)], expected: RangeInclusive<u64>) {
+fn print_speeds(title: &str, simulators: &[(&str, FixedRun)], expected: RangeInclusive<u64>) {
     let measured = medians(simulators, ROUNDS, |run, seed| {
         let start = cpu_seconds();
-        let Seen { delivered, sold_twice } = run(seed);
+        let RunResult { delivered, sold_twice } = run(seed);
         let seconds = cpu_seconds() - start;
         assert!(!sold_twice, "the careful shop sells no ticket twice");
         assert!(expected.contains(&delivered), "{delivered} messages are not {expected:?}");
@@ -137,7 +137,10 @@ fn main() {
     let found = ORDERS.map(|orders| {
         medians(&FINDS, SEEDS, |find, round| {
             let start = cpu_seconds();
-            assert!(find(Work { orders, careful: false }, round * ENOUGH), "there is a bug");
+            assert!(
+                find(ShopConfig { orders, rechecks: false }, round * MAX_RUNS),
+                "there is a bug"
+            );
             (cpu_seconds() - start) * 1_000.0
         })
     });

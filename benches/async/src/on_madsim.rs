@@ -13,7 +13,7 @@ use madsim_tokio::net::UdpSocket;
 
 use crate::message::Message;
 use crate::watcher::Watcher;
-use crate::{Seen, Work};
+use crate::{RunResult, ShopConfig};
 
 type Node = SocketAddr;
 
@@ -46,7 +46,7 @@ impl Net {
 }
 
 /// Simulates one run.
-pub fn run(Work { orders, careful: rechecks }: Work, seed: u64) -> Seen {
+pub fn run(ShopConfig { orders, rechecks }: ShopConfig, seed: u64) -> RunResult {
     let mut config = madsim::Config::default();
     config.net.packet_loss_rate = 0.05;
     config.net.send_latency = Duration::from_millis(1)..Duration::from_millis(100);
@@ -70,5 +70,5 @@ pub fn run(Work { orders, careful: rechecks }: Work, seed: u64) -> Seen {
             () = watcher.alarm() => {}
         }
     });
-    observer.seen()
+    observer.result()
 }

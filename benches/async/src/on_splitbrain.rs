@@ -14,7 +14,7 @@ use splitbrain::{Faults, Invariant, NodeId, Nothing, Observed, Scenario, Units, 
 use splitbrain_async::{Async, Service, tokio};
 
 use crate::message::Message;
-use crate::{Seen, Work};
+use crate::{RunResult, ShopConfig};
 
 type Node = NodeId;
 
@@ -24,7 +24,7 @@ const BACKUP: NodeId = NodeId(2);
 #[data(Copy, Saved)]
 struct Tickets {
     orders: u16,
-    careful: bool,
+    rechecks: bool,
 }
 
 #[data(Copy)]
@@ -38,7 +38,7 @@ impl Service for Tickets {
 
     async fn run(self, net: splitbrain_async::Net<Tickets>, (): ()) {
         match net.me() {
-            SHOP => tickets::shop(Net(net), BACKUP, self.careful).await,
+            SHOP => tickets::shop(Net(net), BACKUP, self.rechecks).await,
             BACKUP => tickets::backup(Net(net)).await,
             _ => tickets::customer(Net(net), SHOP, self.orders).await,
         }
@@ -74,9 +74,9 @@ fn once(
     }
 }
 
-fn scenario(Work { orders, careful: rechecks }: Work) -> Scenario<Async<Tickets>> {
+fn scenario(ShopConfig { orders, rechecks }: ShopConfig) -> Scenario<Async<Tickets>> {
     let lossy = FaultKinds { loss: true, ..FaultKinds::NONE };
-    Async::scenario("tickets", Tickets { orders, careful: rechecks }, 3)
+    Async::scenario("tickets", Tickets { orders, rechecks }, 3)
         .simulation(SimulationConfig::default().fault_kinds(lossy).repeats(false))
         .invariant(Invariant::history(
             "sold-once",
@@ -87,12 +87,12 @@ fn scenario(Work { orders, careful: rechecks }: Work) -> Scenario<Async<Tickets>
 }
 
 /// Simulates one run.
-pub fn run(config: Work, seed: u64) -> Seen {
+pub fn run(config: ShopConfig, seed: u64) -> RunResult {
     runs(config, seed, 1)
 }
 
 /// Simulates the given number of runs, and stops early if a ticket is sold twice.
-pub fn runs(config: Work, seed: u64, runs: u64) -> Seen {
+pub fn runs(config: ShopConfig, seed: u64, runs: u64) -> RunResult {
     let network = Plan {
         latency: Latency::Uniform { least: 1.ms(), most: 100.ms() },
         loss: 50_000,
@@ -101,16 +101,16 @@ pub fn runs(config: Work, seed: u64, runs: u64) -> Seen {
     let campaign = Campaign { plans: Plans::Given(Box::new(network)), ..Campaign::new(runs, seed) };
     let simulation =
         simulate(&scenario(config), &campaign, &mut NoObserver).expect("the plan fits");
-    Seen { delivered: simulation.tally.delivered, sold_twice: simulation.failure.is_some() }
+    RunResult { delivered: simulation.tally.delivered, sold_twice: simulation.failure.is_some() }
 }
 
 /// Simulates as a test does: with random network settings, and shrinking the first failure.
-pub fn test(config: Work, seed: u64, runs: u64) -> bool {
+pub fn test(config: ShopConfig, seed: u64, runs: u64) -> bool {
     scenario(config).simulate(runs, seed).counterexample.is_some()
 }
 
 /// Searches every schedule with at most two timeouts and one lost message.
-pub fn search(config: Work) -> bool {
+pub fn search(config: ShopConfig) -> bool {
     let scenario = scenario(config)
         .timer("timeouts", |_| true, TimerBound::Times(2))
         .faults(Faults { drops: 1, ..Faults::NONE });

@@ -16,7 +16,7 @@ use turmoil::net::UdpSocket;
 use crate::message::Message;
 use crate::watcher::Watcher;
 use crate::workload::{FOLLOWERS, PORT};
-use crate::{Seen, Work};
+use crate::{RunResult, ShopConfig};
 
 type Node = SocketAddr;
 
@@ -68,7 +68,7 @@ fn simulation(seed: u64, longest: u64, fail_rate: f64) -> Sim<'static> {
 }
 
 /// Simulates one run of the shop.
-pub fn run(Work { orders, careful: rechecks }: Work, seed: u64) -> Seen {
+pub fn run(ShopConfig { orders, rechecks }: ShopConfig, seed: u64) -> RunResult {
     // A link that fails also loses its messages in flight: at this rate 5 % of the messages.
     let mut sim = simulation(seed, 100, 0.028);
     let watcher = Watcher::default();
@@ -94,7 +94,7 @@ pub fn run(Work { orders, careful: rechecks }: Work, seed: u64) -> Seen {
         Ok(())
     });
     while !observer.sold_twice() && !sim.step().expect("no host fails") {}
-    observer.seen()
+    observer.result()
 }
 
 /// Adds a host that the simulation waits for.
@@ -106,23 +106,23 @@ fn client(sim: &mut Sim<'_>, name: &str, watcher: &Watcher, run: impl AsyncFnOnc
     });
 }
 
-pub fn ping_pong(seed: u64) -> Seen {
+pub fn ping_pong(seed: u64) -> RunResult {
     let mut sim = simulation(seed, 1, 0.0);
-let watcher = Watcher::default();
+    let watcher = Watcher::default();
     client(&mut sim, "ping", &watcher, async |net| baselines::ping(net, node("pong")).await);
     client(&mut sim, "pong", &watcher, baselines::pong);
     sim.run().expect("no host fails");
-    watcher.seen()
+    watcher.result()
 }
 
-pub fn heartbeats(seed: u64) -> Seen {
+pub fn heartbeats(seed: u64) -> RunResult {
     let mut sim = simulation(seed, 5, 0.0);
-let watcher = Watcher::default();
+    let watcher = Watcher::default();
     let leader = async |net| baselines::leader(net, FOLLOWERS.map(node)).await;
     client(&mut sim, "leader", &watcher, leader);
     for name in FOLLOWERS {
         client(&mut sim, name, &watcher, baselines::follower);
     }
     sim.run().expect("no host fails");
-    watcher.seen()
+    watcher.result()
 }

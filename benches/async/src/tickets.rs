@@ -28,7 +28,7 @@ pub async fn customer(net: Net, shop: Node, orders: u16) {
 #[derive(Clone)]
 struct Shop {
     /// Whether it checks again that the ticket is unsold after waiting for its backup.
-    careful: bool,
+    rechecks: bool,
     net: Net,
     backup: Node,
     sold: Arc<Mutex<BTreeSet<u16>>>,
@@ -37,8 +37,7 @@ struct Shop {
 }
 
 pub async fn shop(net: Net, backup: Node, rechecks: bool) {
-    let shop =
-        Shop { careful: rechecks, net, backup, sold: Arc::default(), waiting: Arc::default() };
+    let shop = Shop { rechecks, net, backup, sold: Arc::default(), waiting: Arc::default() };
     loop {
         match shop.net.recv().await {
             (customer, Message::Buy(order)) => {
@@ -59,7 +58,7 @@ impl Shop {
         if !self.sold.lock().await.contains(&order) {
             self.copy(order).await;
             let mut sold = self.sold.lock().await;
-            if !self.careful || !sold.contains(&order) {
+            if !self.rechecks || !sold.contains(&order) {
                 sold.insert(order);
                 self.net.sells(order);
             }

@@ -6,13 +6,13 @@ use std::sync::{Arc, Mutex};
 
 use tokio::sync::Notify;
 
-use crate::Seen;
+use crate::RunResult;
 
 #[derive(Clone, Default)]
-pub struct Watcher(Arc<Notes>);
+pub struct Watcher(Arc<Observations>);
 
 #[derive(Default)]
-struct Notes {
+struct Observations {
     delivered: AtomicU64,
     sold: Mutex<BTreeSet<u16>>,
     sold_twice: AtomicBool,
@@ -40,7 +40,10 @@ impl Watcher {
         self.0.alarm.notified().await;
     }
 
-    pub fn seen(&self) -> Seen {
-        Seen { delivered: self.0.delivered.load(Ordering::Relaxed), sold_twice: self.sold_twice() }
+    pub fn result(&self) -> RunResult {
+        RunResult {
+            delivered: self.0.delivered.load(Ordering::Relaxed),
+            sold_twice: self.sold_twice(),
+        }
     }
 }

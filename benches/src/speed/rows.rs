@@ -18,9 +18,9 @@ pub struct Row {
     pub unit: &'static str,
     /// The units per second of happy-simulator 0.2.5 (for `W2`, madsim 0.2.34), measured on one
     /// core of an idle machine.
-    pub other: f64,
+    pub baseline: f64,
     /// Runs the workload once with a seed, and returns the number of units.
-    work: fn(u64) -> u64,
+    run: fn(u64) -> u64,
 }
 
 /// Every workload.
@@ -29,8 +29,8 @@ const ROWS: &[Row] = &[
         name: "P1",
         about: "ping-pong over 1 ms",
         unit: "messages",
-        other: 63e3,
-        work: |seed| {
+        baseline: 63e3,
+        run: |seed| {
             let plan = fault_free(Span::seconds(1_000), Latency::Constant(Span::millis(1)));
             messages(&toys::ping_pong(), &plan, seed)
         },
@@ -39,8 +39,8 @@ const ROWS: &[Row] = &[
         name: "R1",
         about: "Raft, 5 servers, elections 1.5-3 s, 100 commands/s, 300 s",
         unit: "messages",
-        other: 6.4e3,
-        work: |seed| {
+        baseline: 6.4e3,
+        run: |seed| {
             let timing = rafts::timing(Span::millis(1_500), Span::seconds(3), Span::millis(500));
             let plan = commands(Span::seconds(300), 10, Span::millis(100));
             messages(&rafts::cluster("r1", 5, timing), &plan, seed)
@@ -50,8 +50,8 @@ const ROWS: &[Row] = &[
         name: "R2",
         about: "Raft, 5 servers, elections 150-300 ms, no commands, 300 s",
         unit: "messages",
-        other: 30.2e3,
-        work: |seed| {
+        baseline: 30.2e3,
+        run: |seed| {
             let timing = rafts::timing(Span::millis(150), Span::millis(300), Span::millis(50));
             let plan = fault_free(Span::seconds(300), LINKS);
             messages(&rafts::cluster("r2", 5, timing), &plan, seed)
@@ -61,8 +61,8 @@ const ROWS: &[Row] = &[
         name: "R3",
         about: "Raft, 5 servers, heartbeats 10 ms, 1,000 commands/s, 30 s",
         unit: "messages",
-        other: 15.4e3,
-        work: |seed| {
+        baseline: 15.4e3,
+        run: |seed| {
             let timing = rafts::timing(Span::millis(150), Span::millis(300), Span::millis(10));
             let plan = commands(Span::seconds(30), 10, Span::millis(10));
             messages(&rafts::cluster("r3", 5, timing), &plan, seed)
@@ -72,8 +72,8 @@ const ROWS: &[Row] = &[
         name: "F1",
         about: "Raft, 3 servers, 100 ms links, partitions, a command every 50 ms, 60 s",
         unit: "runs",
-        other: 12.8,
-        work: |seed| {
+        baseline: 12.8,
+        run: |seed| {
             let timing = rafts::timing(Span::millis(1_500), Span::seconds(3), Span::millis(500));
             let scenario = rafts::cluster("f1", 3, timing);
             let runs = 20;
@@ -88,8 +88,8 @@ const ROWS: &[Row] = &[
         name: "C1",
         about: "store, 10 replicas, 100 counters, gossip every 100-200 ms, 100 writes/s, 65 s",
         unit: "messages",
-        other: 870.0,
-        work: |seed| {
+        baseline: 870.0,
+        run: |seed| {
             let plan = commands(Span::seconds(65), 10, Span::millis(100));
             messages(&gossip::counters(10, 100), &plan, seed)
         },
@@ -98,15 +98,15 @@ const ROWS: &[Row] = &[
         name: "S2",
         about: "SWIM, 50 members, probes every 400-500 ms, 300 s",
         unit: "messages",
-        other: 9.2e3,
-        work: |seed| messages(&gossip::members(50), &fault_free(Span::seconds(300), LINKS), seed),
+        baseline: 9.2e3,
+        run: |seed| messages(&gossip::members(50), &fault_free(Span::seconds(300), LINKS), seed),
     },
     Row {
         name: "W2",
         about: "a leader sends heartbeats to 4 followers every 50 ms, they respond, 300 s",
         unit: "messages",
-        other: 520e3,
-        work: |seed| {
+        baseline: 520e3,
+        run: |seed| {
             let latency = Latency::Uniform { least: Span::millis(1), most: Span::millis(5) };
             messages(&toys::heartbeats(), &fault_free(Span::seconds(300), latency), seed)
         },
@@ -167,25 +167,27 @@ fn messages<P: Protocol>(scenario: &Scenario<P>, plan: &Plan, seed: u64) -> u64 
     tally.delivered
 }
 
+/// The number of samples per workload.
+const SAMPLES: usize = 5;
 /// The minimum CPU seconds per sample. A short workload is repeated until it reaches this.
 const MIN_SAMPLE_SECONDS: f64 = 0.25;
 
 /// Measures the workloads whose names start with one of `prefixes`, or all if it is empty. Each figure
-/// is the median of `samples` samples, after one warm-up run.
-pub fn table(prefixes: &[String], samples: usize) -> String {
+/// is the median of several samples, after one warm-up run.
+pub fn table(prefixes: &[String]) -> String {
     let mut page = String::from(
         "| workload | description | per second | other simulator | ratio |\n\
          |---|---|---|---|---|\n",
     );
     for row in select(prefixes) {
-        (row.work)(0);
-        let mut speeds: Vec<f64> = (1..=samples)
+        (row.run)(0);
+        let mut speeds: Vec<f64> = (1..=SAMPLES)
             .map(|sample| {
                 let before = cpu_time();
                 let mut done = 0;
                 let mut elapsed = 0.0;
-                for seed in (sample as u64..).step_by(samples) {
-                    done += (row.work)(seed);
+                for seed in (sample as u64..).step_by(SAMPLES) {
+                    done += (row.run)(seed);
                     elapsed = cpu_time() - before;
                     if elapsed >= MIN_SAMPLE_SECONDS {
                         break;
@@ -196,17 +198,17 @@ pub fn table(prefixes: &[String], samples: usize) -> String {
             .collect();
         speeds.sort_by(f64::total_cmp);
         let speed = speeds[speeds.len() / 2];
-        let Row { name, about, unit, other, .. } = row;
-        let ratio = speed / other;
+        let Row { name, about, unit, baseline, .. } = row;
+        let ratio = speed / baseline;
         let _ =
-            writeln!(page, "| {name} | {about} | {speed:.0} {unit} | {other:.0} | {ratio:.0} |");
+            writeln!(page, "| {name} | {about} | {speed:.0} {unit} | {baseline:.0} | {ratio:.0} |");
     }
     page
 }
 
 /// Runs each selected workload once, so that every call executes the same instructions.
 pub fn once(prefixes: &[String]) -> String {
-    select(prefixes).map(|row| format!("{}: {} {}\n", row.name, (row.work)(0), row.unit)).collect()
+    select(prefixes).map(|row| format!("{}: {} {}\n", row.name, (row.run)(0), row.unit)).collect()
 }
 
 fn select(prefixes: &[String]) -> impl Iterator<Item = &'static Row> {

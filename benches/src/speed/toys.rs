@@ -41,38 +41,38 @@ pub fn ping_pong() -> Scenario<PingPong> {
 
 /// A leader that sends heartbeats, and followers that acknowledge them.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct Beats;
+pub struct Heartbeats;
 
-/// A message of [`Beats`].
+/// A message of [`Heartbeats`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum Beat {
+pub enum Message {
     /// The leader's heartbeat.
-    Beat,
+    Heartbeat,
     /// A follower's acknowledgement.
-    Answer,
+    Ack,
 }
 
-/// A timer of [`Beats`].
+/// A timer of [`Heartbeats`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum Wait {
+pub enum Timer {
     /// The leader's heartbeat interval.
-    Next,
+    Heartbeat,
     /// A follower's timeout.
-    Leader,
+    Election,
 }
 
-impl Protocol for Beats {
+impl Protocol for Heartbeats {
     /// The number of messages received, and whether the node has timed out.
     type State = (u64, bool);
-    type Message = Beat;
-    type Timer = Wait;
+    type Message = Message;
+    type Timer = Timer;
     type Input = Nothing;
     type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> Self::State {
         match out.me() {
-            NodeId(0) => out.set_timer(Wait::Next, 50.ms()),
-            _ => out.set_timer(Wait::Leader, 200.ms()),
+            NodeId(0) => out.set_timer(Timer::Heartbeat, 50.ms()),
+            _ => out.set_timer(Timer::Election, 200.ms()),
         }
         (0, false)
     }
@@ -81,30 +81,30 @@ impl Protocol for Beats {
         &self,
         state: &mut Self::State,
         from: NodeId,
-        message: Beat,
+        message: Message,
         out: &mut Outbox<Self>,
     ) {
         state.0 += 1;
-        if message == Beat::Beat {
-            out.send(from, Beat::Answer);
-            out.set_timer(Wait::Leader, 200.ms());
+        if message == Message::Heartbeat {
+            out.send(from, Message::Ack);
+            out.set_timer(Timer::Election, 200.ms());
         }
     }
 
-    fn on_timeout(&self, state: &mut Self::State, timer: Wait, out: &mut Outbox<Self>) {
+    fn on_timeout(&self, state: &mut Self::State, timer: Timer, out: &mut Outbox<Self>) {
         match timer {
-            Wait::Next => {
-                out.broadcast(Beat::Beat);
-                out.set_timer(Wait::Next, 50.ms());
+            Timer::Heartbeat => {
+                out.broadcast(Message::Heartbeat);
+                out.set_timer(Timer::Heartbeat, 50.ms());
             }
-            Wait::Leader => state.1 = true,
+            Timer::Election => state.1 = true,
         }
     }
 }
 
 /// Returns a scenario with four followers, none of which may time out.
-pub fn heartbeats() -> Scenario<Beats> {
-    Scenario::new("beats", Beats, 5).invariant(Invariant::nodes(
+pub fn heartbeats() -> Scenario<Heartbeats> {
+    Scenario::new("beats", Heartbeats, 5).invariant(Invariant::nodes(
         "never-missed",
         "No follower misses the leader.",
         |_, nodes| match nodes.iter().position(|node| node.state.1) {

@@ -31,7 +31,7 @@ type Node = SocketAddr;
 
 #[data(Copy, Saved)]
 enum Workload {
-    Shop { orders: u16, careful: bool },
+    Shop { orders: u16, rechecks: bool },
     PingPong,
     Heartbeats,
 }
@@ -47,15 +47,16 @@ impl Program for Workload {
         let socket = UdpSocket::bind(("0.0.0.0", PORT)).await.expect("the port is free");
         let net = Net { socket: Arc::new(socket), host: host.clone() };
         let node = |name: &str| {
-            let index = host.names().iter().position(|known| known == name).expect("the host is known");
+            let index =
+                host.names().iter().position(|known| known == name).expect("the host is known");
             Node::from((host.address(NodeId::at(index)), PORT))
         };
         match (self, host.name()) {
             (Workload::Shop { orders, .. }, "customer") => {
                 tickets::customer(net, node("shop"), orders).await;
             }
-            (Workload::Shop { careful, .. }, "shop") => {
-                tickets::shop(net, node("backup"), careful).await;
+            (Workload::Shop { rechecks, .. }, "shop") => {
+                tickets::shop(net, node("backup"), rechecks).await;
             }
             (Workload::Shop { .. }, _) => tickets::backup(net).await,
             (Workload::PingPong, "ping") => baselines::ping(net, node("pong")).await,
@@ -108,11 +109,11 @@ fn main() {
     let [seed, runs, workload @ ..] = &arguments[..] else { panic!("{USAGE}") };
     let uniform = |max: u64| Latency::Uniform { least: 1.ms(), most: max.ms() };
     let (workload, hosts, latency, loss) = match workload {
-        ["shop", orders, careful] => {
+        ["shop", orders, rechecks] => {
             let orders = orders.parse().expect(USAGE);
-let careful = careful.parse().expect(USAGE);
+            let rechecks = rechecks.parse().expect(USAGE);
             let hosts = vec!["customer", "shop", "backup"];
-            (Workload::Shop { orders, careful }, hosts, uniform(100), 50_000)
+            (Workload::Shop { orders, rechecks }, hosts, uniform(100), 50_000)
         }
         ["ping-pong"] => (Workload::PingPong, vec!["ping", "pong"], Latency::Constant(1.ms()), 0),
         ["heartbeats"] => {
@@ -127,7 +128,7 @@ let careful = careful.parse().expect(USAGE);
         .invariant(invariant);
     let plans = Plans::Given(Box::new(Plan { latency, loss, ..Plan::fault_free(1_000_000.s()) }));
     let runs = runs.parse().expect(USAGE);
-let seed = seed.parse().expect(USAGE);
+    let seed = seed.parse().expect(USAGE);
     let campaign = Campaign { plans, ..Campaign::new(runs, seed) };
     let simulation = simulate(&scenario, &campaign, &mut NoObserver).expect("the plan fits");
     assert_eq!(simulation.cut_short, 0, "every run finishes");

@@ -8,7 +8,7 @@
 use splitbrain::invariants::{Register, RegisterOperation, RegisterOutput, Specification};
 use splitbrain::{InvariantResult, NodeId, violated};
 
-use super::served::Value;
+use super::cluster::Value;
 
 /// An invoked operation.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -31,7 +31,7 @@ struct ClientHistory {
     client: NodeId,
     finished: Vec<Finished>,
     /// The pending operation.
-    waiting: Option<Invoked>,
+    pending: Option<Invoked>,
 }
 
 /// The whole history of a register.
@@ -54,9 +54,9 @@ impl WholeHistory {
         let index = self.clients.partition_point(|other| other.client < client);
         if self.clients.get(index).is_none_or(|found| found.client != client) {
             self.clients
-                .insert(index, ClientHistory { client, finished: Vec::new(), waiting: None });
+                .insert(index, ClientHistory { client, finished: Vec::new(), pending: None });
         }
-        let pending = &mut self.clients[index].waiting;
+        let pending = &mut self.clients[index].pending;
         assert!(pending.is_none(), "{client} already has a pending operation");
         *pending = Some(Invoked { after, operation });
     }
@@ -71,10 +71,10 @@ impl WholeHistory {
     pub fn respond(&mut self, client: NodeId, output: RegisterOutput<Value>) -> InvariantResult {
         let index = self.clients.iter().position(|history| history.client == client);
         let history = &mut self.clients[index.expect("a known client")];
-        let invoked = history.waiting.take().expect("a pending operation");
+        let invoked = history.pending.take().expect("a pending operation");
         history.finished.push(Finished { invoked, output });
         let mut placed = vec![0; self.clients.len()];
-        if self.can_linearize(&Register::new(Value::NOTHING), &mut placed) {
+        if self.can_linearize(&Register::new(Value::INITIAL), &mut placed) {
             Ok(())
         } else {
             violated(format!("{client}: no order of the operations explains {output:?}"))
@@ -95,7 +95,7 @@ impl WholeHistory {
             let finished = history.finished.get(placed[client]);
             let next = match finished {
                 Some(finished) => Some(&finished.invoked),
-                None if placed[client] == history.finished.len() => history.waiting.as_ref(),
+                None if placed[client] == history.finished.len() => history.pending.as_ref(),
                 None => None,
             };
             let Some(invoked) = next else { return false };
@@ -137,11 +137,11 @@ mod tests {
         let mut history = WholeHistory::default();
         history.invoke(A, Write(Value(1)));
         history.invoke(B, Read);
-        assert!(history.clone().respond(B, Holds(Value::NOTHING)).is_ok());
+        assert!(history.clone().respond(B, Holds(Value::INITIAL)).is_ok());
         assert!(history.respond(B, Holds(Value(1))).is_ok());
         history.invoke(B, Read);
         assert!(history.clone().respond(B, Holds(Value(1))).is_ok());
-        assert!(history.respond(B, Holds(Value::NOTHING)).is_err());
+        assert!(history.respond(B, Holds(Value::INITIAL)).is_err());
     }
 
     #[test]
@@ -151,7 +151,7 @@ mod tests {
         assert!(history.respond(A, Written).is_ok());
         history.invoke(B, Read);
         assert!(history.clone().respond(B, Holds(Value(1))).is_ok());
-        assert!(history.respond(B, Holds(Value::NOTHING)).is_err());
+        assert!(history.respond(B, Holds(Value::INITIAL)).is_err());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The workload [`work::paxos`](crate::work::paxos), as Stateright 0.31 actors.
+//! The workload [`protocols::paxos`](crate::protocols::paxos), as Stateright 0.31 actors.
 //!
 //! There are two variants with the same states and transitions. [`model`] is optimised for speed.
 //! [`idiomatic_model`] follows Stateright's examples, with hashed collections and a *sometimes*
@@ -48,7 +48,7 @@ pub trait Responses: Clone + Debug + Default + PartialEq + Hash + Send + Sync + 
     /// Returns the reported proposal with the highest ballot.
     fn newest(&self) -> Option<Accepted>;
     /// Records an acceptance.
-    fn accepted(&mut self, from: Id);
+    fn record_acceptance(&mut self, from: Id);
     /// Returns the number of acceptances.
     fn acceptances(&self) -> usize;
 }
@@ -67,68 +67,54 @@ pub struct Hashed {
     accepted_by: HashableHashSet<Id>,
 }
 
-impl Responses for Ordered {
-    fn record_promise(&mut self, from: Id, last: Option<Accepted>) {
-        self.prepared.insert(from, last);
-    }
+/// The two kinds of collection have the same methods, but no common trait.
+macro_rules! impl_responses {
+    ($name:ident) => {
+        impl Responses for $name {
+            fn record_promise(&mut self, from: Id, last: Option<Accepted>) {
+                self.prepared.insert(from, last);
+            }
 
-    fn promises(&self) -> usize {
-        self.prepared.len()
-    }
+            fn promises(&self) -> usize {
+                self.prepared.len()
+            }
 
-    fn newest(&self) -> Option<Accepted> {
-        self.prepared.values().max().copied().flatten()
-    }
+            fn newest(&self) -> Option<Accepted> {
+                self.prepared.values().max().copied().flatten()
+            }
 
-    fn accepted(&mut self, from: Id) {
-        self.accepted_by.insert(from);
-    }
+            fn record_acceptance(&mut self, from: Id) {
+                self.accepted_by.insert(from);
+            }
 
-    fn acceptances(&self) -> usize {
-        self.accepted_by.len()
-    }
+            fn acceptances(&self) -> usize {
+                self.accepted_by.len()
+            }
+        }
+    };
 }
 
-impl Responses for Hashed {
-    fn record_promise(&mut self, from: Id, last: Option<Accepted>) {
-        self.prepared.insert(from, last);
-    }
-
-    fn promises(&self) -> usize {
-        self.prepared.len()
-    }
-
-    fn newest(&self) -> Option<Accepted> {
-        self.prepared.values().max().copied().flatten()
-    }
-
-    fn accepted(&mut self, from: Id) {
-        self.accepted_by.insert(from);
-    }
-
-    fn acceptances(&self) -> usize {
-        self.accepted_by.len()
-    }
-}
+impl_responses!(Ordered);
+impl_responses!(Hashed);
 
 /// The state of a server.
 #[derive(Clone, Debug, PartialEq, Hash)]
-pub struct State<N> {
+pub struct State<R> {
     ballot: Ballot,
     proposal: Option<Proposal>,
-    notes: N,
+    responses: R,
     accepted: Option<Accepted>,
     decided: bool,
 }
 
 /// A server and its peers.
 #[derive(Clone, Debug)]
-pub struct Server<N> {
+pub struct Server<R> {
     peers: Vec<Id>,
-    responses: PhantomData<N>,
+    responses: PhantomData<R>,
 }
 
-impl<N: Responses> Server<N> {
+impl<R: Responses> Server<R> {
     fn majority(&self) -> usize {
         majority(self.peers.len() + 1)
     }
@@ -137,22 +123,22 @@ impl<N: Responses> Server<N> {
         out.broadcast(&self.peers, &RegisterMsg::Internal(message));
     }
 
-    fn on_promise(&self, id: Id, state: &mut State<N>, out: &mut Out<Self>) {
-        if state.notes.promises() != self.majority() {
+    fn on_promise(&self, id: Id, state: &mut State<R>, out: &mut Out<Self>) {
+        if state.responses.promises() != self.majority() {
             return;
         }
-        let proposal = match state.notes.newest() {
+        let proposal = match state.responses.newest() {
             Some((_, proposal)) => proposal,
             None => state.proposal.expect("a leader has a proposal"),
         };
         state.proposal = Some(proposal);
         state.accepted = Some((state.ballot, proposal));
-        state.notes.accepted(id);
+        state.responses.record_acceptance(id);
         self.broadcast(Message::Accept(state.ballot, proposal), out);
     }
 
-    fn on_acceptance(&self, state: &mut State<N>, out: &mut Out<Self>) {
-        if state.notes.acceptances() != self.majority() {
+    fn on_acceptance(&self, state: &mut State<R>, out: &mut Out<Self>) {
+        if state.responses.acceptances() != self.majority() {
             return;
         }
         state.decided = true;
@@ -163,18 +149,18 @@ impl<N: Responses> Server<N> {
     }
 }
 
-impl<N: Responses> Actor for Server<N> {
+impl<R: Responses> Actor for Server<R> {
     type Msg = RegisterMsg<u64, char, Message>;
-    type State = State<N>;
+    type State = State<R>;
     type Timer = ();
     type Random = ();
     type Storage = ();
 
-    fn on_start(&self, _: Id, _: &Option<()>, _: &mut Out<Self>) -> State<N> {
+    fn on_start(&self, _: Id, _: &Option<()>, _: &mut Out<Self>) -> State<R> {
         State {
             ballot: (0, Id::from(0)),
             proposal: None,
-            notes: N::default(),
+            responses: R::default(),
             accepted: None,
             decided: false,
         }
@@ -183,7 +169,7 @@ impl<N: Responses> Actor for Server<N> {
     fn on_msg(
         &self,
         id: Id,
-        state: &mut Cow<'_, State<N>>,
+        state: &mut Cow<'_, State<R>>,
         from: Id,
         message: Self::Msg,
         out: &mut Out<Self>,
@@ -199,8 +185,8 @@ impl<N: Responses> Actor for Server<N> {
                 let state = state.to_mut();
                 state.proposal = Some((request, from, value));
                 state.ballot = (state.ballot.0 + 1, id);
-                state.notes = N::default();
-                state.notes.record_promise(id, state.accepted);
+                state.responses = R::default();
+                state.responses.record_promise(id, state.accepted);
                 self.broadcast(Message::Prepare(state.ballot), out);
             }
             RegisterMsg::Internal(Message::Prepare(ballot)) if state.ballot < ballot => {
@@ -210,7 +196,7 @@ impl<N: Responses> Actor for Server<N> {
             }
             RegisterMsg::Internal(Message::Prepared(ballot, last)) if state.ballot == ballot => {
                 let state = state.to_mut();
-                state.notes.record_promise(from, last);
+                state.responses.record_promise(from, last);
                 self.on_promise(id, state, out);
             }
             RegisterMsg::Internal(Message::Accept(ballot, proposal)) if state.ballot <= ballot => {
@@ -221,7 +207,7 @@ impl<N: Responses> Actor for Server<N> {
             }
             RegisterMsg::Internal(Message::Accepted(ballot)) if state.ballot == ballot => {
                 let state = state.to_mut();
-                state.notes.accepted(from);
+                state.responses.record_acceptance(from);
                 self.on_acceptance(state, out);
             }
             RegisterMsg::Internal(Message::Decided(ballot, proposal)) => {
@@ -256,7 +242,7 @@ pub fn idiomatic_model(clients: u8) -> RegisterModel<Server<Hashed>> {
     })
 }
 
-fn register_model<N: Responses>(clients: u8) -> RegisterModel<Server<N>> {
+fn register_model<R: Responses>(clients: u8) -> RegisterModel<Server<R>> {
     let servers =
         (0..3).map(|index| Server { peers: model_peers(index, 3), responses: PhantomData });
     super::register_model(servers, usize::from(clients))

@@ -15,8 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::{NodeId, Scenario};
 
-use super::served::{
-    self, Answer, Handling, History, RequestId, Served, Server, ServerOutbox, Value,
+use super::cluster::{
+    self, Cluster, Handling, History, RequestId, Response, Server, ServerOutbox, Value,
 };
 
 /// The servers of the register.
@@ -25,7 +25,7 @@ pub struct SharedMemory;
 
 /// A timestamp that orders writes: a number, and the server that assigned it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Label(u8, NodeId);
+pub struct Timestamp(u8, NodeId);
 
 /// A message between servers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -33,9 +33,9 @@ pub enum Message {
     /// Requests the receiver's newest value.
     Query(RequestId),
     /// The response to `Query`.
-    Newest(RequestId, Label, Value),
+    Newest(RequestId, Timestamp, Value),
     /// Asks the receiver to store a value, unless it has a newer one.
-    Record(RequestId, Label, Value),
+    Record(RequestId, Timestamp, Value),
     /// The response to `Record`.
     Recorded(RequestId),
 }
@@ -49,7 +49,7 @@ enum Phase {
         client: NodeId,
         /// The value to write, or `None` for a read.
         write: Option<Value>,
-        newest: BTreeMap<NodeId, (Label, Value)>,
+        newest: BTreeMap<NodeId, (Timestamp, Value)>,
     },
     /// Storing a value on a majority.
     Records {
@@ -64,7 +64,7 @@ enum Phase {
 /// The state of a server.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct State {
-    label: Label,
+    timestamp: Timestamp,
     value: Value,
     phase: Option<Phase>,
 }
@@ -75,27 +75,27 @@ impl Server for SharedMemory {
     type Message = Message;
 
     fn start(&self, me: NodeId) -> State {
-        State { label: Label(0, me), value: Value::NOTHING, phase: None }
+        State { timestamp: Timestamp(0, me), value: Value::INITIAL, phase: None }
     }
 
     fn on_request(
         &self,
         state: &mut State,
         client: NodeId,
-        request: served::Request,
+        request: cluster::Request,
         out: &mut ServerOutbox<'_, Self>,
     ) -> Handling {
         if state.phase.is_some() {
             return Handling::Ignored;
         }
         let (request, write) = match request {
-            served::Request::Put(request, value) => (request, Some(value)),
-            served::Request::Get(request) => (request, None),
+            cluster::Request::Put(request, value) => (request, Some(value)),
+            cluster::Request::Get(request) => (request, None),
         };
-        let newest = BTreeMap::from([(out.me(), (state.label, state.value))]);
+        let newest = BTreeMap::from([(out.me(), (state.timestamp, state.value))]);
         state.phase = Some(Phase::Queries { request, client, write, newest });
         out.broadcast(Message::Query(request));
-        Handling::Acted
+        Handling::Handled
     }
 
     fn on_message(
@@ -107,19 +107,19 @@ impl Server for SharedMemory {
     ) -> Handling {
         match message {
             Message::Query(request) => {
-                out.send(from, Message::Newest(request, state.label, state.value));
-                Handling::Acted
+                out.send(from, Message::Newest(request, state.timestamp, state.value));
+                Handling::Handled
             }
-            Message::Record(request, label, value) => {
-                state.record(label, value);
+            Message::Record(request, timestamp, value) => {
+                state.record(timestamp, value);
                 out.send(from, Message::Recorded(request));
-                Handling::Acted
+                Handling::Handled
             }
-            Message::Newest(id, label, value) => match &mut state.phase {
+            Message::Newest(id, timestamp, value) => match &mut state.phase {
                 Some(Phase::Queries { request, newest, .. }) if *request == id => {
-                    newest.insert(from, (label, value));
+                    newest.insert(from, (timestamp, value));
                     state.try_start_record_phase(out);
-                    Handling::Acted
+                    Handling::Handled
                 }
                 // The query phase of that request has ended.
                 Some(Phase::Queries { .. } | Phase::Records { .. }) | None => Handling::Ignored,
@@ -130,7 +130,7 @@ impl Server for SharedMemory {
                 {
                     recorded.insert(from);
                     state.try_respond(out);
-                    Handling::Acted
+                    Handling::Handled
                 }
                 // That request has completed, or this is a duplicate.
                 Some(Phase::Queries { .. } | Phase::Records { .. }) | None => Handling::Ignored,
@@ -140,32 +140,32 @@ impl Server for SharedMemory {
 }
 
 impl State {
-    fn record(&mut self, label: Label, value: Value) {
-        if label > self.label {
-            self.label = label;
+    fn record(&mut self, timestamp: Timestamp, value: Value) {
+        if timestamp > self.timestamp {
+            self.timestamp = timestamp;
             self.value = value;
         }
     }
 
     /// Once a majority has responded, stores the newest value, or the written one with a higher
-    /// label.
+    /// timestamp.
     fn try_start_record_phase(&mut self, out: &mut ServerOutbox<'_, SharedMemory>) {
-        let Some(Phase::Queries { request, client, write, newest }) = &self.phase else { return };
+        let Some(Phase::Queries { request, client, write, ref newest }) = self.phase else {
+            return;
+        };
         if newest.len() != out.majority() {
             return;
         }
-        let request = *request;
-        let client = *client;
         let (last, stored) = *newest.values().max().expect("a majority is not empty");
-        let (label, value) = match write {
-            Some(value) => (Label(last.0 + 1, out.me()), *value),
+        let (timestamp, value) = match write {
+            Some(value) => (Timestamp(last.0 + 1, out.me()), value),
             None => (last, stored),
         };
         let read = write.is_none().then_some(stored);
-        self.record(label, value);
+        self.record(timestamp, value);
         let recorded = BTreeSet::from([out.me()]);
         self.phase = Some(Phase::Records { request, client, read, recorded });
-        out.broadcast(Message::Record(request, label, value));
+        out.broadcast(Message::Record(request, timestamp, value));
     }
 
     /// Responds to the client once a majority has stored the value.
@@ -175,8 +175,8 @@ impl State {
             return;
         }
         let response = match read {
-            Some(value) => Answer::GetOk(*request, *value),
-            None => Answer::PutOk(*request),
+            Some(value) => Response::GetOk(*request, *value),
+            None => Response::PutOk(*request),
         };
         out.respond(*client, response);
         self.phase = None;
@@ -184,6 +184,6 @@ impl State {
 }
 
 /// Returns the scenario with the given numbers of clients and servers.
-pub fn scenario(clients: u8, servers: u8, history: History) -> Scenario<Served<SharedMemory>> {
-    served::scenario(SharedMemory, clients, servers, history)
+pub fn scenario(clients: u8, servers: u8, history: History) -> Scenario<Cluster<SharedMemory>> {
+    cluster::scenario(SharedMemory, clients, servers, history)
 }

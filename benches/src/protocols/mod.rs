@@ -4,8 +4,8 @@
 //! checkers count the initial state as generated and as depth 1, so their transitions and depths
 //! are one higher than ours.
 
+pub mod cluster;
 pub mod history;
 pub mod paxos;
 pub mod register;
-pub mod served;
 pub mod two_phase;

@@ -1,4 +1,4 @@
-//! The workload [`work::register`](crate::work::register), as Stateright 0.31 actors.
+//! The workload [`protocols::register`](crate::protocols::register), as Stateright 0.31 actors.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,15 +44,15 @@ enum Phase {
 /// The state of a server.
 #[derive(Clone, Debug, PartialEq, Hash)]
 pub struct State {
-    label: Timestamp,
+    timestamp: Timestamp,
     value: char,
     phase: Option<Phase>,
 }
 
 impl State {
     fn record(&mut self, timestamp: Timestamp, value: char) {
-        if timestamp > self.label {
-            self.label = timestamp;
+        if timestamp > self.timestamp {
+            self.timestamp = timestamp;
             self.value = value;
         }
     }
@@ -73,24 +73,26 @@ impl Server {
         &self,
         id: Id,
         state: &mut State,
-        (client, request, write): (Id, u64, Option<char>),
+        client: Id,
+        request: u64,
+        write: Option<char>,
         out: &mut Out<Self>,
     ) {
-        let newest = BTreeMap::from([(id, (state.label, state.value))]);
+        let newest = BTreeMap::from([(id, (state.timestamp, state.value))]);
         state.phase = Some(Phase::Queries { request, client, write, newest });
         out.broadcast(&self.peers, &RegisterMsg::Internal(Message::Query(request)));
     }
 
     fn try_start_record_phase(&self, id: Id, state: &mut State, out: &mut Out<Self>) {
-        let Some(Phase::Queries { request, client, write, newest }) = &state.phase else { return };
+        let Some(Phase::Queries { request, client, write, ref newest }) = state.phase else {
+            return;
+        };
         if newest.len() != self.majority() {
             return;
         }
-        let request = *request;
-        let client = *client;
         let (last, stored) = *newest.values().max().expect("a majority is not empty");
         let (timestamp, value, read) = match write {
-            Some(value) => ((last.0 + 1, id), *value, None),
+            Some(value) => ((last.0 + 1, id), value, None),
             None => (last, stored, Some(stored)),
         };
         state.record(timestamp, value);
@@ -122,7 +124,7 @@ impl Actor for Server {
     type Storage = ();
 
     fn on_start(&self, id: Id, _: &Option<()>, _: &mut Out<Self>) -> State {
-        State { label: (0, id), value: char::default(), phase: None }
+        State { timestamp: (0, id), value: char::default(), phase: None }
     }
 
     fn on_msg(
@@ -135,17 +137,17 @@ impl Actor for Server {
     ) {
         match (message, &state.phase) {
             (RegisterMsg::Put(request, value), None) => {
-                self.start_query_phase(id, state.to_mut(), (from, request, Some(value)), out);
+                self.start_query_phase(id, state.to_mut(), from, request, Some(value), out);
             }
             (RegisterMsg::Get(request), None) => {
-                self.start_query_phase(id, state.to_mut(), (from, request, None), out);
+                self.start_query_phase(id, state.to_mut(), from, request, None, out);
             }
             (RegisterMsg::Internal(Message::Query(request)), _) => {
-                let newest = Message::Newest(request, state.label, state.value);
+                let newest = Message::Newest(request, state.timestamp, state.value);
                 out.send(from, RegisterMsg::Internal(newest));
             }
             (RegisterMsg::Internal(Message::Record(request, timestamp, value)), _) => {
-                if timestamp > state.label {
+                if timestamp > state.timestamp {
                     state.to_mut().record(timestamp, value);
                 }
                 out.send(from, RegisterMsg::Internal(Message::Recorded(request)));

@@ -50,14 +50,14 @@ pub struct Manager {
 /// The state of a resource manager.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Resource {
-    stance: Stance,
+    phase: Phase,
     /// Whether it has announced that it is prepared.
-    said: bool,
+    announced: bool,
 }
 
 /// The phase of a resource manager.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Stance {
+pub enum Phase {
     /// It can still prepare or abort.
     Working,
     /// It has promised to follow the decision.
@@ -96,7 +96,7 @@ pub enum Timer {
     /// The transaction manager decides.
     Decide(Decision),
     /// The transaction manager receives a resource manager's announcement again.
-    HearAgain(NodeId),
+    ReceiveAgain(NodeId),
 }
 
 /// The input by which the transaction manager learns that a resource manager is prepared.
@@ -104,7 +104,7 @@ pub enum Timer {
 pub struct Prepared(NodeId);
 
 /// An arbitrary delay. Exploration depends only on which timers are set.
-const SOME_TIME: Span = Span::millis(1);
+const DELAY: Span = Span::millis(1);
 
 impl Protocol for TwoPhase {
     type State = State;
@@ -115,12 +115,12 @@ impl Protocol for TwoPhase {
 
     fn start(&self, out: &mut Outbox<Self>) -> State {
         if out.me() == MANAGER {
-            out.set_timer(Timer::Decide(Decision::Abort), SOME_TIME);
+            out.set_timer(Timer::Decide(Decision::Abort), DELAY);
             return State::Manager(Manager { decided: None, prepared: BTreeSet::new() });
         }
-        out.set_timer(Timer::Prepare, SOME_TIME);
-        out.set_timer(Timer::ChooseToAbort, SOME_TIME);
-        State::Resource(Resource { stance: Stance::Working, said: false })
+        out.set_timer(Timer::Prepare, DELAY);
+        out.set_timer(Timer::ChooseToAbort, DELAY);
+        State::Resource(Resource { phase: Phase::Working, announced: false })
     }
 
     /// A resource manager follows the decision, whatever its current phase.
@@ -135,8 +135,8 @@ impl Protocol for TwoPhase {
             unreachable!("nobody sends {decision:?} to the manager")
         };
         let phase = match decision {
-            Decision::Commit => Stance::Committed,
-            Decision::Abort => Stance::Aborted,
+            Decision::Commit => Phase::Committed,
+            Decision::Abort => Phase::Aborted,
         };
         resource.enter(phase, out);
     }
@@ -144,14 +144,14 @@ impl Protocol for TwoPhase {
     fn on_timeout(&self, state: &mut State, timer: Timer, out: &mut Outbox<Self>) {
         match (&mut *state, timer) {
             (State::Resource(resource), Timer::Prepare) => {
-                resource.enter(Stance::Prepared, out);
-                resource.said = true;
+                resource.enter(Phase::Prepared, out);
+                resource.announced = true;
             }
             (State::Resource(resource), Timer::ChooseToAbort) => {
-                resource.enter(Stance::Aborted, out);
+                resource.enter(Phase::Aborted, out);
             }
             (State::Manager(manager), Timer::Decide(decision)) => manager.decide(decision, out),
-            (State::Manager(_), Timer::HearAgain(_)) => out.set_timer(timer, SOME_TIME),
+            (State::Manager(_), Timer::ReceiveAgain(_)) => out.set_timer(timer, DELAY),
             (state, timer) => unreachable!("nobody sets {timer:?} at {state:?}"),
         }
     }
@@ -161,9 +161,9 @@ impl Protocol for TwoPhase {
             unreachable!("only the manager receives inputs")
         };
         manager.prepared.insert(from);
-        out.set_timer(Timer::HearAgain(from), SOME_TIME);
+        out.set_timer(Timer::ReceiveAgain(from), DELAY);
         if manager.prepared.len() == out.cluster() - 1 {
-            out.set_timer(Timer::Decide(Decision::Commit), SOME_TIME);
+            out.set_timer(Timer::Decide(Decision::Commit), DELAY);
         }
     }
 
@@ -174,14 +174,14 @@ impl Protocol for TwoPhase {
 
 impl Resource {
     /// Enters a phase and cancels the timers, since only a working resource manager acts alone.
-    fn enter(&mut self, phase: Stance, out: &mut Outbox<TwoPhase>) {
+    fn enter(&mut self, phase: Phase, out: &mut Outbox<TwoPhase>) {
         match phase {
-            _ if self.stance == phase => {}
-            Stance::Working | Stance::Prepared => {}
-            Stance::Committed => out.emit(Decision::Commit),
-            Stance::Aborted => out.emit(Decision::Abort),
+            _ if self.phase == phase => {}
+            Phase::Working | Phase::Prepared => {}
+            Phase::Committed => out.emit(Decision::Commit),
+            Phase::Aborted => out.emit(Decision::Abort),
         }
-        self.stance = phase;
+        self.phase = phase;
         out.cancel_timer(Timer::Prepare);
         out.cancel_timer(Timer::ChooseToAbort);
     }
@@ -194,7 +194,7 @@ impl Manager {
         out.cancel_timer(Timer::Decide(Decision::Commit));
         out.cancel_timer(Timer::Decide(Decision::Abort));
         for resource in &self.prepared {
-            out.cancel_timer(Timer::HearAgain(*resource));
+            out.cancel_timer(Timer::ReceiveAgain(*resource));
         }
     }
 }
@@ -227,5 +227,5 @@ pub fn scenario(resources: u8) -> Scenario<TwoPhase> {
 
 /// Returns whether the resource manager has announced that it is prepared.
 fn has_announced(_: &Prepared, resource: &Node<TwoPhase>) -> bool {
-    matches!(resource.state, State::Resource(Resource { said: true, .. }))
+    matches!(resource.state, State::Resource(Resource { announced: true, .. }))
 }

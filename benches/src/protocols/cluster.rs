@@ -5,8 +5,8 @@
 //! response, and then gets the value from the next server.
 //!
 //! Stateright does not deliver a message that its receiver would ignore, and leaves it in flight.
-//! Here the handler returns [`Handling::Ignored`], the node becomes [`State::Unheeded`], and a state
-//! constraint excludes the resulting state from the search and its counts.
+//! Here the handler returns [`Handling::Ignored`], the node becomes [`State::Excluded`], and a
+//! state constraint excludes the resulting state from the search and its counts.
 //!
 //! Not modelled: clients that give up. Loss is covered by messages that are never delivered.
 
@@ -24,7 +24,7 @@ pub struct Value(pub u8);
 
 impl Value {
     /// The initial value.
-    pub const NOTHING: Value = Value(0);
+    pub const INITIAL: Value = Value(0);
 }
 
 /// A request ID: the client's node index times its number of requests.
@@ -42,7 +42,7 @@ pub enum Request {
 
 /// A response from a server to a client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Answer {
+pub enum Response {
     /// The write is complete.
     PutOk(RequestId),
     /// The value that was read.
@@ -53,11 +53,11 @@ pub enum Answer {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Message<M> {
     /// From a client.
-    Asks(Request),
+    Request(Request),
     /// To a client.
-    Answers(Answer),
+    Response(Response),
     /// Between servers.
-    Between(M),
+    Internal(M),
 }
 
 /// An event that a client emits.
@@ -73,7 +73,7 @@ pub enum Event {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Handling {
     /// The node handled it, even if its state did not change.
-    Acted,
+    Handled,
     /// The node ignores it in its current state.
     Ignored,
 }
@@ -112,7 +112,7 @@ pub trait Server: Data {
 /// A server's outbox.
 pub struct ServerOutbox<'a, S: Server> {
     servers: u8,
-    out: &'a mut Outbox<Served<S>>,
+    out: &'a mut Outbox<Cluster<S>>,
 }
 
 impl<S: Server> ServerOutbox<'_, S> {
@@ -128,7 +128,7 @@ impl<S: Server> ServerOutbox<'_, S> {
 
     /// Sends to another server.
     pub fn send(&mut self, to: NodeId, message: S::Message) {
-        self.out.send(to, Message::Between(message));
+        self.out.send(to, Message::Internal(message));
     }
 
     /// Sends to every other server.
@@ -140,14 +140,14 @@ impl<S: Server> ServerOutbox<'_, S> {
     }
 
     /// Responds to a client.
-    pub fn respond(&mut self, client: NodeId, response: Answer) {
-        self.out.send(client, Message::Answers(response));
+    pub fn respond(&mut self, client: NodeId, response: Response) {
+        self.out.send(client, Message::Response(response));
     }
 }
 
 /// The whole system. The servers have the lowest node IDs, and the clients follow.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Served<S> {
+pub struct Cluster<S> {
     server: S,
     servers: u8,
 }
@@ -156,7 +156,7 @@ pub struct Served<S> {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Client {
     /// The pending request.
-    awaits: Option<RequestId>,
+    pending: Option<RequestId>,
     /// The number of requests sent, plus one once the last has completed.
     requests: u8,
 }
@@ -169,10 +169,10 @@ pub enum State<S> {
     /// A client.
     Client(Client),
     /// A node that received a message that it ignores. The state constraint excludes this state.
-    Unheeded,
+    Excluded,
 }
 
-impl<S: Server> Protocol for Served<S> {
+impl<S: Server> Protocol for Cluster<S> {
     type State = State<S::State>;
     type Message = Message<S::Message>;
     type Timer = Nothing;
@@ -187,8 +187,8 @@ impl<S: Server> Protocol for Served<S> {
         let value = Value(me.0 - self.servers + 1);
         let id = RequestId(u16::from(me.0));
         out.emit(Event::Invokes(RegisterOperation::Write(value)));
-        out.send(NodeId(me.0 % self.servers), Message::Asks(Request::Put(id, value)));
-        State::Client(Client { awaits: Some(id), requests: 1 })
+        out.send(NodeId(me.0 % self.servers), Message::Request(Request::Put(id, value)));
+        State::Client(Client { pending: Some(id), requests: 1 })
     }
 
     fn on_message(
@@ -200,19 +200,19 @@ impl<S: Server> Protocol for Served<S> {
     ) {
         let mut server_out = ServerOutbox { servers: self.servers, out: &mut *out };
         let handling = match (&mut *state, message) {
-            (State::Server(server), Message::Asks(request)) => {
+            (State::Server(server), Message::Request(request)) => {
                 self.server.on_request(server, from, request, &mut server_out)
             }
-            (State::Server(server), Message::Between(message)) => {
+            (State::Server(server), Message::Internal(message)) => {
                 self.server.on_message(server, from, message, &mut server_out)
             }
-            (State::Client(client), Message::Answers(response)) => {
+            (State::Client(client), Message::Response(response)) => {
                 client.on_response(self.servers, response, out)
             }
             (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
         };
         if handling == Handling::Ignored {
-            *state = State::Unheeded;
+            *state = State::Excluded;
         }
     }
 }
@@ -222,27 +222,27 @@ impl Client {
     fn on_response<S: Server>(
         &mut self,
         servers: u8,
-        response: Answer,
-        out: &mut Outbox<Served<S>>,
+        response: Response,
+        out: &mut Outbox<Cluster<S>>,
     ) -> Handling {
         match response {
-            Answer::PutOk(id) if self.awaits == Some(id) => {
+            Response::PutOk(id) if self.pending == Some(id) => {
                 let me = out.me().0;
                 let next = RequestId(u16::from(self.requests + 1) * u16::from(me));
                 out.emit(Event::Responds(RegisterOutput::Written));
                 out.emit(Event::Invokes(RegisterOperation::Read));
                 let server = NodeId((me + self.requests) % servers);
-                out.send(server, Message::Asks(Request::Get(next)));
-                self.awaits = Some(next);
+                out.send(server, Message::Request(Request::Get(next)));
+                self.pending = Some(next);
             }
-            Answer::GetOk(id, value) if self.awaits == Some(id) => {
+            Response::GetOk(id, value) if self.pending == Some(id) => {
                 out.emit(Event::Responds(RegisterOutput::Holds(value)));
-                self.awaits = None;
+                self.pending = None;
             }
-            Answer::PutOk(_) | Answer::GetOk(..) => return Handling::Ignored,
+            Response::PutOk(_) | Response::GetOk(..) => return Handling::Ignored,
         }
         self.requests += 1;
-        Handling::Acted
+        Handling::Handled
     }
 }
 
@@ -261,33 +261,33 @@ pub fn scenario<S: Server>(
     clients: u8,
     servers: u8,
     history: History,
-) -> Scenario<Served<S>> {
+) -> Scenario<Cluster<S>> {
     let nodes = usize::from(clients) + usize::from(servers);
-    Scenario::new(S::NAME, Served { server, servers }, nodes)
+    Scenario::new(S::NAME, Cluster { server, servers }, nodes)
         .invariant(linearizable(history))
         .goal(Goal::seen("value-read", "A client reads a value that was put.", value_is_read))
         .node_constraint(
             "messages that their receiver would ignore are not delivered",
-            |_, _, node| !matches!(node.state, State::Unheeded),
+            |_, _, node| !matches!(node.state, State::Excluded),
         )
 }
 
-fn value_is_read<S: Server>(_: &Served<S>, observed: &Observed<'_, Served<S>>) -> bool {
+fn value_is_read<S: Server>(_: &Cluster<S>, observed: &Observed<'_, Cluster<S>>) -> bool {
     let Observed::Event { event: Event::Responds(RegisterOutput::Holds(value)), .. } = observed
     else {
         return false;
     };
-    *value != Value::NOTHING
+    *value != Value::INITIAL
 }
 
-fn linearizable<S: Server>(history: History) -> Invariant<Served<S>> {
+fn linearizable<S: Server>(history: History) -> Invariant<Cluster<S>> {
     const NAME: &str = "linearizable";
     const DESCRIPTION: &str =
         "Every operation takes effect at one instant between its request and response.";
     match history {
         History::Whole => Invariant::history(NAME, DESCRIPTION, WholeHistory::default(), record),
         History::Canonical => {
-            let register = Register::new(Value::NOTHING);
+            let register = Register::new(Value::INITIAL);
             Invariant::history(NAME, DESCRIPTION, Linearizable::new(register), record_canonical)
         }
     }
@@ -295,7 +295,7 @@ fn linearizable<S: Server>(history: History) -> Invariant<Served<S>> {
 
 fn record<S: Server>(
     history: &mut WholeHistory,
-    observed: &Observed<'_, Served<S>>,
+    observed: &Observed<'_, Cluster<S>>,
 ) -> InvariantResult {
     match client_event(observed) {
         Some((client, Event::Invokes(operation))) => {
@@ -309,7 +309,7 @@ fn record<S: Server>(
 
 fn record_canonical<S: Server>(
     register: &mut Linearizable<Register<Value>, NodeId>,
-    observed: &Observed<'_, Served<S>>,
+    observed: &Observed<'_, Cluster<S>>,
 ) -> InvariantResult {
     match client_event(observed) {
         Some((client, Event::Invokes(operation))) => {
@@ -322,7 +322,7 @@ fn record_canonical<S: Server>(
 }
 
 /// Returns the client and its event, if there is one. These scenarios have no inputs or crashes.
-fn client_event<S: Server>(observed: &Observed<'_, Served<S>>) -> Option<(NodeId, Event)> {
+fn client_event<S: Server>(observed: &Observed<'_, Cluster<S>>) -> Option<(NodeId, Event)> {
     match observed {
         Observed::Event { node, event, .. } => Some((*node, **event)),
         Observed::Input { .. } | Observed::Crash { .. } | Observed::Restart { .. } => None,

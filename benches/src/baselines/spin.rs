@@ -44,8 +44,8 @@ fn try_search(resources: u8) -> Result<Measured, String> {
     let program = dir.path().join("pan");
     let meter = Meter::start(Scope::Children);
     let report = run(dir.path(), &program.display().to_string(), &[&hash_size_flag(resources)])?;
-    let seconds = meter.seconds();
-    parse_report(&report, seconds)
+    let (seconds, clock) = meter.seconds();
+    parse_report(&report, seconds, clock)
 }
 
 /// Patches Spin's program to print counts in full. By default it prints only eight digits.
@@ -56,7 +56,8 @@ fn patch_count_format(program: &Path) -> Result<(), String> {
 }
 
 /// Returns the flag that sizes the hash table to about one slot per state, which wastes neither
-/// time nor memory. Each extra resource manager multiplies the states by about six.
+/// time nor memory. Five resource managers give 8,832 states, and each further one multiplies
+/// them by about six.
 fn hash_size_flag(resources: u8) -> String {
     let states = 8_832.0 * 5.85_f64.powi(i32::from(resources) - 5);
     format!("-w{}", states.log2().ceil().max(10.0))
@@ -75,7 +76,7 @@ fn run(dir: &Path, program: &str, arguments: &[&str]) -> Result<String, String> 
 }
 
 /// Parses Spin's report.
-fn parse_report(report: &str, (seconds, clock): (f64, f64)) -> Result<Measured, String> {
+fn parse_report(report: &str, seconds: f64, clock: f64) -> Result<Measured, String> {
     let number = |label: &str| {
         let line = report.lines().find(|line| line.contains(label))?;
         line.split_whitespace().next()?.parse::<f64>().ok()
@@ -104,7 +105,7 @@ mod tests {
 
     #[test]
     fn reports_are_parsed_and_errors_are_detected() {
-        let measured = parse_report(REPORT, (1.0, 1.0)).expect("a whole report");
+        let measured = parse_report(REPORT, 1.0, 1.0).expect("a whole report");
         let counts = Counts { states: 288, transitions: 1_145, depth: None };
         assert_eq!(measured.counts, counts);
         assert_eq!(measured.bytes.map(|bytes| bytes / 1_048_576), Some(32));
@@ -113,7 +114,7 @@ mod tests {
             format!("error: max search depth too small\n{REPORT}"),
             REPORT.replace("states, stored", ""),
         ] {
-            assert!(parse_report(&wrong, (1.0, 1.0)).is_err(), "{wrong}");
+            assert!(parse_report(&wrong, 1.0, 1.0).is_err(), "{wrong}");
         }
     }
 }

@@ -38,44 +38,21 @@ pub enum Order {
     DepthFirst,
 }
 
+/// A state or an action that Stateright's threads can share.
+pub trait Shared: Clone + Debug + PartialEq + Send + Sync + 'static {}
+
+impl<T: Clone + Debug + PartialEq + Send + Sync + 'static> Shared for T {}
+
 /// A model that Stateright can search.
-pub trait Checkable:
-    Model<
-        State: Clone + Debug + Hash + PartialEq + Send + Sync + 'static,
-        Action: Clone + Debug + PartialEq + Send + Sync + 'static,
-    > + Send
-    + Sync
-    + 'static
-{
-}
+pub trait Checkable: Model<State: Shared + Hash, Action: Shared> + Send + Sync + 'static {}
 
-impl<M> Checkable for M where
-    M: Model<
-            State: Clone + Debug + Hash + PartialEq + Send + Sync + 'static,
-            Action: Clone + Debug + PartialEq + Send + Sync + 'static,
-        > + Send
-        + Sync
-        + 'static
-{
-}
+impl<M: Model<State: Shared + Hash, Action: Shared> + Send + Sync + 'static> Checkable for M {}
 
-/// Explores a whole model with Stateright on one thread.
+/// Explores a whole model with Stateright on `threads` threads.
 ///
 /// # Errors
 /// If a property is violated.
-pub fn count<M: Checkable>(model: M, order: Order) -> Result<Counts, String> {
-    count_on_threads(model, order, 1)
-}
-
-/// Like [`count`], on several threads.
-///
-/// # Errors
-/// If a property is violated.
-pub fn count_on_threads<M: Checkable>(
-    model: M,
-    order: Order,
-    threads: usize,
-) -> Result<Counts, String> {
+pub fn count<M: Checkable>(model: M, order: Order, threads: usize) -> Result<Counts, String> {
     let builder = model.checker().threads(threads);
     match order {
         // With several threads, the search is only roughly breadth first.

@@ -14,8 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::{NodeId, Scenario};
 
-use super::served::{
-    self, Answer, Handling, History, RequestId, Served, Server, ServerOutbox, Value,
+use super::cluster::{
+    self, Cluster, Handling, History, RequestId, Response, Server, ServerOutbox, Value,
 };
 
 /// The servers of single-decree Paxos.
@@ -89,24 +89,24 @@ impl Server for Paxos {
         &self,
         state: &mut State,
         client: NodeId,
-        request: served::Request,
+        request: cluster::Request,
         out: &mut ServerOutbox<'_, Self>,
     ) -> Handling {
         match request {
-            served::Request::Get(id) if state.decided => {
+            cluster::Request::Get(id) if state.decided => {
                 let (_, proposal) = state.accepted.expect("what is decided was accepted");
-                out.respond(client, Answer::GetOk(id, proposal.value));
+                out.respond(client, Response::GetOk(id, proposal.value));
             }
-            served::Request::Put(request, value) if !state.decided && state.proposal.is_none() => {
+            cluster::Request::Put(request, value) if !state.decided && state.proposal.is_none() => {
                 state.proposal = Some(Proposal { request, client, value });
                 state.ballot = Ballot(state.ballot.0 + 1, out.me());
                 state.prepared = BTreeMap::from([(out.me(), state.accepted)]);
                 state.accepted_by.clear();
                 out.broadcast(Message::Prepare(state.ballot));
             }
-            served::Request::Get(_) | served::Request::Put(..) => return Handling::Ignored,
+            cluster::Request::Get(_) | cluster::Request::Put(..) => return Handling::Ignored,
         }
-        Handling::Acted
+        Handling::Handled
     }
 
     fn on_message(
@@ -146,7 +146,7 @@ impl Server for Paxos {
             | Message::Accept(..)
             | Message::Accepted(_) => return Handling::Ignored,
         }
-        Handling::Acted
+        Handling::Handled
     }
 }
 
@@ -181,11 +181,11 @@ impl State {
         self.decided = true;
         let proposal = self.proposal.expect("a leader has a proposal");
         out.broadcast(Message::Decided(self.ballot, proposal));
-        out.respond(proposal.client, Answer::PutOk(proposal.request));
+        out.respond(proposal.client, Response::PutOk(proposal.request));
     }
 }
 
 /// Returns the scenario with three servers and `clients` clients.
-pub fn scenario(clients: u8, history: History) -> Scenario<Served<Paxos>> {
-    served::scenario(Paxos, clients, 3, history)
+pub fn scenario(clients: u8, history: History) -> Scenario<Cluster<Paxos>> {
+    cluster::scenario(Paxos, clients, 3, history)
 }

@@ -1,4 +1,4 @@
-//! The workload [`work::two_phase`](crate::work::two_phase), as a plain Stateright 0.31 model.
+//! The workload [`two_phase`](crate::protocols::two_phase), as a plain Stateright 0.31 model.
 
 use std::collections::BTreeSet;
 
