@@ -63,6 +63,7 @@
 
 #![warn(missing_docs)]
 
+mod backtrace;
 mod blocking;
 mod budget;
 mod deviations;

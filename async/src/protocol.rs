@@ -185,8 +185,7 @@ impl<S: Service> Async<S> {
             return out.set_timer(Ends(RESUME), span(MAX_PAUSE));
         }
         let disk = process.summary.disk.clone();
-        let before = process.class.is_some();
-        let before = before.then(|| process.snapshot());
+        let before = process.class.is_some().then(|| process.snapshot());
         let event = process.step(stimulus, out.choices());
         if let Some(before) = before {
             let (stimulus, _, effects) = &*event;

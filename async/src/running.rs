@@ -46,7 +46,7 @@ pub(crate) struct Effects<S: Service> {
 /// The ids of the timers that the engine must set, each with its delay, or cancel.
 pub(crate) type TimerChanges = Vec<(u16, Option<Delay>)>;
 
-/// A process that runs.
+/// The executor of a process, with its network handle and timers.
 pub(crate) struct RunningProcess<S: Service> {
     pub(crate) tasks: Executor,
     net: Net<S>,

@@ -258,10 +258,8 @@ impl Sleeps {
 
     /// Returns whether any sleep is still going to end.
     pub(crate) fn any_pending(&self) -> bool {
-        self.sleeps
-            .iter()
-            .flatten()
-            .any(|sleep| matches!(sleep.state, State::Timed | State::Working))
+        let mut sleeps = self.sleeps.iter().flatten();
+        sleeps.any(|sleep| matches!(sleep.state, State::Timed | State::Working))
     }
 
     fn predecessor(&self, sleep: &Sleep) -> Option<&Sleep> {

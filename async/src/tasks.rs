@@ -259,8 +259,8 @@ impl Executor {
                 self.shared.inner().schedule.record(Deviation::Order(id, task.origin));
             }
             let (has_yielded, weight) = self.poll(id)?;
-            polls = polls + 1;
-            load = load + weight;
+            polls += 1;
+            load += weight;
             yielded = has_yielded.then_some(id);
             if id == 0 && self.tasks[0].is_none() {
                 self.end();

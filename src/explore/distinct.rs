@@ -49,13 +49,8 @@ pub(crate) fn add_counterexamples(
             explored.found.push(first);
             continue;
         }
-        let (found, stop_reason) = distinct_counterexamples(
-            scenario,
-            (&name, Some(first)),
-            limits.ways,
-            limits,
-            observer,
-        )?;
+        let (found, stop_reason) =
+            distinct_counterexamples(scenario, &name, Some(first), limits.ways, limits, observer)?;
         explored.found.extend(found);
         if let Some(reason) = stop_reason {
             let note = format!("there may be more counterexamples to `{name}`: {reason}");
@@ -69,17 +64,16 @@ pub(crate) fn add_counterexamples(
 /// the reason if the search stopped early.
 pub(super) fn distinct_counterexamples(
     scenario: &AnyScenario,
-    (invariant, known): (&str, Option<Found>),
+    invariant: &str,
+    known: Option<Found>,
     max: usize,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<(Vec<Found>, Option<String>), String> {
     scenario.validate()?;
     scenario.require_property(invariant)?;
-    if scenario
-        .find_invariant(invariant)
-        .is_some_and(|found| found.kind() == InvariantKind::Temporal)
-    {
+    let kind = scenario.find_invariant(invariant).map(|found| found.kind());
+    if kind == Some(InvariantKind::Temporal) {
         return Err(format!(
             "`{invariant}` is a liveness property, of which exploration finds one counterexample"
         ));
@@ -109,7 +103,6 @@ pub(super) fn distinct_counterexamples(
             findings.levels.push(index);
             level_end = visited.len();
         }
-        let reached = (index, visited.len());
         let bytes = visited.len() * (state_bytes(scenario) + size_of::<ReachedBy>());
         let too_deep = scenario.depth.is_some_and(|depth| findings.depth_of(index) >= depth);
         stop_reason = if too_deep {
@@ -117,7 +110,7 @@ pub(super) fn distinct_counterexamples(
         } else {
             limits
                 .out_of_memory(bytes)
-                .or_else(|| findings.check_limits(scenario, limits, reached, observer))
+                .or_else(|| findings.check_limits(scenario, limits, index, visited.len(), observer))
                 .map(|reason| reason.to_string())
         };
         if stop_reason.is_some() {

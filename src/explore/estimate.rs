@@ -71,9 +71,7 @@ fn guess(ends: &[usize], max_depth: Option<u32>) -> Option<f64> {
 
 /// Sums up to `levels` extrapolated levels after one of `size` states. `next` gives each ratio from
 /// the previous one.
-fn extrapolate(size: f64, ratio: f64, levels: usize, next: impl Fn(f64) -> f64) -> f64 {
-    let mut size = size;
-    let mut ratio = ratio;
+fn extrapolate(mut size: f64, mut ratio: f64, levels: usize, next: impl Fn(f64) -> f64) -> f64 {
     let mut sum = 0.0;
     for _ in 0..levels {
         ratio = next(ratio);

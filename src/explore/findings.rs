@@ -241,7 +241,8 @@ impl<S> Findings<S> {
         &self,
         scenario: &AnyScenario,
         limits: &Limits,
-        (current, states): (usize, usize),
+        current: usize,
+        states: usize,
         observer: &mut dyn Observer,
     ) -> Option<StopReason> {
         if let Some(reason) = limits.out_of_states(states) {
@@ -324,12 +325,12 @@ pub(super) fn explore_via_waypoints<'a, S: Search<'a>>(
         visit_waypoints::<S>(scenario, limits, observer)?;
     if let Some((search, ended)) = missed {
         let recovered = RecoveryResults::default();
-        return Ok(report(scenario, limits, (search, recovered), &ended, path, waypoints));
+        return Ok(report(scenario, limits, search, recovered, &ended, path, waypoints));
     }
     let mut search = S::begin(scenario, limits, &path)?;
     let ended = search.run(observer, None)?;
-    let recovered = check_recovery(scenario, limits, (&search, &path), &ended, observer)?;
-    Ok(report(scenario, limits, (search, recovered), &ended, path, waypoints))
+    let recovered = check_recovery(scenario, limits, &search, &path, &ended, observer)?;
+    Ok(report(scenario, limits, search, recovered, &ended, path, waypoints))
 }
 
 /// Returns a shortest path through a scenario's waypoints, including its prefix. The inner error
@@ -346,9 +347,10 @@ pub(super) fn path<'a, S: Search<'a>>(
     Ok(match progress.missed {
         None => Ok(progress.path),
         Some((search, ended)) => {
-            let search = (search, RecoveryResults::default());
+            let recovered = RecoveryResults::default();
+            let path = progress.path;
             let report =
-                report(scenario, limits, search, &ended, progress.path, progress.waypoints);
+                report(scenario, limits, search, recovered, &ended, path, progress.waypoints);
             Err(report.verdict.to_string())
         }
     })
@@ -394,7 +396,8 @@ fn visit_waypoints<'a, S: Search<'a>>(
 fn report<'a, S: Search<'a>>(
     scenario: &AnyScenario,
     limits: &Limits,
-    (search, recovered): (S, RecoveryResults),
+    search: S,
+    recovered: RecoveryResults,
     ended: &SearchEnd,
     path: Vec<AnyStep>,
     waypoints: Vec<(&'static str, usize)>,
@@ -422,8 +425,8 @@ fn report<'a, S: Search<'a>>(
     facts.caveats.extend(stats.fingerprint.map(|bits| Note::Fingerprints { states, bits }));
     let odds = facts.caveats.first().map(|odds| format!("; {odds}"));
     let state_count = format!("{}{}", pluralize(states, "state"), stats.symmetry.describe());
-    let size = (state_count.as_str(), odds.as_deref().unwrap_or_default());
-    let mut evidence = evidence(scenario, limits, &findings, ended, size);
+    let odds = odds.as_deref().unwrap_or_default();
+    let mut evidence = evidence(scenario, limits, &findings, ended, &state_count, odds);
     if let (Some(Omission::Stopped(reason)), Some(growth_hint)) =
         (evidence.omitted.first_mut(), growth_hint)
     {
@@ -512,7 +515,8 @@ fn evidence(
     limits: &Limits,
     findings: &Findings<AnyStep>,
     ended: &SearchEnd,
-    (states, odds): (&str, &str),
+    states: &str,
+    odds: &str,
 ) -> Evidence {
     let target = findings.found.iter().find(|(violation, _)| {
         limits.only.as_ref().is_none_or(|only| violation.invariant == *only)

@@ -188,7 +188,8 @@ pub fn distinct_counterexamples<P: Protocol>(
 ) -> Result<Vec<Found<P>>, String> {
     let (found, _) = distinct::distinct_counterexamples(
         &scenario.erased(),
-        (invariant, None),
+        invariant,
+        None,
         max,
         limits,
         observer,

@@ -178,8 +178,8 @@ impl<P: Protocol> Model for Bounded<P> {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always("every invariant holds", |model: &Self, place: &BoundedState<P>| {
-                place.state.violations(&model.0.scenario, None).is_empty()
+            Property::always("every invariant holds", |model: &Self, bounded: &BoundedState<P>| {
+                bounded.state.violations(&model.0.scenario, None).is_empty()
             }),
             // As above, this keeps the search going after a violation.
             Property::sometimes("the space is exhausted", |_, _| false),

@@ -113,8 +113,7 @@ fn best_schedule(
                 {
                     continue;
                 }
-                let path =
-                    paths.iter().map(|path| extended(path, node)).min().expect("a way to here");
+                let path = paths.iter().map(|path| extended(path, node)).min().expect("a path");
                 if let Some(found) =
                     successor.violation(scenario, Some(node), Some(&original.invariant))
                 {

@@ -37,7 +37,8 @@ pub(super) struct RecoveryResults {
 pub(super) fn check_recovery<'a>(
     scenario: &AnyScenario,
     limits: &Limits,
-    (search, prefix): (&impl Search<'a>, &[AnyStep]),
+    search: &impl Search<'a>,
+    prefix: &[AnyStep],
     ended: &SearchEnd,
     observer: &mut dyn Observer,
 ) -> Result<RecoveryResults, String> {
@@ -116,10 +117,8 @@ pub(super) fn check_recovery<'a>(
                     search.prove_recovery_symmetric(&mut recovery)?;
                     // Or the shortest run takes more timeouts after faults stop than a replay
                     // allows.
-                    found = recovery
-                        .nearest_origin()
-                        .filter(|origin| *origin != start)
-                        .and_then(witness);
+                    let nearest = recovery.nearest_origin().filter(|origin| *origin != start);
+                    found = nearest.and_then(witness);
                 }
                 if found.is_none() {
                     let reason = "a run seems not to recover, but a replay does not find it again \

@@ -114,9 +114,9 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
             if let Some(reason) = self.limits.out_of_memory(self.bytes()) {
                 return Ok(SearchEnd::Stopped(reason, index));
             }
-            let found = (index, self.states.len());
+            let states = self.states.len();
             if let Some(reason) =
-                self.findings.check_limits(self.scenario, self.limits, found, observer)
+                self.findings.check_limits(self.scenario, self.limits, index, states, observer)
             {
                 return Ok(SearchEnd::Stopped(reason, index));
             }

@@ -211,10 +211,9 @@ impl TransitionBatch {
         let index = stored.index(self.threads);
         for_each("insert", self.threads, self.chunks[..self.ready.start].iter(), &|_, chunk| {
             chunk.new.iter().for_each(|state| index.prefetch(state.hash));
-            chunk
-                .new
-                .iter()
-                .for_each(|state| index.insert(state.hash, chunk.offset + state.position));
+            for state in &chunk.new {
+                index.insert(state.hash, chunk.offset + state.position);
+            }
         });
         self.ready = 0..0;
     }
@@ -240,7 +239,7 @@ impl TransitionBatch {
             let end = (states.start + 1).next_multiple_of(size).min(states.end);
             self.chunks[self.ready.end].states = states.start..end;
             states.start = end;
-            self.ready.end = self.ready.end + 1;
+            self.ready.end += 1;
         }
     }
 
@@ -323,8 +322,9 @@ impl TransitionBatch {
                 && let Some((index, chunk)) = queue.take()
             {
                 taken.fetch_add(1, Relaxed);
-                let tables = (&self.firsts, &*self.new_ids);
-                chunk.attempt(&mut |chunk| chunk.check(context, &mut worker, index, tables));
+                chunk.attempt(&mut |chunk| {
+                    chunk.check(context, &mut worker, index, &self.firsts, &self.new_ids)
+                });
                 if chunk.bailout.is_some() || context.overdue.reason().is_some() {
                     stop.store(true, Relaxed);
                 }
@@ -415,9 +415,9 @@ impl StateChunk {
                 .map_err(|reason| ChunkBailout::Failure(index, reason))?;
             self.is_cut_by_depth |= at_max_depth && successors > 0;
             if checks_steps {
-                let state = (stored, index, successors);
                 let from = at_max_depth.then_some(outside);
-                let violations = worker.check_steps(state, from, steps, &mut unchanged);
+                let violations =
+                    worker.check_steps(stored, index, successors, from, steps, &mut unchanged);
                 if violations.iter().any(|(violation, _)| findings.is_new(violation))
                     || unchanged != findings.unchanged_monitors
                 {
@@ -425,7 +425,7 @@ impl StateChunk {
                 }
             }
             if let Some(labeller) = labeller.as_deref_mut() {
-                self.record_steps(context, worker, labeller, (index, successors))?;
+                self.record_steps(context, worker, labeller, index, successors)?;
             } else if !at_max_depth {
                 for successor in 0..successors {
                     if stored.contains(&*worker.expander, successor, outside) {
@@ -445,7 +445,8 @@ impl StateChunk {
         &BatchContext { stored, outside, at_max_depth, .. }: &BatchContext<'_>,
         worker: &mut TransitionWorker<'_>,
         labeller: &mut Labeller<'_>,
-        (index, successors): (usize, usize),
+        index: usize,
+        successors: usize,
     ) -> Result<(), ChunkBailout> {
         try_user_code(|| labeller.label(&mut *worker.expander, stored, successors))
             .map_err(|_| ChunkBailout::Finding)?;
@@ -494,7 +495,8 @@ impl StateChunk {
         &BatchContext { scenario, findings, .. }: &BatchContext<'_>,
         worker: &mut TransitionWorker<'_>,
         id: usize,
-        (firsts, new_ids): (&OffsetIndex, &[AtomicU32]),
+        firsts: &OffsetIndex,
+        new_ids: &[AtomicU32],
     ) -> Result<(), ChunkBailout> {
         self.new.clear();
         self.is_cut_by_constraint = false;
@@ -507,11 +509,8 @@ impl StateChunk {
             (worker.enter(&self.list, candidate.range.start))
                 .map_err(|reason| ChunkBailout::Failure(parent.state as usize, reason))?;
             let state = &worker.current;
-            if state
-                .violations(scenario, Some(NodeId(0)))
-                .iter()
-                .any(|violation| findings.is_new(violation))
-            {
+            let violations = state.violations(scenario, Some(NodeId(0)));
+            if violations.iter().any(|violation| findings.is_new(violation)) {
                 return Err(ChunkBailout::Finding);
             }
             if !try_user_code(|| scenario.includes(&state.world))

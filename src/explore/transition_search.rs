@@ -82,9 +82,7 @@ fn obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<String> {
         (limits.coverage, "coverage"),
     ]);
     let invariant = scenario.invariants.iter().find(|invariant| !is_state_based(&invariant.scope));
-    setting
-        .map(str::to_string)
-        .or(invariant.map(|invariant| format!("the invariant `{}`", invariant.name)))
+    setting.map(str::to_string).or_else(|| Some(format!("the invariant `{}`", invariant?.name)))
 }
 
 fn system(scenario: &AnyScenario) -> Option<&dyn Steps<AnyProtocol>> {
@@ -239,7 +237,7 @@ impl TransitionSearch<'_> {
         if let Some(reason) = self.limits.out_of_memory(self.bytes_with(HEADROOM)) {
             return Some(reason);
         }
-        self.findings.check_limits(self.scenario, self.limits, (index, self.states()), observer)
+        self.findings.check_limits(self.scenario, self.limits, index, self.states(), observer)
     }
 
     fn bytes_with(&self, more_states: usize) -> usize {
@@ -371,10 +369,10 @@ impl TransitionSearch<'_> {
         at_max_depth: bool,
     ) -> Result<(), String> {
         let Some(steps) = &mut self.mapped_steps else { return Ok(()) };
-        let state = (&self.stored, index, successors);
+        let unchanged = &mut self.findings.unchanged_monitors;
         let from = at_max_depth.then_some(self.outside);
         let violations =
-            self.worker.check_steps(state, from, steps, &mut self.findings.unchanged_monitors);
+            self.worker.check_steps(&self.stored, index, successors, from, steps, unchanged);
         for (violation, successor) in violations {
             self.worker.read_successor(successor);
             let parent = Parent { state: index as u32, successor: successor as u32 };
@@ -456,7 +454,7 @@ impl TransitionSearch<'_> {
                 deepest: self.scenario.depth,
             };
             let poll = &mut || observer.look(&progress).map_or(Ok(()), Err);
-            let result = check.check(name, (self.starts.len(), extent), poll);
+            let result = check.check(name, self.starts.len(), extent, poll);
             match result.unwrap_or_else(LivenessResult::Unknown) {
                 LivenessResult::Holds(untested) => {
                     holding.push(name);

@@ -79,7 +79,9 @@ impl<'a> TransitionWorker<'a> {
     /// If `targets_from` is set, it checks only the steps to stored states from that number on.
     pub(super) fn check_steps(
         &mut self,
-        (stored, index, successors): (&StoredStates, usize, usize),
+        stored: &StoredStates,
+        index: usize,
+        successors: usize,
         targets_from: Option<usize>,
         steps: &mut MappedSteps,
         unchanged: &mut Vec<usize>,

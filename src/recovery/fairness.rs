@@ -65,10 +65,7 @@ impl Cycles {
             let key = graph.worlds[world as usize].clone();
             let obligations = graph.parts.obligations(&key);
             deliverable.extend(
-                obligations
-                    .iter()
-                    .filter_map(delivered)
-                    .filter(|message| deferred.contains(message)),
+                obligations.iter().filter_map(delivered).filter(|id| deferred.contains(id)),
             );
             let mut successors = Vec::new();
             let mut inner = Vec::new();
@@ -96,7 +93,7 @@ impl Cycles {
                     Obligation::Deferred(_) | Obligation::Timeout => false,
                 });
                 for &message in
-                    graph.parts.in_flight(&key).iter().filter(|message| deferred.contains(message))
+                    graph.parts.in_flight(&key).iter().filter(|id| deferred.contains(id))
                 {
                     let part = PartId::Message(message);
                     if step.action.message() == Some(message)

@@ -258,7 +258,8 @@ impl<'a> Graph<'a> {
     /// Adds a state of the main search, given with its number and depth, as an origin.
     pub(super) fn add_origin(
         &mut self,
-        (state, depth): (usize, u32),
+        state: usize,
+        depth: u32,
         world: &AnyWorld,
         fate: InFlightFate,
     ) {

@@ -15,6 +15,9 @@ use crate::recovery::terms::{TermAssumptions, TermTables};
 /// The number of states in a batch, and in the part of it that a thread takes at a time.
 const BATCH: usize = 2_048;
 const CHUNK: usize = 32;
+/// The same sizes when tests force small batches.
+const FORCED_BATCH: usize = 16;
+const FORCED_CHUNK: usize = 2;
 /// The fewest states for which waking the threads pays off.
 const MIN_BATCH: usize = 128;
 
@@ -29,10 +32,12 @@ pub(crate) struct Batching {
 impl Batching {
     /// Returns the size of the batch after `expanded` states. It must not depend on `threads`.
     pub(super) fn size(self, expanded: usize) -> usize {
-        match self.is_forced {
-            true => 16,
-            false if expanded >= FIRST_ANALYSIS => BATCH,
-            false => 1,
+        if self.is_forced {
+            FORCED_BATCH
+        } else if expanded >= FIRST_ANALYSIS {
+            BATCH
+        } else {
+            1
         }
     }
 }
@@ -86,7 +91,7 @@ impl Lookahead {
         if batch.len() < MIN_BATCH && !is_forced {
             return;
         }
-        self.chunk_size = if is_forced { 2 } else { CHUNK };
+        self.chunk_size = if is_forced { FORCED_CHUNK } else { CHUNK };
         let parts = batch.chunks(self.chunk_size);
         self.chunks.resize_with(parts.len().max(self.chunks.len()), LookaheadChunk::default);
         for_each("recovery", threads, parts.zip(&mut self.chunks), &|_, (states, chunk)| {

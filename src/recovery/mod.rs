@@ -187,9 +187,9 @@ impl<'a> Recovery<'a> {
         // No failing run passes through the states of earlier cases.
         graph.origins.clear();
         let mut visited = 0_usize;
-        origins(fate, &mut |start, world| {
+        origins(fate, &mut |(state, depth), world| {
             visited += 1;
-            graph.add_origin(start, world, fate);
+            graph.add_origin(state, depth, world, fate);
             visited.is_multiple_of(4_096).then(|| limit(graph.size())).flatten().map_or(Ok(()), Err)
         })?;
         loop {
@@ -231,9 +231,7 @@ impl<'a> Recovery<'a> {
 
     fn failing_run_within(&mut self, world: &AnyWorld, max: usize) -> Option<FailingRun> {
         let mut found = self.search_from(self.cases(), world, max).ok();
-        if found.as_ref().is_some_and(|(_, analysis)| analysis.lasso.is_none())
-            && !self.flushed_soundly()
-        {
+        if matches!(found, Some((_, Analysis { lasso: None, .. }))) && !self.flushed_soundly() {
             found = self.search_from(self.cases(), world, max).ok();
         }
         let Some((fate, Analysis { summary, lasso: Some(lasso), .. })) = found else {
@@ -282,9 +280,7 @@ impl<'a> Recovery<'a> {
                     self.graph = self.graph.empty_like();
                     Ok(self.failing_run(world))
                 }
-                Ok((_, analysis))
-                    if analysis.undecided.is_none() && self.graph.cut_off.is_none() =>
-                {
+                Ok((_, Analysis { undecided: None, .. })) if self.graph.cut_off.is_none() => {
                     Ok(None)
                 }
                 Ok(_) | Err(_) => Err(Undecided),

@@ -101,11 +101,7 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
             if let Some((before, state)) = visited.insert(normal, (steps.len(), current.clone()))
                 && graph.parts.terms.refuted.is_none()
                 && (state == current || absolute < Some(before))
-                && graph
-                    .parts
-                    .in_flight(&current)
-                    .iter()
-                    .all(|message| skipped.get(message) < Some(&before))
+                && graph.parts.in_flight(&current).iter().all(|id| skipped.get(id) < Some(&before))
             {
                 return fails(steps, Some(before), reason(graph));
             }

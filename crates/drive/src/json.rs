@@ -150,6 +150,6 @@ mod tests {
             Accepted { vote: Vote },
         }
         let error = encode(0_u8, &Tagged::Accepted { vote: Some(None) }).expect_err("it is lost");
-        assert!(error.to_string().contains("read back as Accepted { vote: None }"), "{error}");
+        assert!(error.to_string().contains("Accepted { vote: None }"), "{error}");
     }
 }

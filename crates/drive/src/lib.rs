@@ -204,12 +204,11 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
         let (inbox, receiver) = sync_channel(QUEUE_CAPACITY);
         let address = self.nodes[self.me.index()];
         let nodes = self.nodes;
-        let tick = self.tick;
         let thread = thread::Builder::new().name(self.me.to_string());
         let cluster = nodes.clone();
         let own_inbox = inbox.clone();
         let node = thread.spawn(move || {
-            Node::new(self.protocol, self.me, &cluster, tick, (self.file, self.log), own_inbox)
+            Node::new(self.protocol, self.me, &cluster, self.tick, self.file, self.log, own_inbox)
                 .run(&receiver, events)
         })?;
         let stopped = Arc::new(AtomicBool::new(false));

@@ -12,7 +12,7 @@ use splitbrain::{Effects, NodeId, Protocol, RawNode};
 
 /// Formats a step, given its node, stimulus, clock and effects.
 type FormatFn<P> =
-    fn(NodeId, &Occurrence<P>, u64, (&RawNode<P>, &Effects<P>), bool) -> io::Result<String>;
+    fn(NodeId, &Occurrence<P>, u64, &RawNode<P>, &Effects<P>, bool) -> io::Result<String>;
 
 #[derive(Debug)]
 pub(crate) struct Log<P: Protocol> {
@@ -38,11 +38,13 @@ impl<P: Protocol> Log<P> {
     /// Writes all lines of a step at once, so that a killed process leaves no partial step.
     pub(crate) fn write(
         &mut self,
-        (me, clock): (NodeId, u64),
+        me: NodeId,
+        clock: u64,
         occurrence: &Occurrence<P>,
-        step: (&RawNode<P>, &Effects<P>),
+        node: &RawNode<P>,
+        effects: &Effects<P>,
     ) -> io::Result<()> {
-        let lines = (self.format)(me, occurrence, clock, step, self.is_new)?;
+        let lines = (self.format)(me, occurrence, clock, node, effects, self.is_new)?;
         let appended = self.file.metadata().and_then(|before| {
             // A full disk leaves part of a line, which the next process would continue.
             let written = self.file.write_all(lines.as_bytes());
@@ -60,7 +62,8 @@ fn lines<P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>>(
     me: NodeId,
     occurrence: &Occurrence<P>,
     clock: u64,
-    (node, effects): (&RawNode<P>, &Effects<P>),
+    node: &RawNode<P>,
+    effects: &Effects<P>,
     is_new: bool,
 ) -> io::Result<String> {
     let stimulus = match occurrence {

@@ -19,7 +19,7 @@ use crate::links::{QUEUE_CAPACITY, deliver, line};
 use crate::log::Log;
 
 #[expect(clippy::disallowed_types, reason = "these are real timers")]
-type Moment = std::time::Instant;
+type Instant = std::time::Instant;
 #[expect(clippy::disallowed_types, reason = "nodes have real clocks here")]
 type WallClock = std::time::SystemTime;
 
@@ -38,7 +38,7 @@ pub(crate) enum Incoming<P: Protocol> {
 pub(crate) struct Node<P: Protocol> {
     me: NodeId,
     raw: RawNode<P>,
-    timers: BTreeMap<P::Timer, Moment>,
+    timers: BTreeMap<P::Timer, Instant>,
     /// Deferred messages, in arrival order.
     deferred: Vec<(NodeId, P::Message)>,
     clock: u64,
@@ -57,7 +57,8 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         me: NodeId,
         nodes: &[SocketAddr],
         tick: Span,
-        (file, log): (Option<File<P>>, Option<Log<P>>),
+        file: Option<File<P>>,
+        log: Option<Log<P>>,
         inbox: SyncSender<Incoming<P>>,
     ) -> Node<P> {
         let mut raw = RawNode::new(protocol, me, nodes.len());
@@ -98,8 +99,9 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
                 continue;
             }
             let next = self.timers.values().min();
-            let wait = next
-                .map_or(IDLE_TIMEOUT, |deadline| deadline.saturating_duration_since(Moment::now()));
+            let wait = next.map_or(IDLE_TIMEOUT, |deadline| {
+                deadline.saturating_duration_since(Instant::now())
+            });
             let occurrence = match receiver.recv_timeout(wait) {
                 Ok(Incoming::Message(from, message)) if self.raw.defers(from, &message) => {
                     // Drop the message if the queue is full.
@@ -127,7 +129,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
     /// Returns the most overdue timer, if any.
     fn due_timer(&self) -> Option<P::Timer> {
         let (timer, deadline) = self.timers.iter().min_by_key(|(_, deadline)| **deadline)?;
-        (*deadline <= Moment::now()).then(|| timer.clone())
+        (*deadline <= Instant::now()).then(|| timer.clone())
     }
 
     /// Updates the clock, calls a handler, logs the step and performs its effects.
@@ -151,7 +153,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
             Occurrence::Tick | Occurrence::Crash => unreachable!("these call no handler"),
         };
         if let Some((log, occurrence)) = logged {
-            log.write((self.me, self.clock), &occurrence, (&self.raw, &effects))?;
+            log.write(self.me, self.clock, &occurrence, &self.raw, &effects)?;
         }
         self.apply_effects(effects, events)
     }
@@ -169,7 +171,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
             self.timers.remove(&timer);
         }
         for (timer, delay) in effects.timers {
-            self.timers.insert(timer, Moment::now() + sample(delay));
+            self.timers.insert(timer, Instant::now() + sample(delay));
         }
         for (to, message) in effects.sent {
             // Drop the message if the queue is full.

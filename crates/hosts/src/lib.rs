@@ -13,6 +13,9 @@
 
 #![warn(missing_docs)]
 
+#[cfg(test)]
+#[path = "../../../tests/golden.rs"]
+mod golden;
 mod list;
 mod sockets;
 mod transport;

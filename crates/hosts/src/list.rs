@@ -89,6 +89,7 @@ impl FromStr for Hosts {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
 
     #[test]
     fn comments_and_blank_lines_are_skipped() {
@@ -113,22 +114,14 @@ mod tests {
         assert_eq!(reachable(&[loopback], "127.0.0.1:2").as_deref(), Ok("[127.0.1.1:1]"));
         assert_eq!(reachable(&[loopback], local).as_deref(), Ok("[127.0.1.1:1]"));
         assert_eq!(reachable(&[loopback, local], remote).as_deref(), Ok("[192.0.2.1:2]"));
-        let reason = reachable(&[loopback], remote).expect_err("nobody can call");
-        assert!(reason.contains("127.0.1.1 here, which process 1 (beta) cannot reach"), "{reason}");
+        pin(&reachable(&[loopback], remote).expect_err("it is unreachable"));
     }
 
     #[test]
     fn an_error_names_its_line() {
-        for (text, expected) in [
-            ("# none\n", "it lists no host"),
-            ("127.0.0.1:1\n127.0.0.1", "line 2: `127.0.0.1` is not an address"),
-            ("127.0.0.1:70000", "line 1: `127.0.0.1:70000` is not an address"),
-            ("0.0.0.0:1", "line 1: `0.0.0.0:1` is not reachable"),
-            ("127.0.0.1:0", "line 1: `127.0.0.1:0` is not reachable"),
-            ("127.0.0.1:1\n\n127.0.0.1:1", "line 3: `127.0.0.1:1` is listed twice"),
-        ] {
-            let reason = text.parse::<Hosts>().expect_err(text);
-            assert!(reason.starts_with(expected), "{reason}");
+        pin(&"# none\n".parse::<Hosts>().expect_err("no host"));
+        for host in ["127.0.0.1", "127.0.0.1:70000", "0.0.0.0:1", "127.0.0.1:0", "127.0.0.1:1"] {
+            pin(&format!("127.0.0.1:1\n\n{host}").parse::<Hosts>().expect_err(host));
         }
     }
 }

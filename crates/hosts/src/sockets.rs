@@ -40,7 +40,7 @@ pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, S
             return Err(format!("{name} did not connect within {seconds} s{unlisted_note}"));
         }
         if missing < me
-            && let Some(socket) = dial(hosts, (me, &own), missing)
+            && let Some(socket) = dial(hosts, me, &own, missing)
         {
             sockets[missing] = Some(socket);
             continue;
@@ -87,7 +87,7 @@ fn connect_from(own: &[SocketAddr], to: SocketAddr) -> Option<TcpStream> {
     }
 }
 
-fn dial(hosts: &Hosts, (me, own): (usize, &[SocketAddr]), other: usize) -> Option<TcpStream> {
+fn dial(hosts: &Hosts, me: usize, own: &[SocketAddr], other: usize) -> Option<TcpStream> {
     let mut socket = hosts.addresses(other).iter().find_map(|to| connect_from(own, *to))?;
     let [me, total] = [me, hosts.processes()].map(|number| (number as u64).to_le_bytes());
     socket.write_all([MAGIC, me, total].as_flattened()).ok()?;

@@ -116,7 +116,8 @@ impl<'a> LivenessCheck<'a> {
     pub(super) fn check(
         &self,
         name: &str,
-        (starts, extent): (usize, GraphExtent),
+        starts: usize,
+        extent: GraphExtent,
         poll: &mut Poll<'_>,
     ) -> Result<LivenessResult, String> {
         let graph = &self.graph;
@@ -145,7 +146,9 @@ impl<'a> LivenessCheck<'a> {
         if let Some(GraphLasso { start, mut steps, .. }) = best {
             let mut state = start;
             for step in &mut steps {
-                (*step, state) = (*step - graph.steps(state).start, graph.target(*step));
+                let target = graph.target(*step);
+                *step -= graph.steps(state).start;
+                state = target;
             }
             return Ok(LivenessResult::Violated(start, steps));
         }

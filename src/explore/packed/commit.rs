@@ -315,7 +315,7 @@ impl Core<'_> {
                         }
                     }
                     if needs_check {
-                        self.check_successor(visited, values, (from, key), node, stored.is_some())?;
+                        self.check_successor(visited, values, from, key, node, stored.is_some())?;
                     }
                 }
             }
@@ -384,7 +384,8 @@ impl Core<'_> {
         &mut self,
         visited: &Visited<W>,
         values: &Values<'_>,
-        (from, key): (usize, W),
+        from: usize,
+        key: W,
         node: usize,
         is_stored: bool,
     ) -> Result<(), String> {
@@ -393,7 +394,7 @@ impl Core<'_> {
             values.check_state(&self.ids, node, self.goals_in(is_stored))?;
         for violation in violations {
             if self.findings.is_new(&violation) {
-                self.record_violation(visited, violation, (from, key));
+                self.record_violation(visited, violation, from, key);
             }
         }
         self.mark_reached(&reached, self.depth + 1);

@@ -467,7 +467,7 @@ impl<'a, W: Word> Expansion<'a, W> {
             return;
         }
         for (nth, outcome) in outcomes.iter().enumerate() {
-            self.take_outcome(actor, (id, nth as u32), outcome, usage);
+            self.take_outcome(actor, id, nth as u32, outcome, usage);
         }
     }
 
@@ -500,7 +500,8 @@ impl<'a, W: Word> Expansion<'a, W> {
     fn take_outcome(
         &mut self,
         actor: Actor<'a>,
-        (id, nth): (u32, u32),
+        id: u32,
+        nth: u32,
         outcome: &ActionOutcome,
         mut usage: u32,
     ) {

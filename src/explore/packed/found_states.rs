@@ -84,10 +84,10 @@ impl FoundStates {
 
     /// Returns the layout and the width of a key.
     fn packing(&self) -> (&Layout, u32) {
-        fn layout_and_width<W: Word>(visited: &Visited<W>) -> (&Layout, u32) {
+        fn packing<W: Word>(visited: &Visited<W>) -> (&Layout, u32) {
             (&visited.layout, W::BITS)
         }
-        in_any_width!(self, visited => layout_and_width(visited))
+        in_any_width!(self, visited => packing(visited))
     }
 
     /// Repacks the keys to fit `counts` ids per field, in a search of `states` states. Returns

@@ -268,7 +268,8 @@ impl<'a> Core<'a> {
             let mut keys = Vec::new().into_iter();
             for index in 0..self.len() {
                 if keys.len() == 0 {
-                    keys = self.keys_from(visited, index).map_err(|error| error.to_string())?.into_iter();
+                    let stored = self.keys_from(visited, index);
+                    keys = stored.map_err(|error| error.to_string())?.into_iter();
                 }
                 let key = keys.next().expect("a block has states");
                 let parts = (0..nodes).map(|node| {

@@ -303,7 +303,7 @@ impl NodeValues {
     }
 
     /// Returns the approximate size in bytes, excluding the heap memory of values.
-    pub(super) fn bytes(&self, (node, message): (usize, usize)) -> usize {
+    pub(super) fn bytes(&self, node: usize, message: usize) -> usize {
         let locals = self.locals.len() * (size_of::<AnyNode>() + node + 64);
         let envelopes = self.envelopes.len() * (size_of::<Envelope<Value>>() + message + 32);
         let queued = self.mailboxes.iter().map(|mailbox| mailbox.envelopes().len()).sum::<usize>();

@@ -67,8 +67,8 @@ impl Parents {
         while let Some(ones) = self.bits.get(word).map(|bits| bits.count_ones() as usize)
             && children + ones <= skipped
         {
-            word = word + 1;
-            children = children + ones;
+            word += 1;
+            children += ones;
         }
         let ones = (word * 64..self.len).filter(|pos| self.bits[pos / 64] >> (pos % 64) & 1 == 1);
         let parents = ones.zip(children..).map(|(pos, ones_before)| pos - ones_before);

@@ -132,7 +132,7 @@ impl Core<'_> {
         }
         for (violation, key) in found {
             if self.findings.is_new(&violation) {
-                self.record_violation(visited, violation, (index, key));
+                self.record_violation(visited, violation, index, key);
             }
         }
         Ok(())

@@ -78,7 +78,8 @@ impl Core<'_> {
         &mut self,
         visited: &Visited<W>,
         violation: Violation,
-        (from, key): (usize, W),
+        from: usize,
+        key: W,
     ) {
         let is_target = |next, _| {
             self.canonicalize(&visited.layout, next).is_some_and(|canonical| canonical.0 == key)

@@ -170,10 +170,9 @@ impl<'a> Values<'a> {
                 subjects: match offered {
                     InputGuard::Nodes(_) | InputGuard::World(_) => Vec::new(),
                     InputGuard::About(..) => {
-                        let subject = values
-                            .inputs
-                            .iter()
-                            .filter_map(|(.., input)| scenario.input_subject(input));
+                        let inputs = values.inputs.iter();
+                        let subject =
+                            inputs.filter_map(|(.., input)| scenario.input_subject(input));
                         subject.map(|node| u32::from(node.0)).collect()
                     }
                 },
@@ -347,7 +346,8 @@ impl<'a> Values<'a> {
     /// Returns the budget usage after a cost, or the bound that forbids it.
     pub(super) fn charge(&mut self, tables: &mut Tables, usage: u32, cost: u32) -> u32 {
         let (spent, _) = self.usages[usage].clone();
-        let (cost, step) = (&self.costs[cost], &self.charged_for[cost as usize]);
+        let step = &self.charged_for[cost as usize];
+        let cost = &self.costs[cost];
         if let Cost::Panicked(node, panicked) = cost {
             let panicked = Some((*node, panicked.clone()));
             return self.intern_usage(tables, spent, panicked);
@@ -482,8 +482,9 @@ impl<'a> Values<'a> {
 
     /// Returns the approximate size in bytes.
     pub(super) fn bytes(&self) -> usize {
-        let sizes = self.scenario.protocol.sizes();
-        let nodes = self.nodes.iter().map(|node_data| node_data.bytes(sizes)).sum::<usize>();
+        let (node, message) = self.scenario.protocol.sizes();
+        let nodes =
+            self.nodes.iter().map(|node_data| node_data.bytes(node, message)).sum::<usize>();
         let calls = self.calls.iter().map(|calls| {
             calls.results.capacity() * size_of::<HandlerResult>()
                 + calls.templates.bytes()

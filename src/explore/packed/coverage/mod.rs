@@ -113,10 +113,10 @@ mod tests {
             &self,
             state: &mut State,
             from: NodeId,
-            message: Message,
+            msg: Message,
             out: &mut Outbox<Self>,
         ) {
-            match (message, &state.role) {
+            match (msg, &state.role) {
                 (Message::Ping, _) => out.send(from, Message::Pong { again: false }),
                 (Message::Pong { .. }, Role::Busy) => {
                     state.role = Role::Free;

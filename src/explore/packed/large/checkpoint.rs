@@ -313,10 +313,14 @@ impl Core<'_> {
         let max = self.limits.bytes.filter(|_| self.limits.spill.is_none());
         for (nth, block) in (1_usize..).zip(archive.blocks(all.clone(), true)) {
             let (first, block) = block?;
-            in_any_width!(&mut self.states, visited => block.load(first, &all, self.cursor, visited));
+            in_any_width!(&mut self.states, visited => {
+                block.load(first, &all, self.cursor, visited)
+            });
             let children = block.parents().skip(self.initial.len().saturating_sub(first));
             children.for_each(|parent| self.parents.add_child_of(parent));
-            let states = in_any_width!(&self.states, visited => visited.bytes_with(0) + visited.len() * SPARE_INDEX);
+            let states = in_any_width!(&self.states, visited => {
+                visited.bytes_with(0) + visited.len() * SPARE_INDEX
+            });
             if max.is_some_and(|max| states + tables > max) {
                 return Ok(Some(self.out_of_memory()));
             }
@@ -327,7 +331,9 @@ impl Core<'_> {
             }
         }
         self.parents.advance_to(self.cursor);
-        in_any_width!(&mut self.states, visited => visited.index_all(Threads::new(self.limits, visited.len()).count));
+        in_any_width!(&mut self.states, visited => {
+            visited.index_all(Threads::new(self.limits, visited.len()).count)
+        });
         self.on_disk = false;
         Ok(None)
     }

@@ -22,6 +22,9 @@ use crate::system::untyped::AnyScenario;
 /// The file that identifies the search whose checkpoints a folder holds.
 const FILE: &str = "search.txt";
 
+/// The executable is hashed in blocks of this size.
+const BLOCK_BYTES: u64 = 1 << 16;
+
 /// A search's lock on its checkpoint folder.
 pub(super) struct DirLock(File);
 
@@ -137,7 +140,7 @@ fn executable_checksum() -> Result<u64, String> {
         let mut sum = 0_u64;
         loop {
             let mut part = sum.to_le_bytes().to_vec();
-            if (&file).take(1 << 16).read_to_end(&mut part)? == 0 {
+            if (&file).take(BLOCK_BYTES).read_to_end(&mut part)? == 0 {
                 return Ok(sum);
             }
             sum = checksum(&part);

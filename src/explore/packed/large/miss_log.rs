@@ -39,10 +39,9 @@ pub(crate) fn log_misses(lists: &[&Misses], nodes: usize, out: &mut Vec<u8>) {
                 Miss::Usage { usage } => &[9, usage],
                 Miss::Order { pattern } => &[10, pattern],
             };
-            numbers
-                .iter()
-                .chain(state_slots)
-                .for_each(|number| put_varint(*number as usize, &mut part));
+            for &number in numbers.iter().chain(state_slots) {
+                put_varint(number as usize, &mut part);
+            }
         }
     }
     put_part(&part, out);
@@ -55,6 +54,7 @@ pub(super) fn try_misses(log: &mut &[u8], nodes: usize) -> Option<Misses> {
     while !bytes.is_empty() {
         let mut next = || u32::try_from(try_varint(&mut bytes)?).ok();
         let kind = next()?;
+        // The kinds up to `Renamed` start with their node.
         let node =
             if kind <= 6 { next().filter(|node| (*node as usize) < nodes)? as u8 } else { 0 };
         let miss = match kind {
@@ -114,7 +114,7 @@ impl Values<'_> {
         let hasher = &mut FxHasher::with_seed(1);
         (&tables.nodes, &tables.extras, &tables.posts, &tables.batches).hash(hasher);
         (&tables.costs, &tables.observations, &tables.violated, &tables.guards).hash(hasher);
-        tables.input_guard.as_ref().map(|offers| &offers.results).hash(hasher);
+        tables.input_guard.as_ref().map(|guard| &guard.results).hash(hasher);
         (self.observations.iter().as_slice(), self.notes.iter().as_slice()).hash(hasher);
         for node_data in &self.nodes {
             (node_data.locals.iter().as_slice(), node_data.envelopes.iter().as_slice())

@@ -97,6 +97,8 @@ impl OwnedStates {
             self.measured = (states, tables());
         }
         let available = bytes.unwrap_or(usize::MAX).saturating_sub(self.measured.1);
-        in_any_width!(&self.states, visited => visited.bytes_with(8 * BATCH_LEN) > available || visited.id_count() >= MAX_IN_MEMORY)
+        in_any_width!(&self.states, visited => {
+            visited.bytes_with(8 * BATCH_LEN) > available || visited.id_count() >= MAX_IN_MEMORY
+        })
     }
 }

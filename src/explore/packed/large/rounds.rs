@@ -207,7 +207,7 @@ impl Core<'_> {
             instruct(peers, to, &Instruction::Expand(share), &blocks);
         }
         let counts = std::mem::take(&mut self.counts);
-        let report = self.run_share(values, peers, owned, (own, &own_blocks), None);
+        let report = self.run_share(values, peers, owned, own, &own_blocks, None);
         self.counts = counts;
         let mut reports = vec![report?];
         for from in others(peers) {
@@ -284,7 +284,7 @@ impl Core<'_> {
                     self.catch_up(&share);
                     let stop = self.report_progress(observer, share.states.start..share.stored);
                     let stop = stop.map(|reason| format!("process {}: {reason}", peers.me()));
-                    match self.run_share(values, peers, &mut owned, (share, bytes), stop) {
+                    match self.run_share(values, peers, &mut owned, share, bytes, stop) {
                         Ok(report) => peers.send(0, report),
                         Err(Halt::Failed(error)) => return Err(error),
                         // All workers get this error together, and the leader decides what follows.
@@ -309,7 +309,8 @@ impl Core<'_> {
         values: &mut Values<'_>,
         peers: &dyn Peers,
         owned: &mut OwnedStates,
-        (share, blocks): (RoundShare, &[u8]),
+        share: RoundShare,
+        blocks: &[u8],
         stop: Option<String>,
     ) -> Result<Vec<u8>, Halt> {
         let RoundShare { states, stored, .. } = share;

@@ -132,7 +132,9 @@ impl Core<'_> {
             let (first, block) = block?;
             in_any_width!(&mut self.states, visited => block.load(first, &states, 0, visited));
         }
-        in_any_width!(&mut self.states, visited => visited.index_all(Threads::new(self.limits, visited.len()).count));
+        in_any_width!(&mut self.states, visited => {
+            visited.index_all(Threads::new(self.limits, visited.len()).count)
+        });
         self.cursor = 0;
         self.parents = Parents::new(states.len());
         self.window = Some(OpenWindow { states, untraced: Vec::new(), quiescent: Vec::new() });
@@ -238,9 +240,9 @@ impl Core<'_> {
         let is_frontier = !self.is_max_depth(self.depth + 1);
         while new.peek().is_some() {
             let (states, parents): (Vec<usize>, Vec<usize>) = new.by_ref().take(BLOCK_LEN).unzip();
-            sink(
-                in_any_width!(&self.states, visited => StateBlock::from_visited(visited, &states, &parents, is_frontier)),
-            )?;
+            sink(in_any_width!(&self.states, visited => {
+                StateBlock::from_visited(visited, &states, &parents, is_frontier)
+            }))?;
         }
         let window = self.window.take().expect("a window is open");
         self.checked_parts.became_quiescent |= window.quiescent.into_iter().any(is_new);

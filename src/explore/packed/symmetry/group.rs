@@ -92,11 +92,8 @@ impl Group {
     /// Returns the sets of clients that are symmetric even if no node is renamed.
     pub(crate) fn symmetric_clients(&self) -> Vec<Vec<usize>> {
         let identity = &self.renaming(0).nodes;
-        nontrivial_orbits(
-            self.renamings()
-                .filter(|renaming| renaming.nodes == *identity)
-                .map(|renaming| &renaming.clients[..]),
-        )
+        let fixing_nodes = self.renamings().filter(|renaming| renaming.nodes == *identity);
+        nontrivial_orbits(fixing_nodes.map(|renaming| &renaming.clients[..]))
     }
 
     /// Returns the new name of a node under a renaming.

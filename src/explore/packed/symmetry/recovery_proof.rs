@@ -168,10 +168,8 @@ impl RecoveryImages<'_, '_> {
                     }
                     RecoveryQuery::TermShift(PartId::Message(envelope), change) => {
                         let images = self.map_renamings(|proof, renaming| {
-                            proof.parts.shifted(
-                                PartId::Message(proof.envelope(envelope, renaming)),
-                                &change,
-                            )
+                            let image = PartId::Message(proof.envelope(envelope, renaming));
+                            proof.parts.shifted(image, &change)
                         });
                         self.learn_envelopes(&images)?;
                     }
@@ -194,9 +192,8 @@ impl RecoveryImages<'_, '_> {
         }
         for (node, envelope) in self.parts.flushed() {
             let ignores = |proof: &mut Self, renaming| {
-                proof
-                    .parts
-                    .is_flushed(proof.node(node, renaming), proof.envelope(envelope, renaming))
+                let node = proof.node(node, renaming);
+                proof.parts.is_flushed(node, proof.envelope(envelope, renaming))
             };
             if self.map_renamings(ignores).contains(&false) {
                 return Err("only one node ignores a message after faults stop".to_string());
