@@ -35,7 +35,7 @@ impl ParseCache {
         let text = format!("{value:?}");
         let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let cached =
-            recent.iter().position(|it| it.text == text).and_then(|index| recent.remove(index));
+            recent.iter().position(|parsed| parsed.text == text).and_then(|index| recent.remove(index));
         let parsed = cached.unwrap_or_else(|| {
             Arc::new(ParsedDebug { shape: Shape::parse_simplified(&text), text })
         });

@@ -13,7 +13,7 @@ pub(crate) fn parent_dir(path: &Path) -> &Path {
 
 /// Creates `folder` and its missing parents, and syncs their names.
 pub(crate) fn create_dir_synced(folder: &Path) -> Result<()> {
-    let is_missing = |it: &&Path| !it.as_os_str().is_empty() && !it.exists();
+    let is_missing = |folder: &&Path| !folder.as_os_str().is_empty() && !folder.exists();
     let missing: Vec<&Path> = folder.ancestors().take_while(is_missing).collect();
     fs::create_dir_all(folder)?;
     missing.into_iter().try_for_each(|created| sync_dir(parent_dir(created)))

@@ -164,8 +164,8 @@ pub(crate) fn round_robin<T: Send>(
     work: &(dyn Fn(usize, &mut T) + Sync),
 ) {
     if threads == 1 || threads >= items.len() {
-        return for_each(phase, threads, items, &|_, it| {
-            (0..turns).for_each(|turn| work(turn, it))
+        return for_each(phase, threads, items, &|_, item| {
+            (0..turns).for_each(|turn| work(turn, item))
         });
     }
     let queue = Mutex::new(items.iter_mut().map(|item| (0, item)).collect::<VecDeque<_>>());

@@ -79,7 +79,7 @@ impl Shape {
     /// Returns a copy in which each collection has only its last `max` items, after a count of the
     /// others.
     pub(crate) fn abridged(&self, max: usize) -> Shape {
-        let all = |items: &[Shape]| items.iter().map(|it| it.abridged(max)).collect::<Vec<_>>();
+        let all = |items: &[Shape]| items.iter().map(|item| item.abridged(max)).collect::<Vec<_>>();
         let count =
             |omitted: usize| (omitted > 0).then(|| Shape::Atom(format!("… {omitted} more")));
         let last = |items: &[Shape]| {
@@ -89,7 +89,7 @@ impl Shape {
         match self {
             Shape::Atom(_) => self.clone(),
             Shape::Struct { name, fields } => {
-                let fields = fields.iter().map(|(field, it)| (field.clone(), it.abridged(max)));
+                let fields = fields.iter().map(|(field, value)| (field.clone(), value.abridged(max)));
                 Shape::Struct { name: name.clone(), fields: fields.collect() }
             }
             Shape::Tuple { name, items } => Shape::Tuple { name: name.clone(), items: all(items) },
@@ -405,7 +405,7 @@ impl<'a> Scanner<'a> {
 
 /// Returns the contents of a quoted string or character, undoing the escapes of `Debug`.
 pub(super) fn unquoted(literal: &str) -> Option<String> {
-    let quote = literal.chars().next().filter(|it| matches!(it, '"' | '\''))?;
+    let quote = literal.chars().next().filter(|ch| matches!(ch, '"' | '\''))?;
     let mut rest = literal.strip_prefix(quote)?.strip_suffix(quote)?.chars();
     let mut text = String::new();
     while let Some(ch) = rest.next() {

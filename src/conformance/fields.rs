@@ -147,7 +147,7 @@ fn snake_case(name: &str) -> String {
 }
 
 fn normalized_chars(name: &str) -> impl Iterator<Item = char> {
-    name.chars().filter(|it| !matches!(it, '_' | '-')).map(|it| it.to_ascii_lowercase())
+    name.chars().filter(|ch| !matches!(ch, '_' | '-')).map(|ch| ch.to_ascii_lowercase())
 }
 
 /// Normalizes a name: lowercase, without `_` and `-`.
@@ -177,7 +177,7 @@ pub(super) fn split_wrapper(value: &Json) -> Option<(&str, &Json)> {
 
 /// Returns whether `name` is a map key and not a field name.
 fn is_key(name: &str) -> bool {
-    name.starts_with(|it: char| it.is_ascii_digit()) || NodeId::parse_exact(name).is_some()
+    name.starts_with(|ch: char| ch.is_ascii_digit()) || NodeId::parse_exact(name).is_some()
 }
 
 fn is_empty(value: &Json) -> bool {
@@ -295,9 +295,9 @@ impl NodeNames {
     /// Returns a field of a value, looking through wrappers.
     pub(super) fn field<'v>(&self, value: &'v Json, name: &str) -> Option<&'v Json> {
         let Json::Object(fields) = value else {
-            return value.as_str().filter(|it| same_word(name, it)).map(|_| &Json::Null);
+            return value.as_str().filter(|word| same_word(name, word)).map(|_| &Json::Null);
         };
-        let own = fields.iter().find(|(expected, _)| self.same(name, expected)).map(|(_, it)| it);
+        let own = fields.iter().find(|(expected, _)| self.same(name, expected)).map(|(_, field)| field);
         own.or_else(|| self.field(split_wrapper(value)?.1, name))
     }
 
@@ -342,7 +342,7 @@ impl NodeNames {
             (Json::Number(len), Json::Array(items), _) => len.as_u64() == Some(items.len() as u64),
             _ => scalar(actual)
                 .zip(scalar(value))
-                .is_some_and(|(actual, it)| self.same(&actual, &it)),
+                .is_some_and(|(actual, expected)| self.same(&actual, &expected)),
         }
     }
 
@@ -350,7 +350,7 @@ impl NodeNames {
     fn lacks_keys(&self, actual: &Map<String, Json>, value: &Json) -> bool {
         match (split_wrapper(value), value.as_object()) {
             (Some((name, inner)), _) => {
-                !actual.keys().any(|it| self.same(it, name)) && self.lacks_keys(actual, inner)
+                !actual.keys().any(|key| self.same(key, name)) && self.lacks_keys(actual, inner)
             }
             (None, Some(map)) => map.len() > actual.len() && map.keys().all(|key| is_key(key)),
             (None, None) => false,
@@ -415,7 +415,7 @@ impl NodeNames {
     /// Returns whether both are the same variant, so that their fields can be compared.
     fn share_a_field(&self, actual: &Map<String, Json>, value: &Json) -> bool {
         let shares = split_wrapper(value).is_none()
-            || actual.keys().any(|it| self.field(value, it).is_some());
+            || actual.keys().any(|key| self.field(value, key).is_some());
         shares && !actual.is_empty() && !self.lacks_keys(actual, value)
     }
 

@@ -19,7 +19,7 @@ pub(super) enum TypeMismatch {
 impl TypeMismatch {
     /// Compares the types of two values that do not match.
     pub(super) fn detect(logged: &Json, model: &Json, names: &NodeNames) -> Option<TypeMismatch> {
-        let word = scalar(logged).map(|it| normalize(&it));
+        let word = scalar(logged).map(|text| normalize(&text));
         let is = |text: &str| word.as_deref() == Some(text);
         let expected = |description| {
             if is("none") {
@@ -57,7 +57,7 @@ impl TypeMismatch {
                 // Another name may be another variant, unless it is the value of one of these
                 // fields.
                 let is_variant = logged.as_str().is_some_and(|name| !name.is_empty())
-                    && !fields.values().any(|it| is(&normalize(kind(it))));
+                    && !fields.values().any(|value| is(&normalize(kind(value))));
                 (!is_variant).then(|| expected("an object with fields"))?
             }
         }
@@ -68,12 +68,12 @@ impl TypeMismatch {
     pub(super) fn expected(self, field: &str, printed: &str) -> Option<&'static str> {
         let label = format!(" {}: ", field.rsplit('.').next().unwrap_or(field));
         let values: Vec<&str> = printed.split(&label).skip(1).collect();
-        let all = |holds: fn(&str) -> bool| !values.is_empty() && values.iter().all(|it| holds(it));
+        let all = |holds: fn(&str) -> bool| !values.is_empty() && values.iter().all(|value| holds(value));
         match self {
             TypeMismatch::Always(description) => Some(description),
             TypeMismatch::UnlessOptional(description) => {
                 let is_whole = ["state", "the value"].contains(&field);
-                (is_whole || all(|it| !is_option(it))).then_some(description)
+                (is_whole || all(|value| !is_option(value))).then_some(description)
             }
             TypeMismatch::IfVariant => all(is_variant).then_some("the name of a variant"),
         }

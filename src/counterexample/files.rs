@@ -167,7 +167,7 @@ impl Target {
     /// Follows symbolic links, so that they stay links, and creates the folder of a new file.
     fn of(path: &Path) -> Result<Target> {
         // These can be links to a regular file that others write, too.
-        if ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|it| path.starts_with(it)) {
+        if ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|device| path.starts_with(device)) {
             return Ok(Target::Stream);
         }
         let mode = match fs::metadata(path) {

@@ -413,7 +413,7 @@ impl<P: Protocol> Counterexample<P> {
     fn with_recorded_loss<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
         let mut scenario = Cow::Borrowed(scenario);
         let is_own =
-            |it: &Invariant<P>| it.name == self.invariant && it.kind() == InvariantKind::Recovers;
+            |invariant: &Invariant<P>| invariant.name == self.invariant && invariant.kind() == InvariantKind::Recovers;
         if self.kind() != Some(ViolationKind::Recovery { loss: false })
             && let Some(index) = scenario.invariants.iter().position(is_own)
             && let Scope::Recovers(rules, _) = &mut scenario.to_mut().invariants[index].scope

@@ -111,7 +111,7 @@ impl Captioner<'_> {
             chars[at].is_ascii_digit() && !follows
         };
         let from = (0..chars.len()).find(|&at| starts_number(at))?;
-        let digits: String = chars[from..].iter().take_while(|it| it.is_ascii_digit()).collect();
+        let digits: String = chars[from..].iter().take_while(|ch| ch.is_ascii_digit()).collect();
         let number = digits.parse::<usize>().ok()?;
         let node = value.strip_prefix(&digits).and_then(|rest| rest.strip_prefix(".n"));
         let node = node.and_then(|node| node.parse::<usize>().ok());
@@ -157,7 +157,7 @@ impl Captioner<'_> {
             fields.iter().filter(|(key, value)| fields.len() == 1 || !is_omitted(key, value));
         let shown =
             shown.map(|(key, value)| format!("{} {}", spaced(key), self.format_value(key, value)));
-        let shown: Vec<String> = shown.map(|it| it.trim().to_string()).collect();
+        let shown: Vec<String> = shown.map(|part| part.trim().to_string()).collect();
         let name = if key.contains(&name.to_lowercase()) || name == "Some" { "" } else { &name };
         format!("{name} {}", shown.join(", ")).trim().to_string()
     }
@@ -231,7 +231,7 @@ impl Captioner<'_> {
         let is_plain = |key: &str| {
             let Highlights { epochs, roles, .. } = self.highlights;
             let known =
-                ["timers", "clock"].iter().chain(*epochs).chain(*roles).any(|it| *it == key);
+                ["timers", "clock"].iter().chain(*epochs).chain(*roles).any(|name| *name == key);
             !known && key.chars().all(|ch| ch.is_alphanumeric() || ch == '_')
         };
         let change = step.changes.iter().filter_map(|line| line.split_once(": "));

@@ -310,7 +310,7 @@ mod tests {
         let printed =
             ["(A({}), B({}), {})", "(A({a: {}}), B({a}), {})", "(A({a: {b: c}}), A({}), {a})"];
         let texts = texts(printed.len(), &|at| expression(&Shape::parse_simplified(printed[at])));
-        let states: Vec<Json> = texts.iter().map(|it| it.parse().expect("JSON")).collect();
+        let states: Vec<Json> = texts.iter().map(|text| text.parse().expect("JSON")).collect();
         let (map, set) = (json!({ "#map": [] }), json!({ "#set": [] }));
         let first = &states[0]["#tup"];
         assert_eq!([&first[0]["value"], &first[1]["value"], &first[2]], [&map, &set, &set]);

@@ -59,7 +59,7 @@ impl Unrecovered {
         };
         remarks.push((trace_len + run.steps.len(), end));
         let steps = [trace, &run.steps].concat();
-        let loop_start = run.loop_start.map(|it| trace_len + it);
+        let loop_start = run.loop_start.map(|start| trace_len + start);
         Some(Unrecovered { steps, trace_len, loop_start, violation, remarks })
     }
 

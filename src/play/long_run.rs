@@ -123,7 +123,7 @@ impl Play {
         let nodes = self.unmonitored_after(&steps).world.nodes;
         let full_cards = nodes
             .iter()
-            .map(|it| Card::of_kind(&self.unmonitored, it, printouts.of(&it.state).shape.clone()));
+            .map(|node| Card::of_kind(&self.unmonitored, node, printouts.of(&node.state).shape.clone()));
         let position = PlayPosition {
             renderer: Renderer::at(&self.unmonitored, start.unmonitored.clone()).caching(printouts),
             state: start.state.clone(),

@@ -341,7 +341,7 @@ impl Play {
         self.scenario.invariants.iter().find_map(|invariant| {
             let name = Some(invariant.name);
             let lasso =
-                LivenessViolation::find(&self.scenario, &trace, name).map(|it| it.violation);
+                LivenessViolation::find(&self.scenario, &trace, name).map(|lasso| lasso.violation);
             lasso.or_else(|| Some(state.recovery_violation(&self.scenario, name)?.0))
         })
     }
@@ -397,7 +397,7 @@ impl Play {
             .collect();
         let named = |name: &str, description: &str| (name.to_string(), description.to_string());
         let Scenario { model, name, bug, invariants, goals, .. } = &self.scenario;
-        let liveness = invariants.iter().filter(|it| self.needs_search(it));
+        let liveness = invariants.iter().filter(|invariant| self.needs_search(invariant));
         View {
             model: model.clone(),
             scenario: name.clone(),
@@ -406,9 +406,9 @@ impl Play {
             causes: causes(&causal_steps),
             proof: conflicts.collect(),
             nodes,
-            invariants: invariants.iter().map(|it| named(it.name, it.sentence)).collect(),
-            once_calm: liveness.map(|it| it.name.to_string()).collect(),
-            goals: goals.iter().map(|it| named(it.name, it.sentence)).collect(),
+            invariants: invariants.iter().map(|invariant| named(invariant.name, invariant.sentence)).collect(),
+            once_calm: liveness.map(|invariant| invariant.name.to_string()).collect(),
+            goals: goals.iter().map(|goal| named(goal.name, goal.sentence)).collect(),
             recorded: self.recorded_codes().to_vec(),
             way: path,
             cards,
@@ -432,9 +432,9 @@ impl Play {
         let same = steps.iter().zip(&self.recorded).take_while(|(one, other)| one == other).count();
         // The notes say nothing about a path that diverges.
         let on_path = same == steps.len() || same == self.recorded.len();
-        let remarks = run.remarks.iter().map(|(after, it)| (after - self.start_steps.len(), it));
+        let remarks = run.remarks.iter().map(|(after, remark)| (after - self.start_steps.len(), remark));
         let remarks = remarks.filter(|(after, _)| *after < same || *after == same && on_path);
-        remarks.map(|(after, it)| (after, it.clone())).collect()
+        remarks.map(|(after, remark)| (after, remark.clone())).collect()
     }
 
     /// Returns the menu after the steps `taken`.
@@ -442,7 +442,7 @@ impl Play {
         if position.detail == Detail::Steps {
             return Menu { next: Vec::new(), held: Vec::new() };
         }
-        let is_offered = |act: &AnyStep| position.start.is_none_or(|it| it.offers(act));
+        let is_offered = |act: &AnyStep| position.start.is_none_or(|start| start.offers(act));
         let enabled = self.enabled(&position.state, taken, &|_, act| is_offered(act));
         let choices = enabled.into_iter().filter_map(|(code, step)| {
             let effect = position.clone().take(self, &step)?;
@@ -514,7 +514,7 @@ impl Play {
         let found = found.ok_or_else(|| explored.verdict.to_string())?;
         let property = self.scenario.find_invariant(target);
         let path = path(&found.trace);
-        let file = property.is_some_and(|it| self.needs_search(it)).then(|| {
+        let file = property.is_some_and(|property| self.needs_search(property)).then(|| {
             let violation = Violation { invariant: found.invariant, reason: found.reason };
             self.file(found.trace, violation)
         });
@@ -762,7 +762,7 @@ impl<'a> PlayPosition<'a> {
 
     fn violations(&self, play: &Play) -> Vec<(String, String)> {
         let violations = self.state.violations(&play.scenario, None).into_iter();
-        violations.map(|it| (it.invariant, play.scenario.with_node_names(&it.reason))).collect()
+        violations.map(|violation| (violation.invariant, play.scenario.with_node_names(&violation.reason))).collect()
     }
 }
 
@@ -836,7 +836,7 @@ mod tests {
         let crashes = of_kind(&second.menu.next, StepKind::Crash);
         assert_eq!(crashes.len(), 2);
         assert_eq!(crashes[0].beyond.as_deref(), Some("crashes ≤ 1"));
-        let blocked = second.menu.held.iter().map(|it| (it.node, it.from, it.why.as_str()));
+        let blocked = second.menu.held.iter().map(|blocked| (blocked.node, blocked.from, blocked.why.as_str()));
         assert_eq!(Vec::from_iter(blocked), [(0, 2, "in flight, but n0 is down")]);
         let exceeded = play.look(&format!("{}.{}", second.way[0], crashes[0].code));
         assert_eq!(exceeded.steps.len(), 2, "it can be taken all the same");

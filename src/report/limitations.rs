@@ -72,7 +72,7 @@ pub(crate) fn simulated_facts(
 
 /// Returns a note if a timing assumption may be the cause of a stall.
 pub(crate) fn stall_note(scenario: &AnyScenario, simulated: &Simulation) -> Option<String> {
-    blocked_timers(scenario).filter(|_| simulated.failure.as_ref().is_some_and(|it| it.stalls))
+    blocked_timers(scenario).filter(|_| simulated.failure.as_ref().is_some_and(|failure| failure.stalls))
 }
 
 /// Returns a note if a timing assumption may hide what a timeout does after a permanent crash.
@@ -97,7 +97,7 @@ fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
     {
         notes.push("liveness is checked only after Byzantine nodes fall silent".to_string());
     }
-    for invariant in scenario.invariants.iter().filter(|it| it.ignores_responses) {
+    for invariant in scenario.invariants.iter().filter(|invariant| invariant.ignores_responses) {
         let name = invariant.name;
         notes
             .push(format!("`{name}` ignores repeated responses, and those to superseded requests"));

@@ -309,9 +309,9 @@ impl<'a> Rechecker<'a> {
         // Only a lasso counts: neither `next` nor a specification need be defined out there.
         let why = match self.explore(&unbounded) {
             Ok(explored) => {
-                let is_lasso = |it: &&Found| {
-                    it.invariant == file.invariant
-                        && LivenessViolation::find(&unbounded, &it.trace, Some(&it.invariant))
+                let is_lasso = |found: &&Found| {
+                    found.invariant == file.invariant
+                        && LivenessViolation::find(&unbounded, &found.trace, Some(&found.invariant))
                             .is_some_and(|lasso| lasso.prefix.is_some())
                 };
                 if let Some(found) = explored.found.iter().find(is_lasso) {
@@ -338,9 +338,9 @@ impl<'a> Rechecker<'a> {
     /// Returns whether the file violates a temporal property, or the fairness of a specification.
     fn is_liveness(&self) -> bool {
         let Rechecker { file, declared, .. } = *self;
-        declared.find_invariant(&file.invariant).is_some_and(|it| {
-            it.kind() == InvariantKind::Temporal
-                || it.refinement().is_some() && file.kind() == Some(ViolationKind::Fairness)
+        declared.find_invariant(&file.invariant).is_some_and(|invariant| {
+            invariant.kind() == InvariantKind::Temporal
+                || invariant.refinement().is_some() && file.kind() == Some(ViolationKind::Fairness)
         })
     }
 

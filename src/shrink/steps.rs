@@ -14,8 +14,8 @@ pub(super) fn keep_causal_past(shrinker: &mut TraceShrinker<'_>) {
     let nodes: Vec<String> = scenario.node_ids().map(|node| node.to_string()).collect();
     let causes = causes(&replayed);
     let conflicts = conflicting_steps(&replayed, &nodes, &shrinker.violation.reason);
-    let emitting = replayed.iter().filter(|it| it.emits);
-    for roots in [conflicts, emitting.map(|it| it.number).collect()] {
+    let emitting = replayed.iter().filter(|step| step.emits);
+    for roots in [conflicts, emitting.map(|step| step.number).collect()] {
         let past = causal_past(&causes, (1..=starts).chain(roots).chain([shrinker.failing.len()]));
         let steps = (1..).zip(&shrinker.failing).filter(|(number, _)| past.contains(number));
         let steps: Vec<_> = steps.map(|(_, step)| step.clone()).collect();

@@ -247,8 +247,8 @@ fn run_simulation(
 
 /// Returns a caveat for each refinement of which the check shows only safety.
 fn safety_only(scenario: &AnyScenario, by: CheckedBy) -> Vec<String> {
-    let refinements = scenario.invariants.iter().filter(|it| is_safety_only(scenario, it, by));
-    refinements.map(|it| format!("`{}` holds for safety only", it.name)).collect()
+    let refinements = scenario.invariants.iter().filter(|invariant| is_safety_only(scenario, invariant, by));
+    refinements.map(|invariant| format!("`{}` holds for safety only", invariant.name)).collect()
 }
 
 impl AnyScenario {
@@ -350,7 +350,7 @@ impl<P: Saved> Checked<P> {
             Some((_, file)) if file.invariant == invariant => file,
             Some(_) => {
                 if let Some(file) =
-                    self.timed_counterexample().filter(|it| it.invariant == invariant)
+                    self.timed_counterexample().filter(|file| file.invariant == invariant)
                 {
                     return file;
                 }

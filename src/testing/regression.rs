@@ -171,7 +171,7 @@ fn for_each_file(
 /// Returns the `*.json` files among the entries of a folder, sorted.
 fn json_files(entries: impl Iterator<Item = io::Result<PathBuf>>) -> io::Result<Vec<PathBuf>> {
     let mut paths = entries.collect::<io::Result<Vec<PathBuf>>>()?;
-    paths.retain(|path| path.extension().is_some_and(|it| it.eq_ignore_ascii_case("json")));
+    paths.retain(|path| path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("json")));
     paths.shared_sort();
     Ok(paths)
 }

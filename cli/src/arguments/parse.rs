@@ -135,7 +135,7 @@ fn with_prefixed_flags(
                 // The prefix may also be the command's former name.
                 let prefixes = [subcommand].into_iter().chain(sub.get_all_aliases());
                 let names: Vec<String> =
-                    prefixes.map(|it| format!("{it}-{}", parameter.name)).collect();
+                    prefixes.map(|prefix| format!("{prefix}-{}", parameter.name)).collect();
                 let sub = sub.mut_arg(id, |arg| {
                     if arg.get_long() == Some(parameter.name) {
                         arg.long(&names[0]).aliases(&names[1..])

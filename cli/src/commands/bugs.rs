@@ -40,7 +40,7 @@ pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, CliErro
     let mut rows = Vec::new();
     let mut equivalents = Vec::new();
     for model in models {
-        equivalents.extend(model.equivalents().iter().map(|it| (model.name(), it)));
+        equivalents.extend(model.equivalents().iter().map(|equivalent| (model.name(), equivalent)));
         for bug in model.bugs() {
             rows.push(find(session, model, bug, bugs)?);
             if interrupted() {

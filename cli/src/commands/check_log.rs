@@ -47,7 +47,7 @@ pub(super) fn check_log(
         session.save_unique(&flags.saving.save, &name, "json", &report.run)
     });
     let (saved, save_error) =
-        saved.transpose().map_or_else(|reason| (None, Some(reason)), |it| (it, None));
+        saved.transpose().map_or_else(|reason| (None, Some(reason)), |path| (path, None));
     let mut page = Page::new(session.colour);
     let (tone, sign) = match report.verdict {
         Verdict::Holds { .. } => (Tone::Good, "✓"),

@@ -25,7 +25,7 @@ pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8,
         command = command.mut_subcommand(name, |parent| {
             let flags: Vec<&Arg> = parent
                 .get_arguments()
-                .filter(|it| !it.is_positional() && !it.is_hide_set())
+                .filter(|arg| !arg.is_positional() && !arg.is_hide_set())
                 .collect();
             // Offer model-specific flags only after the model's name, because zsh uses the first
             // match.
@@ -40,8 +40,8 @@ pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8,
     // The `help` subcommand of clap would repeat the whole tree.
     let names = command
         .get_subcommands()
-        .filter(|it| !it.is_hide_set())
-        .map(|it| it.get_name().to_string());
+        .filter(|subcommand| !subcommand.is_hide_set())
+        .map(|subcommand| subcommand.get_name().to_string());
     let names = PossibleValuesParser::new(names.collect::<Vec<_>>());
     let help = Command::new("help").about("Print the help of a command");
     let help = help.arg(Arg::new("command").value_parser(names));

@@ -39,7 +39,7 @@ pub(super) fn explore(
         return serve(session, model, &request, address);
     }
     let large = &explore.large;
-    if let Some(dir) = large.resume.as_ref().filter(|it| large.is_leader() && !has_checkpoint(it)) {
+    if let Some(dir) = large.resume.as_ref().filter(|dir| large.is_leader() && !has_checkpoint(dir)) {
         let dir = dir.display();
         return Err(CliError(format!(
             "the folder `{dir}` has no checkpoint; to start a search, use --checkpoint {dir}"

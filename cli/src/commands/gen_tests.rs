@@ -28,7 +28,7 @@ pub(super) fn gen_tests(
         model.first_for(Engine::Explore)?;
         for engine in [Engine::Explore, Engine::ExploreDeep] {
             names.extend(
-                model.scenarios().iter().filter(|it| it.engine == engine).map(|it| it.name),
+                model.scenarios().iter().filter(|info| info.engine == engine).map(|info| info.name),
             );
         }
     }
@@ -86,7 +86,7 @@ pub(super) fn gen_tests(
     print_arms(&mut page, &generated);
     print_late_messages(&mut page, &generated);
     let rows: Vec<_> =
-        generated.scenarios.iter().map(|it| (it.name.clone(), describe_search(it))).collect();
+        generated.scenarios.iter().map(|search| (search.name.clone(), describe_search(search))).collect();
     page.table("scenarios searched", &rows);
     if let Some(test) = generated.suite.tests.first() {
         let run = flags.out.join("runs").join(format!("{}.json", test.name));
@@ -111,7 +111,7 @@ fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
     let arms = quantity(generated.arms.len() as u64, "arm");
     let cases = quantity(generated.cases as u64, "case");
     let missed: Vec<&str> =
-        generated.goals.iter().filter(|(_, reached)| !reached).map(|(it, _)| it.as_str()).collect();
+        generated.goals.iter().filter(|(_, reached)| !reached).map(|(goal, _)| goal.as_str()).collect();
     let total = generated.goals.len();
     let reached = generated.goals.len() - missed.len();
     page.row(
@@ -122,14 +122,14 @@ fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
         ),
     );
     page.row("not reached", &missed.join(", "));
-    if generated.scenarios.iter().any(|it| !it.complete) {
+    if generated.scenarios.iter().any(|search| !search.complete) {
         page.row(
             "note",
             "not every scenario was searched exhaustively, so there may be more cases (--states)",
         );
     }
     for ScenarioCoverage { name, panics, .. } in
-        generated.scenarios.iter().filter(|it| it.panics > 0)
+        generated.scenarios.iter().filter(|search| search.panics > 0)
     {
         let steps = quantity(*panics as u64, "step");
         page.row(
@@ -148,7 +148,7 @@ fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
 
 /// Prints the number of cases in which each kind of message arrives late or again.
 fn print_late_messages(page: &mut Page, generated: &GeneratedTests) {
-    let Some(width) = generated.late.iter().map(|it| it.what.chars().count()).max() else { return };
+    let Some(width) = generated.late.iter().map(|late| late.what.chars().count()).max() else { return };
     let row = |kind: &str, [stale, duplicated, restarted]: [String; 3]| {
         format!("  {kind:width$}  {stale:>5}  {duplicated:>10}  {restarted:>15}")
     };

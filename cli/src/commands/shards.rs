@@ -111,7 +111,7 @@ pub(super) fn run(
     let violation = results
         .kept
         .first()
-        .map(|it| Violation { invariant: it.invariant.clone(), reason: it.reason.clone() });
+        .map(|kept| Violation { invariant: kept.invariant.clone(), reason: kept.reason.clone() });
     let code = Evidence { violation, omitted, ..Evidence::default() }.verdict().exit_code();
     let state = match code {
         exit::HOLDS => "done",
@@ -273,7 +273,7 @@ fn read_all(
             CampaignFile::new(Path::new(&file_name), (model, request), (campaign, sampler), None)?;
         let part = campaign_file.read_shard(&text, model.name())?;
         let shard = part.shard;
-        if let Some((other, first)) = parts.values().next().filter(|it| it.1.shard.of != shard.of) {
+        if let Some((other, first)) = parts.values().next().filter(|part| part.1.shard.of != shard.of) {
             return Err(CliError(format!(
                 "{other} is shard {}, and {file_name} is shard {shard}; all files must have the same number of shards",
                 first.shard

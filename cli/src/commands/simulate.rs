@@ -214,7 +214,7 @@ pub(super) fn run_and_report(
     save_flags: &SaveFlags,
 ) -> Result<(CheckOutput, Summary), CliError> {
     let has_saved_runs =
-        campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|it| it.exists());
+        campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|path| path.exists());
     let title = format!("{} {}", model.name(), request.scenario);
     let mut watcher = Watcher::new(&title, resources, session.progress)?;
     watcher.threads = campaign.threads;
@@ -344,7 +344,7 @@ fn ignored_bounds(model: &dyn AnyModel, request: &Request) -> Vec<String> {
             Assumption::Timer { bound, .. } => *bound != TimerBound::Any,
             // A simulation without clients of its own sends the inputs of the exploration.
             Assumption::Inputs { inputs: 1.., .. } => {
-                simulated.iter().any(|it| matches!(it, Assumption::Clients(_)))
+                simulated.iter().any(|assumption| matches!(assumption, Assumption::Clients(_)))
             }
             _ => false,
         };

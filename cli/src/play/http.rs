@@ -63,8 +63,8 @@ impl Connection<'_> {
         let mut headers = [httparse::EMPTY_HEADER; 128];
         let mut request = httparse::Request::new(&mut headers);
         request.parse(&bytes).map_err(|error| error_response(400, error))?;
-        let owned = |it: &httparse::Header<'_>| {
-            (it.name.to_string(), String::from_utf8_lossy(it.value).into_owned())
+        let owned = |header: &httparse::Header<'_>| {
+            (header.name.to_string(), String::from_utf8_lossy(header.value).into_owned())
         };
         Ok(Head {
             method: request.method.unwrap_or_default().to_string(),
@@ -75,7 +75,7 @@ impl Connection<'_> {
 
     /// Reads the body that `head` announces.
     pub(super) fn body(&mut self, head: &Head) -> Result<Vec<u8>, Response> {
-        let length = head.header("Content-Length").and_then(|it| it.parse::<u64>().ok());
+        let length = head.header("Content-Length").and_then(|length| length.parse::<u64>().ok());
         let length =
             length.ok_or_else(|| error_response(411, "the request needs a Content-Length"))?;
         if length > MAX_BODY_BYTES {

@@ -140,10 +140,10 @@ impl<'a> Server<'a> {
 /// Returns whether a request is addressed to this server and does not come from another site.
 fn is_same_origin(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
     // Clients leave out the default port (RFC 9110, section 4.2.3).
-    let with_port = |it: &str| if it.contains(':') { it.to_string() } else { format!("{it}:80") };
+    let with_port = |authority: &str| if authority.contains(':') { authority.to_string() } else { format!("{authority}:80") };
     let Some(host) = host.map(with_port) else { return false };
     let is_own_page =
-        |origin: &str| origin.strip_prefix("http://").is_some_and(|it| with_port(it) == host);
+        |origin: &str| origin.strip_prefix("http://").is_some_and(|authority| with_port(authority) == host);
     ["127.0.0.1", "localhost"].iter().any(|name| host == format!("{name}:{port}"))
         && origin.is_none_or(is_own_page)
 }

@@ -42,7 +42,7 @@ pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
         Some(model) => {
             page.gap();
             let [show, check] =
-                ["show", "check"].map(|it| Command::new(program, it).name(model.name()));
+                ["show", "check"].map(|command| Command::new(program, command).name(model.name()));
             page.line(&format!("`{show}` describes a model; `{check}` checks it."));
         }
         None => page.line("The catalog has no models."),

@@ -76,7 +76,7 @@ fn legend(trace: &RenderedTrace) -> Vec<String> {
         (has(StepKind::Deliver), "an arrow is drawn when its message arrives, not when it is sent"),
         (has(StepKind::Input), "▼ a client's request arrives (c0 is the first client)"),
         (has(StepKind::Timeout), "⏱ a timer fires"),
-        (changes().any(|it| it.starts_with("timers: ")), "timers: + set, − cancelled"),
+        (changes().any(|change| change.starts_with("timers: ")), "timers: + set, − cancelled"),
         (
             matches!(trace.ending, Ending::Breaks { .. }),
             "✗ after a step's number marks the violation",

@@ -99,7 +99,7 @@ impl IsolationReport {
 
     fn print_levels(&self, page: &mut Page) {
         let weaker =
-            self.findings.weaker().map(|it| format!("{}: {}", it.words(), self.verdict_label(it)));
+            self.findings.weaker().map(|level| format!("{}: {}", level.words(), self.verdict_label(level)));
         page.list("weaker", &weaker.collect::<Vec<_>>(), " · ");
         for (label, levels) in
             [("strongest", self.findings.strongest()), ("undecided", self.findings.undecided())]
@@ -115,7 +115,7 @@ impl IsolationReport {
         if cycle.len() <= MAX_SHOWN {
             return format!("{label}: {}", anomaly.reason);
         }
-        let names = cycle.iter().map(|it| self.history.listings()[it.from].name.clone());
+        let names = cycle.iter().map(|edge| self.history.listings()[edge.from].name.clone());
         let names = truncate(names.collect(), "transaction");
         format!("{label}: {} → {}", names.join(" → "), names[0])
     }
@@ -137,7 +137,7 @@ impl IsolationReport {
             );
             page.row_with_width(width + 2, &listing.name, &text);
         }
-        let Some(kind) = anomaly.cycle.iter().map(|it| it.kind.len()).max() else { return };
+        let Some(kind) = anomaly.cycle.iter().map(|edge| edge.kind.len()).max() else { return };
         page.gap();
         for it in anomaly.cycle.iter().take(MAX_SHOWN) {
             let (from, to) = (&listings[it.from].name, &listings[it.to].name);
@@ -215,10 +215,10 @@ impl IsolationReport {
 
     fn add_anomaly(&self, value: &mut Value, anomaly: &Anomaly) {
         let listings = self.history.listings();
-        let cycle = anomaly.cycle.iter().map(|it| {
+        let cycle = anomaly.cycle.iter().map(|edge| {
             json!({
-                "from": listings[it.from].name, "to": listings[it.to].name,
-                "kind": it.kind, "inferred": it.inferred, "reason": it.reason,
+                "from": listings[edge.from].name, "to": listings[edge.to].name,
+                "kind": edge.kind, "inferred": edge.inferred, "reason": edge.reason,
             })
         });
         value["anomaly"] = json!(anomaly.phenomenon.name());

@@ -178,7 +178,7 @@ fn vacuous_reason(result: &Checked, completed: usize) -> &'static str {
             "every answer was ignored, so none can be wrong"
         }
         0 if result.looked.failed > 0
-            || result.looked.operations.iter().any(|it| it.ended.is_some()) =>
+            || result.looked.operations.iter().any(|op| op.ended.is_some()) =>
         {
             "every operation failed or has an unknown outcome, so none can be wrong"
         }
@@ -263,7 +263,7 @@ fn hint(object: Object, op: &Operation, candidates: &[PossibleState]) -> Option<
     // Different sets may be abbreviated to the same text.
     let similar = candidates
         .iter()
-        .find(|it| it.answer != response && normalize(&it.answer) == normalize(response))?;
+        .find(|other| other.answer != response && normalize(&other.answer) == normalize(response))?;
     let other = &similar.answer;
     Some(format!("{other} and {response} are one value to your clients: write both the same way"))
 }

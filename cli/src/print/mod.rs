@@ -107,7 +107,7 @@ pub(crate) fn parameters(page: &mut Page, system: &SystemReport, defaults: &[Par
 /// Formats the parameters that do not have their default in `defaults`.
 fn changed_parameters(system: &SystemReport, defaults: &[Parameter]) -> Vec<String> {
     let is_default =
-        |name: &str, value| defaults.iter().any(|it| it.name == name && it.default == value);
+        |name: &str, value| defaults.iter().any(|parameter| parameter.name == name && parameter.default == value);
     let shown = system.parameters.iter().filter(|(name, value)| !is_default(name, **value));
     shown.map(|(name, value)| format!("{name} {value}")).collect()
 }

@@ -39,7 +39,7 @@ pub(crate) fn print(
 ) {
     headline(page, "simulated", &report.system, &report.verdict);
     // Shrinking can change the reason. The one at the top must describe the diagram below it.
-    match (&report.verdict, report.failure.as_ref().and_then(|it| it.counterexample.as_ref())) {
+    match (&report.verdict, report.failure.as_ref().and_then(|failure| failure.counterexample.as_ref())) {
         (Verdict::Violated { invariant, .. }, Some(found)) if found.invariant == *invariant => {
             page.row("violated", &format!("{invariant}: {}", found.reason));
         }

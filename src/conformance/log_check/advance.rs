@@ -62,8 +62,8 @@ impl<'a> LogChecker<'a> {
     ) -> Vec<Explanation> {
         let (line, mut found) = (self.next_line(run, me), Vec::new());
         if run.cursor(me).phase == NodePhase::Unstarted {
-            let first = line.filter(|it| it.verb == Some(Verb::Lifecycle) && it.kind == "start");
-            let clock = first.as_ref().and_then(|it| it.clock);
+            let first = line.filter(|line| line.verb == Some(Verb::Lifecycle) && line.kind == "start");
+            let clock = first.as_ref().and_then(|line| line.clock);
             for reaction in self.react(run, me, &StepCause::new(Act::Wiped), clock) {
                 self.explain(run, &reaction, first.as_deref(), &mut found);
             }
@@ -115,7 +115,7 @@ impl<'a> LogChecker<'a> {
                 break;
             }
             let reaction = self.react(last, me, cause, None).into_iter().next();
-            match reaction.and_then(|it| self.take_unlogged(last, &it, true)) {
+            match reaction.and_then(|reaction| self.take_unlogged(last, &reaction, true)) {
                 Some(next) if next.cursor(me).node != *node => runs.push(next),
                 Some(_) | None => break,
             }
@@ -304,7 +304,7 @@ impl<'a> LogChecker<'a> {
         let (me, act) = (reaction.step.node, &reaction.step.act);
         let (cursor, line) = (run.cursor(me), self.next_line(run, me));
         // The step may have happened at any earlier clock reading, with another result.
-        let clocks = cursor.node.clock.zip(line.as_ref().and_then(|it| it.clock));
+        let clocks = cursor.node.clock.zip(line.as_ref().and_then(|line| line.clock));
         self.cuts.cut_if(clocks.is_some_and(|(now, then)| now < then), SearchCut::EarlierClock);
         let is_visible = self.needs_lines(reaction);
         if is_visible && !line.as_ref().is_some_and(|line| line.is_lifecycle()) {
@@ -400,17 +400,17 @@ impl<'a> LogChecker<'a> {
         let mut pairing = Pairing::new(effects.len());
         let mut matched = Vec::<Rc<LogLine>>::new();
         let mut unmatched =
-            effects.iter().filter(|(_, it)| it.logged && self.has_lines(me)).count();
+            effects.iter().filter(|(_, effect)| effect.logged && self.has_lines(me)).count();
         loop {
             let (next, names) = (self.lines.line(me, at), &self.lines.reader.names);
-            if next.as_ref().is_some_and(|it| it.verb.is_none() && state.matches(names, it)) {
+            if next.as_ref().is_some_and(|line| line.verb.is_none() && state.matches(names, line)) {
                 at += 1;
                 continue;
             }
             let crashes = next.as_ref().is_none_or(|line| line.is_lifecycle());
             // If every step starts with a logged cause, an effect cannot start the next step.
             let is_effect =
-                next.as_ref().and_then(|it| it.verb).is_some_and(|verb| !verb.is_cause());
+                next.as_ref().and_then(|line| line.verb).is_some_and(|verb| !verb.is_cause());
             let continues =
                 is_effect && self.lines.kinds.include_causes() && matched.len() < effects.len();
             let ends = (at > first || starts) && (unmatched == 0 || crashes);
@@ -455,7 +455,7 @@ impl<'a> LogChecker<'a> {
             let mut add =
                 |wanted: &dyn Fn(usize) -> bool| pairing.add(matched.len() - 1, &matches, wanted);
             // Prefer the effects that must have a line.
-            let is_paired = is_effect && (add(&|it| effects[it].1.logged) || add(&|_| true));
+            let is_paired = is_effect && (add(&|index| effects[index].1.logged) || add(&|_| true));
             if is_paired && !state.matches(names, &next) || next.verb.is_none() && at == first {
                 return self.record_state_miss(run, (me, at), Some(reaction), &state);
             }

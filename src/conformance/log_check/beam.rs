@@ -114,7 +114,7 @@ impl<'a> Beam<'a> {
         self.furthest = (0, runs.clone());
         loop {
             let best = runs.iter().map(Explanation::explained).max();
-            if let Some(best) = best.filter(|it| (*it, round) > (explained, self.furthest.0)) {
+            if let Some(best) = best.filter(|best| (*best, round) > (explained, self.furthest.0)) {
                 let furthest = runs.iter().filter(|run| run.explained() == best);
                 self.furthest = (round, furthest.cloned().collect());
                 let mut started = self.furthest.1[0].nodes.iter();
@@ -244,10 +244,10 @@ impl<'a> Beam<'a> {
             // Waiting for a message is normal, and costs nothing.
             let verb = self.checker.next_line(run, me).and_then(|line| line.verb);
             stuck |= !advances && verb != Some(Verb::Receive);
-            found.extend(next.into_iter().map(|it| Explanation {
+            found.extend(next.into_iter().map(|successor| Explanation {
                 lag,
-                cost: it.cost + penalty,
-                ..it
+                cost: successor.cost + penalty,
+                ..successor
             }));
             cut |= is_open;
             if advances && !all_orders {

@@ -49,7 +49,7 @@ impl LogChecker<'_> {
         let is_logged = self.lines.timed.contains(&me) && self.lines.kinds.include_causes();
         if node.clock.is_some()
             && !is_logged
-            && self.next_line(run, me).is_none_or(|it| it.clock.is_none())
+            && self.next_line(run, me).is_none_or(|line| line.clock.is_none())
         {
             causes.push(StepCause::new(Act::Tick));
         }
@@ -60,7 +60,7 @@ impl LogChecker<'_> {
             causes.extend(self.unlogged_arrivals(run, (from, me), 0));
         }
         let optional = self.scenario.protocol.runtime().optional_timers(&node.state);
-        for timer in node.timers.iter().map(|(it, _)| it).chain(&optional) {
+        for timer in node.timers.iter().map(|(timer, _)| timer).chain(&optional) {
             if !(has_lines && self.is_logged_timer(timer)) {
                 causes.push(StepCause::new(Act::Timeout(timer.clone())));
             }
@@ -135,7 +135,7 @@ impl LogChecker<'_> {
         let waiting = link.queues[0].iter().take_while(|entry| entry.seq > after_seq);
         let (has_lines, faults) = (self.has_lines(me), self.faults);
         let waiting = waiting.filter(|entry| may_arrive_unlogged(link, entry, has_lines, faults));
-        let newest = self.cuts.within_window(waiting.map(|it| (0, it)));
+        let newest = self.cuts.within_window(waiting.map(|entry| (0, entry)));
         self.arrivals(run, (from, me), newest)
     }
 
@@ -202,7 +202,7 @@ impl LogChecker<'_> {
         let mut is_partial = false;
         let mut compared = 0;
         'lanes: for (queue, chain) in link.queues.iter().enumerate() {
-            let recent = chain.iter().take_while(|it| it.seq >= earliest.max(after_seq + 1));
+            let recent = chain.iter().take_while(|entry| entry.seq >= earliest.max(after_seq + 1));
             for entry in recent.filter(|entry| entry.payload.keys.contains(&key)) {
                 if !link.is_ready(self.faults, entry.seq) {
                     continue;
@@ -256,12 +256,12 @@ impl LogChecker<'_> {
             (Some(Verb::Lifecycle), _) => vec![StepCause::new(Act::Restart)],
             (Some(Verb::Timeout), _) => {
                 let node = &run.cursor(me).node;
-                let set: Vec<&Value> = node.timers.iter().map(|(it, _)| it).collect();
+                let set: Vec<&Value> = node.timers.iter().map(|(timer, _)| timer).collect();
                 let optional = self.scenario.protocol.runtime().optional_timers(&node.state);
                 let mut matching = set.clone();
                 matching.extend(optional.iter().filter(|_| node.up));
-                matching.retain(|it| {
-                    self.view(Verb::Timeout, it).matches(&self.lines.reader.names, line)
+                matching.retain(|timer| {
+                    self.view(Verb::Timeout, timer).matches(&self.lines.reader.names, line)
                 });
                 if matching.is_empty() {
                     self.record_rejection(run, me, || {
@@ -270,7 +270,7 @@ impl LogChecker<'_> {
                         format!("no such timer is set at {me}; set: {set}")
                     });
                 }
-                matching.into_iter().map(|it| StepCause::new(Act::Timeout(it.clone()))).collect()
+                matching.into_iter().map(|timer| StepCause::new(Act::Timeout(timer.clone()))).collect()
             }
             (Some(Verb::Input), _) => self.logged_inputs(run, me, line),
             (Some(Verb::Receive | Verb::Send | Verb::Event) | None, _) => Vec::new(),
@@ -283,8 +283,8 @@ impl LogChecker<'_> {
         let files = self.scenario.protocol.codec();
         let read = |value: &Json| files.read(ValueRole::Input, &value.to_string());
         let input = read(&line.value).or_else(|error| {
-            let raw = line.raw_value.iter().find_map(|it| read(it).ok());
-            raw.or_else(|| stringified_variants(&line.value).find_map(|it| read(&it).ok()))
+            let raw = line.raw_value.iter().find_map(|text| read(text).ok());
+            raw.or_else(|| stringified_variants(&line.value).find_map(|text| read(&text).ok()))
                 .ok_or(error)
         });
         let input = input.map_err(|error| crate::counterexample::what_is_wrong(&error))?;
@@ -304,22 +304,22 @@ impl LogChecker<'_> {
             Ok(input) => {
                 let owner = requests
                     .iter()
-                    .find(|it| it.input == input && !it.is_retry)
-                    .map(|it| it.client);
-                let client = owner.map(|it| ClientId(it as u8)).or_else(|| client_in(&line.value));
+                    .find(|request| request.input == input && !request.is_retry)
+                    .map(|request| request.client);
+                let client = owner.map(|index| ClientId(index as u8)).or_else(|| client_in(&line.value));
                 let act = Act::Input { client: client.unwrap_or_default(), input };
                 return vec![StepCause { client_index: owner, ..StepCause::new(act) }];
             }
             Err(reason) => reason,
         };
-        let example = requests.first().map(|it| self.view(Verb::Input, &it.input));
+        let example = requests.first().map(|request| self.view(Verb::Input, &request.input));
         requests
-            .retain(|it| self.view(Verb::Input, &it.input).matches(&self.lines.reader.names, line));
+            .retain(|request| self.view(Verb::Input, &request.input).matches(&self.lines.reader.names, line));
         // Which request is a client's next depends on the order of the nodes' lines.
         self.cuts.cut_if(!requests.is_empty(), SearchCut::PartialInput);
         if requests.is_empty() {
             self.record_rejection(run, me, || {
-                let hint = example.map(|it| format!("; an example is {}", abbreviate(&it.json)));
+                let hint = example.map(|view| format!("; an example is {}", abbreviate(&view.json)));
                 let hint = hint.unwrap_or_default();
                 format!(
                     "it is not a complete input ({reason}), and no client of the scenario sends \

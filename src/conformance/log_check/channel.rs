@@ -134,7 +134,7 @@ impl Channel {
                 ours.unshared_prefixes(theirs, MAX_COMPARED).is_some_and(|[mut ours, theirs]| {
                     theirs.iter().all(|wanted| {
                         let found =
-                            ours.iter().position(|it| it.payload.same_message(&wanted.payload));
+                            ours.iter().position(|entry| entry.payload.same_message(&wanted.payload));
                         found.map(|at| ours.remove(at)).is_some()
                     })
                 })

@@ -85,8 +85,8 @@ impl LogChecker<'_> {
             return Ok(Inevitability::Unknown);
         }
         let work = effort.saturating_add(WORK_PER_LINE * self.lines.total() as u64);
-        let undone = found.iter().filter(|it| it.basis == Basis::Undone);
-        let undone = &distinct(undone.map(|it| (it.step.node, it.line)));
+        let undone = found.iter().filter(|taken| taken.basis == Basis::Undone);
+        let undone = &distinct(undone.map(|taken| (taken.step.node, taken.line)));
         loop {
             let reduces = !self.cuts.order_matters();
             self.cuts.reset();
@@ -152,7 +152,7 @@ impl Enumeration<'_, '_> {
         if tracked.is_violated && !self.reduces {
             return;
         }
-        let started = run.nodes.iter().filter(|it| it.phase != NodePhase::Unstarted).count();
+        let started = run.nodes.iter().filter(|cursor| cursor.phase != NodePhase::Unstarted).count();
         let layer = self.layers.entry(run.explained() + started).or_default();
         let group = layer.seen.iter().position(|(known, _)| *known == tracked);
         let group = group.unwrap_or_else(|| {
@@ -179,15 +179,15 @@ impl Enumeration<'_, '_> {
         }
         for me in Beam::pending_nodes(self.checker, run) {
             // A crash without a line may have happened at any time before the restart.
-            let restarts = self.checker.next_line(run, me).is_some_and(|it| it.is_restart());
+            let restarts = self.checker.next_line(run, me).is_some_and(|line| line.is_restart());
             let mut runs = if restarts && has_started(run) && run.cursor(me).node.up {
                 self.crashed(run, me)
             } else {
                 self.checker.advance(run, me, 0)
             };
             runs.retain(|next| {
-                let undone = last_move(run, next).filter(|it| it.basis == Basis::Undone);
-                undone.is_none_or(|it| self.undone.binary_search(&(me, it.line)).is_ok())
+                let undone = last_move(run, next).filter(|last| last.basis == Basis::Undone);
+                undone.is_none_or(|last| self.undone.binary_search(&(me, last.line)).is_ok())
             });
             if self.reduces
                 && !runs.is_empty()
@@ -204,7 +204,7 @@ impl Enumeration<'_, '_> {
     fn crashed(&mut self, run: &Explanation, me: NodeId) -> Vec<Explanation> {
         let position = (run.cursor(me).next_line, run.cursor(me).phase);
         let reactions = self.checker.react(run, me, &StepCause::new(Act::Crash), None);
-        let after = |it| self.checker.apply(run, it, position, (Basis::Unlogged, &[]));
+        let after = |reaction| self.checker.apply(run, reaction, position, (Basis::Unlogged, &[]));
         reactions.iter().map(after).collect()
     }
 
@@ -257,7 +257,7 @@ impl Enumeration<'_, '_> {
         let mut node = run.cursor(step.node).node.clone();
         node.clock = *clock;
         out.choices.chooser = Chooser::Script(step.choices.clone());
-        let result = step.act.occurrence().map(|it| node.try_handle(protocol, step.node, it, out));
+        let result = step.act.occurrence().map(|occurrence| node.try_handle(protocol, step.node, occurrence, out));
         result == Some(Ok(())) && is_observable(step, out)
     }
 
@@ -318,14 +318,14 @@ impl Enumeration<'_, '_> {
     /// Evaluates an invariant that has no monitor at the end of `run`.
     fn check_state(&mut self, last: &Move, run: &Explanation) -> InvariantState {
         let (scenario, me) = (self.checker.scenario, last.step.node);
-        let nodes = run.nodes.iter().map(|it| Shared::new(it.node.clone())).collect();
+        let nodes = run.nodes.iter().map(|cursor| Shared::new(cursor.node.clone())).collect();
         let mailboxes =
             if reads_messages(self.invariant) { self.mailboxes(run) } else { Vec::new() };
         let world = World { nodes, mail: mailboxes };
         let is_start = last.basis == Basis::Start;
         // A clock reading that no line gives is only a lower bound.
         let line = self.checker.lines.line(me, last.line as usize);
-        let is_timed = last.basis == Basis::Cause && line.is_some_and(|it| it.clock.is_some());
+        let is_timed = last.basis == Basis::Cause && line.is_some_and(|line| line.clock.is_some());
         let is_known =
             is_timed || if is_start { scenario.clocks.of.is_empty() } else { last.clock.is_none() };
         let applies =
@@ -360,7 +360,7 @@ fn has_started(run: &Explanation) -> bool {
 
 /// Returns the step that leads from `run` to `next`, unless there is none or a crash undoes it.
 fn step_between<'r>(run: &Explanation, next: &'r Explanation) -> Option<&'r Move> {
-    last_move(run, next).filter(|it| it.basis != Basis::Undone)
+    last_move(run, next).filter(|last| last.basis != Basis::Undone)
 }
 
 fn last_move<'r>(run: &Explanation, next: &'r Explanation) -> Option<&'r Move> {

@@ -133,7 +133,7 @@ impl LineReader {
 
     fn parse(&self, text: &str, normalizes: bool) -> Result<Option<LogLine>, String> {
         let (mut fields, mut repeated) = parse_object(text)?;
-        let mut filters = self.ignored.iter().filter_map(|it| it.split_once('='));
+        let mut filters = self.ignored.iter().filter_map(|filter| filter.split_once('='));
         if filters.any(|(name, value)| has_field(&fields, name, value)) {
             return Ok(None);
         }
@@ -146,7 +146,7 @@ impl LineReader {
                 repeated.extend(inner.iter().filter(differs).map(|(name, _)| name.clone()));
                 fields.extend(inner);
             }
-            other => fields.extend(other.map(|it| ("fields".to_string(), it))),
+            other => fields.extend(other.map(|value| ("fields".to_string(), value))),
         }
         let is_ignored = |name: &String| self.ignored.contains(name);
         let mut times = LOGGER_FIELDS[..3].iter().filter_map(|name| fields.get_key_value(*name));
@@ -181,10 +181,10 @@ impl LineReader {
         });
         let clock = clock.transpose()?;
         let payload = verb.and_then(|verb| fields.get(verb.name()));
-        let is_flat = payload.is_some_and(|it| it.is_string() || it.is_boolean());
+        let is_flat = payload.is_some_and(|value| value.is_string() || value.is_boolean());
         let mut is_debug = false;
         let (mut value, mut kind) = value_of(verb, fields, &mut is_debug)?;
-        if state.iter().chain([&value]).any(|it| fields::reaches_depth(it, MAX_DEPTH - 1)) {
+        if state.iter().chain([&value]).any(|value| fields::reaches_depth(value, MAX_DEPTH - 1)) {
             return Err(too_deep());
         }
         if let (Some(Verb::Timeout), false, Some(payload)) =
@@ -192,7 +192,7 @@ impl LineReader {
         {
             (kind, value) = (fields::kind(payload).to_string(), payload.clone());
         }
-        for path in self.ignored.iter().filter(|it| it.contains('.') && !it.contains('=')) {
+        for path in self.ignored.iter().filter(|path| path.contains('.') && !path.contains('=')) {
             let is_found = match (path.strip_prefix("state."), &mut state) {
                 (Some(field), Some(state)) => remove_path(state, field),
                 (Some(_), None) => false,
@@ -236,8 +236,8 @@ impl LineReader {
         let is_compared = |name: &String| {
             self.compared.iter().filter(|(.., field)| field == name).any(|(verb, kind, _)| {
                 let payload =
-                    fields.get(verb.name()).filter(|it| it.is_string() || it.is_boolean());
-                payload.is_some_and(|it| normalize(fields::kind(it)) == *kind && !is_structured(it))
+                    fields.get(verb.name()).filter(|value| value.is_string() || value.is_boolean());
+                payload.is_some_and(|value| normalize(fields::kind(value)) == *kind && !is_structured(value))
             })
         };
         let is_ignored = |name: &&String| {
@@ -277,9 +277,9 @@ fn parse_object(text: &str) -> Result<(Map<String, Json>, Vec<String>), String> 
 
 /// Returns whether a field `name` has `value`, at any depth.
 fn has_field(fields: &Map<String, Json>, name: &str, value: &str) -> bool {
-    fields.iter().any(|(key, it)| {
-        key == name && scalar(it).is_some_and(|it| it == value)
-            || it.as_object().is_some_and(|inner| has_field(inner, name, value))
+    fields.iter().any(|(key, field)| {
+        key == name && scalar(field).is_some_and(|text| text == value)
+            || field.as_object().is_some_and(|inner| has_field(inner, name, value))
     })
 }
 
@@ -289,7 +289,7 @@ fn remove_path(value: &mut Json, path: &str) -> bool {
     let fields = match value {
         Json::Object(fields) => fields,
         Json::Array(items) => {
-            return items.iter_mut().map(|it| remove_path(it, path)).filter(|it| *it).count() > 0;
+            return items.iter_mut().map(|item| remove_path(item, path)).filter(|removed| *removed).count() > 0;
         }
         _ => return false,
     };
@@ -301,8 +301,8 @@ fn remove_path(value: &mut Json, path: &str) -> bool {
         (false, ..) => false,
     };
     // Remove an emptied parent, since `{}` would claim that it is empty.
-    fields.retain(|key, it| {
-        !is_found || key != name || it.as_object().is_none_or(|it| !it.is_empty())
+    fields.retain(|key, field| {
+        !is_found || key != name || field.as_object().is_none_or(|object| !object.is_empty())
     });
     is_found
 }
@@ -355,7 +355,7 @@ fn normalize_numbers(value: &mut Json) -> Result<(), String> {
 /// Returns whether a value is a string that holds JSON or `Debug` output.
 fn is_structured(value: &Json) -> bool {
     value.as_str().is_some_and(|text| {
-        text.starts_with(|it: char| it.is_uppercase() || "([{".contains(it))
+        text.starts_with(|ch: char| ch.is_uppercase() || "([{".contains(ch))
             && text.ends_with([')', ']', '}'])
     })
 }
@@ -377,11 +377,11 @@ fn verb_of(fields: &Map<String, Json>, has_node: bool) -> Result<Option<Verb>, S
             one.name(),
             other.name()
         )),
-        (None, _) if has_node || fields.keys().any(|it| normalize(it) == "node") => {
+        (None, _) if has_node || fields.keys().any(|key| normalize(key) == "node") => {
             match fields
                 .keys()
-                .filter(|it| *it != "state")
-                .find_map(|it| Some((it, suggest_field(it)?)))
+                .filter(|key| *key != "state")
+                .find_map(|key| Some((key, suggest_field(key)?)))
             {
                 Some((near, suggestion)) => Err(format!(
                     "it has a field `{near}`; write `{suggestion}`, or leave the field out (--ignore {near})"
@@ -399,7 +399,7 @@ fn suggest_field(name: &str) -> Option<&'static str> {
     let mut long = ["receive", "timeout", "input", "event", "state"].into_iter();
     let misspelt = long.find(|known| strsim::damerau_levenshtein(known, &name) == 1);
     let mut exact = Verb::ALL.map(Verb::name).into_iter().chain(["state"]);
-    let misspelt = misspelt.or(exact.find(|it| *it == name));
+    let misspelt = misspelt.or(exact.find(|known| *known == name));
     misspelt.or(COMMON_MISNAMES
         .iter()
         .find(|(near, _)| *near == name)
@@ -416,7 +416,7 @@ fn value_of(
     let payload = parse_embedded(payload, "", is_debug);
     let kind = fields::kind(&payload).to_string();
     let lifecycle = ["start", "crash", "restart", "wipe"];
-    if verb == Some(Verb::Lifecycle) && !payload.as_str().is_some_and(|it| lifecycle.contains(&it))
+    if verb == Some(Verb::Lifecycle) && !payload.as_str().is_some_and(|word| lifecycle.contains(&word))
     {
         return Err(format!(
             "its `life` is {}; {}",

@@ -358,7 +358,7 @@ impl<'a> NodeLines<'a> {
             let ranked = entries
                 .iter()
                 .zip(ranks)
-                .map(|(it, rank)| LineLocation { rank, ..locations[it.index] });
+                .map(|(entry, rank)| LineLocation { rank, ..locations[entry.index] });
             *locations = ranked.collect();
         }
     }
@@ -480,7 +480,7 @@ impl LoggedKinds {
         });
         let has_lines = || self.found.keys().any(|(found, _)| *found == verb);
         declared.unwrap_or_else(|| {
-            [key, all].iter().any(|it| self.found.contains_key(it))
+            [key, all].iter().any(|entry| self.found.contains_key(entry))
                 || kind.is_empty() && has_lines()
         })
     }
@@ -495,9 +495,9 @@ impl LoggedKinds {
     pub(super) fn assume_causes(&mut self) -> bool {
         let receives = self.found.keys().any(|(verb, _)| *verb == Verb::Receive);
         let is_new =
-            receives && !self.include_causes() && self.sometimes.iter().all(|it| !it.0.is_cause());
+            receives && !self.include_causes() && self.sometimes.iter().all(|entry| !entry.0.is_cause());
         self.always
-            .extend(Verb::ALL.into_iter().filter(|it| it.is_cause()).map(|it| (it, String::new())));
+            .extend(Verb::ALL.into_iter().filter(|verb| verb.is_cause()).map(|verb| (verb, String::new())));
         is_new
     }
 

@@ -38,7 +38,7 @@ pub(super) fn order_files(lines: &mut Vec<LineOrigin>) -> Option<(usize, &'stati
         return Some((files[start][0].index, reason));
     };
     spans.shared_sort_by_key(|(span, _)| *span);
-    if let Some(pair) = spans.windows(2).find(|it| it[0].0.1 > it[1].0.0 || it[0].0 == it[1].0) {
+    if let Some(pair) = spans.windows(2).find(|pair| pair[0].0.1 > pair[1].0.0 || pair[0].0 == pair[1].0) {
         let reason = "the times of this file overlap with those of another file of its node; list each \
                    file once, oldest first, and --ignore the time field";
         return Some((pair[1].1[0].index, reason));
@@ -59,10 +59,10 @@ pub(super) fn ranks(origins: &[Vec<LineOrigin>]) -> Vec<Vec<u32>> {
     let of_node = |node: usize| (0..origins[node].len()).map(move |index| (node, index));
     let line = |(node, index): &(usize, usize)| &origins[*node][*index];
     let mut all: Vec<(usize, usize)> = (0..origins.len()).flat_map(of_node).collect();
-    all.shared_sort_by_key(|it| line(it).position);
+    all.shared_sort_by_key(|entry| line(entry).position);
     let switches = all.windows(2).filter(|pair| pair[0].0 != pair[1].0).count();
-    if all.iter().all(|it| line(it).time.is_some()) {
-        all.shared_sort_by_key(|it| &line(it).time);
+    if all.iter().all(|entry| line(entry).time.is_some()) {
+        all.shared_sort_by_key(|entry| &line(entry).time);
     } else if switches < origins.iter().filter(|lines| !lines.is_empty()).count() {
         all.shared_sort_by_key(|(node, index)| {
             ((*index as u64) << 24) / origins[*node].len() as u64

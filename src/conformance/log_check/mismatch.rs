@@ -72,7 +72,7 @@ impl LogChecker<'_> {
         other_kind: bool,
         (step, reason, differences): (Option<&Reaction>, String, Vec<Difference>),
     ) {
-        let (extra, seq) = step.map_or((0, 0), |it| (it.cause.cost, it.cause.slot.1));
+        let (extra, seq) = step.map_or((0, 0), |reaction| (reaction.cause.cost, reaction.cause.slot.1));
         let step = step.map(|reaction| describe_step(&reaction.step));
         let alternative = Alternative { step, why: reason, differences };
         if let Some(misses) = &mut self.misses {
@@ -169,7 +169,7 @@ impl LogChecker<'_> {
             |to: &Option<NodeId>| Some(if to.is_some() { Verb::Send } else { Verb::Event });
         let near = unmatched
             .iter()
-            .filter(|(to, it)| verb_of(to) == line.verb && is_of_kind(&line, it.kind()));
+            .filter(|(to, view)| verb_of(to) == line.verb && is_of_kind(&line, view.kind()));
         let near = near.map(|effect @ (to, view)| {
             let mut differences = view.differences(&self.lines.reader.names, &line);
             if let Some((actual, to)) = line.peer.zip(*to).filter(|(actual, to)| actual != to) {
@@ -220,15 +220,15 @@ impl LogChecker<'_> {
         }
         // A line may wait for another node's, unless its step has begun or needs no message.
         let mut waits = |(me, misses): &(NodeId, Vec<NearMiss>)| {
-            let started = misses.first().is_some_and(|it| it.at > first.cursor(*me).next_line);
-            let has_step = misses.first().is_some_and(|it| it.alternative.step.is_some());
+            let started = misses.first().is_some_and(|miss| miss.at > first.cursor(*me).next_line);
+            let has_step = misses.first().is_some_and(|miss| miss.alternative.step.is_some());
             match self.next_line(first, *me).and_then(|line| line.verb) {
                 Some(Verb::Receive) => !has_step,
                 Some(verb) if verb.is_cause() => self.cuts.order_matters() && !has_step,
                 _ => !started && self.cuts.order_matters(),
             }
         };
-        let culprit = stuck.iter().position(|it| !waits(it)).unwrap_or(0);
+        let culprit = stuck.iter().position(|node| !waits(node)).unwrap_or(0);
         let (node, misses) = (culprit < stuck.len()).then(|| stuck.remove(culprit))?;
         let at = misses.first().map_or(first.cursor(node).next_line, |miss| miss.at);
         let mut alternatives: Vec<Alternative> = Vec::new();
@@ -237,7 +237,7 @@ impl LogChecker<'_> {
         {
             let Alternative { why: reason, differences, .. } = &miss.alternative;
             if alternatives.len() < MAX_ALTERNATIVES
-                && alternatives.iter().all(|it| (&it.why, &it.differences) != (reason, differences))
+                && alternatives.iter().all(|known| (&known.why, &known.differences) != (reason, differences))
             {
                 alternatives.push(miss.alternative);
             }
@@ -248,14 +248,14 @@ impl LogChecker<'_> {
         }
         // If a line is missing, the line after it is not at fault.
         let is_late = at > first.cursor(node).next_line && line.verb.is_some_and(Verb::is_cause);
-        let has_no_step = alternatives.iter().all(|it| it.step.is_none());
+        let has_no_step = alternatives.iter().all(|alternative| alternative.step.is_none());
         let mut hints = if is_late { Vec::new() } else { self.hints(first, &line, has_no_step) };
-        if alternatives.first().is_some_and(|it| it.differences.iter().any(|it| it.model.is_none()))
+        if alternatives.first().is_some_and(|nearest| nearest.differences.iter().any(|difference| difference.model.is_none()))
         {
             hints.push("rename that field, or leave it out (--ignore); `from` and `to` name the other node".to_string());
         }
         let described =
-            alternatives.iter_mut().flat_map(|it| it.step.iter_mut().chain([&mut it.why]));
+            alternatives.iter_mut().flat_map(|alternative| alternative.step.iter_mut().chain([&mut alternative.why]));
         described.chain(&mut hints).for_each(|text| *text = self.lines.log.with_node_names(text));
         let (file, number, text) = self.lines.location(node, at)?;
         let others = stuck.iter().filter_map(|(me, _)| {
@@ -293,8 +293,8 @@ impl LogChecker<'_> {
             .any(|limit| runs.iter().any(|run| !self.advance(run, me, limit).is_empty()));
         let mut misses = self.misses.take().filter(|_| !advances)?;
         misses.retain(|miss| miss.node == me);
-        misses.shared_sort_by_key(|it| {
-            (Reverse(it.at), it.other_kind, it.alternative.differences.len(), it.cost)
+        misses.shared_sort_by_key(|miss| {
+            (Reverse(miss.at), miss.other_kind, miss.alternative.differences.len(), miss.cost)
         });
         Some(misses)
     }
@@ -307,7 +307,7 @@ impl LogChecker<'_> {
             && !self.views.kinds.contains_key(&(verb, normalize(&line.kind)))
         {
             let seen =
-                self.views.kinds.iter().filter(|((of, _), it)| *of == verb && !it.is_empty());
+                self.views.kinds.iter().filter(|((of, _), kind)| *of == verb && !kind.is_empty());
             let seen: Vec<&str> = seen.map(|(_, kind)| kind.as_str()).collect();
             let (verb, kind) = (verb.name(), &line.kind);
             let hint = format!("{}it has done: {}", suggestion(&seen, kind), seen.join(", "));
@@ -322,8 +322,8 @@ impl LogChecker<'_> {
             ));
         }
         let sender = line.peer.filter(|_| has_no_step && line.verb == Some(Verb::Receive));
-        if let Some(from) = sender.filter(|it| {
-            self.has_lines(*it) && self.lines.rank(*it, run.cursor(*it).next_line).is_none()
+        if let Some(from) = sender.filter(|from| {
+            self.has_lines(*from) && self.lines.rank(*from, run.cursor(*from).next_line).is_none()
         }) {
             hints.push(format!("{from} has no more lines; does its log end too early?"));
         }
@@ -336,7 +336,7 @@ impl LogChecker<'_> {
         let mut guesses: Vec<_> = self.guesses.iter().collect();
         guesses.shared_sort_by_key(|(_, times)| Reverse(**times));
         let top = |spontaneous: bool, count: usize| {
-            let matching = guesses.iter().filter(move |((it, _), _)| *it == spontaneous);
+            let matching = guesses.iter().filter(move |((is_spontaneous, _), _)| *is_spontaneous == spontaneous);
             matching.take(count).map(|((_, advice_text), _)| advice_text.clone())
         };
         // Spontaneous events come first, since everything else follows from them.
@@ -353,7 +353,7 @@ impl LogChecker<'_> {
                 }
             }
         }
-        let best = values.iter().filter(|(_, it)| it.len() > 1).max_by_key(|(_, it)| it.len());
+        let best = values.iter().filter(|(_, known)| known.len() > 1).max_by_key(|(_, known)| known.len());
         advice.extend(best.map(|((field, _), _)| format!("the field state.{field}")));
         advice
     }
@@ -362,14 +362,14 @@ impl LogChecker<'_> {
 /// Describes a logged message or event that the preceding step does not produce.
 fn unproduced_effect(run: &Explanation, line: &LogLine, is_only: bool) -> Option<Alternative> {
     let last = run.moves.iter().find(|last| last.step.node == line.node);
-    let last = last.filter(|it| it.basis != Basis::Undone);
+    let last = last.filter(|last| last.basis != Basis::Undone);
     let is_effect = line.verb.is_some_and(|verb| !verb.is_cause());
-    let reason = match (is_only, last.is_some_and(|it| it.basis == Basis::Cause) && is_effect) {
+    let reason = match (is_only, last.is_some_and(|last| last.basis == Basis::Cause) && is_effect) {
         (true, _) => "that step sends and emits nothing more, and no unlogged step is possible",
         (false, true) => "that step sends and emits nothing more",
         (false, false) => return None,
     };
-    let step = last.map(|it| describe_step(&it.step));
+    let step = last.map(|last| describe_step(&last.step));
     Some(Alternative { step, why: reason.to_string(), differences: Vec::new() })
 }
 

@@ -228,7 +228,7 @@ fn search(
     };
     assessment.evidence.covered = covered;
     let notes = checker.notes(&moves, &assessment.witness);
-    moves.retain(|it| !matches!(it.basis, Basis::Start | Basis::Undone));
+    moves.retain(|taken| !matches!(taken.basis, Basis::Start | Basis::Undone));
     if moves.is_empty() {
         assessment.evidence.unreached.push("line that takes a step of the model".to_string());
     }
@@ -240,13 +240,13 @@ fn search(
         moves.len()
     };
     let mut guessed = BTreeMap::new();
-    for it in moves.iter().filter(|it| it.basis != Basis::Cause) {
+    for it in moves.iter().filter(|taken| taken.basis != Basis::Cause) {
         *guessed.entry(checker.action_label(&it.step.act)).or_insert(0) += 1;
     }
-    moves.retain(|it| mismatch.as_ref().is_none_or(|at| at.node == it.step.node));
+    moves.retain(|taken| mismatch.as_ref().is_none_or(|at| at.node == taken.step.node));
     let last_steps = moves[moves.len().saturating_sub(LAST_STEPS)..].iter();
     let (logged, unlogged) = checker.describe_kinds();
-    let liveness = scenario.invariants.iter().filter(|it| !is_safety(it));
+    let liveness = scenario.invariants.iter().filter(|invariant| !is_safety(invariant));
     let assumed = checker.assumptions(&witness);
     let (trace, violation) = saved_trace(witness);
     let file =
@@ -260,14 +260,14 @@ fn search(
         logged,
         unlogged,
         ignored: checker.lines.ignored.iter().cloned().collect(),
-        unchecked: liveness.map(|it| it.name.to_string()).collect(),
+        unchecked: liveness.map(|invariant| invariant.name.to_string()).collect(),
         untried,
         assumed,
         names: log.describe_names(),
         mismatch,
         advice,
         notes,
-        last_steps: last_steps.map(|it| log.with_node_names(&describe_step(&it.step))).collect(),
+        last_steps: last_steps.map(|taken| log.with_node_names(&describe_step(&taken.step))).collect(),
         run: file.text().unwrap_or_default(),
     };
     let shadowed =
@@ -310,7 +310,7 @@ impl LogChecker<'_> {
             (0..witness.violations.len()).filter(|_| has_all_runs && evidence.omitted.is_empty())
         {
             let name = &witness.violations[at].0.invariant;
-            let invariant = scenario.invariants.iter().find(|it| it.name == name);
+            let invariant = scenario.invariants.iter().find(|invariant| invariant.name == name);
             let found = self.inevitability(
                 invariant.expect("it was checked"),
                 moves,
@@ -334,7 +334,7 @@ impl LogChecker<'_> {
             let extent = Extent::Trace(SAVED_STEPS + 4 * moves.len());
             let mut longer =
                 Witness::replay(scenario, moves, extent, &mut || (self.progress)(lines, lines));
-            longer.violations.retain(|(it, length)| it.invariant == invariant && length.is_some());
+            longer.violations.retain(|(violation, length)| violation.invariant == invariant && length.is_some());
             if !longer.violations.is_empty() {
                 (witness.steps, witness.violations) = (longer.steps, longer.violations);
             }
@@ -381,8 +381,8 @@ impl LogChecker<'_> {
         let cuts = self.cuts.clone();
         let is_stuck = !matches!(end, SearchEnd::Stopped(_, false));
         let stuck = is_stuck.then(|| self.mismatch(runs, log.unlogged)).flatten();
-        let location = stuck.as_ref().map_or("its next line".to_string(), |(it, _)| {
-            format!("{}, line {}", it.file, it.line)
+        let location = stuck.as_ref().map_or("its next line".to_string(), |(mismatch, _)| {
+            format!("{}, line {}", mismatch.file, mismatch.line)
         });
         let mut evidence = Evidence::default();
         if let SearchEnd::Stopped(reason, _) = end {
@@ -396,7 +396,7 @@ impl LogChecker<'_> {
                 .lines
                 .format_warning
                 .as_ref()
-                .map(|it| format!("{it}. As it was read, no run explains {location}"));
+                .map(|warning| format!("{warning}. As it was read, no run explains {location}"));
             if let Some(error) = problem.or(warning) {
                 return Err(error);
             }
@@ -432,7 +432,7 @@ impl LogChecker<'_> {
             let matching =
                 known.iter().filter(|((of, _), _)| *of == verb).map(|(_, kind)| kind.as_str());
             let (logged, unlogged): (Vec<&str>, Vec<&str>) =
-                matching.partition(|it| kinds.include(verb, it));
+                matching.partition(|kind| kinds.include(verb, kind));
             let describe = |kinds: &[&str]| {
                 format!("{} {}", verb.name(), kinds.join(", ")).trim_end().to_string()
             };
@@ -459,7 +459,7 @@ impl LogChecker<'_> {
         }));
         let mut lifecycle = ["crash", "restart", "wipe"].into_iter();
         if !witness.violations.is_empty()
-            && lifecycle.any(|it| self.lines.kinds.has_lines(Verb::Lifecycle, it))
+            && lifecycle.any(|kind| self.lines.kinds.has_lines(Verb::Lifecycle, kind))
         {
             assumed.push("a crash undoes a logged step only where the run needs that".to_string());
         }
@@ -486,7 +486,7 @@ impl LogChecker<'_> {
         let silent = self
             .scenario
             .node_ids()
-            .filter(|it| !self.has_lines(*it) && !self.scenario.is_byzantine_node(*it));
+            .filter(|node| !self.has_lines(*node) && !self.scenario.is_byzantine_node(*node));
         notes.extend(silent.map(|node| {
             self.lines
                 .log
@@ -505,11 +505,11 @@ impl LogChecker<'_> {
         notes.extend(self.views.is_lossy.then(|| super::fields::LOSSY_NOTE.to_string()));
         let mut note_crashes = |is_undone: bool, text: &str| {
             let matching =
-                moves.iter().filter(|it| it.crashes && (it.basis == Basis::Undone) == is_undone);
+                moves.iter().filter(|taken| taken.crashes && (taken.basis == Basis::Undone) == is_undone);
             let location = matching
                 .clone()
                 .next()
-                .and_then(|it| self.lines.location(it.step.node, it.line as usize));
+                .and_then(|taken| self.lines.location(taken.step.node, taken.line as usize));
             let times = pluralize(matching.count(), "time");
             notes.extend(
                 location.map(|(file, line, _)| {
@@ -523,7 +523,7 @@ impl LogChecker<'_> {
              they persist it",
         );
         note_crashes(false, "a node's last step, before a crash or the log's end, lacks lines");
-        let wipes = |it: &&Move| it.basis != Basis::Start && it.step.act == Act::Wiped;
+        let wipes = |taken: &&Move| taken.basis != Basis::Start && taken.step.act == Act::Wiped;
         if !witness.violations.is_empty() && !self.has_wipes() && moves.iter().any(wipes) {
             notes.push(
                 "the run wipes a disk, and the scenario does not claim to survive that".to_string(),

@@ -152,9 +152,9 @@ impl LogReport {
         }
         row(
             "names",
-            self.names.as_ref().map(|it| format!("in diagrams and saved traces, {it}")).as_slice(),
+            self.names.as_ref().map(|names| format!("in diagrams and saved traces, {names}")).as_slice(),
         );
-        row("would help", &self.advice.iter().map(|it| format!("· {it}")).collect::<Vec<_>>());
+        row("would help", &self.advice.iter().map(|advice| format!("· {advice}")).collect::<Vec<_>>());
         row("not tried", &[self.untried.join("; ")]);
         row("logged", &[self.logged.join("; ")]);
         row("not logged", &[self.unlogged.join("; ")]);

@@ -34,30 +34,30 @@ impl LogChecker<'_> {
         let (step, me) = (&reaction.step, reaction.step.node);
         let lines = run.cursor(me).next_line..end;
         let is_known =
-            self.torn.iter().rev().take(16).any(|it| (&it.step, &it.lines) == (step, &lines));
+            self.torn.iter().rev().take(16).any(|torn| (&torn.step, &torn.lines) == (step, &lines));
         if is_known || step.act == Act::Wiped {
             return;
         }
-        let crash = self.lines.line(me, end).filter(|it| it.kind == "crash");
+        let crash = self.lines.line(me, end).filter(|line| line.kind == "crash");
         let at = end + usize::from(crash.is_some());
         let Some(restart) =
-            self.lines.line(me, at).filter(|it| it.is_restart() && it.kind != "wipe")
+            self.lines.line(me, at).filter(|line| line.is_restart() && line.kind != "wipe")
         else {
             return;
         };
-        let next = self.lines.line(me, at + 1).filter(|it| it.verb.is_none());
+        let next = self.lines.line(me, at + 1).filter(|line| line.verb.is_none());
         let states = [Some(&restart), next.as_ref()].into_iter().flatten();
-        let states = states.filter_map(|it| fields::innermost(it.state.as_ref()?).as_object());
+        let states = states.filter_map(|line| fields::innermost(line.state.as_ref()?).as_object());
         let logged: Map<String, Json> =
             collect_by_insert(states.flatten().map(|(k, v)| (k.clone(), v.clone())));
         let [Some(old), Some(new)] =
-            [&run.cursor(me).node, &reaction.node].map(|it| self.restarted(me, it))
+            [&run.cursor(me).node, &reaction.node].map(|node| self.restarted(me, node))
         else {
             return;
         };
         if self.may_be_partial(&logged, [&old, &new]) {
-            let sends = reaction.effects.iter().filter(|(_, it)| it.logged);
-            let sends = sends.filter_map(|(to, it)| Some(((*to)?, Rc::clone(it)))).collect();
+            let sends = reaction.effects.iter().filter(|(_, effect)| effect.logged);
+            let sends = sends.filter_map(|(to, effect)| Some(((*to)?, Rc::clone(effect)))).collect();
             self.torn.push(TornStep { step: step.clone(), lines, sends });
         }
     }
@@ -77,26 +77,26 @@ impl LogChecker<'_> {
     /// between two states.
     fn may_be_partial(&self, logged: &Map<String, Json>, nodes: [&AnyNode; 2]) -> bool {
         let (protocol, names) = (&self.scenario.protocol, &self.lines.reader.names);
-        let [old, new] = nodes.map(|it| fields::state(protocol, &it.state));
+        let [old, new] = nodes.map(|node| fields::state(protocol, &node.state));
         let [old, new] = [&old, &new].map(fields::innermost);
         let old_fields = old.as_object().into_iter().flatten();
         let changed: Vec<(&String, &Json, &Json)> = old_fields
             .filter_map(|(name, old)| Some((name, old, new.get(name).filter(|new| *new != old)?)))
             .collect();
-        let is_far = |old: &Json, new: &Json| match [old, new].map(|it| unwrapped(it).as_u64()) {
+        let is_far = |old: &Json, new: &Json| match [old, new].map(|value| unwrapped(value).as_u64()) {
             [Some(old), Some(new)] => old.abs_diff(new) > 1,
             _ => is_compound(old) && is_compound(new),
         };
         if changed.len() < 2 && !changed.iter().any(|(_, old, new)| is_far(old, new)) {
             return false;
         }
-        let views = nodes.map(|it| StateView::new(protocol, &it.state));
+        let views = nodes.map(|node| StateView::new(protocol, &node.state));
         let field = |side: usize, name, actual| views[side].field(names, name, actual);
         let matches = |side: usize, (name, actual)| {
             field(side, name, actual).is_some_and(|value| names.matches_nested(actual, value))
         };
         let pairs = || logged.iter().map(|(name, actual)| (name.as_str(), actual));
-        let is_logged = |name: &str| logged.keys().any(|it| normalize(it) == normalize(name));
+        let is_logged = |name: &str| logged.keys().any(|key| normalize(key) == normalize(name));
         if changed.iter().all(|(name, ..)| is_logged(name))
             && (0..2).any(|side| pairs().all(|pair| matches(side, pair)))
         {
@@ -128,16 +128,16 @@ impl LogChecker<'_> {
         let me = torn.step.node;
         torn.sends.iter().any(|(to, message)| {
             (0..self.lines.count(to.index())).any(|at| {
-                let receipt = self.lines.line(*to, at).filter(|it| {
-                    (it.verb, it.peer) == (Some(Verb::Receive), Some(me))
-                        && message.matches(&self.lines.reader.names, it)
+                let receipt = self.lines.line(*to, at).filter(|line| {
+                    (line.verb, line.peer) == (Some(Verb::Receive), Some(me))
+                        && message.matches(&self.lines.reader.names, line)
                 });
                 receipt.is_some_and(|receipt| {
                     let mut others =
                         (0..self.lines.count(me.index())).filter(|at| !torn.lines.contains(at));
                     !others.any(|at| {
                         let other = self.lines.line(me, at);
-                        other.is_some_and(|it| may_cause(&self.lines.reader.names, &it, &receipt))
+                        other.is_some_and(|other| may_cause(&self.lines.reader.names, &other, &receipt))
                     })
                 })
             })
@@ -151,7 +151,7 @@ fn is_compound(value: &Json) -> bool {
 
 /// Returns whether `line` may send the message that `receipt` receives.
 fn may_cause(names: &NodeNames, line: &LogLine, receipt: &LogLine) -> bool {
-    let kinds = [line, receipt].map(|it| normalize(&it.kind));
+    let kinds = [line, receipt].map(|line| normalize(&line.kind));
     line.verb == Some(Verb::Send)
         && line.peer.is_none_or(|to| to == receipt.node)
         && (kinds[0] == kinds[1] || kinds.iter().any(String::is_empty))
@@ -161,8 +161,8 @@ fn may_cause(names: &NodeNames, line: &LogLine, receipt: &LogLine) -> bool {
 /// Returns whether two partial values differ in a field that both have.
 fn contradict(names: &NodeNames, one: &Json, other: &Json) -> bool {
     one.as_object().into_iter().flatten().any(|(name, value)| {
-        let others = other.get(name).filter(|it| !is_compound(it) && !is_compound(value));
+        let others = other.get(name).filter(|field| !is_compound(field) && !is_compound(value));
         others
-            .is_some_and(|it| !names.matches_nested(value, it) && !names.matches_nested(it, value))
+            .is_some_and(|field| !names.matches_nested(value, field) && !names.matches_nested(field, value))
     })
 }

@@ -147,7 +147,7 @@ impl Views {
         let kind = fields::kind(value);
         self.kinds.entry((verb, normalize(kind))).or_insert_with(|| kind.to_string());
         let object =
-            fields::split_wrapper(value).and_then(|(_, it)| it.as_object()).or(value.as_object());
+            fields::split_wrapper(value).and_then(|(_, inner)| inner.as_object()).or(value.as_object());
         for (name, _) in
             object.into_iter().flatten().filter(|(name, _)| LOGGER_FIELDS.contains(&name.as_str()))
         {
@@ -174,7 +174,7 @@ pub(super) fn relevant_events<'v>(
             return false;
         }
         if !kinds.include(Verb::Event, name)
-            && ![name, ""].iter().any(|it| kinds.has_lines(Verb::Event, it))
+            && ![name, ""].iter().any(|kind| kinds.has_lines(Verb::Event, kind))
         {
             name.clone_into(&mut skipped);
         }
@@ -276,7 +276,7 @@ impl<'a> StateView<'a> {
         let mut merged: Map<String, Json> = whole.clone();
         merged.extend(summary.clone());
         for (name, actual) in actual_fields {
-            merged.extend(self.field(names, name, actual).map(|it| (name.clone(), it.clone())));
+            merged.extend(self.field(names, name, actual).map(|value| (name.clone(), value.clone())));
         }
         names.differences(actual, &Json::Object(merged), "state")
     }

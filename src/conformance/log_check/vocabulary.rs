@@ -54,14 +54,14 @@ impl Vocabulary {
     /// Returns an error message if a line names a message, timer or input that the model does not
     /// have.
     pub(super) fn check(&self, line: &LogLine) -> Result<(), String> {
-        let Some((verb, (noun, known))) = line.verb.and_then(|it| Some((it, self.variants(it)?)))
+        let Some((verb, (noun, known))) = line.verb.and_then(|verb| Some((verb, self.variants(verb)?)))
         else {
             return Ok(());
         };
         let name = line.value.as_str().unwrap_or(&line.kind);
         // `Debug` does not follow serde's renaming, and `none` may stand for an empty `Option`.
         let is_open = line.is_debug || ["", "none"].contains(&normalize(name).as_str());
-        if is_open || known.iter().any(|it| normalize(it) == normalize(name)) {
+        if is_open || known.iter().any(|variant| normalize(variant) == normalize(name)) {
             return Ok(());
         }
         let known: Vec<&str> = known.iter().map(String::as_str).collect();
@@ -93,15 +93,15 @@ impl LogChecker<'_> {
             summary.contains_key(name)
                 || name.starts_with(char::is_lowercase) && printed.contains(&format!(" {name}: "))
         };
-        let field_error = nearest.differences.iter().find_map(|it| match &it.model {
-            None if it.fields.iter().any(is_field) => Some(unknown_field(it)),
+        let field_error = nearest.differences.iter().find_map(|difference| match &difference.model {
+            None if difference.fields.iter().any(is_field) => Some(unknown_field(difference)),
             None => None,
             Some(_) => {
                 // Other values may have a field of the same name and another type.
                 let context =
-                    if it.field.starts_with("state.") { &state_text } else { &nearest.why };
-                let expected = it.mistyped?.expected(&it.field, context)?;
-                Some(format!("{} is {}; expected {expected}", it.field, it.system))
+                    if difference.field.starts_with("state.") { &state_text } else { &nearest.why };
+                let expected = difference.mistyped?.expected(&difference.field, context)?;
+                Some(format!("{} is {}; expected {expected}", difference.field, difference.system))
             }
         });
         field_error.or_else(|| match line.verb? {
@@ -128,7 +128,7 @@ impl LogChecker<'_> {
         let (noun, known) = self.lines.vocabulary.variants(line.verb?)?;
         let is_unknown = line.is_debug
             && !line.kind.is_empty()
-            && known.iter().all(|it| normalize(it) != normalize(&line.kind));
+            && known.iter().all(|variant| normalize(variant) != normalize(&line.kind));
         let known: Vec<&str> = known.iter().map(String::as_str).collect();
         is_unknown.then(|| {
             format!("the model has no {noun} `{}`; {}", line.kind, choose_among(&known, &line.kind))
@@ -143,7 +143,7 @@ impl LogChecker<'_> {
         let is_timer = |timer: Json| files.read(ValueRole::Timer, &timer.to_string()).is_ok();
         if let Some((kind, Json::Object(fields))) = fields::split_wrapper(&line.value) {
             let name =
-                known.iter().find(|it| normalize(it) == normalize(kind) && is_timer(json!(it)))?;
+                known.iter().find(|variant| normalize(variant) == normalize(kind) && is_timer(json!(variant)))?;
             let field = fields.keys().next()?;
             return Some(format!(
                 "the timer `{name}` has no fields; leave out `{field}` (--ignore {field})"
@@ -174,7 +174,7 @@ impl LogChecker<'_> {
             ));
         }
         let name = line.value.as_str().or(fields::split_wrapper(&line.value).map(|(name, _)| name));
-        name.filter(|it| it.contains(' ')).map(|text| {
+        name.filter(|name| name.contains(' ')).map(|text| {
             format!(
                 "its `event` is {}, not a name; skip such lines (--ignore 'event={text}')",
                 abbreviate(&json!(text))

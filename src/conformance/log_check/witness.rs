@@ -106,8 +106,8 @@ impl Witness {
         let singles: Vec<AnyScenario> = relaxed.invariants.iter().map(isolate).collect();
         let (starts, moves): (Vec<&Move>, Vec<&Move>) = moves
             .iter()
-            .filter(|it| it.basis != Basis::Undone)
-            .partition(|it| it.basis == Basis::Start);
+            .filter(|taken| taken.basis != Basis::Undone)
+            .partition(|taken| taken.basis == Basis::Start);
         let mut replay = Replayer::new([strict, &relaxed], &singles, &moves, extent);
         let again = arrives_again(&moves, replay.faults);
         let mut result = replay.start(&starts).map_err(unreplayable);
@@ -170,7 +170,7 @@ impl<'a> Replayer<'a> {
             (invariant, Checks::new(single), monitor.flatten())
         });
         let mut upcoming = vec![VecDeque::new(); strict.nodes];
-        for it in moves.iter().filter(|it| it.step.act != Act::Tick) {
+        for it in moves.iter().filter(|taken| taken.step.act != Act::Tick) {
             upcoming[it.step.node.index()].push_back(it.clock);
         }
         let mailboxes = strict.node_ids().map(|_| Arc::default()).collect();
@@ -206,11 +206,11 @@ impl<'a> Replayer<'a> {
     fn start(&mut self, starts: &[&Move]) -> Result<(), String> {
         let (scenario, mut shown) = (self.relaxed, Observations::default());
         for me in scenario.node_ids() {
-            let start = starts.iter().find(|it| it.step.node == me);
-            let choices = start.map(|it| it.step.choices.clone()).unwrap_or_default();
-            let clock = start.map_or(scenario.initial_clock(me), |it| it.clock);
+            let start = starts.iter().find(|start| start.step.node == me);
+            let choices = start.map(|start| start.step.choices.clone()).unwrap_or_default();
+            let clock = start.map_or(scenario.initial_clock(me), |start| start.clock);
             let chosen = start.filter(|_| !choices.is_empty());
-            self.witness.steps.extend(chosen.map(|it| it.step.clone()));
+            self.witness.steps.extend(chosen.map(|start| start.step.clone()));
             if clock > Some(0) {
                 let reason = format!("{me}'s clock is not 0 as it starts");
                 self.witness.truncated.get_or_insert(Truncation::Assumption(reason));
@@ -308,15 +308,15 @@ impl<'a> Replayer<'a> {
                     self.last_removed.insert((from, me), seq - u32::from(again)).unwrap_or(0);
                 for _ in last_removed + 1..seq {
                     let envelopes = self.current.world.mail[me.index()].envelopes();
-                    let head = envelopes.get(envelopes.partition_point(|it| it.from < from));
-                    let Some(head) = head.filter(|it| it.from == from).cloned() else { break };
+                    let head = envelopes.get(envelopes.partition_point(|queued| queued.from < from));
+                    let Some(head) = head.filter(|head| head.from == from).cloned() else { break };
                     self.act(me, Act::Drop { from, message: head.message })?;
                 }
             }
             Links::Unordered => {
                 let envelopes = self.current.world.mail[me.index()].envelopes();
                 let envelope = Envelope { from, message: message.clone() };
-                let second = envelopes.partition_point(|it| *it < envelope) + 1;
+                let second = envelopes.partition_point(|queued| *queued < envelope) + 1;
                 again &= envelopes.get(second) != Some(&envelope);
             }
         }
@@ -335,7 +335,7 @@ impl<'a> Replayer<'a> {
         }
         if !self.keeps_messages() {
             let mailboxes = &mut self.current.world.mail;
-            mailboxes.iter_mut().filter(|it| !it.is_empty()).for_each(|it| *it = Arc::default());
+            mailboxes.iter_mut().filter(|mailbox| !mailbox.is_empty()).for_each(|mailbox| *mailbox = Arc::default());
             match &step.act {
                 Act::Drop { .. } | Act::Duplicate { .. } => return Ok(()),
                 Act::Deliver { from, message } => {

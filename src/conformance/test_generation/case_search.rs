@@ -106,7 +106,7 @@ fn cases_of(
     (before, step, after): (&SearchState, &AnyStep, &SearchState),
     (observed, out): (&Observations, &AnyOutbox),
 ) -> (Vec<usize>, usize) {
-    let [old, new] = [before, after].map(|it| &*it.world.nodes[step.node.index()]);
+    let [old, new] = [before, after].map(|state| &*state.world.nodes[step.node.index()]);
     let (ids, call) = cases.for_step(&scenario.protocol, (old, step, new), out);
     let mut ids = ids.to_vec();
     let changes = old != new && !matches!(step.act, Act::Drop { .. } | Act::Duplicate { .. });

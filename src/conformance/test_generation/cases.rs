@@ -199,7 +199,7 @@ fn raise_stale_numbers(message: &mut Json, state: &StateParts) {
             .fields
             .iter()
             .find(|(own, _)| own == name)
-            .and_then(|(_, it)| unwrapped(it).as_u64());
+            .and_then(|(_, value)| unwrapped(value).as_u64());
         match field.as_u64() {
             Some(number) => *field = Json::from(number.max(own.unwrap_or(0))),
             None => raise_stale_numbers(field, state),
@@ -234,7 +234,7 @@ fn stimulus_of(protocol: &AnyProtocol, step: &AnyStep) -> (String, Json) {
 /// else with 0.
 fn relations(value: &Json, state: &StateParts) -> Vec<String> {
     let relation = |(name, field): (String, Json)| {
-        let own = state.fields.iter().find(|(own, _)| *own == name).map(|(_, it)| unwrapped(it));
+        let own = state.fields.iter().find(|(own, _)| *own == name).map(|(_, value)| unwrapped(value));
         let relation = match (unwrapped(&field), own.and_then(Json::as_i64)) {
             (Json::Bool(flag), _) => flag.to_string(),
             (Json::Array(items), _) => items.len().min(2).to_string(),
@@ -261,7 +261,7 @@ fn outcome(
         let message = saved(ValueRole::Message, message);
         format!("sends {} {:?}", kind(&message), relations(&message, new))
     }));
-    effects.extend(out.events.iter().map(|it| format!("emits {}", kind(&fields::debug_json(it)))));
+    effects.extend(out.events.iter().map(|event| format!("emits {}", kind(&fields::debug_json(event)))));
     effects.extend(out.timers.iter().map(|(timer, delay)| {
         format!("sets {} {}", kind(&saved(ValueRole::Timer, timer)), delay.is_some())
     }));

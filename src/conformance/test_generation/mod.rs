@@ -134,7 +134,7 @@ pub fn generate_tests<P: Saved>(
     progress: ProgressCallback<'_>,
 ) -> Result<GeneratedTests, String> {
     let scenarios: Vec<AnyScenario> =
-        scenarios.iter().map(|it| it.erased_saved().into_owned()).collect();
+        scenarios.iter().map(|scenario| scenario.erased_saved().into_owned()).collect();
     scenarios.iter().try_for_each(check_runnable)?;
     generate_untyped(&scenarios, states, progress)
 }
@@ -163,7 +163,7 @@ pub(crate) fn generate_untyped(
     }
     let first = runnable.first().ok_or("there is no scenario to generate tests from")?;
     if let Some(other) =
-        runnable.iter().find(|it| (it.nodes, &it.protocol) != (first.nodes, &first.protocol))
+        runnable.iter().find(|scenario| (scenario.nodes, &scenario.protocol) != (first.nodes, &first.protocol))
     {
         let (one, other) = (&first.name, &other.name);
         return Err(format!(
@@ -219,14 +219,14 @@ pub(crate) fn generate_untyped(
     selected.shared_sort_by_key(|run| run.steps.len());
     let covered = distinct(selected.iter().flat_map(|run| run.cases.iter().copied()));
     let covered: Vec<&Case> = covered.iter().map(|case| &cases.all[*case]).collect();
-    let goals = distinct(scenarios.iter().flat_map(|it| &it.goals).map(|goal| goal.name));
+    let goals = distinct(scenarios.iter().flat_map(|scenario| &scenario.goals).map(|goal| goal.name));
     let tests = selected
         .iter()
         .zip(1..)
         .map(|(run, number)| Test::from_run(number, &runnable[run.scenario], &run.steps));
     let tests = tests.collect::<Result<_, _>>()?;
     let is_reached = |goal: &&'static str| covered.contains(&&Case::Goal(goal));
-    let missed_goals = goals.iter().filter(|it| !is_reached(it)).map(|it| it.to_string()).collect();
+    let missed_goals = goals.iter().filter(|goal| !is_reached(goal)).map(|goal| goal.to_string()).collect();
     Ok(GeneratedTests {
         suite: Suite { tests, stopped: stopped.clone(), missed_goals },
         cases: covered.iter().filter(|case| !matches!(case, Case::Goal(_))).count(),
@@ -320,7 +320,7 @@ fn arms(covered: &[&Case]) -> Vec<ArmCoverage> {
         let variant =
             variants.iter().find(|(field, _)| role.is_some_and(|(role, _)| role == field));
         *arms
-            .entry((stimulus, variant.map(|(_, it)| it.clone()).unwrap_or_default()))
+            .entry((stimulus, variant.map(|(_, name)| name.clone()).unwrap_or_default()))
             .or_default() += 1;
     }
     arms.into_iter()

@@ -72,20 +72,20 @@ pub(super) fn late_runs(
     mut budget: usize,
     should_continue: &mut dyn FnMut() -> bool,
 ) -> Vec<Candidate> {
-    let restarts = scenarios.iter().any(|it| it.faults.crashes > 0 && it.faults.restarts > 0);
+    let restarts = scenarios.iter().any(|scenario| scenario.faults.crashes > 0 && scenario.faults.restarts > 0);
     let mut scenarios = scenarios.to_vec();
     let mut runs = Vec::new();
     let mut covered = BTreeSet::new();
-    scenarios.iter_mut().for_each(|it| it.invariants.retain(is_safety));
+    scenarios.iter_mut().for_each(|scenario| scenario.invariants.retain(is_safety));
     let (mut walks, mut fruitless) = (0, 0);
     while budget > 0 && fruitless < MAX_FRUITLESS_WALKS && should_continue() {
         let mut rng = stream(0, walks, Purpose::Run);
         let guide = (walks % 2 == 1 && !guides.is_empty())
             .then(|| &guides[below(&mut rng, guides.len() as u64) as usize]);
-        let number = guide.map_or((walks / 2) as usize % scenarios.len(), |it| it.scenario);
+        let number = guide.map_or((walks / 2) as usize % scenarios.len(), |guide| guide.scenario);
         let scenario = &scenarios[number];
         let prefix = scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
-        let initial = guide.map_or(prefix, |it| &it.steps[..it.steps.len().min(MAX_STEPS / 2)]);
+        let initial = guide.map_or(prefix, |guide| &guide.steps[..guide.steps.len().min(MAX_STEPS / 2)]);
         let walk = LateWalk::with_prefix(scenario, initial, (cases, rng), restarts);
         let (steps, found) = walk.run(&mut covered, &mut budget);
         fruitless = if found.is_empty() { fruitless + 1 } else { 0 };
@@ -123,7 +123,7 @@ impl<'a> LateWalk<'a> {
             restarts,
         };
         for (to, mailbox) in scenario.node_ids().zip(walk.current.world.mail.clone()) {
-            mailbox.envelopes().iter().for_each(|it| walk.record_sent(it.from, to, &it.message));
+            mailbox.envelopes().iter().for_each(|envelope| walk.record_sent(envelope.from, to, &envelope.message));
         }
         let _ = prefix[initial_step_count(prefix)..].iter().all(|step| walk.take(step));
         walk
@@ -168,7 +168,7 @@ impl<'a> LateWalk<'a> {
         let (node, scenario) = (&self.current.world.nodes[me.index()], self.scenario);
         let waiting = self.current.world.mail[me.index()].deliverable(scenario.links);
         waiting
-            .filter(|it| node.can_receive(&scenario.protocol, me, it.from, &it.message))
+            .filter(|envelope| node.can_receive(&scenario.protocol, me, envelope.from, &envelope.message))
             .cloned()
             .collect()
     }
@@ -178,7 +178,7 @@ impl<'a> LateWalk<'a> {
         self.receivable(me).into_iter().find_map(|Envelope { from, message }| {
             let sent = self.sent.get(&(from, me, message.clone()))?;
             let (restarted, changed) = self.changes[me.index()];
-            let is_overtaken = self.newest.get(&(from, me)).is_some_and(|it| *it > sent.step);
+            let is_overtaken = self.newest.get(&(from, me)).is_some_and(|newest| *newest > sent.step);
             let step = Step::new(me, Act::Deliver { from, message });
             let node = &self.current.world.nodes[me.index()];
             let delivery =
@@ -207,7 +207,7 @@ impl<'a> LateWalk<'a> {
             for Envelope { from, message } in self.receivable(me) {
                 let sent = self.sent.get(&(from, me, message.clone()));
                 let is_prompt = scenario.links == Links::Fifo
-                    || sent.is_some_and(|it| !it.is_delayed && it.delivered.is_none());
+                    || sent.is_some_and(|sent| !sent.is_delayed && sent.delivered.is_none());
                 let step = Step::new(me, Act::Deliver { from, message });
                 if is_prompt { &mut prompt } else { &mut late }.push(step);
             }
@@ -251,7 +251,7 @@ impl<'a> LateWalk<'a> {
                 )
             };
             for (to, input) in requests {
-                if to.admits(me) && scripted().any(|(_, it)| it.is_same_variant(&input)) {
+                if to.admits(me) && scripted().any(|(_, known)| known.is_same_variant(&input)) {
                     steps.push(Step::new(me, Act::Input { client, input }));
                 }
             }
@@ -286,7 +286,7 @@ impl<'a> LateWalk<'a> {
         }
         self.steps.push(Step { choices: self.out.choices.taken(), ..step.clone() });
         let number = self.steps.len();
-        let states = [&self.current, &next].map(|it| &it.world.nodes[me.index()].state);
+        let states = [&self.current, &next].map(|state| &state.world.nodes[me.index()].state);
         if !self.cases.have_same_role(&scenario.protocol, states) {
             self.changes[me.index()].1 = number;
         }

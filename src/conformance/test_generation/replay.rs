@@ -166,7 +166,7 @@ impl Test {
             let on_panic = |Panicked(reason)| Err(format!("the system panics: {reason}"));
             let response = try_user_code(|| system.step(&redacted)).unwrap_or_else(on_panic);
             let parts =
-                response.as_ref().map(|it| differences(it, &step.expect)).unwrap_or_default();
+                response.as_ref().map(|response| differences(response, &step.expect)).unwrap_or_default();
             if let Ok(response) = &response
                 && !matches!(step.feed, Stimulus::Crash | Stimulus::Tick)
             {
@@ -176,7 +176,7 @@ impl Test {
             let differences = parts.concat();
             if response.is_err() || !differences.is_empty() {
                 let earlier =
-                    self.steps[..index].iter().zip(1..).filter(|(it, _)| it.node == step.node);
+                    self.steps[..index].iter().zip(1..).filter(|(earlier, _)| earlier.node == step.node);
                 return Err(Box::new(Divergence {
                     test: self.name.clone(),
                     step: index + 1,
@@ -184,7 +184,7 @@ impl Test {
                     feed: step.feed.clone(),
                     differences,
                     refused: response.err(),
-                    before: earlier.map(|(it, number)| format!("{number}: {}", it.feed)).collect(),
+                    before: earlier.map(|(earlier, number)| format!("{number}: {}", earlier.feed)).collect(),
                 }));
             }
         }
@@ -208,7 +208,7 @@ impl Suite {
             match test.compare(&mut new_system(test), &mut omitted) {
                 Ok(parts) => {
                     let later =
-                        test.steps.iter().zip(parts).filter(|(it, _)| it.feed != Stimulus::Start);
+                        test.steps.iter().zip(parts).filter(|(step, _)| step.feed != Stimulus::Start);
                     compared += later.map(|(_, parts)| parts).sum::<usize>();
                 }
                 Err(divergence) => divergences.push(*divergence),
@@ -285,7 +285,7 @@ fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
     let states = system
         .state
         .as_ref()
-        .filter(|it| it.as_object().is_none_or(|it| !it.is_empty()))
+        .filter(|state| state.as_object().is_none_or(|fields| !fields.is_empty()))
         .zip(model.state.as_ref());
     let states = states
         .map(|(actual, expected)| NodeNames::default().differences(actual, expected, "state"));
@@ -294,9 +294,9 @@ fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
 
 fn lists(response: &Response) -> [Option<Vec<ListItem<'_>>>; 4] {
     let Response { sends, events, sets, timers, .. } = response;
-    let sends = sends.as_ref().map(|all| all.iter().map(|it| (Some(it.to), &it.message)).collect());
+    let sends = sends.as_ref().map(|all| all.iter().map(|sent| (Some(sent.to), &sent.message)).collect());
     let [events, sets, timers] = [events, sets, timers]
-        .map(|all| all.as_ref().map(|all| all.iter().map(|it| (None, it)).collect()));
+        .map(|all| all.as_ref().map(|all| all.iter().map(|value| (None, value)).collect()));
     [sends, events, sets, timers]
 }
 
@@ -322,7 +322,7 @@ fn diff_unordered(
     let path = |to: Option<NodeId>| to.map_or(part.to_string(), |to| format!("{part}[{to}]"));
     let one_sided = |to, system: Option<&Json>, model: Option<&Json>| {
         let [system, model] =
-            [system, model].map(|it| it.map_or("nothing".to_string(), abbreviate));
+            [system, model].map(|value| value.map_or("nothing".to_string(), abbreviate));
         Difference {
             field: format!("one of {}", path(to)),
             system,
@@ -333,12 +333,12 @@ fn diff_unordered(
     };
     let mut diffs = Vec::new();
     for (to, value) in extra {
-        let is_similar = |(other, it): &ListItem<'_>| {
-            *other == to && normalize(kind(it)) == normalize(kind(value))
+        let is_similar = |(other, expected): &ListItem<'_>| {
+            *other == to && normalize(kind(expected)) == normalize(kind(value))
         };
-        let similar = missing.iter().enumerate().filter(|(_, it)| is_similar(it));
+        let similar = missing.iter().enumerate().filter(|(_, item)| is_similar(item));
         let similar =
-            similar.map(|(index, (_, it))| (index, names.differences(value, it, &path(to))));
+            similar.map(|(index, (_, expected))| (index, names.differences(value, expected, &path(to))));
         match similar.min_by_key(|(_, differences)| differences.len()) {
             Some((index, differences)) => {
                 missing.remove(index);

@@ -100,8 +100,8 @@ impl Test {
             scenario: scenario.name.clone(),
             nodes: scenario.nodes,
             protocol: protocol
-                .and_then(|it| serde_json::from_str(&it))
-                .map_err(|it| it.to_string())?,
+                .and_then(|text| serde_json::from_str(&text))
+                .map_err(|error| error.to_string())?,
             steps: exchanges(
                 scenario,
                 run,
@@ -117,7 +117,7 @@ impl Test {
         let text = |value: serde_json::Result<String>| value.expect("JSON can be written as JSON");
         let head = text(serde_json::to_string(&Test { steps: Vec::new(), ..self.clone() }));
         let steps: Vec<String> =
-            self.steps.iter().map(|it| text(serde_json::to_string(it))).collect();
+            self.steps.iter().map(|step| text(serde_json::to_string(step))).collect();
         format!("{}\n  {}\n]}}\n", head.trim_end_matches("]}"), steps.join(",\n  "))
     }
 
@@ -145,7 +145,7 @@ impl Test {
         let nodes = test.steps.iter().flat_map(|step| {
             let sender =
                 if let Stimulus::Receive { from, .. } = step.feed { Some(from) } else { None };
-            let receivers = step.expect.sends.iter().flatten().map(|it| it.to);
+            let receivers = step.expect.sends.iter().flatten().map(|sent| sent.to);
             [step.node].into_iter().chain(sender).chain(receivers)
         });
         if test.nodes > usize::from(u8::MAX) + 1 {
@@ -202,7 +202,7 @@ impl Suite {
         let is_test =
             |path: &&PathBuf| read(path).is_ok_and(|text| text.contains(&format!("\"{FORMAT}\"")));
         let owned: Vec<PathBuf> =
-            old.iter().filter(is_test).flat_map(|it| [it.clone(), run_of(it)]).collect();
+            old.iter().filter(is_test).flat_map(|path| [path.clone(), run_of(path)]).collect();
         if let Some(other) = old.iter().chain(&old_runs).find(|path| !owned.contains(path)) {
             let reason =
                 "it is not part of an earlier suite and could be overwritten; name another \
@@ -211,7 +211,7 @@ impl Suite {
             return Err(FileError::Unknown { place: other.display().to_string(), why: reason });
         }
         let is_kept = |path: &PathBuf| {
-            self.tests.iter().any(|test| path.file_stem().is_some_and(|it| *it == *test.name))
+            self.tests.iter().any(|test| path.file_stem().is_some_and(|stem| *stem == *test.name))
         };
         for path in owned.into_iter().filter(|path| path.exists() && !is_kept(path)) {
             std::fs::remove_file(&path).map_err(|source| FileError::Unwritable { path, source })?;

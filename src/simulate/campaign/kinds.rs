@@ -91,14 +91,14 @@ pub(crate) fn kind_of(reason: &str, scenario: &AnyScenario) -> String {
     let is_separator = |ch: char| !ch.is_alphanumeric() && ch != '_';
     let names: Vec<String> = scenario.node_ids().map(|node| scenario.node_name(node)).collect();
     let is_node =
-        |word: &str| NodeId::parse_exact(word).is_some() || names.iter().any(|it| it == word);
+        |word: &str| NodeId::parse_exact(word).is_some() || names.iter().any(|name| name == word);
     let (mut kind, mut depth) = (String::new(), 0_u32);
     // Whether a run that does not recover starts by losing messages is incidental.
     for part in without_recovery_prefix(reason).split_inclusive(is_separator) {
         let word = part.trim_end_matches(is_separator);
         if depth == 0 {
             let word = if !word.is_empty() && is_node(word) { "#" } else { word };
-            for ch in word.chars().map(|it| if it.is_ascii_digit() { '#' } else { it }) {
+            for ch in word.chars().map(|ch| if ch.is_ascii_digit() { '#' } else { ch }) {
                 if ch != '#' || !kind.ends_with('#') {
                     kind.push(ch);
                 }

@@ -245,9 +245,9 @@ pub(in crate::simulate) fn simulate(
     };
     let stopped = stopped.or_else(|| totals.run_batches(&runner, &mut kinds, on_round, observer));
     let failed =
-        failures.iter().map(|it| Entry { seed: it.seed, run: it.run, plan: it.plan.clone() });
+        failures.iter().map(|failure| Entry { seed: failure.seed, run: failure.run, plan: failure.plan.clone() });
     let guided =
-        campaign.guided.as_ref().map(|it| it.report(totals.results.runs, failed.chain(last)));
+        campaign.guided.as_ref().map(|guidance| guidance.report(totals.results.runs, failed.chain(last)));
     let mut simulation = totals.finish(scenario, campaign, failures, &kinds, stopped);
     if runner.lacks_paced {
         let note = "the campaign began without paced runs, and continues without them";
@@ -405,11 +405,11 @@ impl CampaignTotals {
             omitted.push(omission);
         } else if results.recovery_undecided > 0 {
             let is_constrained = results.at_boundary > 0;
-            let recovers = scenario.invariants.iter().filter(|it| {
-                it.kind() == InvariantKind::Recovers
-                    || it.kind() == InvariantKind::Converges && (is_constrained || unchecked > 0)
+            let recovers = scenario.invariants.iter().filter(|invariant| {
+                invariant.kind() == InvariantKind::Recovers
+                    || invariant.kind() == InvariantKind::Converges && (is_constrained || unchecked > 0)
             });
-            let invariant = recovers.map(|it| it.name).collect::<Vec<_>>().join("` or `");
+            let invariant = recovers.map(|invariant| invariant.name).collect::<Vec<_>>().join("` or `");
             let mut why = format!(
                 "after {}, a sampled schedule had not recovered at its limit (RecoveryConfig::timeouts for \
                  each node); if terms or counters grow for ever, name them in Protocol::terms_in_state",

@@ -90,7 +90,7 @@ impl Plan {
             }
             _ => fault.is_empty_partition(nodes).then(|| format!("\"{fault}\" cuts no link")),
         });
-        let is_ignored = self.network.as_ref().is_some_and(|it| it.ignores_duplication());
+        let is_ignored = self.network.as_ref().is_some_and(|network| network.ignores_duplication());
         fault.or_else(|| is_ignored.then(|| "a link with `fifo` duplicates nothing".to_string()))
     }
 }

@@ -105,14 +105,14 @@ impl Json {
                 let digits = i128::from_str_radix(number.as_str(), number.radix());
                 self.put(
                     line,
-                    &digits.map_or_else(|_| quoted(number.as_str()), |it| it.to_string()),
+                    &digits.map_or_else(|_| quoted(number.as_str()), |value| value.to_string()),
                 );
             }
             DeValue::Float(number) => {
                 let finite = number.as_str().parse().ok().and_then(Number::from_f64);
                 self.put(
                     line,
-                    &finite.map_or_else(|| quoted(number.as_str()), |it| it.to_string()),
+                    &finite.map_or_else(|| quoted(number.as_str()), |value| value.to_string()),
                 );
             }
             DeValue::Datetime(date) => self.put(line, &quoted(&date.to_string())),

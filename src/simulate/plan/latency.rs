@@ -285,7 +285,7 @@ mod tests {
             let samples = samples(latency, 200_000);
             let found = samples.iter().sum::<u64>() / 200_000;
             assert!(found.abs_diff(mean) * 100 <= mean, "{latency}: mean {found}, not {mean}");
-            let tail = samples.iter().filter(|it| **it > threshold).count() as i64 / 200;
+            let tail = samples.iter().filter(|sample| **sample > threshold).count() as i64 / 200;
             assert!(
                 (tail - permille).abs() <= 2,
                 "{latency}: {tail} past {threshold}, not {permille}"

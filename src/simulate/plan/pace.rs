@@ -156,7 +156,7 @@ impl Pace<'_> {
         let mut faults = strategy.sample_pattern(stream, kind, at, duration);
         // Later steps supply the repetitions of a pattern.
         faults
-            .retain(|it| it.at == at && !it.fault.is_empty_partition(usize::from(strategy.nodes)));
+            .retain(|timed| timed.at == at && !timed.fault.is_empty_partition(usize::from(strategy.nodes)));
         // A few faults keep their random node, so that an idle one can fail too.
         if let [single] = &mut faults[..]
             && below(stream, 16) > 0
