@@ -13,9 +13,19 @@ const TRACE_WIDTH: usize = 100;
 /// A tuple of up to this many columns is shown whole if a part of it changes.
 const MAX_TUPLE_WIDTH: usize = 30;
 
+/// Separates the old value from the new one in a change.
+pub(crate) const ARROW: &str = " → ";
+/// The path of a change to a whole value.
+pub(crate) const WHOLE_STATE: &str = "state";
+
+/// Splits a change such as `term: 1 → 2` into its path and its difference.
+pub(crate) fn split_change(line: &str) -> Option<(&str, &str)> {
+    line.split_once(": ")
+}
+
 /// Returns the differences between two values, one per line.
 pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
-    ParsedDebug::of(one).changes_within(&ParsedDebug::of(other), REASON_WIDTH)
+    ParsedDebug::new(one).changes_within(&ParsedDebug::new(other), REASON_WIDTH)
 }
 
 /// The `Debug` output of a value, parsed once for all comparisons.
@@ -31,11 +41,13 @@ pub(super) struct ParseCache(Mutex<VecDeque<Arc<ParsedDebug>>>);
 impl ParseCache {
     const CAPACITY: usize = 128;
 
-    pub(super) fn of(&self, value: &impl Debug) -> Arc<ParsedDebug> {
+    pub(super) fn parse(&self, value: &impl Debug) -> Arc<ParsedDebug> {
         let text = format!("{value:?}");
         let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let cached =
-            recent.iter().position(|parsed| parsed.text == text).and_then(|index| recent.remove(index));
+        let cached = recent
+            .iter()
+            .position(|parsed| parsed.text == text)
+            .and_then(|index| recent.remove(index));
         let parsed = cached.unwrap_or_else(|| {
             Arc::new(ParsedDebug { shape: Shape::parse_simplified(&text), text })
         });
@@ -46,7 +58,7 @@ impl ParseCache {
 }
 
 impl ParsedDebug {
-    pub(super) fn of(value: &impl Debug) -> Self {
+    pub(super) fn new(value: &impl Debug) -> Self {
         let text = format!("{value:?}");
         ParsedDebug { shape: Shape::parse_simplified(&text), text }
     }
@@ -65,7 +77,7 @@ impl ParsedDebug {
         if diff.lines.is_empty() {
             // The texts differ only in something that parsing discards, such as spaces.
             let (before, after) = (folded(&self.text, width), folded(&after.text, width));
-            record("", &format!("{before} → {after}"), &mut diff);
+            record("", &format!("{before}{ARROW}{after}"), &mut diff);
         }
         diff.lines
     }
@@ -189,7 +201,7 @@ fn format_diff(
 }
 
 fn format_replacement(before: &Shape, after: &Shape, width: usize) -> String {
-    format!("{} → {}", before.folded(width), after.folded(width))
+    format!("{}{ARROW}{}", before.folded(width), after.folded(width))
 }
 
 fn field_path(path: &str, field: &str) -> String {
@@ -197,7 +209,7 @@ fn field_path(path: &str, field: &str) -> String {
 }
 
 fn record(path: &str, change: &str, diff: &mut Changes) {
-    let path = if path.is_empty() { "state" } else { path };
+    let path = if path.is_empty() { WHOLE_STATE } else { path };
     diff.lines.push(format!("{path}: {change}"));
 }
 

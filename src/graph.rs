@@ -179,7 +179,12 @@ mod tests {
             let targets = |vertex, n| EDGES[vertex as usize][n..].iter().copied().map(Some);
             let mut found = Vec::new();
             tarjan
-                .search(root, targets, || Ok::<_, ()>(()), |component| found.push(component.to_vec()))
+                .search(
+                    root,
+                    targets,
+                    || Ok::<_, ()>(()),
+                    |component| found.push(component.to_vec()),
+                )
                 .map(|()| found)
         };
         let mut tarjan = Tarjan::new(5, |_| true);

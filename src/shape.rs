@@ -89,7 +89,8 @@ impl Shape {
         match self {
             Shape::Atom(_) => self.clone(),
             Shape::Struct { name, fields } => {
-                let fields = fields.iter().map(|(field, value)| (field.clone(), value.abridged(max)));
+                let fields =
+                    fields.iter().map(|(field, value)| (field.clone(), value.abridged(max)));
                 Shape::Struct { name: name.clone(), fields: fields.collect() }
             }
             Shape::Tuple { name, items } => Shape::Tuple { name: name.clone(), items: all(items) },

@@ -2,11 +2,8 @@
 
 /// Quotes `text` as one shell word, if necessary: `'my file.json'`.
 pub fn word(text: &str) -> String {
-    let plain = |envelope: char| {
-        envelope.is_alphanumeric()
-            || "-_.,:+@".contains(envelope)
-            || std::path::is_separator(envelope)
-    };
+    let plain =
+        |ch: char| ch.is_alphanumeric() || "-_.,:+@".contains(ch) || std::path::is_separator(ch);
     if !text.is_empty() && text.chars().all(plain) {
         text.to_string()
     } else {

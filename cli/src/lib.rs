@@ -148,11 +148,7 @@ mod tests {
             let args = ["toy"].into_iter().chain(line.split(' '));
             let code = run_with_args("toy", "1", &Catalog::new(), args, &mut out, &mut err);
             let err = String::from_utf8_lossy(&err);
-            assert_eq!(
-                err.contains(&format!("the feature `{feature}`")),
-                !enabled,
-                "{line}: {err}"
-            );
+            assert_eq!(err.contains(&format!("`{feature}`")), !enabled, "{line}: {err}");
             assert!(enabled || code == 2, "{line}");
         }
     }

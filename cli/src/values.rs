@@ -98,7 +98,7 @@ mod tests {
             assert_eq!(long_duration(text), Ok(Duration::from_secs(seconds)), "{text}");
         }
         for text in ["", "10", "0s", "500ms", "1.5h", "d", "-1d", "99999999999999d"] {
-            assert!(long_duration(text).is_err_and(|error| error.contains("or 30d")), "{text}");
+            pin_case(text, &long_duration(text).unwrap_err());
         }
     }
 

@@ -124,8 +124,8 @@ impl Response {
     fn from_model(protocol: &AnyProtocol, node: &AnyNode, out: &AnyOutbox) -> Response {
         let saved = |role, value| fields::serialized(protocol, role, value);
         let sends = out.sends.iter();
-        let sends =
-            sends.map(|(to, message)| Outgoing { to: *to, message: saved(ValueRole::Message, message) });
+        let sends = sends
+            .map(|(to, message)| Outgoing { to: *to, message: saved(ValueRole::Message, message) });
         let running = node.timers.iter().map(|(timer, _)| timer);
         let set = running.clone().filter(|timer| out.timers.iter().any(|(set, _)| set == *timer));
         Response {
@@ -151,7 +151,8 @@ impl Response {
             lifecycle => format!(r#""life":"{lifecycle}""#),
         };
         let clock = clock.map_or(String::new(), |clock| format!(r#","clock":{clock}"#));
-        let state = self.state.as_ref().map_or(String::new(), |state| format!(r#","state":{state}"#));
+        let state =
+            self.state.as_ref().map_or(String::new(), |state| format!(r#","state":{state}"#));
         let mut lines = format!("{{\"node\":\"{node}\",{cause}{clock}{state}}}\n");
         for Outgoing { to, message } in self.sends.iter().flatten() {
             let _ = writeln!(lines, r#"{{"node":"{node}","send":{message},"to":"{to}"}}"#);

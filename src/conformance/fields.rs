@@ -248,6 +248,9 @@ pub(super) fn abbreviate(value: &Json) -> String {
     folded(&value.to_string(), MAX_WIDTH)
 }
 
+/// The [`Difference::field`] of a value that differs as a whole.
+pub(super) const WHOLE_VALUE: &str = "the value";
+
 /// A field in which a system and its model differ.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[non_exhaustive]
@@ -297,7 +300,8 @@ impl NodeNames {
         let Json::Object(fields) = value else {
             return value.as_str().filter(|word| same_word(name, word)).map(|_| &Json::Null);
         };
-        let own = fields.iter().find(|(expected, _)| self.same(name, expected)).map(|(_, field)| field);
+        let own =
+            fields.iter().find(|(expected, _)| self.same(name, expected)).map(|(_, field)| field);
         own.or_else(|| self.field(split_wrapper(value)?.1, name))
     }
 
@@ -367,7 +371,7 @@ impl NodeNames {
             return Vec::new();
         }
         let difference = |field: &str, actual: &Json, model: Option<String>, fields| Difference {
-            field: if field.is_empty() { "the value".to_string() } else { field.to_string() },
+            field: if field.is_empty() { WHOLE_VALUE.to_string() } else { field.to_string() },
             system: abbreviate(actual),
             model,
             fields,

@@ -37,7 +37,9 @@ impl Pairing {
         visited: &mut Vec<usize>,
     ) -> bool {
         let mut values = (self.last_matched..self.line_of.len()).chain(0..self.last_matched);
-        let free = values.clone().find(|&value| self.is_free(value) && wanted(value) && matches(line, value));
+        let free = values
+            .clone()
+            .find(|&value| self.is_free(value) && wanted(value) && matches(line, value));
         self.last_matched = free.unwrap_or(self.last_matched);
         let found = free.or_else(|| {
             values.find(|&value| match self.line_of[value] {
@@ -61,17 +63,22 @@ impl Pairing {
         let mut next = 0;
         let values = 0..self.line_of.len();
         while let Some(current) = all.get(next).cloned() {
-            let pairs = || values.clone().filter_map(|value| Some((value, current.line_of[value]?)));
-            let is_open =
-                |value: &usize| current.is_free(*value) && pairs().any(|(_, line)| matches(line, *value));
-            for (free, (value, line)) in
-                values.clone().filter(is_open).flat_map(|value| pairs().map(move |pair| (value, pair)))
+            let pairs =
+                || values.clone().filter_map(|value| Some((value, current.line_of[value]?)));
+            let is_open = |value: &usize| {
+                current.is_free(*value) && pairs().any(|(_, line)| matches(line, *value))
+            };
+            for (free, (value, line)) in values
+                .clone()
+                .filter(is_open)
+                .flat_map(|value| pairs().map(move |pair| (value, pair)))
             {
                 let mut other = current.clone();
                 other.line_of[value] = None;
                 let is_matched = other.add(line, matches, &|value| value == free);
-                let is_same =
-                    |known: &Pairing| values.clone().all(|at| known.is_free(at) == other.is_free(at));
+                let is_same = |known: &Pairing| {
+                    values.clone().all(|at| known.is_free(at) == other.is_free(at))
+                };
                 if is_matched && !all.iter().any(is_same) {
                     all.push(other);
                 }
@@ -106,7 +113,8 @@ mod tests {
         let matches = |line: usize, value: usize| value < [4, 2][line];
         let mut pairing = Pairing::new(5);
         assert!((0..2).all(|line| pairing.add(line, &matches, &|_| true)));
-        let taken = |pairing: &Pairing| (0..5).filter(|value| !pairing.is_free(*value)).collect::<Vec<_>>();
+        let taken =
+            |pairing: &Pairing| (0..5).filter(|value| !pairing.is_free(*value)).collect::<Vec<_>>();
         let mut all: Vec<_> = pairing.alternatives(&matches, 64).iter().map(taken).collect();
         all.sort();
         assert_eq!(all, [[0, 1], [0, 2], [0, 3], [1, 2], [1, 3]]);

@@ -3,7 +3,7 @@
 
 use serde_json::Value as Json;
 
-use super::fields::{NodeNames, innermost, kind, normalize, scalar, split_wrapper};
+use super::fields::{NodeNames, WHOLE_VALUE, innermost, kind, normalize, scalar, split_wrapper};
 use crate::protocol::NodeId;
 
 /// How the type of a logged value differs from the model's. Each text says what was expected.
@@ -68,11 +68,12 @@ impl TypeMismatch {
     pub(super) fn expected(self, field: &str, printed: &str) -> Option<&'static str> {
         let label = format!(" {}: ", field.rsplit('.').next().unwrap_or(field));
         let values: Vec<&str> = printed.split(&label).skip(1).collect();
-        let all = |holds: fn(&str) -> bool| !values.is_empty() && values.iter().all(|value| holds(value));
+        let all =
+            |holds: fn(&str) -> bool| !values.is_empty() && values.iter().all(|value| holds(value));
         match self {
             TypeMismatch::Always(description) => Some(description),
             TypeMismatch::UnlessOptional(description) => {
-                let is_whole = ["state", "the value"].contains(&field);
+                let is_whole = ["state", WHOLE_VALUE].contains(&field);
                 (is_whole || all(|value| !is_option(value))).then_some(description)
             }
             TypeMismatch::IfVariant => all(is_variant).then_some("the name of a variant"),

@@ -412,8 +412,9 @@ impl<P: Protocol> Counterexample<P> {
     /// written by releases that always assumed it.
     fn with_recorded_loss<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
         let mut scenario = Cow::Borrowed(scenario);
-        let is_own =
-            |invariant: &Invariant<P>| invariant.name == self.invariant && invariant.kind() == InvariantKind::Recovers;
+        let is_own = |invariant: &Invariant<P>| {
+            invariant.name == self.invariant && invariant.kind() == InvariantKind::Recovers
+        };
         if self.kind() != Some(ViolationKind::Recovery { loss: false })
             && let Some(index) = scenario.invariants.iter().position(is_own)
             && let Scope::Recovers(rules, _) = &mut scenario.to_mut().invariants[index].scope
@@ -533,6 +534,15 @@ impl<P: Protocol> Counterexample<P> {
         steps == self.length()
             && (matches_recorded(&violation.reason, &self.reason)
                 || is_impure(&self.invariant) && is_impure(&violation.invariant))
+    }
+
+    /// Returns whether a violation after `steps` steps is the recorded one, however it is worded.
+    pub(crate) fn is_same_violation(&self, steps: usize, violation: &Violation) -> bool {
+        // A refinement can fail in safety or in fairness. Other invariants have one kind.
+        let is_unfair = |kind| kind == Some(ViolationKind::Fairness);
+        steps == self.length()
+            && violation.invariant == self.invariant
+            && is_unfair(ViolationKind::of(&violation.reason)) == is_unfair(self.kind())
     }
 
     /// Renders the trace. For a run, only the end is shown in full.

@@ -1,8 +1,9 @@
 //! Short captions for the SVG diagram. `Vote { term: 1, granted: true }` becomes a badge with a 1
 //! and the text "Vote granted".
 
+use crate::changes::{ARROW, WHOLE_STATE, split_change};
 use crate::explain::highlights::Highlights;
-use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
+use crate::explain::rendered::{CLOCK, RenderedStep, RenderedTrace, StepKind, TIMERS};
 use crate::shape::{Shape, folded};
 
 /// The maximum length of an event as a step's effect. A longer one is shown by its name alone.
@@ -231,14 +232,14 @@ impl Captioner<'_> {
         let is_plain = |key: &str| {
             let Highlights { epochs, roles, .. } = self.highlights;
             let known =
-                ["timers", "clock"].iter().chain(*epochs).chain(*roles).any(|name| *name == key);
+                [TIMERS, CLOCK].iter().chain(*epochs).chain(*roles).any(|name| *name == key);
             !known && key.chars().all(|ch| ch.is_alphanumeric() || ch == '_')
         };
-        let change = step.changes.iter().filter_map(|line| line.split_once(": "));
+        let change = step.changes.iter().filter_map(|line| split_change(line));
         let change = change.into_iter().find(|(key, _)| is_plain(key));
         change.map_or(String::new(), |(key, diff)| {
-            let new = diff.rsplit(" → ").next().unwrap_or(diff);
-            let key = if step.kind == StepKind::Start || key == "state" { "" } else { key };
+            let new = diff.rsplit(ARROW).next().unwrap_or(diff);
+            let key = if step.kind == StepKind::Start || key == WHOLE_STATE { "" } else { key };
             match new {
                 "true" => spaced(key),
                 "false" => format!("not {}", spaced(key)),
@@ -254,8 +255,8 @@ impl Captioner<'_> {
 
 /// Splits a change such as `term: 1 → 2` into its key, old value and new value.
 fn parse_change(line: &str) -> Option<(&str, &str, &str)> {
-    let (key, diff) = line.split_once(": ")?;
-    let (old, new) = diff.split_once(" → ")?;
+    let (key, diff) = split_change(line)?;
+    let (old, new) = diff.split_once(ARROW)?;
     Some((key, old, new))
 }
 

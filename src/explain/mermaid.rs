@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
+use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::wrap;
 use crate::shape::{folded, shortened};
 
@@ -76,6 +76,7 @@ impl RenderedTrace {
             (Some(arrow), Some(from)) => {
                 let label = join_lines(wrap(&format!("{number}. {subject}"), MESSAGE_WIDTH));
                 signals.push(format!("n{from}{arrow}n{node}: {label}"));
+                notes.splice(..0, step.choices().map(|choices| format!("{CHOOSING} {choices}")));
             }
             _ => notes.insert(0, format!("{number}. {}", folded(&self.label_of(step), MAX_CHARS))),
         }

@@ -2,10 +2,21 @@
 
 use serde::Serialize;
 
+use crate::changes::split_change;
 use crate::protocol::NodeId;
 use crate::simulate::StallKind;
 use crate::system::causality::CausalStep;
+use crate::system::untyped::AnyScenario;
 use crate::words::pluralize;
+
+// `RenderedStep` is exhaustive and holds only text, so the renderer and the diagrams share markers.
+
+/// Introduces the choices at the end of a label, in parentheses.
+pub(crate) const CHOOSING: &str = "choosing";
+/// The path of a change to a node's timers.
+pub(super) const TIMERS: &str = "timers";
+/// The path of a change to a node's clock.
+pub(super) const CLOCK: &str = "clock";
 
 /// A rendered trace: what each step did, and how the trace ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -73,6 +84,17 @@ pub struct RenderedStep {
 }
 
 impl RenderedStep {
+    /// Returns a description of the choices that the step made, if its label has one.
+    pub fn choices(&self) -> Option<&str> {
+        let (_, after_subject) = self.label.split_once(&self.subject)?;
+        after_subject.split_once(&format!(" ({CHOOSING} "))?.1.strip_suffix(')')
+    }
+
+    /// Returns whether the step set or cancelled a timer.
+    pub fn changes_timers(&self) -> bool {
+        self.changes.iter().any(|line| matches!(split_change(line), Some((TIMERS, _))))
+    }
+
     /// Returns the facts that determine the step's causes, as far as they are rendered.
     pub(crate) fn causality(&self) -> CausalStep {
         let emits = !self.events.is_empty();
@@ -170,6 +192,23 @@ pub enum Ending {
 }
 
 impl RenderedTrace {
+    /// Returns a trace of `scenario` without steps.
+    pub(crate) fn empty(scenario: &AnyScenario, ending: Ending) -> RenderedTrace {
+        RenderedTrace {
+            model: scenario.model.clone(),
+            scenario: scenario.name.clone(),
+            bug: scenario.bug.clone(),
+            nodes: scenario.node_ids().map(|node| scenario.node_name(node)).collect(),
+            prefix: None,
+            left_out: 0,
+            down: Vec::new(),
+            greetings: vec![Vec::new(); scenario.nodes],
+            steps: Vec::new(),
+            remarks: Vec::new(),
+            ending,
+        }
+    }
+
     /// Returns one line per step, with what it changed, sent and emitted: `  3  n1: deliver
     /// RequestVote { term: 1 } from n0 — term: 0 → 1; sends Vote to n0`.
     pub fn steps_in_words(&self) -> Vec<String> {

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::changes::{ParseCache, ParsedDebug};
+use crate::changes::{ARROW, ParseCache, ParsedDebug, WHOLE_STATE};
 use crate::explain::liveness::Unrecovered;
-use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind, at_node};
+use crate::explain::rendered::{
+    CHOOSING, CLOCK, Ending, RenderedStep, RenderedTrace, Sent, StepKind, TIMERS, at_node,
+};
 use crate::protocol::{Links, NodeId, Protocol, Shared};
 use crate::shape::{Shape, simplified_debug};
 use crate::system::replay::{replay, try_step, without_monitors};
@@ -93,9 +95,10 @@ fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> Ending {
 /// Describes a step, or a node's start if `starts`, using the scenario's node names.
 pub(super) fn describe_step(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> String {
     let what = if starts {
-        format!("{START}, choosing {:?}", step.choices)
+        format!("{START}, {CHOOSING} {:?}", step.choices)
     } else {
-        label(scenario, step, &subject(scenario, None, &step.act), None)
+        let (kind, subject) = subject(scenario, None, &step.act);
+        label(scenario, step, kind, &subject, None)
     };
     at_node(&scenario.node_name(step.node), &what)
 }
@@ -119,7 +122,8 @@ fn displayed_act(scenario: &AnyScenario, act: &AnyAct) -> AnyAct {
 fn label(
     scenario: &AnyScenario,
     step: &AnyStep,
-    (kind, subject): &(StepKind, String),
+    kind: StepKind,
+    subject: &str,
     choices: Option<String>,
 ) -> String {
     let name = |node: &NodeId| scenario.node_name(*node);
@@ -127,7 +131,7 @@ fn label(
         AnyAct::Deliver { from, .. } => format!("deliver {subject} from {}", name(from)),
         AnyAct::Drop { from, .. } => format!("drop {subject} from {}", name(from)),
         AnyAct::Duplicate { from, .. } => format!("duplicate {subject} from {}", name(from)),
-        AnyAct::Timeout(_) if *kind == StepKind::Action => subject.to_string(),
+        AnyAct::Timeout(_) if kind == StepKind::Action => subject.to_string(),
         AnyAct::Timeout(_) => format!("timeout {subject}"),
         AnyAct::Input { client, .. } => format!("input {subject} of {client}"),
         act @ (AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped) => act.to_string(),
@@ -135,8 +139,8 @@ fn label(
     match choices {
         _ if step.choices.is_empty() => act,
         Some(text) if text.is_empty() => act,
-        Some(text) => format!("{act} (choosing {text})"),
-        None => format!("{act} (choosing {:?})", step.choices),
+        Some(text) => format!("{act} ({CHOOSING} {text})"),
+        None => format!("{act} ({CHOOSING} {:?})", step.choices),
     }
 }
 
@@ -208,7 +212,7 @@ impl<'a> Renderer<'a> {
                 sent_at: None,
                 sends: Vec::new(),
                 events: Vec::new(),
-                changes: state.map(|state| format!("state: {state}")).into_iter().collect(),
+                changes: state.map(|state| format!("{WHOLE_STATE}: {state}")).into_iter().collect(),
                 up: true,
             });
         }
@@ -254,20 +258,8 @@ impl<'a> Renderer<'a> {
     }
 
     fn finish(self, ending: Ending) -> RenderedTrace {
-        let scenario = self.scenario;
-        RenderedTrace {
-            model: scenario.model.clone(),
-            scenario: scenario.name.clone(),
-            bug: scenario.bug.clone(),
-            nodes: scenario.node_ids().map(|node| scenario.node_name(node)).collect(),
-            prefix: None,
-            left_out: 0,
-            down: self.down,
-            greetings: self.initial_sends,
-            steps: self.steps,
-            remarks: self.remarks,
-            ending,
-        }
+        let Renderer { scenario, down, initial_sends: greetings, steps, remarks, .. } = self;
+        RenderedTrace { down, greetings, steps, remarks, ..RenderedTrace::empty(scenario, ending) }
     }
 
     /// Returns the sender, receiver and content of each message in flight.
@@ -286,7 +278,7 @@ impl<'a> Renderer<'a> {
             return Err(format!("the cluster has no {}", step.node));
         };
         let number = self.steps.len() + 1;
-        let described = subject(self.scenario, Some(&before), &step.act);
+        let (kind, subject) = subject(self.scenario, Some(&before), &step.act);
         let fired = match &step.act {
             AnyAct::Timeout(timer) => Some(timer),
             _ => None,
@@ -300,9 +292,9 @@ impl<'a> Renderer<'a> {
         let mut rendered = RenderedStep {
             number,
             node: at,
-            kind: described.0,
-            label: label(self.scenario, step, &described, choices),
-            subject: described.1,
+            kind,
+            label: label(self.scenario, step, kind, &subject, choices),
+            subject,
             client: None,
             from: None,
             sent_at: None,
@@ -416,7 +408,7 @@ fn node_changes(
     if let (Some(old), Some(new)) = (before.clock, after.clock)
         && old != new
     {
-        found.push(format!("clock: {old} → {new}"));
+        found.push(format!("{CLOCK}: {old}{ARROW}{new}"));
     }
     let set: Vec<String> = names(scenario, after, |timer| {
         !before.has_set(timer) && action(scenario, Some(after), timer).is_none()
@@ -429,13 +421,13 @@ fn node_changes(
     let parts: Vec<String> =
         parts.map(|(sign, names)| format!("{sign} [{}]", names.join(", "))).collect();
     if !parts.is_empty() {
-        found.push(format!("timers: {}", parts.join(" ")));
+        found.push(format!("{TIMERS}: {}", parts.join(" ")));
     }
     found
 }
 
 fn printout(cache: Option<&ParseCache>, state: &impl std::fmt::Debug) -> Arc<ParsedDebug> {
-    cache.map_or_else(|| Arc::new(ParsedDebug::of(state)), |cache| cache.of(state))
+    cache.map_or_else(|| Arc::new(ParsedDebug::new(state)), |cache| cache.parse(state))
 }
 
 /// Returns the printed names of the node's timers that satisfy `predicate`, in order.
@@ -454,11 +446,10 @@ mod tests {
     use crate::explain::render;
     use crate::explain::toy::{Input, Message, Timer, scenario, step, two_leaders};
     use crate::explore::{Limits, explore};
-    use crate::golden::pin_lines;
+    use crate::golden::{pin, pin_lines};
     use crate::observer::NoObserver;
     use crate::scenario::Clocks;
     use crate::scenario::budget::Faults;
-    use crate::scenario::invariant::NO_PANIC;
 
     #[test]
     fn only_standalone_node_ids_are_renamed() {
@@ -539,21 +530,11 @@ mod tests {
         let panics = [step(1, Act::Input { client, input: Input::Panic }), step(1, Act::Tick)];
         let trace = render(&scenario(3), &panics, None);
         assert_eq!(trace.steps.len(), 1);
-        assert!(
-            matches!(&trace.ending, Ending::Breaks { step: 1, invariant, reason, .. }
-                if invariant == NO_PANIC && reason.contains("asked to")),
-            "{:?}",
-            trace.ending
-        );
+        pin(&format!("{:?}", trace.ending));
 
         let impossible = [step(1, Act::Timeout(Timer::Election)), step(2, Act::Restart)];
         let trace = render(&scenario(3), &impossible, None);
-        assert!(
-            matches!(&trace.ending, Ending::WentAnotherWay { at: 2, step, why, enabled }
-                if step == "n2: restart" && why == "n2 is up" && !enabled.is_empty()),
-            "{:?}",
-            trace.ending
-        );
+        pin(&format!("{:?}", trace.ending));
 
         assert_eq!(render(&scenario(3), &[], None).ending, Ending::RanToEnd);
     }
@@ -572,7 +553,7 @@ mod tests {
             .after("an election has begun", trace[..1].to_vec());
         let rendered = render(&named, &trace, None);
         assert_eq!(rendered.prefix, Some((1, "an election has begun".to_string())));
-        assert_eq!(rendered.steps[1].label, "deliver Ping from copenhagen");
+        pin(&rendered.steps[1].label);
         assert_eq!(render(&named, &trace[1..], None).prefix, None);
     }
 }

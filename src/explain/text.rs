@@ -1,6 +1,7 @@
 //! The space-time diagram as text: one column per node, time downward, and notes on the right.
 
-use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
+use crate::changes::split_change;
+use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, RenderedTrace, StepKind, TIMERS};
 use crate::shape::{folded, shortened};
 
 /// The page width. Only large clusters exceed it.
@@ -244,8 +245,8 @@ impl<'a> Page<'a> {
         }
     }
 
-    /// Returns the notes on a step: its full subject unless the label is `complete`, its changes and
-    /// its events.
+    /// Returns the notes on a step: its full subject unless the label is `complete`, its choices, its
+    /// changes and its events.
     fn notes_on(
         &self,
         rendered: &RenderedStep,
@@ -282,17 +283,18 @@ impl<'a> Page<'a> {
         if rendered.kind == StepKind::Duplicate {
             add("duplicated in flight", Style::Faint);
         }
-        if rendered.kind == StepKind::Crash
-            && let Some((_, kind)) = rendered.label.split_once("(choosing ")
-        {
-            add(kind.trim_end_matches(')'), Style::Fault);
+        match (rendered.kind, rendered.choices()) {
+            (StepKind::Crash, Some(kind)) => add(kind, Style::Fault),
+            (_, Some(choices)) => add(&format!("{CHOOSING} {choices}"), Style::Plain),
+            (_, None) => {}
         }
         for change in self.trace.changes_of(rendered) {
             // Cancelled and set timers get a line each, so that no line ends in a lone sign.
-            match change.split_once("] + [").filter(|_| change.starts_with("timers: − [")) {
+            let timers = split_change(&change).filter(|(path, _)| *path == TIMERS);
+            match timers.and_then(|(_, diff)| diff.split_once("] + [")) {
                 Some((cancelled, set)) => {
-                    add(&format!("{cancelled}]"), Style::Plain);
-                    add(&format!("timers: + [{set}"), Style::Plain);
+                    add(&format!("{TIMERS}: {cancelled}]"), Style::Plain);
+                    add(&format!("{TIMERS}: + [{set}"), Style::Plain);
                 }
                 None => add(&change, Style::Plain),
             }
@@ -452,6 +454,7 @@ mod tests {
     use super::*;
     use crate::explain::render;
     use crate::explain::toy::{golden, scenario, two_leaders};
+    use crate::golden::pin_lines;
 
     #[test]
     fn diagram_matches_golden_file() {
@@ -481,9 +484,7 @@ mod tests {
     fn node_names_are_consistent_across_formats() {
         // These names look like ids, so renaming twice would show.
         let trace = render(&scenario(3).names(&["n1", "n2", "n3"]), &two_leaders(), None);
-        let first = &trace.steps_in_words()[0];
-        assert!(first.contains("n1: timeout") && first.contains("Some(n1)"), "{first}");
-        assert!(trace.steps_in_words()[1].contains("n1: deliver Ping from n3"));
+        pin_lines(&trace.steps_in_words()[..2]);
         for text in [trace.to_text(), trace.steps_in_words().join("\n")] {
             assert!(!text.contains("n0") && text.contains("votes: [n1]"), "{text}");
         }
@@ -514,6 +515,19 @@ mod tests {
                 assert!(lines.iter().all(|line| line.chars().count() <= width), "{lines:?}");
                 let unspaced = |text: &str| text.replace(' ', "");
                 assert_eq!(unspaced(&lines.concat()), unspaced(text));
+            }
+        }
+    }
+
+    #[test]
+    fn diagrams_show_the_choices_of_every_kind_of_step() {
+        let plain = render(&scenario(3), &two_leaders(), None);
+        assert!(plain.steps.iter().any(|step| step.kind == StepKind::Restart));
+        for index in 0..plain.steps.len() {
+            let mut trace = plain.clone();
+            trace.steps[index].label += &format!(" ({CHOOSING} Lose(4))");
+            for diagram in [trace.to_text(), trace.to_mermaid(), trace.to_svg()] {
+                assert!(diagram.contains("Lose(4)"), "step {index}: {diagram}");
             }
         }
     }

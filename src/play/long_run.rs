@@ -121,9 +121,9 @@ impl Play {
         let start = self.start_after(&steps[..skipped]);
         let printouts = &self.cache.printouts;
         let nodes = self.unmonitored_after(&steps).world.nodes;
-        let full_cards = nodes
-            .iter()
-            .map(|node| Card::of_kind(&self.unmonitored, node, printouts.of(&node.state).shape.clone()));
+        let full_cards = nodes.iter().map(|node| {
+            Card::of_kind(&self.unmonitored, node, printouts.parse(&node.state).shape.clone())
+        });
         let position = PlayPosition {
             renderer: Renderer::at(&self.unmonitored, start.unmonitored.clone()).caching(printouts),
             state: start.state.clone(),

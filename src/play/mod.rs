@@ -406,7 +406,10 @@ impl Play {
             causes: causes(&causal_steps),
             proof: conflicts.collect(),
             nodes,
-            invariants: invariants.iter().map(|invariant| named(invariant.name, invariant.sentence)).collect(),
+            invariants: invariants
+                .iter()
+                .map(|invariant| named(invariant.name, invariant.sentence))
+                .collect(),
             once_calm: liveness.map(|invariant| invariant.name.to_string()).collect(),
             goals: goals.iter().map(|goal| named(goal.name, goal.sentence)).collect(),
             recorded: self.recorded_codes().to_vec(),
@@ -432,7 +435,8 @@ impl Play {
         let same = steps.iter().zip(&self.recorded).take_while(|(one, other)| one == other).count();
         // The notes say nothing about a path that diverges.
         let on_path = same == steps.len() || same == self.recorded.len();
-        let remarks = run.remarks.iter().map(|(after, remark)| (after - self.start_steps.len(), remark));
+        let remarks =
+            run.remarks.iter().map(|(after, remark)| (after - self.start_steps.len(), remark));
         let remarks = remarks.filter(|(after, _)| *after < same || *after == same && on_path);
         remarks.map(|(after, remark)| (after, remark.clone())).collect()
     }
@@ -762,7 +766,11 @@ impl<'a> PlayPosition<'a> {
 
     fn violations(&self, play: &Play) -> Vec<(String, String)> {
         let violations = self.state.violations(&play.scenario, None).into_iter();
-        violations.map(|violation| (violation.invariant, play.scenario.with_node_names(&violation.reason))).collect()
+        violations
+            .map(|violation| {
+                (violation.invariant, play.scenario.with_node_names(&violation.reason))
+            })
+            .collect()
     }
 }
 
@@ -836,7 +844,11 @@ mod tests {
         let crashes = of_kind(&second.menu.next, StepKind::Crash);
         assert_eq!(crashes.len(), 2);
         assert_eq!(crashes[0].beyond.as_deref(), Some("crashes ≤ 1"));
-        let blocked = second.menu.held.iter().map(|blocked| (blocked.node, blocked.from, blocked.why.as_str()));
+        let blocked = second
+            .menu
+            .held
+            .iter()
+            .map(|blocked| (blocked.node, blocked.from, blocked.why.as_str()));
         assert_eq!(Vec::from_iter(blocked), [(0, 2, "in flight, but n0 is down")]);
         let exceeded = play.look(&format!("{}.{}", second.way[0], crashes[0].code));
         assert_eq!(exceeded.steps.len(), 2, "it can be taken all the same");

@@ -72,7 +72,8 @@ pub(crate) fn simulated_facts(
 
 /// Returns a note if a timing assumption may be the cause of a stall.
 pub(crate) fn stall_note(scenario: &AnyScenario, simulated: &Simulation) -> Option<String> {
-    blocked_timers(scenario).filter(|_| simulated.failure.as_ref().is_some_and(|failure| failure.stalls))
+    blocked_timers(scenario)
+        .filter(|_| simulated.failure.as_ref().is_some_and(|failure| failure.stalls))
 }
 
 /// Returns a note if a timing assumption may hide what a timeout does after a permanent crash.

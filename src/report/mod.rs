@@ -481,26 +481,15 @@ impl CounterexampleReport {
     }
 }
 
-/// Returns a story that leaves out every step, without replaying the file.
+/// Returns a rendered trace that leaves out every step, without replaying the file.
 fn unrendered(scenario: &AnyScenario, file: &Counterexample) -> RenderedTrace {
-    RenderedTrace {
-        model: scenario.model.clone(),
-        scenario: scenario.name.clone(),
-        bug: scenario.bug.clone(),
-        nodes: scenario.node_ids().map(|node| scenario.node_name(node)).collect(),
-        prefix: None,
-        left_out: file.length(),
-        down: Vec::new(),
-        greetings: vec![Vec::new(); scenario.nodes],
-        steps: Vec::new(),
-        remarks: Vec::new(),
-        ending: Ending::Breaks {
-            step: 0,
-            invariant: file.invariant.clone(),
-            sentence: scenario.description_of(&file.invariant).unwrap_or_default().to_string(),
-            reason: scenario.with_node_names(&file.reason),
-        },
-    }
+    let ending = Ending::Breaks {
+        step: 0,
+        invariant: file.invariant.clone(),
+        sentence: scenario.description_of(&file.invariant).unwrap_or_default().to_string(),
+        reason: scenario.with_node_names(&file.reason),
+    };
+    RenderedTrace { left_out: file.length(), ..RenderedTrace::empty(scenario, ending) }
 }
 
 /// The result of shrinking.

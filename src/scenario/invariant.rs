@@ -1,10 +1,12 @@
 //! Invariants: the properties that must hold.
 
+use std::any::type_name;
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use splitbrain_invariants::{InvariantResult, violated};
 
+use crate::invariants::{Counter, LinearizableRequests};
 use crate::protocol::{Data, Embeds, Node, NodeId, Nodes, Panicked, Protocol, Shared, Span, World};
 use crate::scenario::monitor::{LiftedMonitor, Projection};
 use crate::scenario::recovery::RecoveryConfig;
@@ -304,7 +306,9 @@ impl<P: Protocol> Invariant<P> {
         project: impl Fn(&mut M, &Observed<'_, P>) -> InvariantResult + Clone + Send + Sync + 'static,
     ) -> Invariant<P> {
         let monitor = Projection { monitor, project };
-        let ignores_responses = std::any::type_name::<M>().contains("LinearizableRequests<");
+        // A monitor is any `Data`, so only the name of its type shows what it is made of.
+        let requests = type_name::<LinearizableRequests<Counter>>().split_inclusive('<').next();
+        let ignores_responses = requests.is_some_and(|path| type_name::<M>().contains(path));
         Invariant {
             ignores_responses,
             ..Invariant::new(name, description, Scope::History(Box::new(monitor)))

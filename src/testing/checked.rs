@@ -247,7 +247,8 @@ fn run_simulation(
 
 /// Returns a caveat for each refinement of which the check shows only safety.
 fn safety_only(scenario: &AnyScenario, by: CheckedBy) -> Vec<String> {
-    let refinements = scenario.invariants.iter().filter(|invariant| is_safety_only(scenario, invariant, by));
+    let refinements =
+        scenario.invariants.iter().filter(|invariant| is_safety_only(scenario, invariant, by));
     refinements.map(|invariant| format!("`{}` holds for safety only", invariant.name)).collect()
 }
 

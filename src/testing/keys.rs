@@ -224,8 +224,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "visitors: ")]
     fn a_key_that_omits_a_relevant_field_is_detected() {
-        street(false).assert_keys(20, 1);
+        pin_panic(|| street(false).assert_keys(20, 1));
     }
 }

@@ -40,7 +40,8 @@ pub fn cores() -> usize {
 /// Returns `cores`, unless that many threads would reserve a quarter of a soft resource limit.
 fn threads_under_rlimits(limits: &str, cores: usize) -> usize {
     let is_tight = |name| {
-        number_after(limits, name).is_some_and(|limit| limit / 4 < cores as u64 * RESERVED_PER_THREAD)
+        number_after(limits, name)
+            .is_some_and(|limit| limit / 4 < cores as u64 * RESERVED_PER_THREAD)
     };
     if is_tight("Max address space") || is_tight("Max data size") { 1 } else { cores }
 }

@@ -30,6 +30,8 @@ pub(crate) use conformance::{CheckLog, GenTests};
 #[cfg(feature = "histories")]
 pub(crate) use histories::{CheckIsolation, Linearize};
 pub(crate) use large::LargeSearchFlags;
+#[cfg(feature = "completions")]
+pub(crate) use parse::parameter_name;
 pub(crate) use parse::{command, parse};
 pub(crate) use recheck::RecheckFlags;
 

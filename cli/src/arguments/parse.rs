@@ -13,6 +13,14 @@ use super::{CommandLine, Invocation};
 use crate::print::command::Command;
 use crate::session::exit;
 
+/// Starts the id of an argument that sets a parameter of a model.
+const PARAMETER_ID: &str = "parameter ";
+
+/// Returns the name of the parameter that an argument sets, if any.
+pub(crate) fn parameter_name(arg: &clap::Arg) -> Option<&str> {
+    arg.get_id().as_str().strip_prefix(PARAMETER_ID)
+}
+
 /// The commands that build scenarios, and therefore take a model's parameters.
 const SCENARIO_COMMANDS: [&str; 7] =
     ["check", "explore", "simulate", "reach", "play", "check-log", "gen-tests"];
@@ -108,7 +116,7 @@ fn find_flag<'a>(command: &'a clap::Command, name: &str) -> Option<&'a clap::Arg
 }
 
 fn parameter_flag(parameter: &'static str, help: String) -> clap::Arg {
-    clap::Arg::new(format!("parameter {parameter}"))
+    clap::Arg::new(format!("{PARAMETER_ID}{parameter}"))
         .long(parameter)
         .value_name("N")
         .value_parser(clap::value_parser!(u64))
@@ -127,7 +135,7 @@ fn with_prefixed_flags(
     for parameter in parameters.iter().filter(|parameter| PREFIXABLE.contains(&parameter.name)) {
         for subcommand in SCENARIO_COMMANDS {
             command = command.mut_subcommand(subcommand, |sub| {
-                let is_flag = |arg: &&clap::Arg| !arg.get_id().as_str().starts_with("parameter ");
+                let is_flag = |arg: &&clap::Arg| parameter_name(arg).is_none();
                 let Some(flag) = find_flag(&sub, parameter.name).filter(is_flag) else {
                     return sub;
                 };
@@ -174,7 +182,7 @@ fn with_parameters_of_named_model(
                     )),
                 };
             sub.mut_args(|arg| {
-                let Some(name) = arg.get_id().as_str().strip_prefix("parameter ") else {
+                let Some(name) = parameter_name(arg) else {
                     return arg;
                 };
                 match parameters.iter().find(|parameter| parameter.name == name) {
@@ -247,7 +255,7 @@ fn parameters(sub_matches: &ArgMatches, catalog: &Catalog) -> BTreeMap<String, u
         catalog.models().flat_map(|model| model.parameters()).map(|parameter| parameter.name);
     names
         .filter_map(|name| {
-            let value = sub_matches.try_get_one::<u64>(&format!("parameter {name}")).ok()??;
+            let value = sub_matches.try_get_one::<u64>(&format!("{PARAMETER_ID}{name}")).ok()??;
             Some((name.to_string(), *value))
         })
         .collect()

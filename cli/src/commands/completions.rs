@@ -10,6 +10,7 @@ use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::settings::{DETERMINISTIC, NO_PANIC};
 use splitbrain::simulate::Preset;
 
+use crate::arguments::parameter_name;
 use crate::session::{CliError, Session, exit};
 
 /// The commands that take a model.
@@ -31,7 +32,7 @@ pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8,
             // match.
             let common = flags.iter().filter(|flag| {
                 let id = flag.get_id().as_str();
-                parameter(flag).is_none() && !["bug", "scenario", "only"].contains(&id)
+                parameter_name(flag).is_none() && !["bug", "scenario", "only"].contains(&id)
             });
             let base = empty_command(&parent, name).args(common.map(|flag| unconstrained(flag)));
             base.subcommands(models.iter().map(|model| model.subcommand(&parent, &flags, shell)))
@@ -95,7 +96,7 @@ impl ModelCompletions<'_> {
     /// parameter.
     fn with_values(&self, flag: &Arg, command: &str) -> Option<Arg> {
         let free = unconstrained(flag);
-        if let Some(name) = parameter(flag) {
+        if let Some(name) = parameter_name(flag) {
             let own = self.model.parameters().iter().find(|param| param.name == name)?;
             return Some(free.help(own.about));
         }
@@ -112,11 +113,6 @@ impl ModelCompletions<'_> {
             _ => free,
         })
     }
-}
-
-/// Returns the name of the model parameter that `flag` sets, if any.
-fn parameter(flag: &Arg) -> Option<&str> {
-    flag.get_id().as_str().strip_prefix("parameter ")
 }
 
 fn values(names: impl IntoIterator<Item = impl ToString>) -> PossibleValuesParser {

@@ -39,7 +39,8 @@ pub(super) fn explore(
         return serve(session, model, &request, address);
     }
     let large = &explore.large;
-    if let Some(dir) = large.resume.as_ref().filter(|dir| large.is_leader() && !has_checkpoint(dir)) {
+    if let Some(dir) = large.resume.as_ref().filter(|dir| large.is_leader() && !has_checkpoint(dir))
+    {
         let dir = dir.display();
         return Err(CliError(format!(
             "the folder `{dir}` has no checkpoint; to start a search, use --checkpoint {dir}"
@@ -134,7 +135,7 @@ pub(super) fn run(
     let code = verdict_code(&report.verdict, request.bug.as_deref());
     let mut page = Page::new(session.colour);
     if let Some(process) = large.and_then(|large| large.process).filter(|process| *process > 0) {
-        print::headline(&mut page, "explored", &report.system, &report.verdict);
+        print::headline(&mut page, Engine::Explore, &report.system, &report.verdict);
         print::reasons(&mut page, &report.verdict);
         page.row("report", "process 0 prints it");
         let mut value = serde_json::to_value(&report.verdict)?;

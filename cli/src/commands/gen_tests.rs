@@ -85,8 +85,11 @@ pub(super) fn gen_tests(
     print_counts(&mut page, &generated, &names);
     print_arms(&mut page, &generated);
     print_late_messages(&mut page, &generated);
-    let rows: Vec<_> =
-        generated.scenarios.iter().map(|search| (search.name.clone(), describe_search(search))).collect();
+    let rows: Vec<_> = generated
+        .scenarios
+        .iter()
+        .map(|search| (search.name.clone(), describe_search(search)))
+        .collect();
     page.table("scenarios searched", &rows);
     if let Some(test) = generated.suite.tests.first() {
         let run = flags.out.join("runs").join(format!("{}.json", test.name));
@@ -110,8 +113,12 @@ pub(super) fn gen_tests(
 fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
     let arms = quantity(generated.arms.len() as u64, "arm");
     let cases = quantity(generated.cases as u64, "case");
-    let missed: Vec<&str> =
-        generated.goals.iter().filter(|(_, reached)| !reached).map(|(goal, _)| goal.as_str()).collect();
+    let missed: Vec<&str> = generated
+        .goals
+        .iter()
+        .filter(|(_, reached)| !reached)
+        .map(|(goal, _)| goal.as_str())
+        .collect();
     let total = generated.goals.len();
     let reached = generated.goals.len() - missed.len();
     page.row(
@@ -148,7 +155,9 @@ fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
 
 /// Prints the number of cases in which each kind of message arrives late or again.
 fn print_late_messages(page: &mut Page, generated: &GeneratedTests) {
-    let Some(width) = generated.late.iter().map(|late| late.what.chars().count()).max() else { return };
+    let Some(width) = generated.late.iter().map(|late| late.what.chars().count()).max() else {
+        return;
+    };
     let row = |kind: &str, [stale, duplicated, restarted]: [String; 3]| {
         format!("  {kind:width$}  {stale:>5}  {duplicated:>10}  {restarted:>15}")
     };

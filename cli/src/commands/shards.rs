@@ -273,7 +273,9 @@ fn read_all(
             CampaignFile::new(Path::new(&file_name), (model, request), (campaign, sampler), None)?;
         let part = campaign_file.read_shard(&text, model.name())?;
         let shard = part.shard;
-        if let Some((other, first)) = parts.values().next().filter(|part| part.1.shard.of != shard.of) {
+        if let Some((other, first)) =
+            parts.values().next().filter(|part| part.1.shard.of != shard.of)
+        {
             return Err(CliError(format!(
                 "{other} is shard {}, and {file_name} is shard {shard}; all files must have the same number of shards",
                 first.shard

@@ -140,10 +140,13 @@ impl<'a> Server<'a> {
 /// Returns whether a request is addressed to this server and does not come from another site.
 fn is_same_origin(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
     // Clients leave out the default port (RFC 9110, section 4.2.3).
-    let with_port = |authority: &str| if authority.contains(':') { authority.to_string() } else { format!("{authority}:80") };
+    let with_port = |authority: &str| {
+        if authority.contains(':') { authority.to_string() } else { format!("{authority}:80") }
+    };
     let Some(host) = host.map(with_port) else { return false };
-    let is_own_page =
-        |origin: &str| origin.strip_prefix("http://").is_some_and(|authority| with_port(authority) == host);
+    let is_own_page = |origin: &str| {
+        origin.strip_prefix("http://").is_some_and(|authority| with_port(authority) == host)
+    };
     ["127.0.0.1", "localhost"].iter().any(|name| host == format!("{name}:{port}"))
         && origin.is_none_or(is_own_page)
 }
@@ -312,35 +315,31 @@ mod tests {
         let opened = json!({ "way": "", "file": file }).to_string();
         let huge = "Content-Length: 99999999999999\n\nx";
         let cases = [
-            (format!("POST /look HTTP/1.1\n{host}{huge}"), "413", "16 MiB"),
-            (format!("POST /look HTTP/1.1\nHost: example.org\n{huge}"), "403", "only requests for"),
-            (format!("POST /look HTTP/2.0\n{host}{huge}"), "400", "version"),
-            (format!("POST /look HTTP/1.1\n{host}\n"), "411", "Content-Length"),
-            (format!("GET / HTTP/1.1\n{host}Cookie: {}", "x".repeat(1 << 19)), "400", "too long"),
+            (format!("POST /look HTTP/1.1\n{host}{huge}"), "413", ""),
+            (format!("POST /look HTTP/1.1\nHost: example.org\n{huge}"), "403", ""),
+            (format!("POST /look HTTP/2.0\n{host}{huge}"), "400", ""),
+            (format!("POST /look HTTP/1.1\n{host}\n"), "411", ""),
+            (format!("GET / HTTP/1.1\n{host}Cookie: {}", "x".repeat(1 << 19)), "400", ""),
             (format!("GET / HTTP/1.1\n{host}\n"), "200", "<!doctype html>"),
             (post("look", r#"{"way":""}"#), "200", "\"next\":["),
             (post("look", r#"{"way":"\u0000.9z"}"#), "200", "\"way\":[]"),
             (post("look", &opened), "200", "\"bug\":\"forgot-vote\""),
-            (post("look", r#"{"way":"","file":"{}"}"#), "400", "this file, line 1"),
+            (post("look", r#"{"way":"","file":"{}"}"#), "400", ""),
             (post("window", &opened), "200", "\"skipped\":0"),
-            (post("look", "{"), "400", "invalid request"),
+            (post("look", "{"), "400", ""),
             (post("save", r#"{"way":""}"#), "200", "\"invariant\": \"\""),
             (post("page", &opened), "200", "id=\"recording\">{"),
             (post("find", r#"{"way":"","sought":"leader-elected"}"#), "200", "\"way\":[\""),
             (post("find", r#"{"way":"","sought":"x"}"#), "200", "\"none\":"),
-            (format!("GET /other HTTP/1.1\n{host}\n"), "404", "no such page"),
-            (post("", ""), "404", "no such page"),
-            ("GET / HTTP/1.1\nConnection: close\n\n".to_string(), "403", "only requests for"),
+            (format!("GET /other HTTP/1.1\n{host}\n"), "404", ""),
+            (post("", ""), "404", ""),
+            ("GET / HTTP/1.1\nConnection: close\n\n".to_string(), "403", ""),
             (
                 "GET / HTTP/1.1\nHost: example.org:PORT\nConnection: close\n\n".to_string(),
                 "403",
-                "only requests for",
+                "",
             ),
-            (
-                format!("GET / HTTP/1.1\n{host}Origin: http://example.org\n\n"),
-                "403",
-                "only requests for",
-            ),
+            (format!("GET / HTTP/1.1\n{host}Origin: http://example.org\n\n"), "403", ""),
         ];
         let responses: Vec<String> = thread::scope(|scope| {
             scope.spawn(|| {
@@ -353,6 +352,9 @@ mod tests {
             let matches =
                 response.starts_with(&format!("HTTP/1.1 {code} ")) && response.contains(part);
             assert!(matches, "{lines}\n{response}");
+            if *code != "200" {
+                crate::golden::pin_case(code, response.lines().last().expect("a body"));
+            }
         }
     }
 }

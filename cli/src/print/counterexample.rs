@@ -1,7 +1,7 @@
 //! Prints a counterexample: its length, its diagram, its file and the command that replays it.
 
 use splitbrain::counterexample::FoundBy;
-use splitbrain::explain::{Ending, RenderedTrace, StepKind};
+use splitbrain::explain::{Ending, RenderedStep, RenderedTrace, StepKind};
 use splitbrain::report::CounterexampleReport;
 use splitbrain::shrink::Minimality;
 
@@ -71,12 +71,11 @@ pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport) {
 /// Explains the symbols that a diagram uses without a label.
 fn legend(trace: &RenderedTrace) -> Vec<String> {
     let has = |kind| trace.steps.iter().any(|step| step.kind == kind);
-    let changes = || trace.steps.iter().flat_map(|step| &step.changes);
     let entries = [
         (has(StepKind::Deliver), "an arrow is drawn when its message arrives, not when it is sent"),
         (has(StepKind::Input), "▼ a client's request arrives (c0 is the first client)"),
         (has(StepKind::Timeout), "⏱ a timer fires"),
-        (changes().any(|change| change.starts_with("timers: ")), "timers: + set, − cancelled"),
+        (trace.steps.iter().any(RenderedStep::changes_timers), "timers: + set, − cancelled"),
         (
             matches!(trace.ending, Ending::Breaks { .. }),
             "✗ after a step's number marks the violation",

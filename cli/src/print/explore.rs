@@ -1,8 +1,9 @@
 //! The report of `explore`.
 
-use splitbrain::Verdict;
+use splitbrain::catalog::Engine;
 use splitbrain::explore::{Fingerprint, ObsoleteMessages, SearchStats, Symmetry};
 use splitbrain::report::ExploreReport;
+use splitbrain::{InvariantKind, Verdict};
 use splitbrain_summary::{describe_bounds, describe_recovery, exploration_notes};
 
 use super::{Page, Style, count, counterexample, headline, quantity, reasons, system};
@@ -14,7 +15,7 @@ pub(crate) fn print(
     saved: &[Option<String>],
     style: &Style,
 ) {
-    headline(page, "explored", &report.system, &report.verdict);
+    headline(page, Engine::Explore, &report.system, &report.verdict);
     reasons(page, &report.verdict);
     counterexamples(page, report, saved, style.program);
     page.row("covered", &describe_extent(report));
@@ -74,7 +75,11 @@ fn describe_extent(report: &ExploreReport) -> String {
         quantity(report.transitions, "transition"),
         report.depth
     );
-    let quiescent = report.system.invariants.iter().any(|(_, _, kind)| kind == "quiet");
+    let quiescent = report
+        .system
+        .invariants
+        .iter()
+        .any(|(_, _, kind)| kind == InvariantKind::Quiescent.as_str());
     let quiescent =
         if quiescent { format!(", {} quiescent", count(report.quiet)) } else { String::new() };
     let end = match (report.exhausted, &report.verdict) {

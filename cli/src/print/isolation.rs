@@ -1,12 +1,13 @@
 //! The report of `check-isolation`.
 
+use clap::ValueEnum;
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use splitbrain::invariants::{Anomaly, Isolation, Phenomenon, TransactionOutcome};
 use splitbrain::{Evidence, Omission, Verdict, Violation};
 use splitbrain_histories::record::Process;
-use splitbrain_histories::transactions::{Finding, Findings, Listing, Transactions};
+use splitbrain_histories::transactions::{Finding, Findings, Level, Listing, Transactions};
 
 use super::linearize::{heading, pluralize};
 use super::{Page, count, quantity};
@@ -52,10 +53,10 @@ impl IsolationReport {
         let (evidence, level) = (self.evidence(), self.findings.level());
         let (verdict, finding) = (evidence.verdict(), self.findings.at(level));
         let mut value = heading(page, &format!("{}, {}", self.name, level.words()), &verdict);
-        let mut row = |page: &mut Page, label: &str, text: &str| {
-            page.row(label, text);
+        let mut row = |page: &mut Page, key: &str, text: &str| {
+            page.row(&key.replace('_', " "), text);
             if !text.is_empty() {
-                value[label.replace(' ', "_")] = json!(text);
+                value[key] = json!(text);
             }
         };
         match &verdict {
@@ -66,7 +67,7 @@ impl IsolationReport {
         }
         if let Finding::Open(keys) = finding {
             row(page, "shown", SHOWN);
-            row(page, "not shown", &not_shown(*keys));
+            row(page, "not_shown", &not_shown(*keys));
         }
         let end =
             if verdict.holds() { ": one order of the commits explains every read" } else { "" };
@@ -98,8 +99,10 @@ impl IsolationReport {
     }
 
     fn print_levels(&self, page: &mut Page) {
-        let weaker =
-            self.findings.weaker().map(|level| format!("{}: {}", level.words(), self.verdict_label(level)));
+        let weaker = self
+            .findings
+            .weaker()
+            .map(|level| format!("{}: {}", level.words(), self.verdict_label(level)));
         page.list("weaker", &weaker.collect::<Vec<_>>(), " · ");
         for (label, levels) in
             [("strongest", self.findings.strongest()), ("undecided", self.findings.undecided())]
@@ -245,7 +248,8 @@ impl IsolationReport {
 
 /// Returns the name of a level on the command line.
 fn flag(level: Isolation) -> String {
-    level.words().replace(' ', "-")
+    let flag = Level::value_variants().iter().find(|flag| Isolation::from(**flag) == level);
+    flag.and_then(Level::to_possible_value).expect("every level has a flag").get_name().to_string()
 }
 
 /// Says what a pass at `level` leaves open.

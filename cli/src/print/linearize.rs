@@ -261,9 +261,9 @@ fn hint(object: Object, op: &Operation, candidates: &[PossibleState]) -> Option<
         text.strip_suffix(".0").unwrap_or(text).to_string()
     };
     // Different sets may be abbreviated to the same text.
-    let similar = candidates
-        .iter()
-        .find(|other| other.answer != response && normalize(&other.answer) == normalize(response))?;
+    let similar = candidates.iter().find(|other| {
+        other.answer != response && normalize(&other.answer) == normalize(response)
+    })?;
     let other = &similar.answer;
     Some(format!("{other} and {response} are one value to your clients: write both the same way"))
 }

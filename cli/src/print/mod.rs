@@ -24,7 +24,7 @@ pub(crate) mod simulate;
 mod timeline;
 
 use splitbrain::Verdict;
-use splitbrain::catalog::Parameter;
+use splitbrain::catalog::{Engine, Parameter};
 use splitbrain::explain::RenderedTrace;
 use splitbrain::report::SystemReport;
 pub(crate) use splitbrain_summary::{INDENT, LABEL_WIDTH, WIDTH, quantity};
@@ -41,12 +41,12 @@ pub(crate) struct Style {
 }
 
 /// Prints the headline of a verdict.
-pub(crate) fn headline(page: &mut Page, mode: &str, system: &SystemReport, verdict: &Verdict) {
+pub(crate) fn headline(page: &mut Page, engine: Engine, system: &SystemReport, verdict: &Verdict) {
     let bug = system.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
     let (tone, sign, word) = match (verdict, &system.bug) {
         (Verdict::Holds { .. }, None) => (Tone::Good, "✓", "holds"),
         // Simulation cannot prove that the bug is unreachable.
-        (Verdict::Holds { .. }, Some(_)) if mode == "simulated" => {
+        (Verdict::Holds { .. }, Some(_)) if engine == Engine::Simulate => {
             (Tone::Unsure, "?", "not found in these runs")
         }
         (Verdict::Holds { .. }, Some(_)) => {
@@ -56,7 +56,8 @@ pub(crate) fn headline(page: &mut Page, mode: &str, system: &SystemReport, verdi
         (Verdict::Inconclusive { .. }, _) => (Tone::Unsure, "?", "inconclusive"),
         (Verdict::Vacuous { .. }, _) => (Tone::Unsure, "∅", "vacuous"),
     };
-    let (model, scenario) = (&system.model, &system.scenario);
+    let SystemReport { model, scenario, .. } = system;
+    let mode = catalog::engine_label(engine);
     page.headline(tone, &format!("{sign} {model} {scenario}{bug}, {mode}: {word}"));
 }
 
@@ -106,8 +107,9 @@ pub(crate) fn parameters(page: &mut Page, system: &SystemReport, defaults: &[Par
 
 /// Formats the parameters that do not have their default in `defaults`.
 fn changed_parameters(system: &SystemReport, defaults: &[Parameter]) -> Vec<String> {
-    let is_default =
-        |name: &str, value| defaults.iter().any(|parameter| parameter.name == name && parameter.default == value);
+    let is_default = |name: &str, value| {
+        defaults.iter().any(|parameter| parameter.name == name && parameter.default == value)
+    };
     let shown = system.parameters.iter().filter(|(name, value)| !is_default(name, **value));
     shown.map(|(name, value)| format!("{name} {value}")).collect()
 }

@@ -1,6 +1,7 @@
 //! The report of `simulate`.
 
 use splitbrain::Verdict;
+use splitbrain::catalog::Engine;
 use splitbrain::report::{Facts, FailureReport, SimulateReport};
 use splitbrain::simulate::{Guided, RunId, Tally};
 use splitbrain_summary::{RunCounts, describe_bounds, describe_notes, fault_kinds};
@@ -37,9 +38,12 @@ pub(crate) fn print(
     context: &Context<'_>,
     style: &Style,
 ) {
-    headline(page, "simulated", &report.system, &report.verdict);
+    headline(page, Engine::Simulate, &report.system, &report.verdict);
     // Shrinking can change the reason. The one at the top must describe the diagram below it.
-    match (&report.verdict, report.failure.as_ref().and_then(|failure| failure.counterexample.as_ref())) {
+    match (
+        &report.verdict,
+        report.failure.as_ref().and_then(|failure| failure.counterexample.as_ref()),
+    ) {
         (Verdict::Violated { invariant, .. }, Some(found)) if found.invariant == *invariant => {
             page.row("violated", &format!("{invariant}: {}", found.reason));
         }

@@ -62,7 +62,8 @@ impl<'a> LogChecker<'a> {
     ) -> Vec<Explanation> {
         let (line, mut found) = (self.next_line(run, me), Vec::new());
         if run.cursor(me).phase == NodePhase::Unstarted {
-            let first = line.filter(|line| line.verb == Some(Verb::Lifecycle) && line.kind == "start");
+            let first =
+                line.filter(|line| line.verb == Some(Verb::Lifecycle) && line.kind == "start");
             let clock = first.as_ref().and_then(|line| line.clock);
             for reaction in self.react(run, me, &StepCause::new(Act::Wiped), clock) {
                 self.explain(run, &reaction, first.as_deref(), &mut found);

@@ -270,7 +270,10 @@ impl LogChecker<'_> {
                         format!("no such timer is set at {me}; set: {set}")
                     });
                 }
-                matching.into_iter().map(|timer| StepCause::new(Act::Timeout(timer.clone()))).collect()
+                matching
+                    .into_iter()
+                    .map(|timer| StepCause::new(Act::Timeout(timer.clone())))
+                    .collect()
             }
             (Some(Verb::Input), _) => self.logged_inputs(run, me, line),
             (Some(Verb::Receive | Verb::Send | Verb::Event) | None, _) => Vec::new(),
@@ -306,20 +309,23 @@ impl LogChecker<'_> {
                     .iter()
                     .find(|request| request.input == input && !request.is_retry)
                     .map(|request| request.client);
-                let client = owner.map(|index| ClientId(index as u8)).or_else(|| client_in(&line.value));
+                let client =
+                    owner.map(|index| ClientId(index as u8)).or_else(|| client_in(&line.value));
                 let act = Act::Input { client: client.unwrap_or_default(), input };
                 return vec![StepCause { client_index: owner, ..StepCause::new(act) }];
             }
             Err(reason) => reason,
         };
         let example = requests.first().map(|request| self.view(Verb::Input, &request.input));
-        requests
-            .retain(|request| self.view(Verb::Input, &request.input).matches(&self.lines.reader.names, line));
+        requests.retain(|request| {
+            self.view(Verb::Input, &request.input).matches(&self.lines.reader.names, line)
+        });
         // Which request is a client's next depends on the order of the nodes' lines.
         self.cuts.cut_if(!requests.is_empty(), SearchCut::PartialInput);
         if requests.is_empty() {
             self.record_rejection(run, me, || {
-                let hint = example.map(|view| format!("; an example is {}", abbreviate(&view.json)));
+                let hint =
+                    example.map(|view| format!("; an example is {}", abbreviate(&view.json)));
                 let hint = hint.unwrap_or_default();
                 format!(
                     "it is not a complete input ({reason}), and no client of the scenario sends \

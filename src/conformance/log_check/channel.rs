@@ -133,8 +133,9 @@ impl Channel {
             && queues().all(|(ours, theirs)| {
                 ours.unshared_prefixes(theirs, MAX_COMPARED).is_some_and(|[mut ours, theirs]| {
                     theirs.iter().all(|wanted| {
-                        let found =
-                            ours.iter().position(|entry| entry.payload.same_message(&wanted.payload));
+                        let found = ours
+                            .iter()
+                            .position(|entry| entry.payload.same_message(&wanted.payload));
                         found.map(|at| ours.remove(at)).is_some()
                     })
                 })

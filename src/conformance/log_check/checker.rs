@@ -141,7 +141,11 @@ impl<'a> LogChecker<'a> {
         let unstarted = |me: NodeId| {
             let node =
                 Node::try_init(&scenario.protocol, me, scenario.initial_clock(me), &mut self.out);
-            Ok(NodeCursor::new(node.map_err(|panicked| panicked.reason(me))?, 0, NodePhase::Unstarted))
+            Ok(NodeCursor::new(
+                node.map_err(|panicked| panicked.reason(me))?,
+                0,
+                NodePhase::Unstarted,
+            ))
         };
         let clients = scenario.lanes.len().max(usize::from(scenario.storm.clients));
         let inbox = Rc::new(vec![Channel::default(); scenario.nodes]);
@@ -208,8 +212,9 @@ impl<'a> LogChecker<'a> {
             let occurrences =
                 stops.then_some(Occurrence::Crash).into_iter().chain(cause.act.occurrence());
             self.out.choices.chooser = Chooser::Script(choices);
-            let result =
-                { occurrences }.try_for_each(|occurrence| node.try_handle(protocol, me, occurrence, &mut self.out));
+            let result = { occurrences }.try_for_each(|occurrence| {
+                node.try_handle(protocol, me, occurrence, &mut self.out)
+            });
             script = self.out.choices.next_script();
             let samples = self.out.choices.recorded.iter().any(|choice| choice.of == 0);
             self.cuts.cut_if(samples, SearchCut::SampledChoice);
@@ -223,8 +228,9 @@ impl<'a> LogChecker<'a> {
             let sends = self.out.sends.iter().map(|(to, message)| (Some(*to), Verb::Send, message));
             let events = relevant_events(&self.out.events, &self.lines.kinds);
             let events = events.map(|event| (None, Verb::Event, event));
-            let view =
-                |(to, verb, value)| (to, self.views.get_or_insert(protocol, &self.lines, verb, value));
+            let view = |(to, verb, value)| {
+                (to, self.views.get_or_insert(protocol, &self.lines, verb, value))
+            };
             let effects = sends.chain(events).map(view).collect();
             reactions.push(Reaction { cause: cause.clone(), step, node, effects });
         }

@@ -171,7 +171,8 @@ impl<'a> DistinctRuns<'a> {
                 return None;
             }
             if replaces
-                && let Some(&subsumed) = candidates.find(|&&index| run.covers(&runs[index], self.faults))
+                && let Some(&subsumed) =
+                    candidates.find(|&&index| run.covers(&runs[index], self.faults))
             {
                 runs[subsumed] = Explanation { cost: runs[subsumed].cost, ..run.clone() };
                 return None;

@@ -152,7 +152,8 @@ impl Enumeration<'_, '_> {
         if tracked.is_violated && !self.reduces {
             return;
         }
-        let started = run.nodes.iter().filter(|cursor| cursor.phase != NodePhase::Unstarted).count();
+        let started =
+            run.nodes.iter().filter(|cursor| cursor.phase != NodePhase::Unstarted).count();
         let layer = self.layers.entry(run.explained() + started).or_default();
         let group = layer.seen.iter().position(|(known, _)| *known == tracked);
         let group = group.unwrap_or_else(|| {
@@ -257,7 +258,10 @@ impl Enumeration<'_, '_> {
         let mut node = run.cursor(step.node).node.clone();
         node.clock = *clock;
         out.choices.chooser = Chooser::Script(step.choices.clone());
-        let result = step.act.occurrence().map(|occurrence| node.try_handle(protocol, step.node, occurrence, out));
+        let result = step
+            .act
+            .occurrence()
+            .map(|occurrence| node.try_handle(protocol, step.node, occurrence, out));
         result == Some(Ok(())) && is_observable(step, out)
     }
 

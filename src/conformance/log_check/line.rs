@@ -237,7 +237,9 @@ impl LineReader {
             self.compared.iter().filter(|(.., field)| field == name).any(|(verb, kind, _)| {
                 let payload =
                     fields.get(verb.name()).filter(|value| value.is_string() || value.is_boolean());
-                payload.is_some_and(|value| normalize(fields::kind(value)) == *kind && !is_structured(value))
+                payload.is_some_and(|value| {
+                    normalize(fields::kind(value)) == *kind && !is_structured(value)
+                })
             })
         };
         let is_ignored = |name: &&String| {
@@ -289,7 +291,12 @@ fn remove_path(value: &mut Json, path: &str) -> bool {
     let fields = match value {
         Json::Object(fields) => fields,
         Json::Array(items) => {
-            return items.iter_mut().map(|item| remove_path(item, path)).filter(|removed| *removed).count() > 0;
+            return items
+                .iter_mut()
+                .map(|item| remove_path(item, path))
+                .filter(|removed| *removed)
+                .count()
+                > 0;
         }
         _ => return false,
     };
@@ -416,7 +423,8 @@ fn value_of(
     let payload = parse_embedded(payload, "", is_debug);
     let kind = fields::kind(&payload).to_string();
     let lifecycle = ["start", "crash", "restart", "wipe"];
-    if verb == Some(Verb::Lifecycle) && !payload.as_str().is_some_and(|word| lifecycle.contains(&word))
+    if verb == Some(Verb::Lifecycle)
+        && !payload.as_str().is_some_and(|word| lifecycle.contains(&word))
     {
         return Err(format!(
             "its `life` is {}; {}",

@@ -494,10 +494,12 @@ impl LoggedKinds {
     /// assumption.
     pub(super) fn assume_causes(&mut self) -> bool {
         let receives = self.found.keys().any(|(verb, _)| *verb == Verb::Receive);
-        let is_new =
-            receives && !self.include_causes() && self.sometimes.iter().all(|entry| !entry.0.is_cause());
-        self.always
-            .extend(Verb::ALL.into_iter().filter(|verb| verb.is_cause()).map(|verb| (verb, String::new())));
+        let is_new = receives
+            && !self.include_causes()
+            && self.sometimes.iter().all(|entry| !entry.0.is_cause());
+        self.always.extend(
+            Verb::ALL.into_iter().filter(|verb| verb.is_cause()).map(|verb| (verb, String::new())),
+        );
         is_new
     }
 

@@ -38,7 +38,9 @@ pub(super) fn order_files(lines: &mut Vec<LineOrigin>) -> Option<(usize, &'stati
         return Some((files[start][0].index, reason));
     };
     spans.shared_sort_by_key(|(span, _)| *span);
-    if let Some(pair) = spans.windows(2).find(|pair| pair[0].0.1 > pair[1].0.0 || pair[0].0 == pair[1].0) {
+    if let Some(pair) =
+        spans.windows(2).find(|pair| pair[0].0.1 > pair[1].0.0 || pair[0].0 == pair[1].0)
+    {
         let reason = "the times of this file overlap with those of another file of its node; list each \
                    file once, oldest first, and --ignore the time field";
         return Some((pair[1].1[0].index, reason));

@@ -81,7 +81,9 @@ impl LogSource {
             let mut head = Vec::new();
             (&file).take(MAX_IN_MEMORY).read_to_end(&mut head)?;
             head.truncate(head.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
-            if str::from_utf8(&head).is_ok_and(|text| !text.trim().is_empty() && is_json_lines(text)) {
+            if str::from_utf8(&head)
+                .is_ok_and(|text| !text.trim().is_empty() && is_json_lines(text))
+            {
                 return Ok(LogSource::Disk(Arc::new(Mutex::new(file)), metadata.len()));
             }
             file.rewind()?;

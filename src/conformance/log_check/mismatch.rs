@@ -24,6 +24,17 @@ use crate::system::untyped::AnyStep;
 /// The maximum number of alternatives reported.
 const MAX_ALTERNATIVES: usize = 4;
 
+/// The most messages of one queue that are compared with a line.
+const MAX_MESSAGES: usize = 32;
+
+/// The most stuck runs that are retried to collect their misses, and the limits of that retry.
+const MAX_RUNS: usize = 16;
+const RETRY_WINDOW: usize = 16;
+const RETRY_WORK: u64 = 20_000;
+
+/// The most runs whose states are compared to suggest a field to log.
+const ADVICE_RUNS: usize = 256;
+
 /// The column limit for a value or step.
 const MAX_WIDTH: usize = 200;
 
@@ -39,18 +50,59 @@ pub(super) struct NearMiss {
     alternative: Alternative,
 }
 
+impl NearMiss {
+    /// Creates a miss of line `at` of `node`, after the step of `reaction` if there is one.
+    fn new(
+        run: &Explanation,
+        node: NodeId,
+        at: usize,
+        reaction: Option<&Reaction>,
+        why: String,
+    ) -> NearMiss {
+        let (extra, seq) = reaction.map_or((0, 0), |step| (step.cause.cost, step.cause.slot.1));
+        let alternative = Alternative::new(reaction.map(|reaction| &reaction.step), why);
+        NearMiss {
+            node,
+            at,
+            other_kind: false,
+            cost: (run.cost + extra, Reverse(seq)),
+            alternative,
+        }
+    }
+
+    /// Adds a printed value of the model, and its differences from the line.
+    fn comparing(self, compared: String, differences: Vec<Difference>) -> NearMiss {
+        NearMiss { alternative: Alternative { compared, differences, ..self.alternative }, ..self }
+    }
+}
+
+impl Alternative {
+    fn new(step: Option<&AnyStep>, why: String) -> Alternative {
+        let stimulus = step.map(printed_stimulus).unwrap_or_default();
+        let step = step.map(describe_step);
+        Alternative { step, why, differences: Vec::new(), stimulus, compared: String::new() }
+    }
+}
+
 /// Describes a step in one line.
 pub(super) fn describe_step(step: &AnyStep) -> String {
+    let stimulus = printed_stimulus(step);
     let action = match &step.act {
-        Act::Deliver { from, message } => {
-            format!("receives {} from {from}", abbreviate_debug(message))
-        }
-        Act::Timeout(timer) => format!("has the timeout {}", abbreviate_debug(timer)),
-        Act::Input { input, .. } => format!("has the input {}", abbreviate_debug(input)),
+        Act::Deliver { from, .. } => format!("receives {stimulus} from {from}"),
+        Act::Timeout(_) => format!("has the timeout {stimulus}"),
+        Act::Input { .. } => format!("has the input {stimulus}"),
         Act::Wiped => "starts".to_string(),
         other => format!("has a {other}"),
     };
     format!("{} {action}", step.node)
+}
+
+fn printed_stimulus(step: &AnyStep) -> String {
+    match &step.act {
+        Act::Deliver { message, .. } => abbreviate_debug(message),
+        Act::Timeout(value) | Act::Input { input: value, .. } => abbreviate_debug(value),
+        _ => String::new(),
+    }
 }
 
 fn abbreviate_debug(value: &impl std::fmt::Debug) -> String {
@@ -65,24 +117,9 @@ fn describe_effect((to, effect): &(Option<NodeId>, Rc<ValueView>)) -> String {
 }
 
 impl LogChecker<'_> {
-    fn record_miss(
-        &mut self,
-        run: &Explanation,
-        (node, at): (NodeId, usize),
-        other_kind: bool,
-        (step, reason, differences): (Option<&Reaction>, String, Vec<Difference>),
-    ) {
-        let (extra, seq) = step.map_or((0, 0), |reaction| (reaction.cause.cost, reaction.cause.slot.1));
-        let step = step.map(|reaction| describe_step(&reaction.step));
-        let alternative = Alternative { step, why: reason, differences };
+    fn record_miss(&mut self, miss: NearMiss) {
         if let Some(misses) = &mut self.misses {
-            misses.push(NearMiss {
-                node,
-                at,
-                other_kind,
-                cost: (run.cost + extra, Reverse(seq)),
-                alternative,
-            });
+            misses.push(miss);
         }
     }
 
@@ -94,12 +131,7 @@ impl LogChecker<'_> {
         reason: impl FnOnce() -> String,
     ) {
         if self.misses.is_some() {
-            self.record_miss(
-                run,
-                (me, run.cursor(me).next_line),
-                false,
-                (None, reason(), Vec::new()),
-            );
+            self.record_miss(NearMiss::new(run, me, run.cursor(me).next_line, None, reason()));
         }
     }
 
@@ -119,7 +151,8 @@ impl LogChecker<'_> {
             Some(_) => "then its state differs".to_string(),
             None => format!("{me} is in a different state"),
         };
-        self.record_miss(run, (me, at), false, (step, reason, differences));
+        let miss = NearMiss::new(run, me, at, step, reason);
+        self.record_miss(miss.comparing(String::new(), differences));
     }
 
     /// Records that no message on a link matches a line, and which come close.
@@ -132,17 +165,19 @@ impl LogChecker<'_> {
         if self.misses.is_none() {
             return;
         }
-        let location = (me, run.cursor(me).next_line);
+        let miss = |reason| NearMiss::new(run, me, run.cursor(me).next_line, None, reason);
         let reason = format!("{from} has sent {me} nothing of that kind that can arrive");
-        self.record_miss(run, location, true, (None, reason, Vec::new()));
-        for entry in run.link(from, me).queues.iter().flat_map(|queue| queue.iter().take(32)) {
+        self.record_miss(NearMiss { other_kind: true, ..miss(reason) });
+        for entry in
+            run.link(from, me).queues.iter().flat_map(|queue| queue.iter().take(MAX_MESSAGES))
+        {
             let view = self.view(Verb::Receive, &entry.payload.message);
             if is_of_kind(line, view.kind()) {
                 let differences = view.differences(&self.lines.reader.names, line);
                 let later = if differences.is_empty() { ", but others come before it" } else { "" };
-                let reason =
-                    format!("{from} has sent {}{later}", abbreviate_debug(&entry.payload.message));
-                self.record_miss(run, location, false, (None, reason, differences));
+                let message = abbreviate_debug(&entry.payload.message);
+                let reason = format!("{from} has sent {message}{later}");
+                self.record_miss(miss(reason).comparing(message, differences));
             }
         }
     }
@@ -170,6 +205,7 @@ impl LogChecker<'_> {
         let near = unmatched
             .iter()
             .filter(|(to, view)| verb_of(to) == line.verb && is_of_kind(&line, view.kind()));
+        let miss = |effect| NearMiss::new(run, me, at, Some(reaction), format!("then it {effect}"));
         let near = near.map(|effect @ (to, view)| {
             let mut differences = view.differences(&self.lines.reader.names, &line);
             if let Some((actual, to)) = line.peer.zip(*to).filter(|(actual, to)| actual != to) {
@@ -183,9 +219,10 @@ impl LogChecker<'_> {
                     mistyped: None,
                 });
             }
-            (format!("then it {}", describe_effect(effect)), differences)
+            let compared = abbreviate_debug(&view.payload.message);
+            miss(describe_effect(effect)).comparing(compared, differences)
         });
-        let nearest = near.min_by_key(|(_, differences)| differences.len());
+        let nearest = near.min_by_key(|miss| miss.alternative.differences.len());
         let required = unmatched
             .iter()
             .find(|(_, effect)| effect.logged)
@@ -197,10 +234,7 @@ impl LogChecker<'_> {
             (Some(required), false) => format!("{required}, and nothing of this line's kind"),
             (None, _) => "sends and emits nothing of this line's kind".to_string(),
         };
-        let other_kind = nearest.is_none();
-        let (reason, differences) =
-            nearest.unwrap_or_else(|| (format!("then it {missing}"), Vec::new()));
-        self.record_miss(run, (me, at), other_kind, (Some(reaction), reason, differences));
+        self.record_miss(nearest.unwrap_or_else(|| NearMiss { other_kind: true, ..miss(missing) }));
     }
 
     /// Returns the line at which these runs end and why, and the index of that line among its
@@ -215,7 +249,7 @@ impl LogChecker<'_> {
         let mut stuck = Vec::new();
         for me in Beam::pending_nodes(self, first) {
             let at = first.cursor(me).next_line;
-            let similar = runs.iter().filter(|run| run.cursor(me).next_line == at).take(16);
+            let similar = runs.iter().filter(|run| run.cursor(me).next_line == at).take(MAX_RUNS);
             stuck.extend(self.misses_of(similar.collect(), me, bound).map(|misses| (me, misses)));
         }
         // A line may wait for another node's, unless its step has begun or needs no message.
@@ -237,7 +271,9 @@ impl LogChecker<'_> {
         {
             let Alternative { why: reason, differences, .. } = &miss.alternative;
             if alternatives.len() < MAX_ALTERNATIVES
-                && alternatives.iter().all(|known| (&known.why, &known.differences) != (reason, differences))
+                && alternatives
+                    .iter()
+                    .all(|known| (&known.why, &known.differences) != (reason, differences))
             {
                 alternatives.push(miss.alternative);
             }
@@ -250,12 +286,14 @@ impl LogChecker<'_> {
         let is_late = at > first.cursor(node).next_line && line.verb.is_some_and(Verb::is_cause);
         let has_no_step = alternatives.iter().all(|alternative| alternative.step.is_none());
         let mut hints = if is_late { Vec::new() } else { self.hints(first, &line, has_no_step) };
-        if alternatives.first().is_some_and(|nearest| nearest.differences.iter().any(|difference| difference.model.is_none()))
-        {
+        if alternatives.first().is_some_and(|nearest| {
+            nearest.differences.iter().any(|difference| difference.model.is_none())
+        }) {
             hints.push("rename that field, or leave it out (--ignore); `from` and `to` name the other node".to_string());
         }
-        let described =
-            alternatives.iter_mut().flat_map(|alternative| alternative.step.iter_mut().chain([&mut alternative.why]));
+        let described = alternatives
+            .iter_mut()
+            .flat_map(|alternative| alternative.step.iter_mut().chain([&mut alternative.why]));
         described.chain(&mut hints).for_each(|text| *text = self.lines.log.with_node_names(text));
         let (file, number, text) = self.lines.location(node, at)?;
         let others = stuck.iter().filter_map(|(me, _)| {
@@ -287,8 +325,8 @@ impl LogChecker<'_> {
         bound: Option<u32>,
     ) -> Option<Vec<NearMiss>> {
         self.misses = Some(Vec::new());
-        self.cuts.set_window(16);
-        self.cuts.set_deadline(self.work() + 20_000);
+        self.cuts.set_window(RETRY_WINDOW);
+        self.cuts.set_deadline(self.work() + RETRY_WORK);
         let advances = (0..=bound.unwrap_or(u32::MAX).min(2))
             .any(|limit| runs.iter().any(|run| !self.advance(run, me, limit).is_empty()));
         let mut misses = self.misses.take().filter(|_| !advances)?;
@@ -336,14 +374,18 @@ impl LogChecker<'_> {
         let mut guesses: Vec<_> = self.guesses.iter().collect();
         guesses.shared_sort_by_key(|(_, times)| Reverse(**times));
         let top = |spontaneous: bool, count: usize| {
-            let matching = guesses.iter().filter(move |((is_spontaneous, _), _)| *is_spontaneous == spontaneous);
+            let matching = guesses
+                .iter()
+                .filter(move |((is_spontaneous, _), _)| *is_spontaneous == spontaneous);
             matching.take(count).map(|((_, advice_text), _)| advice_text.clone())
         };
         // Spontaneous events come first, since everything else follows from them.
         let mut advice: Vec<String> = top(true, 2).chain(top(false, 1)).collect();
         let mut values: BTreeMap<(String, NodeId), Vec<Json>> = BTreeMap::new();
-        for (run, me) in
-            runs.iter().take(256).flat_map(|run| self.scenario.node_ids().map(move |me| (run, me)))
+        for (run, me) in runs
+            .iter()
+            .take(ADVICE_RUNS)
+            .flat_map(|run| self.scenario.node_ids().map(move |me| (run, me)))
         {
             let state = fields::state(&self.scenario.protocol, &run.cursor(me).node.state);
             for (field, value) in fields::innermost(&state).as_object().into_iter().flatten() {
@@ -353,7 +395,8 @@ impl LogChecker<'_> {
                 }
             }
         }
-        let best = values.iter().filter(|(_, known)| known.len() > 1).max_by_key(|(_, known)| known.len());
+        let best =
+            values.iter().filter(|(_, known)| known.len() > 1).max_by_key(|(_, known)| known.len());
         advice.extend(best.map(|((field, _), _)| format!("the field state.{field}")));
         advice
     }
@@ -369,8 +412,7 @@ fn unproduced_effect(run: &Explanation, line: &LogLine, is_only: bool) -> Option
         (false, true) => "that step sends and emits nothing more",
         (false, false) => return None,
     };
-    let step = last.map(|last| describe_step(&last.step));
-    Some(Alternative { step, why: reason.to_string(), differences: Vec::new() })
+    Some(Alternative::new(last.map(|last| &last.step), reason.to_string()))
 }
 
 fn is_of_kind(line: &LogLine, kind: &str) -> bool {

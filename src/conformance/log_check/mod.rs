@@ -267,7 +267,9 @@ fn search(
         mismatch,
         advice,
         notes,
-        last_steps: last_steps.map(|taken| log.with_node_names(&describe_step(&taken.step))).collect(),
+        last_steps: last_steps
+            .map(|taken| log.with_node_names(&describe_step(&taken.step)))
+            .collect(),
         run: file.text().unwrap_or_default(),
     };
     let shadowed =
@@ -334,7 +336,9 @@ impl LogChecker<'_> {
             let extent = Extent::Trace(SAVED_STEPS + 4 * moves.len());
             let mut longer =
                 Witness::replay(scenario, moves, extent, &mut || (self.progress)(lines, lines));
-            longer.violations.retain(|(violation, length)| violation.invariant == invariant && length.is_some());
+            longer
+                .violations
+                .retain(|(violation, length)| violation.invariant == invariant && length.is_some());
             if !longer.violations.is_empty() {
                 (witness.steps, witness.violations) = (longer.steps, longer.violations);
             }
@@ -392,11 +396,10 @@ impl LogChecker<'_> {
                 let line = self.lines.line(mismatch.node, *at)?;
                 Some(format!("{location}: {}", self.format_problem(&runs[0], mismatch, &line)?))
             });
-            let warning = self
-                .lines
-                .format_warning
-                .as_ref()
-                .map(|warning| format!("{warning}. As it was read, no run explains {location}"));
+            let warning =
+                self.lines.format_warning.as_ref().map(|warning| {
+                    format!("{warning}. As it was read, no run explains {location}")
+                });
             if let Some(error) = problem.or(warning) {
                 return Err(error);
             }
@@ -503,20 +506,20 @@ impl LogChecker<'_> {
             }
         }
         notes.extend(self.views.is_lossy.then(|| super::fields::LOSSY_NOTE.to_string()));
-        let mut note_crashes = |is_undone: bool, text: &str| {
-            let matching =
-                moves.iter().filter(|taken| taken.crashes && (taken.basis == Basis::Undone) == is_undone);
-            let location = matching
-                .clone()
-                .next()
-                .and_then(|taken| self.lines.location(taken.step.node, taken.line as usize));
-            let times = pluralize(matching.count(), "time");
-            notes.extend(
-                location.map(|(file, line, _)| {
+        let mut note_crashes =
+            |is_undone: bool, text: &str| {
+                let matching = moves
+                    .iter()
+                    .filter(|taken| taken.crashes && (taken.basis == Basis::Undone) == is_undone);
+                let location = matching
+                    .clone()
+                    .next()
+                    .and_then(|taken| self.lines.location(taken.step.node, taken.line as usize));
+                let times = pluralize(matching.count(), "time");
+                notes.extend(location.map(|(file, line, _)| {
                     format!("{text}: {times}, first at {file}, line {line}")
-                }),
-            );
-        };
+                }));
+            };
         note_crashes(
             true,
             "a crash undid the step before it, which is valid only if nodes log a step before \

@@ -86,6 +86,12 @@ pub struct Alternative {
     pub why: String,
     /// The fields in which it differs from the line.
     pub differences: Vec<Difference>,
+    /// The `Debug` output of the step's message, timer or input, if any.
+    #[serde(skip)]
+    pub(super) stimulus: String,
+    /// The `Debug` output of the message or event that was compared with the line, if any.
+    #[serde(skip)]
+    pub(super) compared: String,
 }
 
 impl fmt::Display for Alternative {
@@ -152,9 +158,15 @@ impl LogReport {
         }
         row(
             "names",
-            self.names.as_ref().map(|names| format!("in diagrams and saved traces, {names}")).as_slice(),
+            self.names
+                .as_ref()
+                .map(|names| format!("in diagrams and saved traces, {names}"))
+                .as_slice(),
         );
-        row("would help", &self.advice.iter().map(|advice| format!("· {advice}")).collect::<Vec<_>>());
+        row(
+            "would help",
+            &self.advice.iter().map(|advice| format!("· {advice}")).collect::<Vec<_>>(),
+        );
         row("not tried", &[self.untried.join("; ")]);
         row("logged", &[self.logged.join("; ")]);
         row("not logged", &[self.unlogged.join("; ")]);

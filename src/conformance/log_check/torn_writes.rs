@@ -57,7 +57,8 @@ impl LogChecker<'_> {
         };
         if self.may_be_partial(&logged, [&old, &new]) {
             let sends = reaction.effects.iter().filter(|(_, effect)| effect.logged);
-            let sends = sends.filter_map(|(to, effect)| Some(((*to)?, Rc::clone(effect)))).collect();
+            let sends =
+                sends.filter_map(|(to, effect)| Some(((*to)?, Rc::clone(effect)))).collect();
             self.torn.push(TornStep { step: step.clone(), lines, sends });
         }
     }
@@ -83,10 +84,11 @@ impl LogChecker<'_> {
         let changed: Vec<(&String, &Json, &Json)> = old_fields
             .filter_map(|(name, old)| Some((name, old, new.get(name).filter(|new| *new != old)?)))
             .collect();
-        let is_far = |old: &Json, new: &Json| match [old, new].map(|value| unwrapped(value).as_u64()) {
-            [Some(old), Some(new)] => old.abs_diff(new) > 1,
-            _ => is_compound(old) && is_compound(new),
-        };
+        let is_far =
+            |old: &Json, new: &Json| match [old, new].map(|value| unwrapped(value).as_u64()) {
+                [Some(old), Some(new)] => old.abs_diff(new) > 1,
+                _ => is_compound(old) && is_compound(new),
+            };
         if changed.len() < 2 && !changed.iter().any(|(_, old, new)| is_far(old, new)) {
             return false;
         }
@@ -137,7 +139,9 @@ impl LogChecker<'_> {
                         (0..self.lines.count(me.index())).filter(|at| !torn.lines.contains(at));
                     !others.any(|at| {
                         let other = self.lines.line(me, at);
-                        other.is_some_and(|other| may_cause(&self.lines.reader.names, &other, &receipt))
+                        other.is_some_and(|other| {
+                            may_cause(&self.lines.reader.names, &other, &receipt)
+                        })
                     })
                 })
             })
@@ -162,7 +166,8 @@ fn may_cause(names: &NodeNames, line: &LogLine, receipt: &LogLine) -> bool {
 fn contradict(names: &NodeNames, one: &Json, other: &Json) -> bool {
     one.as_object().into_iter().flatten().any(|(name, value)| {
         let others = other.get(name).filter(|field| !is_compound(field) && !is_compound(value));
-        others
-            .is_some_and(|field| !names.matches_nested(value, field) && !names.matches_nested(field, value))
+        others.is_some_and(|field| {
+            !names.matches_nested(value, field) && !names.matches_nested(field, value)
+        })
     })
 }

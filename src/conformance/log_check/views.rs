@@ -146,8 +146,9 @@ impl Views {
     fn record(&mut self, verb: Verb, value: &Json) {
         let kind = fields::kind(value);
         self.kinds.entry((verb, normalize(kind))).or_insert_with(|| kind.to_string());
-        let object =
-            fields::split_wrapper(value).and_then(|(_, inner)| inner.as_object()).or(value.as_object());
+        let object = fields::split_wrapper(value)
+            .and_then(|(_, inner)| inner.as_object())
+            .or(value.as_object());
         for (name, _) in
             object.into_iter().flatten().filter(|(name, _)| LOGGER_FIELDS.contains(&name.as_str()))
         {
@@ -276,7 +277,8 @@ impl<'a> StateView<'a> {
         let mut merged: Map<String, Json> = whole.clone();
         merged.extend(summary.clone());
         for (name, actual) in actual_fields {
-            merged.extend(self.field(names, name, actual).map(|value| (name.clone(), value.clone())));
+            merged
+                .extend(self.field(names, name, actual).map(|value| (name.clone(), value.clone())));
         }
         names.differences(actual, &Json::Object(merged), "state")
     }

@@ -54,7 +54,8 @@ impl Vocabulary {
     /// Returns an error message if a line names a message, timer or input that the model does not
     /// have.
     pub(super) fn check(&self, line: &LogLine) -> Result<(), String> {
-        let Some((verb, (noun, known))) = line.verb.and_then(|verb| Some((verb, self.variants(verb)?)))
+        let Some((verb, (noun, known))) =
+            line.verb.and_then(|verb| Some((verb, self.variants(verb)?)))
         else {
             return Ok(());
         };
@@ -85,7 +86,7 @@ impl LogChecker<'_> {
         let nearest = mismatch.could.first()?;
         let state = &run.cursor(mismatch.node).node.state;
         let state_text = format!("{state:?}");
-        let printed = format!("{state_text} {nearest}");
+        let printed = format!("{state_text} {} {}", nearest.stimulus, nearest.compared);
         let summary = fields::summary(&self.scenario.protocol, state);
         // `Debug` prints the fields of a struct without quotes. A map that lacks a key is a real
         // difference.
@@ -93,17 +94,24 @@ impl LogChecker<'_> {
             summary.contains_key(name)
                 || name.starts_with(char::is_lowercase) && printed.contains(&format!(" {name}: "))
         };
-        let field_error = nearest.differences.iter().find_map(|difference| match &difference.model {
-            None if difference.fields.iter().any(is_field) => Some(unknown_field(difference)),
-            None => None,
-            Some(_) => {
-                // Other values may have a field of the same name and another type.
-                let context =
-                    if difference.field.starts_with("state.") { &state_text } else { &nearest.why };
-                let expected = difference.mistyped?.expected(&difference.field, context)?;
-                Some(format!("{} is {}; expected {expected}", difference.field, difference.system))
-            }
-        });
+        let field_error =
+            nearest.differences.iter().find_map(|difference| match &difference.model {
+                None if difference.fields.iter().any(is_field) => Some(unknown_field(difference)),
+                None => None,
+                Some(_) => {
+                    // Other values may have a field of the same name and another type.
+                    let context = if difference.field.starts_with("state.") {
+                        &state_text
+                    } else {
+                        &nearest.compared
+                    };
+                    let expected = difference.mistyped?.expected(&difference.field, context)?;
+                    Some(format!(
+                        "{} is {}; expected {expected}",
+                        difference.field, difference.system
+                    ))
+                }
+            });
         field_error.or_else(|| match line.verb? {
             Verb::Input if nearest.step.is_none() => self.unreadable_input(line),
             Verb::Timeout => self.unreadable_timer(line).or_else(|| self.unknown_debug_kind(line)),
@@ -142,8 +150,9 @@ impl LogChecker<'_> {
         let files = self.scenario.protocol.codec();
         let is_timer = |timer: Json| files.read(ValueRole::Timer, &timer.to_string()).is_ok();
         if let Some((kind, Json::Object(fields))) = fields::split_wrapper(&line.value) {
-            let name =
-                known.iter().find(|variant| normalize(variant) == normalize(kind) && is_timer(json!(variant)))?;
+            let name = known.iter().find(|variant| {
+                normalize(variant) == normalize(kind) && is_timer(json!(variant))
+            })?;
             let field = fields.keys().next()?;
             return Some(format!(
                 "the timer `{name}` has no fields; leave out `{field}` (--ignore {field})"

@@ -308,7 +308,8 @@ impl<'a> Replayer<'a> {
                     self.last_removed.insert((from, me), seq - u32::from(again)).unwrap_or(0);
                 for _ in last_removed + 1..seq {
                     let envelopes = self.current.world.mail[me.index()].envelopes();
-                    let head = envelopes.get(envelopes.partition_point(|queued| queued.from < from));
+                    let head =
+                        envelopes.get(envelopes.partition_point(|queued| queued.from < from));
                     let Some(head) = head.filter(|head| head.from == from).cloned() else { break };
                     self.act(me, Act::Drop { from, message: head.message })?;
                 }
@@ -335,7 +336,10 @@ impl<'a> Replayer<'a> {
         }
         if !self.keeps_messages() {
             let mailboxes = &mut self.current.world.mail;
-            mailboxes.iter_mut().filter(|mailbox| !mailbox.is_empty()).for_each(|mailbox| *mailbox = Arc::default());
+            mailboxes
+                .iter_mut()
+                .filter(|mailbox| !mailbox.is_empty())
+                .for_each(|mailbox| *mailbox = Arc::default());
             match &step.act {
                 Act::Drop { .. } | Act::Duplicate { .. } => return Ok(()),
                 Act::Deliver { from, message } => {

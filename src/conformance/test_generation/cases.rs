@@ -24,6 +24,7 @@ pub(super) enum Case {
     Step {
         /// The stimulus, such as `receive vote`.
         stimulus: String,
+        is_delivery: bool,
         /// The variants in the node's state, each with the field that has it.
         variants: Rc<Vec<(String, String)>>,
         /// The outcome and the fact.
@@ -177,14 +178,12 @@ impl Cases {
             facts.extend(old.fields.iter().map(fact));
         }
         let case = |fact: &String| {
-            let (stimulus, variants) = (stimulus.clone(), Rc::clone(&old.variants));
-            self.all
-                .insert_full(Case::Step {
-                    stimulus,
-                    variants,
-                    signature: format!("{signature} {fact}"),
-                })
-                .0
+            self.intern(Case::Step {
+                stimulus: stimulus.clone(),
+                is_delivery: matches!(step.act, Act::Deliver { .. }),
+                variants: Rc::clone(&old.variants),
+                signature: format!("{signature} {fact}"),
+            })
         };
         let cases = Rc::new(facts.iter().map(case).collect());
         let (id, _) = self.calls.insert_full(call, Rc::clone(&cases));
@@ -234,7 +233,8 @@ fn stimulus_of(protocol: &AnyProtocol, step: &AnyStep) -> (String, Json) {
 /// else with 0.
 fn relations(value: &Json, state: &StateParts) -> Vec<String> {
     let relation = |(name, field): (String, Json)| {
-        let own = state.fields.iter().find(|(own, _)| *own == name).map(|(_, value)| unwrapped(value));
+        let own =
+            state.fields.iter().find(|(own, _)| *own == name).map(|(_, value)| unwrapped(value));
         let relation = match (unwrapped(&field), own.and_then(Json::as_i64)) {
             (Json::Bool(flag), _) => flag.to_string(),
             (Json::Array(items), _) => items.len().min(2).to_string(),
@@ -261,7 +261,9 @@ fn outcome(
         let message = saved(ValueRole::Message, message);
         format!("sends {} {:?}", kind(&message), relations(&message, new))
     }));
-    effects.extend(out.events.iter().map(|event| format!("emits {}", kind(&fields::debug_json(event)))));
+    effects.extend(
+        out.events.iter().map(|event| format!("emits {}", kind(&fields::debug_json(event)))),
+    );
     effects.extend(out.timers.iter().map(|(timer, delay)| {
         format!("sets {} {}", kind(&saved(ValueRole::Timer, timer)), delay.is_some())
     }));

@@ -162,8 +162,9 @@ pub(crate) fn generate_untyped(
         return Err(skipped.swap_remove(0).1);
     }
     let first = runnable.first().ok_or("there is no scenario to generate tests from")?;
-    if let Some(other) =
-        runnable.iter().find(|scenario| (scenario.nodes, &scenario.protocol) != (first.nodes, &first.protocol))
+    if let Some(other) = runnable
+        .iter()
+        .find(|scenario| (scenario.nodes, &scenario.protocol) != (first.nodes, &first.protocol))
     {
         let (one, other) = (&first.name, &other.name);
         return Err(format!(
@@ -219,14 +220,16 @@ pub(crate) fn generate_untyped(
     selected.shared_sort_by_key(|run| run.steps.len());
     let covered = distinct(selected.iter().flat_map(|run| run.cases.iter().copied()));
     let covered: Vec<&Case> = covered.iter().map(|case| &cases.all[*case]).collect();
-    let goals = distinct(scenarios.iter().flat_map(|scenario| &scenario.goals).map(|goal| goal.name));
+    let goals =
+        distinct(scenarios.iter().flat_map(|scenario| &scenario.goals).map(|goal| goal.name));
     let tests = selected
         .iter()
         .zip(1..)
         .map(|(run, number)| Test::from_run(number, &runnable[run.scenario], &run.steps));
     let tests = tests.collect::<Result<_, _>>()?;
     let is_reached = |goal: &&'static str| covered.contains(&&Case::Goal(goal));
-    let missed_goals = goals.iter().filter(|goal| !is_reached(goal)).map(|goal| goal.to_string()).collect();
+    let missed_goals =
+        goals.iter().filter(|goal| !is_reached(goal)).map(|goal| goal.to_string()).collect();
     Ok(GeneratedTests {
         suite: Suite { tests, stopped: stopped.clone(), missed_goals },
         cases: covered.iter().filter(|case| !matches!(case, Case::Goal(_))).count(),
@@ -287,7 +290,7 @@ fn late_coverage(covered: &[&Case]) -> Vec<LateCoverage> {
     let mut kinds: BTreeMap<&str, LateCoverage> = BTreeMap::new();
     for case in covered {
         let (stimulus, lateness) = match case {
-            Case::Step { stimulus, .. } if stimulus.starts_with("receive") => (stimulus, None),
+            Case::Step { stimulus, is_delivery: true, .. } => (stimulus, None),
             Case::Late { delivery, lateness } => (&delivery.stimulus, Some(lateness)),
             Case::Step { .. } | Case::Goal(_) => continue,
         };

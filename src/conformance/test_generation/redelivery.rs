@@ -72,7 +72,9 @@ pub(super) fn late_runs(
     mut budget: usize,
     should_continue: &mut dyn FnMut() -> bool,
 ) -> Vec<Candidate> {
-    let restarts = scenarios.iter().any(|scenario| scenario.faults.crashes > 0 && scenario.faults.restarts > 0);
+    let restarts = scenarios
+        .iter()
+        .any(|scenario| scenario.faults.crashes > 0 && scenario.faults.restarts > 0);
     let mut scenarios = scenarios.to_vec();
     let mut runs = Vec::new();
     let mut covered = BTreeSet::new();
@@ -85,7 +87,8 @@ pub(super) fn late_runs(
         let number = guide.map_or((walks / 2) as usize % scenarios.len(), |guide| guide.scenario);
         let scenario = &scenarios[number];
         let prefix = scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
-        let initial = guide.map_or(prefix, |guide| &guide.steps[..guide.steps.len().min(MAX_STEPS / 2)]);
+        let initial =
+            guide.map_or(prefix, |guide| &guide.steps[..guide.steps.len().min(MAX_STEPS / 2)]);
         let walk = LateWalk::with_prefix(scenario, initial, (cases, rng), restarts);
         let (steps, found) = walk.run(&mut covered, &mut budget);
         fruitless = if found.is_empty() { fruitless + 1 } else { 0 };
@@ -123,7 +126,10 @@ impl<'a> LateWalk<'a> {
             restarts,
         };
         for (to, mailbox) in scenario.node_ids().zip(walk.current.world.mail.clone()) {
-            mailbox.envelopes().iter().for_each(|envelope| walk.record_sent(envelope.from, to, &envelope.message));
+            mailbox
+                .envelopes()
+                .iter()
+                .for_each(|envelope| walk.record_sent(envelope.from, to, &envelope.message));
         }
         let _ = prefix[initial_step_count(prefix)..].iter().all(|step| walk.take(step));
         walk
@@ -168,7 +174,9 @@ impl<'a> LateWalk<'a> {
         let (node, scenario) = (&self.current.world.nodes[me.index()], self.scenario);
         let waiting = self.current.world.mail[me.index()].deliverable(scenario.links);
         waiting
-            .filter(|envelope| node.can_receive(&scenario.protocol, me, envelope.from, &envelope.message))
+            .filter(|envelope| {
+                node.can_receive(&scenario.protocol, me, envelope.from, &envelope.message)
+            })
             .cloned()
             .collect()
     }
@@ -178,7 +186,8 @@ impl<'a> LateWalk<'a> {
         self.receivable(me).into_iter().find_map(|Envelope { from, message }| {
             let sent = self.sent.get(&(from, me, message.clone()))?;
             let (restarted, changed) = self.changes[me.index()];
-            let is_overtaken = self.newest.get(&(from, me)).is_some_and(|newest| *newest > sent.step);
+            let is_overtaken =
+                self.newest.get(&(from, me)).is_some_and(|newest| *newest > sent.step);
             let step = Step::new(me, Act::Deliver { from, message });
             let node = &self.current.world.nodes[me.index()];
             let delivery =

@@ -165,8 +165,10 @@ impl Test {
             let redacted = TestStep { expect: Response::default(), ..step.clone() };
             let on_panic = |Panicked(reason)| Err(format!("the system panics: {reason}"));
             let response = try_user_code(|| system.step(&redacted)).unwrap_or_else(on_panic);
-            let parts =
-                response.as_ref().map(|response| differences(response, &step.expect)).unwrap_or_default();
+            let parts = response
+                .as_ref()
+                .map(|response| differences(response, &step.expect))
+                .unwrap_or_default();
             if let Ok(response) = &response
                 && !matches!(step.feed, Stimulus::Crash | Stimulus::Tick)
             {
@@ -175,8 +177,10 @@ impl Test {
             compared.push(parts.len());
             let differences = parts.concat();
             if response.is_err() || !differences.is_empty() {
-                let earlier =
-                    self.steps[..index].iter().zip(1..).filter(|(earlier, _)| earlier.node == step.node);
+                let earlier = self.steps[..index]
+                    .iter()
+                    .zip(1..)
+                    .filter(|(earlier, _)| earlier.node == step.node);
                 return Err(Box::new(Divergence {
                     test: self.name.clone(),
                     step: index + 1,
@@ -184,7 +188,9 @@ impl Test {
                     feed: step.feed.clone(),
                     differences,
                     refused: response.err(),
-                    before: earlier.map(|(earlier, number)| format!("{number}: {}", earlier.feed)).collect(),
+                    before: earlier
+                        .map(|(earlier, number)| format!("{number}: {}", earlier.feed))
+                        .collect(),
                 }));
             }
         }
@@ -207,8 +213,11 @@ impl Suite {
         for test in &self.tests {
             match test.compare(&mut new_system(test), &mut omitted) {
                 Ok(parts) => {
-                    let later =
-                        test.steps.iter().zip(parts).filter(|(step, _)| step.feed != Stimulus::Start);
+                    let later = test
+                        .steps
+                        .iter()
+                        .zip(parts)
+                        .filter(|(step, _)| step.feed != Stimulus::Start);
                     compared += later.map(|(_, parts)| parts).sum::<usize>();
                 }
                 Err(divergence) => divergences.push(*divergence),
@@ -294,7 +303,8 @@ fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
 
 fn lists(response: &Response) -> [Option<Vec<ListItem<'_>>>; 4] {
     let Response { sends, events, sets, timers, .. } = response;
-    let sends = sends.as_ref().map(|all| all.iter().map(|sent| (Some(sent.to), &sent.message)).collect());
+    let sends =
+        sends.as_ref().map(|all| all.iter().map(|sent| (Some(sent.to), &sent.message)).collect());
     let [events, sets, timers] = [events, sets, timers]
         .map(|all| all.as_ref().map(|all| all.iter().map(|value| (None, value)).collect()));
     [sends, events, sets, timers]
@@ -337,8 +347,8 @@ fn diff_unordered(
             *other == to && normalize(kind(expected)) == normalize(kind(value))
         };
         let similar = missing.iter().enumerate().filter(|(_, item)| is_similar(item));
-        let similar =
-            similar.map(|(index, (_, expected))| (index, names.differences(value, expected, &path(to))));
+        let similar = similar
+            .map(|(index, (_, expected))| (index, names.differences(value, expected, &path(to))));
         match similar.min_by_key(|(_, differences)| differences.len()) {
             Some((index, differences)) => {
                 missing.remove(index);

@@ -46,7 +46,8 @@ impl CampaignTotals {
             for round in finished {
                 self.add(&round);
                 let violation = round.outcome.violation.as_ref();
-                let is_new = violation.is_some_and(|violation| kinds.record(round.entry.run, violation, 1));
+                let is_new =
+                    violation.is_some_and(|violation| kinds.record(round.entry.run, violation, 1));
                 on_round(round, is_new);
                 if campaign.is_over(&self.results) {
                     break;

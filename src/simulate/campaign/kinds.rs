@@ -87,6 +87,9 @@ impl FailureKinds<'_> {
 
 /// Normalizes a reason: numbers and node names become `#`, lists of them collapse to one, and
 /// bracketed text is removed.
+///
+/// An invariant describes its failures only in free text, so this stands in for the format string
+/// that produced the reason. Compare only reasons of the running build, never a saved one.
 pub(crate) fn kind_of(reason: &str, scenario: &AnyScenario) -> String {
     let is_separator = |ch: char| !ch.is_alphanumeric() && ch != '_';
     let names: Vec<String> = scenario.node_ids().map(|node| scenario.node_name(node)).collect();

@@ -244,10 +244,15 @@ pub(in crate::simulate) fn simulate(
         last = Some(round.entry);
     };
     let stopped = stopped.or_else(|| totals.run_batches(&runner, &mut kinds, on_round, observer));
-    let failed =
-        failures.iter().map(|failure| Entry { seed: failure.seed, run: failure.run, plan: failure.plan.clone() });
-    let guided =
-        campaign.guided.as_ref().map(|guidance| guidance.report(totals.results.runs, failed.chain(last)));
+    let failed = failures.iter().map(|failure| Entry {
+        seed: failure.seed,
+        run: failure.run,
+        plan: failure.plan.clone(),
+    });
+    let guided = campaign
+        .guided
+        .as_ref()
+        .map(|guidance| guidance.report(totals.results.runs, failed.chain(last)));
     let mut simulation = totals.finish(scenario, campaign, failures, &kinds, stopped);
     if runner.lacks_paced {
         let note = "the campaign began without paced runs, and continues without them";
@@ -407,9 +412,11 @@ impl CampaignTotals {
             let is_constrained = results.at_boundary > 0;
             let recovers = scenario.invariants.iter().filter(|invariant| {
                 invariant.kind() == InvariantKind::Recovers
-                    || invariant.kind() == InvariantKind::Converges && (is_constrained || unchecked > 0)
+                    || invariant.kind() == InvariantKind::Converges
+                        && (is_constrained || unchecked > 0)
             });
-            let invariant = recovers.map(|invariant| invariant.name).collect::<Vec<_>>().join("` or `");
+            let invariant =
+                recovers.map(|invariant| invariant.name).collect::<Vec<_>>().join("` or `");
             let mut why = format!(
                 "after {}, a sampled schedule had not recovered at its limit (RecoveryConfig::timeouts for \
                  each node); if terms or counters grow for ever, name them in Protocol::terms_in_state",

@@ -134,7 +134,8 @@ impl Rerun {
         let mut lossy = scenario.clone();
         lossy.faults.drops = 1;
         let (outcome, journal) = self.count(&lossy, goal);
-        journal.count == self.steps && outcome.violation.is_some_and(|violation| violation.invariant == goal)
+        journal.count == self.steps
+            && outcome.violation.is_some_and(|violation| violation.invariant == goal)
     }
 
     /// Tries the plan with other random streams, and returns the first run that misses `goal`.

@@ -76,7 +76,8 @@ pub(crate) fn append(
     }
     merged.digest = chain(merged.digest);
     merged.results.add(shard);
-    for failure in &shard.kept {
+    // Resuming has replaced the saved reasons, which another build may have worded differently.
+    for failure in &shard_kinds.failures {
         kinds.record(failure.run, &failure.violation(), failure.alike);
     }
     Ok(merged.to_save(&kinds))
@@ -143,5 +144,26 @@ impl CampaignState {
         }
         self.virtual_micros = (self.elapsed() + next.elapsed()).as_micros();
         self.measures.add(measures);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explain::toy::scenario;
+    use crate::observer::NoObserver;
+
+    #[test]
+    fn the_wording_in_a_shard_does_not_affect_the_merge() {
+        let failing = scenario(1).always("never", "It never holds.", |_, _| false);
+        let failing = &failing.erased();
+        let campaign = &Campaign::new(1, 1);
+        let mut digests = Vec::new();
+        let on_digest = &mut |digest| digests.push(digest);
+        let (mut shard, _) =
+            run(failing, (campaign, Sampler::Timed), on_digest, &mut NoObserver).expect("a shard");
+        let kept = shard.kept.clone();
+        shard.kept[0].reason = "another wording".to_string();
+        assert_eq!(append(failing, campaign, &shard, &digests).expect("merged").kept, kept);
     }
 }

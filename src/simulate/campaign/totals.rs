@@ -303,7 +303,9 @@ impl CampaignTotals {
                 });
             }
             for kept in failures.iter_mut().filter(|kept| kept.invariant != DETERMINISTIC) {
-                let same = repeat(kept.run).violation.filter(|violation| violation.invariant == kept.invariant);
+                let same = repeat(kept.run)
+                    .violation
+                    .filter(|violation| violation.invariant == kept.invariant);
                 // The reason may have been reworded, and later failures are grouped by it.
                 kept.reason = same.ok_or_else(|| changed(kept.run))?.reason;
             }

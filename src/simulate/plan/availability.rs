@@ -54,7 +54,8 @@ impl FaultFilter {
             return true;
         }
         self.ongoing.retain(|other| other.at + other.lasts > timed.at);
-        let active: Vec<&Fault> = self.ongoing.iter().chain([timed]).map(|timed| &timed.fault).collect();
+        let active: Vec<&Fault> =
+            self.ongoing.iter().chain([timed]).map(|timed| &timed.fault).collect();
         let tolerates = self.tolerates(&active);
         self.ongoing.extend(tolerates.then(|| timed.clone()));
         tolerates

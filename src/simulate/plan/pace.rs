@@ -155,8 +155,9 @@ impl Pace<'_> {
         let duration = whole_millis(exponential(stream, mean.as_micros()));
         let mut faults = strategy.sample_pattern(stream, kind, at, duration);
         // Later steps supply the repetitions of a pattern.
-        faults
-            .retain(|timed| timed.at == at && !timed.fault.is_empty_partition(usize::from(strategy.nodes)));
+        faults.retain(|timed| {
+            timed.at == at && !timed.fault.is_empty_partition(usize::from(strategy.nodes))
+        });
         // A few faults keep their random node, so that an idle one can fail too.
         if let [single] = &mut faults[..]
             && below(stream, 16) > 0

@@ -27,8 +27,11 @@ pub(in crate::simulate) enum RecoveryCheck {
 impl RecoveryCheck {
     /// Returns the state at the start of a run that checks the invariant `only`, or all.
     pub(in crate::simulate) fn of(scenario: &AnyScenario, only: Option<&str>) -> RecoveryCheck {
-        let mut checked = scenario.invariants.iter().filter(|invariant| only.is_none_or(|n| n == invariant.name));
-        if checked.any(|invariant| matches!(invariant.scope, Scope::Recovers(..) | Scope::Converges(..))) {
+        let mut checked =
+            scenario.invariants.iter().filter(|invariant| only.is_none_or(|n| n == invariant.name));
+        if checked
+            .any(|invariant| matches!(invariant.scope, Scope::Recovers(..) | Scope::Converges(..)))
+        {
             RecoveryCheck::Due
         } else {
             RecoveryCheck::Done
@@ -100,7 +103,9 @@ impl Run<'_> {
         }
         let world = self.cluster.world(&self.in_flight());
         let converges = self.scenario.invariants.iter().all(|invariant| match &invariant.scope {
-            Scope::Converges(within, predicate) if self.only.is_none_or(|only| only == invariant.name) => {
+            Scope::Converges(within, predicate)
+                if self.only.is_none_or(|only| only == invariant.name) =>
+            {
                 converges_with_messages(self.scenario, &world, *within, &**predicate)
             }
             _ => true,
@@ -136,8 +141,10 @@ impl Run<'_> {
     fn check_recovery(&mut self, convergence: bool) {
         let (scenario, only) = (self.scenario, self.only);
         let mut world = None;
-        for invariant in
-            scenario.invariants.iter().filter(|invariant| only.is_none_or(|only| only == invariant.name))
+        for invariant in scenario
+            .invariants
+            .iter()
+            .filter(|invariant| only.is_none_or(|only| only == invariant.name))
         {
             let reason = match &invariant.scope {
                 _ if self.outcome.violation.is_some() => return,
@@ -191,7 +198,8 @@ impl Run<'_> {
 
 /// Returns the omission if `converges` was neither confirmed nor refuted in `runs` runs.
 pub(in crate::simulate) fn unconverged(scenario: &AnyScenario, runs: u64) -> Option<Omission> {
-    let converges = scenario.invariants.iter().filter(|invariant| invariant.kind() == InvariantKind::Converges);
+    let converges =
+        scenario.invariants.iter().filter(|invariant| invariant.kind() == InvariantKind::Converges);
     let invariant = converges.map(|invariant| invariant.name).collect::<Vec<_>>().join("` or `");
     let why = format!(
         "{} reached no quiescent state after faults stopped, and did not converge from the last \

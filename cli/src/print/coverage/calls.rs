@@ -45,6 +45,9 @@ pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage
     page.list("never", &never.collect::<Vec<_>>(), " · ");
 }
 
+/// The cell of an arm that was never called.
+const NO_CALLS: &str = "·";
+
 /// A column: a two-line title, and one cell per kind.
 struct Column {
     title: (String, String),
@@ -103,7 +106,7 @@ fn table(page: &mut Page, coverage: &Coverage) {
         page.line(&line(label, &|column| column.cells[row].clone(), &at[row]));
         if !fits {
             let names = coverage.variants.iter().map(String::as_str).chain(["others"]);
-            let cells = names.zip(&by_variant).filter(|(_, column)| column.cells[row] != "·");
+            let cells = names.zip(&by_variant).filter(|(_, column)| column.cells[row] != NO_CALLS);
             let cells = cells.map(|(name, column)| format!("{name} {}", column.cells[row]));
             page.row_with_width(GAP, "", &cells.collect::<Vec<_>>().join(" · "));
         }
@@ -119,7 +122,7 @@ fn unclassified(kind: &Kind) -> Arm {
 
 fn arm(arm: Arm) -> String {
     match arm {
-        Arm { calls: 0, .. } => "·".to_string(),
+        Arm { calls: 0, .. } => NO_CALLS.to_string(),
         Arm { calls, idle } if calls == idle => format!("({})", count(calls)),
         Arm { calls, .. } => count(calls),
     }

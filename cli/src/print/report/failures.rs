@@ -102,7 +102,8 @@ fn percent_encoded(text: &str) -> String {
 
 /// Returns the reason that describes a failure's diagram. Shrinking can change it.
 pub(super) fn reason_of(failure: &FailureReport) -> &str {
-    let shrunk = failure.counterexample.as_ref().filter(|shrunk| shrunk.invariant == failure.invariant);
+    let shrunk =
+        failure.counterexample.as_ref().filter(|shrunk| shrunk.invariant == failure.invariant);
     shrunk.map_or(&failure.reason, |shrunk| &shrunk.reason)
 }
 
