@@ -120,10 +120,8 @@ compounds! {
     SerializeMap::serialize_value() {
         fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), S::Error> {
             let json = serde_json::to_string(&Explicit(key)).map_err(ser::Error::custom)?;
-            match json.starts_with(['[', '{']) || json == "null" {
-                true => self.0.serialize_key(&json),
-                false => self.0.serialize_key(key),
-            }
+            let is_compound = json.starts_with(['[', '{']) || json == "null";
+            if is_compound { self.0.serialize_key(&json) } else { self.0.serialize_key(key) }
         }
     }
 }

@@ -185,6 +185,11 @@ mod words;
 
 use simulate::observer;
 
+/// Returns whether a field has its default value, which JSON output omits.
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
 // Lets `#[data(Saved)]` work without a direct dependency on serde.
 pub use serde;
 pub use splitbrain_invariants as invariants;

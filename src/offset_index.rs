@@ -162,6 +162,8 @@ mod tests {
             index.insert(hash(offset), offset);
             assert_eq!(index.cells() * 8, OffsetIndex::peak_bytes(offset as usize + 1, 0));
         }
-        assert!((0..100_000).all(|offset| index.find(hash(offset), |it| it == offset).is_some()));
+        assert!(
+            (0..100_000).all(|offset| index.find(hash(offset), |found| found == offset).is_some())
+        );
     }
 }

@@ -34,7 +34,7 @@ pub enum ViolationKind {
 
 impl ViolationKind {
     /// Returns the kind that `reason` is marked with.
-    pub(crate) fn of(reason: &str) -> Option<ViolationKind> {
+    pub(crate) fn from_reason(reason: &str) -> Option<ViolationKind> {
         let kinds = [
             (RECOVERY, ViolationKind::Recovery { loss: false }),
             (LOSSY_RECOVERY, ViolationKind::Recovery { loss: true }),
@@ -47,7 +47,7 @@ impl ViolationKind {
     /// Returns `reason` marked with this kind.
     pub(crate) fn mark(self, reason: &str) -> String {
         match self {
-            _ if ViolationKind::of(reason) == Some(self) => reason.to_string(),
+            _ if ViolationKind::from_reason(reason) == Some(self) => reason.to_string(),
             ViolationKind::Recovery { loss } => {
                 recovery_prefix(loss.then_some("messages")) + without_recovery_prefix(reason)
             }

@@ -557,7 +557,7 @@ mod tests {
             let text = format!("{}1{}", open.repeat(100_000), close.repeat(100_000));
             let shape = Shape::parse(&text);
             assert_eq!(
-                std::iter::successors(Some(&shape), |it| deepest_part(it)).count(),
+                std::iter::successors(Some(&shape), |part| deepest_part(part)).count(),
                 MAX_DEPTH + 1,
                 "{open}"
             );

@@ -90,8 +90,10 @@ impl CampaignFile {
     /// Prepares to use the file at `path`, without reading it.
     pub(crate) fn new(
         path: &Path,
-        (model, request): (&dyn AnyModel, &Request),
-        (campaign, sampler): (&Campaign, Sampler),
+        model: &dyn AnyModel,
+        request: &Request,
+        campaign: &Campaign,
+        sampler: Sampler,
         for_time: Option<Duration>,
     ) -> Result<CampaignFile, CliError> {
         let until = match campaign.until {
@@ -110,39 +112,31 @@ impl CampaignFile {
         Ok(CampaignFile { path: path.to_path_buf(), campaign: identity, defaults, until })
     }
 
-    /// Like [`Self::new`], but also returns the file's contents if it exists.
+    /// Returns the file's contents if it exists.
     ///
     /// # Errors
     /// The file cannot be read, is not a campaign file, or belongs to another campaign.
-    pub(crate) fn open(
-        path: &Path,
-        (model, request): (&dyn AnyModel, &Request),
-        (campaign, sampler): (&Campaign, Sampler),
-        for_time: Option<Duration>,
-    ) -> Result<(CampaignFile, Option<SavedCampaign>), CliError> {
-        let campaign_file =
-            CampaignFile::new(path, (model, request), (campaign, sampler), for_time)?;
-        let text = match read(path) {
+    pub(crate) fn load(&self, model: &str) -> Result<Option<SavedCampaign>, CliError> {
+        let text = match read(&self.path) {
             Ok(text) => text,
             Err(FileError::Unreadable { source, .. })
                 if source.kind() == std::io::ErrorKind::NotFound =>
             {
-                return Ok((campaign_file, None));
+                return Ok(None);
             }
             Err(error) => return Err(error.into()),
         };
-        let file = campaign_file.parse(&text)?;
+        let file = self.parse(&text)?;
         if let Some(ShardInfo { shard, .. }) = file.part {
             return Err(CliError(format!(
                 "{} is shard {shard} of a campaign; resume it with --shard {shard}, or read it with --merge",
-                path.display()
+                self.path.display()
             )));
         }
         let system = System(file.campaign["system"].clone());
-        let changes =
-            system.changes_since(&System(campaign_file.campaign["system"].clone()), model.name());
+        let changes = system.changes_since(&System(self.campaign["system"].clone()), model);
         let elapsed = Duration::from_millis(file.elapsed_millis);
-        Ok((campaign_file, Some(SavedCampaign { results: file.results, elapsed, system, changes })))
+        Ok(Some(SavedCampaign { results: file.results, elapsed, system, changes }))
     }
 
     /// Parses the text of a shard's file.

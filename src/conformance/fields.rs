@@ -268,6 +268,13 @@ pub struct Difference {
     pub(super) mistyped: Option<TypeMismatch>,
 }
 
+impl Difference {
+    pub(super) fn new(field: &str, system: String, model: Option<String>) -> Difference {
+        let field = if field.is_empty() { WHOLE_VALUE } else { field }.to_string();
+        Difference { field, system, model, fields: Vec::new(), mistyped: None }
+    }
+}
+
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Difference { field, system, fields, .. } = self;
@@ -370,25 +377,16 @@ impl NodeNames {
         if self.matches_nested(actual, value) {
             return Vec::new();
         }
-        let difference = |field: &str, actual: &Json, model: Option<String>, fields| Difference {
-            field: if field.is_empty() { WHOLE_VALUE.to_string() } else { field.to_string() },
-            system: abbreviate(actual),
-            model,
-            fields,
-            mistyped: None,
-        };
         match (actual, innermost(value)) {
             (Json::Object(fields), Json::Object(expected)) if self.share_a_field(fields, value) => {
                 let diff_field = |(name, actual): (&String, &Json)| {
                     let path = [called, name].join(if called.is_empty() { "" } else { "." });
                     match self.field(value, name) {
                         Some(value) => self.diff_nested(actual, value, &path),
-                        None => vec![difference(
-                            &path,
-                            actual,
-                            None,
-                            expected.keys().cloned().collect(),
-                        )],
+                        None => vec![Difference {
+                            fields: expected.keys().cloned().collect(),
+                            ..Difference::new(&path, abbreviate(actual), None)
+                        }],
                     }
                 };
                 fields.iter().flat_map(diff_field).collect()
@@ -402,7 +400,7 @@ impl NodeNames {
             }
             (Json::Number(_), Json::Array(items)) => {
                 let field = format!("the length of {called}");
-                vec![difference(&field, actual, Some(items.len().to_string()), Vec::new())]
+                vec![Difference::new(&field, abbreviate(actual), Some(items.len().to_string()))]
             }
             _ => {
                 let node = value.as_str().and_then(NodeId::parse_exact);
@@ -411,7 +409,8 @@ impl NodeNames {
                 let model = abbreviate(value)
                     + &own.map(|name| format!(" (the log's {name})")).unwrap_or_default();
                 let mistyped = TypeMismatch::detect(actual, value, self);
-                vec![Difference { mistyped, ..difference(called, actual, Some(model), Vec::new()) }]
+                let difference = Difference::new(called, abbreviate(actual), Some(model));
+                vec![Difference { mistyped, ..difference }]
             }
         }
     }

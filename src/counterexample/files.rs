@@ -79,7 +79,7 @@ pub(super) fn hint(source: &Error) -> &'static str {
 /// # Errors
 /// The file cannot be written. It then keeps its old contents.
 pub fn write_whole(path: &Path, text: &str) -> std::result::Result<(), FileError> {
-    let replaced = match Target::of(path).map_err(unwritable(path))? {
+    let replaced = match Target::from_path(path).map_err(unwritable(path))? {
         Target::Stream => {
             let file = File::options().append(true).open(path);
             let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
@@ -138,7 +138,7 @@ pub fn write_to_first_free(
 /// # Errors
 /// The file cannot be written.
 pub fn try_to_write(path: &Path) -> std::result::Result<(), FileError> {
-    let result = Target::of(path).and_then(|target| match target {
+    let result = Target::from_path(path).and_then(|target| match target {
         Target::Stream if path.is_dir() => Err(ErrorKind::IsADirectory.into()),
         // The reader of a pipe would take a probe for the text.
         Target::Stream => Ok(()),
@@ -165,7 +165,7 @@ enum Target {
 
 impl Target {
     /// Follows symbolic links, so that they stay links, and creates the folder of a new file.
-    fn of(path: &Path) -> Result<Target> {
+    fn from_path(path: &Path) -> Result<Target> {
         // These can be links to a regular file that others write, too.
         if ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|device| path.starts_with(device)) {
             return Ok(Target::Stream);
@@ -185,7 +185,7 @@ impl Target {
     }
 
     fn regular(path: &Path) -> Result<RegularFile> {
-        match Target::of(path)? {
+        match Target::from_path(path)? {
             Target::File(file) => Ok(file),
             Target::Stream => Err(Error::other("it is not a regular file")),
         }

@@ -439,7 +439,7 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns the kind of the violation, if it concerns recovery or the fairness of a specification.
     pub fn kind(&self) -> Option<ViolationKind> {
-        ViolationKind::of(&self.reason)
+        ViolationKind::from_reason(&self.reason)
     }
 
     /// Returns the invariant to check, or `None` to check all.
@@ -542,7 +542,7 @@ impl<P: Protocol> Counterexample<P> {
         let is_unfair = |kind| kind == Some(ViolationKind::Fairness);
         steps == self.length()
             && violation.invariant == self.invariant
-            && is_unfair(ViolationKind::of(&violation.reason)) == is_unfair(self.kind())
+            && is_unfair(ViolationKind::from_reason(&violation.reason)) == is_unfair(self.kind())
     }
 
     /// Renders the trace. For a run, only the end is shown in full.

@@ -15,7 +15,7 @@ mod highlights;
 mod itf;
 pub(crate) mod liveness;
 mod mermaid;
-mod rendered;
+pub(crate) mod rendered;
 pub(crate) mod renderer;
 mod shiviz;
 mod stall;

@@ -14,9 +14,9 @@ use crate::words::pluralize;
 /// Introduces the choices at the end of a label, in parentheses.
 pub(crate) const CHOOSING: &str = "choosing";
 /// The path of a change to a node's timers.
-pub(super) const TIMERS: &str = "timers";
+pub(crate) const TIMERS: &str = "timers";
 /// The path of a change to a node's clock.
-pub(super) const CLOCK: &str = "clock";
+pub(crate) const CLOCK: &str = "clock";
 
 /// A rendered trace: what each step did, and how the trace ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -32,7 +32,7 @@ pub struct RenderedTrace {
     /// The length and the description of the scenario's prefix, if the trace starts with it.
     pub prefix: Option<(usize, String)>,
     /// The number of steps that precede the first one in [`RenderedTrace::steps`].
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub left_out: usize,
     /// The indices of the nodes that are down before the first step.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -408,10 +408,6 @@ impl RenderedTrace {
 /// Prefixes `text` with the node's name, if it has one.
 pub(super) fn at_node(name: &str, text: &str) -> String {
     if name.is_empty() { text.to_string() } else { format!("{name}: {text}") }
-}
-
-fn is_zero(number: &usize) -> bool {
-    *number == 0
 }
 
 /// The number of step kinds that are listed by name.

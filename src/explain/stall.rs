@@ -99,11 +99,11 @@ fn is_fault_free(act: &AnyAct) -> bool {
 /// Returns the kind of a step without its payload: `deliver Ping`.
 fn kind(act: &AnyAct) -> String {
     let (verb, what) = match act {
-        AnyAct::Deliver { message, .. } => ("deliver", FirstWord::of(message)),
-        AnyAct::Drop { message, .. } => ("drop", FirstWord::of(message)),
-        AnyAct::Duplicate { message, .. } => ("duplicate", FirstWord::of(message)),
-        AnyAct::Timeout(timer) => ("timeout", FirstWord::of(timer)),
-        AnyAct::Input { input, .. } => ("input", FirstWord::of(input)),
+        AnyAct::Deliver { message, .. } => ("deliver", FirstWord::extract(message)),
+        AnyAct::Drop { message, .. } => ("drop", FirstWord::extract(message)),
+        AnyAct::Duplicate { message, .. } => ("duplicate", FirstWord::extract(message)),
+        AnyAct::Timeout(timer) => ("timeout", FirstWord::extract(timer)),
+        AnyAct::Input { input, .. } => ("input", FirstWord::extract(input)),
         AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped => return act.to_string(),
     };
     format!("{verb} {what}").trim_end().to_string()
@@ -114,7 +114,7 @@ struct FirstWord(String);
 
 impl FirstWord {
     /// Returns the first word of a value's `Debug` output, or an empty string for a number.
-    fn of(value: &impl Debug) -> String {
+    fn extract(value: &impl Debug) -> String {
         let mut word = FirstWord(String::new());
         // The error only signals the end of the word.
         let _ = write!(word, "{value:?}");

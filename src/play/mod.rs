@@ -668,7 +668,7 @@ impl Play {
     }
 }
 
-/// Describes the effects of a step, one per line.
+/// Describes the effects of a step, one per line. The page recognises `emits` and `sends`.
 fn lines(step: &RenderedStep) -> Vec<String> {
     let rendered = step.events.iter().map(|event| format!("emits {event}"));
     let sent = step.sends.iter().map(|sent| format!("sends {}", sent.message));
@@ -903,5 +903,14 @@ mod tests {
         assert_eq!(violations.steps.last().expect("steps").broken[0].0, "election-safety");
         let none = play.find(&start, "no-such-thing", &limits, &mut NoObserver);
         pin(&none.expect_err("it is unknown"));
+    }
+
+    #[test]
+    fn the_page_has_the_markers_of_the_renderer() {
+        use crate::changes::ARROW;
+        use crate::explain::rendered::{CHOOSING, CLOCK, TIMERS};
+        for marker in [format!("({CHOOSING} "), format!("{TIMERS}|{CLOCK}"), format!("'{ARROW}'")] {
+            assert!(PAGE.contains(&marker), "{marker}");
+        }
     }
 }

@@ -81,8 +81,12 @@ pub struct SystemReport {
 impl SystemReport {
     /// Describes a scenario.
     pub fn of<P: Protocol>(scenario: &Scenario<P>) -> SystemReport {
-        let invariant = |it: &crate::scenario::invariant::Invariant<P>| {
-            (it.name.to_string(), it.sentence.to_string(), it.kind().as_str().to_string())
+        let invariant = |invariant: &crate::scenario::invariant::Invariant<P>| {
+            (
+                invariant.name.to_string(),
+                invariant.sentence.to_string(),
+                invariant.kind().as_str().to_string(),
+            )
         };
         SystemReport {
             model: scenario.model.clone(),
@@ -236,7 +240,7 @@ pub struct SimulateReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plans: Option<String>,
     /// Whether every run was repeated to check determinism.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub twice: bool,
     /// The number of failed runs.
     pub failures: u64,
@@ -268,10 +272,6 @@ pub struct SimulateReport {
     /// The first failed run of each other kind.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other_failures: Vec<FailureReport>,
-}
-
-fn is_false(it: &bool) -> bool {
-    !it
 }
 
 /// A failed simulation run.

@@ -5,7 +5,6 @@ use serde::Serialize;
 use crate::counterexample::Counterexample;
 use crate::observer::{NoObserver, Observer};
 use crate::protocol::Saved;
-use crate::report::is_false;
 use crate::report::recheck::{Recheck, recheck};
 use crate::scenario::Scenario;
 use crate::shrink::FixStatus;
@@ -29,7 +28,7 @@ pub struct ReplayReport {
     /// The number of steps in the file.
     pub steps: usize,
     /// Whether the file holds a simulation run to repeat, rather than a list of steps.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub of_run: bool,
     /// How the replay ended.
     #[serde(flatten)]

@@ -203,14 +203,13 @@ fn shrink_trace(
         shrinker.reorder();
         minimality
     });
-    let trace_before = trace.len();
     Ok(Shrunk {
         // Restore the invariants and goals that shrinking removed.
         scenario: scenario.with_nodes(shrinker.scenario.nodes),
         trace: shrinker.failing,
         violation: shrinker.violation,
         minimality,
-        before: trace_before,
+        before: trace.len(),
         tries: shrinker.tries,
         stages: shrinker.stages,
     })
@@ -282,6 +281,12 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
         self.stopped || self.tries >= self.effort.tries
     }
 
+    /// Continues with a candidate that was seen to fail.
+    fn accept(&mut self, failing: F, violation: Violation) {
+        self.failing = failing;
+        self.violation = violation;
+    }
+
     fn stage(&mut self, name: &'static str) {
         let (nodes, steps) = (self.scenario.nodes, self.failing.steps());
         tracing::debug!(stage = name, nodes, steps, tries = self.tries, "shrunk");
@@ -332,7 +337,7 @@ impl TraceShrinker<'_> {
                 if lenient::same_kind(&self.scenario, &violation, &self.violation)
                     && self.still_fails(&trace) =>
             {
-                (self.failing, self.violation) = (trace, violation);
+                self.accept(trace, violation);
             }
             Some(_) | None => {}
         }
@@ -352,7 +357,7 @@ impl TraceShrinker<'_> {
             let mut replayer = Replayer::new(scenario, strategy, &mut self.cache);
             match lenient::fails(scenario, steps, &self.violation, &mut replayer) {
                 Some((trace, violation)) if trace.len() < self.failing.len() => {
-                    (self.failing, self.violation) = (trace, violation);
+                    self.accept(trace, violation);
                     return true;
                 }
                 Some(_) | None => was_ambiguous = replayer.was_ambiguous,
@@ -363,8 +368,9 @@ impl TraceShrinker<'_> {
 
     /// Returns the rewriting strategies to try: all of them once the trace is short.
     fn strategies(&self) -> &'static [RewriteStrategy] {
-        let count = if self.failing.len() <= 200 { 3 } else { 1 };
-        &RewriteStrategy::ALL[..count]
+        const SHORT_TRACE: usize = 200;
+        let all = &RewriteStrategy::ALL;
+        if self.failing.len() <= SHORT_TRACE { all } else { &all[..1] }
     }
 
     /// Truncates the trace at the failure, and removes all other invariants from the scenario.

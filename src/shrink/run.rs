@@ -179,7 +179,7 @@ impl Shrinker<'_, Rerun> {
         if is_stuck && run.later(scenario, &self.violation.invariant) != StallKind::Stuck {
             return false;
         }
-        (self.failing, self.violation) = (Rerun { later: self.failing.later, ..run }, violation);
+        self.accept(Rerun { later: self.failing.later, ..run }, violation);
         true
     }
 }

@@ -34,7 +34,7 @@ pub(super) fn without_samples(shrinker: &mut TraceShrinker<'_>) {
         && shrinker.still_fails(&found.trace)
     {
         let violation = Violation { invariant, reason: found.reason };
-        (shrinker.failing, shrinker.violation) = (found.trace, violation);
+        shrinker.accept(found.trace, violation);
     }
 }
 
@@ -61,14 +61,13 @@ pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     let within = bounded.in_words();
     match shorter {
         Some(found) if found.trace.len() < shrinker.failing.len() => {
-            let (invariant, reason) = (found.invariant, found.reason);
-            let violation = Violation { invariant, reason };
+            let violation = Violation { invariant: found.invariant, reason: found.reason };
             if !same_kind(&shrinker.scenario, &violation, &shrinker.violation)
                 || !shrinker.still_fails(&found.trace)
             {
                 return Minimality::LocallyMinimal;
             }
-            (shrinker.failing, shrinker.violation) = (found.trace, violation);
+            shrinker.accept(found.trace, violation);
             Minimality::Shortest { within }
         }
         Some(_) => Minimality::Shortest { within },
@@ -87,7 +86,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
     let mut faults = Faults::NONE;
     let mut timers: BTreeMap<&Value, u16> = BTreeMap::new();
     let mut scripts: Vec<ClientScript<AnyProtocol>> = Vec::new();
-    let targets = Targets::of(scenario, trace);
+    let targets = Targets::new(scenario, trace);
     let mut ticks = vec![0_u64; scenario.nodes];
     // A long trace may overflow a budget, so saturate.
     let count = |spent: &mut u16| *spent = spent.saturating_add(1);

@@ -58,7 +58,7 @@ impl Shrinkable for Vec<AnyStep> {
             return false;
         }
         let has_size = |set: &u32| set.count_ones() as usize == smaller.nodes;
-        let targets = Targets::of(&shrinker.scenario, &shrinker.failing);
+        let targets = Targets::new(&shrinker.scenario, &shrinker.failing);
         (0..1_u32 << all).filter(has_size).any(|set| {
             let steps = restrict_to(&shrinker.failing, set, &targets);
             !shrinker.is_exhausted() && shrinker.attempt(smaller, &steps)
@@ -69,7 +69,7 @@ impl Shrinkable for Vec<AnyStep> {
         let fails =
             run.replays && same_kind(&shrinker.scenario, &run.violation, &shrinker.violation);
         if fails {
-            (shrinker.failing, shrinker.violation) = (run.trace, run.violation);
+            shrinker.accept(run.trace, run.violation);
         }
         fails
     }
@@ -124,7 +124,7 @@ pub(super) fn simplify_plan(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
         match failed {
             Some(violation) => {
                 if trace.len() < shrinker.failing.len() {
-                    (shrinker.failing, shrinker.violation) = (trace, violation);
+                    shrinker.accept(trace, violation);
                 }
                 more = tree.simplify();
             }

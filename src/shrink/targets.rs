@@ -16,7 +16,7 @@ const MARGIN: usize = 2_000;
 pub(super) struct Targets(BTreeMap<(ClientId, Value), Vec<To>>);
 
 impl Targets {
-    pub(super) fn of(scenario: &AnyScenario, trace: &[AnyStep]) -> Targets {
+    pub(super) fn new(scenario: &AnyScenario, trace: &[AnyStep]) -> Targets {
         let mut known: BTreeMap<(ClientId, Value), Vec<To>> = BTreeMap::new();
         for (script, client) in scenario.lanes.iter().zip(0..) {
             for (to, input) in &script.inputs {

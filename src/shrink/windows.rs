@@ -64,7 +64,7 @@ fn replace_one(
                 && trace.len() < shrinker.failing.len()
                 && shrinker.still_fails(&trace)
             {
-                (shrinker.failing, shrinker.violation) = (trace, violation);
+                shrinker.accept(trace, violation);
                 return true;
             }
         }

@@ -24,6 +24,9 @@ use crate::testing::progress::TestObserver;
 use crate::verdict::Verdict;
 use crate::words::to_strings;
 
+/// The most states of a search for a shorter trace, unless the protocol has its own limit.
+const SHRINK_STATES: usize = 50_000;
+
 /// How much of a scenario a check covered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
@@ -85,7 +88,7 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     /// What a pass does not show of the properties that were asked for.
     caveats: Vec<String>,
     /// The arguments of the simulation, if a paced run ended it before its last timed run.
-    preempted: Option<((u64, u64), Duration)>,
+    preempted: Option<(u64, u64, Duration)>,
     /// The counterexample of the timed runs alone, once it is needed.
     timed: OnceLock<Option<Counterexample<P>>>,
 }
@@ -179,13 +182,12 @@ fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, St
     }
     let verdict = explored_verdict(scenario, &explored);
     let facts = explored_facts(scenario, &explored);
-    let (system, scenario) = (scenario.headline(), scenario.clone());
     Ok(Checked {
         verdict,
         covered,
         counterexample,
-        scenario,
-        system,
+        scenario: scenario.clone(),
+        system: scenario.headline(),
         facts,
         caveats,
         preempted: None,
@@ -203,13 +205,13 @@ fn run_simulation(
     let mut observer = TestObserver::with_time_limit(&scenario.name, time);
     let simulated = simulate_with(scenario, &campaign, sampler, &mut observer)
         .map_err(|why| scenario.invalid(&why))?;
-    let states = scenario.protocol.runtime().affordable_states().unwrap_or(50_000);
+    let states = scenario.protocol.runtime().affordable_states().unwrap_or(SHRINK_STATES);
     let effort = Some(Effort { states, ..Effort::default() });
     let failure = simulated.failure.as_ref();
     let found = failure.and_then(|failure| from_failure(scenario, failure, effort, &mut observer));
     let counterexample = found.map(|found| (found.scenario, found.file));
     let is_paced = failure.is_some_and(|failure| RunId::of(failure.run).is_paced());
-    let preempted = (is_paced && sampler == Sampler::Both).then_some(((runs, seed), time));
+    let preempted = (is_paced && sampler == Sampler::Both).then_some((runs, seed, time));
     let Tally { steps, requests, .. } = simulated.tally;
     let covered = CheckSize {
         runs: simulated.runs,
@@ -384,9 +386,10 @@ impl<P: Saved> Checked<P> {
 
     /// Returns the counterexample that the simulation would have found without paced runs.
     fn timed_counterexample(&self) -> Option<&Counterexample<P>> {
-        let (runs, time) = self.preempted?;
+        let (runs, seed, time) = self.preempted?;
         let simulate = || {
-            let timed = run_simulation(&self.scenario.erased_saved(), runs, Sampler::Timed, time);
+            let timed =
+                run_simulation(&self.scenario.erased_saved(), (runs, seed), Sampler::Timed, time);
             Some(timed.ok()?.counterexample?.1.typed())
         };
         self.timed.get_or_init(simulate).as_ref()

@@ -92,23 +92,10 @@ fn compare_behaviour(
 ) -> Result<(), String> {
     let acts = |state: &SearchState| state.acts(scenario, &mut BTreeSet::new());
     let (steps, others) = (acts(one), acts(other));
-    if let Some(step) = steps.iter().find(|step| !others.contains(step)) {
-        return Err(mismatch(
-            scenario,
-            one,
-            other,
-            step,
-            "the step is enabled in only one of them",
-        ));
-    }
-    if let Some(step) = others.iter().find(|step| !steps.contains(step)) {
-        return Err(mismatch(
-            scenario,
-            one,
-            other,
-            step,
-            "the step is enabled in only one of them",
-        ));
+    let in_both = |step| steps.contains(step) && others.contains(step);
+    if let Some(step) = steps.iter().chain(&others).find(|step| !in_both(*step)) {
+        let how = "the step is enabled in only one of them";
+        return Err(mismatch(scenario, one, other, step, how));
     }
     for step in &steps {
         let mut outcomes = |state: &SearchState| {

@@ -15,6 +15,7 @@ use super::hits;
 use crate::arguments::{Bugs, ResourceLimits};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
+use crate::print::format_settings;
 use crate::progress::{Stopwatch, Watcher, interrupted};
 use crate::session::{CliError, Session, file_text};
 
@@ -205,11 +206,9 @@ fn simulated(
 
 /// Formats a scenario: `rivals`, or `storm with lease 3, skew 1`.
 fn format_scenario((scenario, settings): (&str, &[(&str, u64)])) -> String {
-    let settings: Vec<String> =
-        settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
     if settings.is_empty() {
         scenario.to_string()
     } else {
-        format!("{scenario} with {}", settings.join(", "))
+        format!("{scenario} with {}", format_settings(settings))
     }
 }

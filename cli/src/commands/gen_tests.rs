@@ -164,9 +164,9 @@ fn print_late_messages(page: &mut Page, generated: &GeneratedTests) {
     page.gap();
     page.headline(Tone::Plain, "cases in which a message arrives late or again");
     page.line(&row("", ["stale", "duplicated", "after a restart"].map(str::to_string)));
-    for it in &generated.late {
+    for late in &generated.late {
         let cell = |cases: usize| if cases == 0 { "·".to_string() } else { count(cases as u64) };
-        page.line(&row(&it.what, [it.stale, it.duplicated, it.after_restart].map(cell)));
+        page.line(&row(&late.what, [late.stale, late.duplicated, late.after_restart].map(cell)));
     }
 }
 

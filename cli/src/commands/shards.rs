@@ -13,7 +13,7 @@ use splitbrain::simulate::{Campaign, CampaignState, RunId, Sampler};
 use splitbrain::{Evidence, Omission, Violation};
 
 use super::CheckOutput;
-use crate::arguments::{CampaignFlags, ResourceLimits, Simulate};
+use crate::arguments::{CampaignFlags, Simulate};
 use crate::campaign_file::{CampaignFile, ShardResults};
 use crate::files::read_input;
 use crate::print::{Page, count, quantity};
@@ -58,11 +58,13 @@ pub(super) fn check_flags(simulate: &Simulate) -> Result<(), CliError> {
 pub(super) fn run(
     session: &mut Session<'_>,
     (model, request): (&dyn AnyModel, &Request),
-    (campaign, sampler): (&Campaign, Sampler),
-    (shard, path): (Shard, &Path),
-    resources: &ResourceLimits,
+    campaign: &Campaign,
+    shard: Shard,
+    path: &Path,
+    simulate: &Simulate,
 ) -> Result<u8, CliError> {
-    let campaign_file = CampaignFile::new(path, (model, request), (campaign, sampler), None)?;
+    let sampler = simulate.long.sampler();
+    let campaign_file = CampaignFile::new(path, model, request, campaign, sampler, None)?;
     let file_name = path.display();
     let mut part = shard.part_of(campaign);
     let mut digests = Vec::new();
@@ -77,7 +79,7 @@ pub(super) fn run(
             (Some(Box::new(saved.results)), saved.digests, saved.elapsed);
     }
     let title = format!("{} {}, shard {shard}", model.name(), request.scenario);
-    let mut watcher = Watcher::new(&title, resources, session.progress)?;
+    let mut watcher = Watcher::new(&title, &simulate.resources, session.progress)?;
     watcher.threads = campaign.threads;
     watcher.run_for(None, prior_elapsed);
     let (digests, clock) = (RefCell::new(digests), Stopwatch::start());
@@ -270,7 +272,7 @@ fn read_all(
     for path in paths {
         let (file_name, text) = read_input(path)?;
         let campaign_file =
-            CampaignFile::new(Path::new(&file_name), (model, request), (campaign, sampler), None)?;
+            CampaignFile::new(Path::new(&file_name), model, request, campaign, sampler, None)?;
         let part = campaign_file.read_shard(&text, model.name())?;
         let shard = part.shard;
         if let Some((other, first)) =

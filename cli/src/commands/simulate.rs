@@ -69,13 +69,7 @@ pub(super) fn simulate(
         ..Campaign::new(simulate.runs, simulate.seed)
     });
     if let (Some(shard), Some(path)) = (simulate.long.shard, &simulate.long.campaign) {
-        return shards::run(
-            session,
-            (model, &request),
-            (&campaign, simulate.long.sampler()),
-            (shard, path),
-            &simulate.resources,
-        );
+        return shards::run(session, (model, &request), &campaign, shard, path, simulate);
     }
     shards::merge(session, (model, &request), &mut campaign, &simulate.long)?;
     let effort = (!simulate.no_shrink).then(Effort::default);
@@ -155,7 +149,7 @@ fn run_campaign(
     watcher: &mut Watcher,
 ) -> Result<(CampaignReport, Option<CliError>), CliError> {
     let sampler = flags.sampler();
-    let of_saved = |report, campaign: &Campaign| {
+    let from_saved = |report, campaign: &Campaign| {
         let paced = campaign.from.as_ref().and_then(|saved| saved.paced()).unwrap_or_default();
         let facts = Facts::from_text(model.bounds(request, Engine::Simulate)?, &report);
         Ok::<_, Error>((report, paced, facts))
@@ -166,13 +160,13 @@ fn run_campaign(
             // Merged shards whose runs cannot be repeated can still be reported.
             Err(Error::Scenario(reason)) if campaign.from.is_some() => model
                 .as_it_stood(request, campaign, &reason, watcher)
-                .and_then(|report| of_saved(report, campaign)),
+                .and_then(|report| from_saved(report, campaign)),
             report => report,
         };
         return Ok((report?, None));
     };
-    let (campaign_file, saved) =
-        CampaignFile::open(path, (model, request), (campaign, sampler), flags.for_time)?;
+    let campaign_file = CampaignFile::new(path, model, request, campaign, sampler, flags.for_time)?;
+    let saved = campaign_file.load(model.name())?;
     let Some(SavedCampaign { results, elapsed, system, changes }) = saved else {
         watcher.save_to(campaign_file);
         watcher.run_for(flags.for_time, Duration::ZERO);
@@ -196,7 +190,7 @@ fn run_campaign(
     // The campaign cannot resume, but its results so far can still be reported.
     match model.as_it_stood(request, &campaign, &reason, watcher) {
         Err(Error::Scenario(reason)) => Err(campaign_file.invalid(&reason)),
-        report => Ok((of_saved(system.apply_to(report?), &campaign)?, None)),
+        report => Ok((from_saved(system.apply_to(report?), &campaign)?, None)),
     }
 }
 
@@ -256,11 +250,13 @@ pub(super) fn run_and_report(
         vec![None; failures(&report).count()]
     });
     let program = session.program;
-    let rerun = |run: (u64, u64), plan: Option<&str>| {
-        rerun_command((program, model, request), (campaign, plan_file), (run, plan))
+    let rerun = |seed: u64, run: u64, plan: Option<&str>| {
+        let command =
+            rerun_command(program, model, request, campaign, plan_file, plan).option("seed", seed);
+        command.option("first-run", run_argument(run)).option("runs", 1).to_string()
     };
     let commands = failures(&report).zip(&plans);
-    let commands = commands.map(|(found, plan)| rerun((found.seed, found.run), plan.as_deref()));
+    let commands = commands.map(|(found, plan)| rerun(found.seed, found.run, plan.as_deref()));
     let commands: Vec<String> = commands.collect();
     let first = saved.first().and_then(Option::as_deref);
     let requested = (campaign.until == Until::Runs).then_some(campaign.runs);
@@ -269,7 +265,7 @@ pub(super) fn run_and_report(
     let runs = RunCounts { requested, timed, paced: paced.runs };
     let first_command = commands.first().cloned().unwrap_or_default();
     let instead = suggestions(program, model, request, &report.verdict);
-    let unserved = report.unserved.map_or(String::new(), |run| rerun((report.seed, run), None));
+    let unserved = report.unserved.map_or(String::new(), |run| rerun(report.seed, run, None));
     let ignored = ignored_bounds(model, request);
     let context = Context {
         runs,
@@ -285,17 +281,14 @@ pub(super) fn run_and_report(
     let other_commands = commands.get(1..).unwrap_or_default();
     metrics::other_failures(&mut page, program, &report, (others, other_commands));
     if let Some(path) = &flags.report {
-        let saved = &saved[..];
-        let reruns = &commands[..];
-        let instead = &instead[..];
         let contents = report::Contents {
             report: &report,
             runs,
             parameters: model.parameters(),
             program,
-            saved,
-            reruns,
-            suggestions: instead,
+            saved: &saved,
+            reruns: &commands,
+            suggestions: &instead,
         };
         match write_whole(path, &report::page(&contents)) {
             Ok(()) => {
@@ -386,12 +379,15 @@ fn failures(report: &SimulateReport) -> impl Iterator<Item = &FailureReport> {
     report.failure.iter().chain(&report.other_failures)
 }
 
-/// Returns the command that repeats one run, given its seed and number.
+/// Returns the command that repeats runs of a campaign, without their seed and numbers.
 fn rerun_command(
-    (program, model, request): (&str, &dyn AnyModel, &Request),
-    (campaign, plan_file): (&Campaign, Option<&str>),
-    ((seed, run), saved_plan): ((u64, u64), Option<&str>),
-) -> String {
+    program: &str,
+    model: &dyn AnyModel,
+    request: &Request,
+    campaign: &Campaign,
+    plan_file: Option<&str>,
+    saved_plan: Option<&str>,
+) -> Command {
     let command = Command::new(program, "simulate").name(model.name());
     let mut command = command.option("scenario", &request.scenario);
     if let Some(bug) = &request.bug {
@@ -412,8 +408,4 @@ fn rerun_command(
         command = command.flag("check-determinism");
     }
     command
-        .option("seed", seed)
-        .option("first-run", run_argument(run))
-        .option("runs", 1)
-        .to_string()
 }

@@ -6,6 +6,7 @@ use serde::Serialize;
 use splitbrain::catalog::Equivalent;
 
 use super::count;
+use super::format_settings;
 
 /// The effort needed to find one bug.
 #[derive(Debug, Serialize)]
@@ -133,8 +134,6 @@ pub(crate) fn markdown(
         append_table(&mut text, model_rows);
         let matching = equivalents.iter().filter(|(model, _)| *model == model_rows[0].model);
         for (_, equivalent) in matching {
-            let settings: Vec<String> =
-                equivalent.settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
             let _ = write!(
                 text,
                 "\n**{}** is not a bug, so no check finds it: {} {} `{}` with {} holds, with the same number of states. *{}*\n",
@@ -142,7 +141,7 @@ pub(crate) fn markdown(
                 equivalent.about,
                 equivalent.why,
                 equivalent.scenario,
-                settings.join(", "),
+                format_settings(equivalent.settings),
                 equivalent.source
             );
         }

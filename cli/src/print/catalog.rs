@@ -3,7 +3,7 @@
 use splitbrain::catalog::{AnyModel, Catalog, Engine};
 
 use super::command::Command;
-use super::{Page, Tone};
+use super::{Page, Tone, format_settings};
 
 /// Describes how a scenario is checked.
 pub(crate) fn engine_label(engine: Engine) -> &'static str {
@@ -67,11 +67,9 @@ pub(crate) fn model(page: &mut Page, model: &dyn AnyModel) {
     });
     page.table("parameters", &parameters.collect::<Vec<_>>());
     let scenarios = model.scenarios().iter().map(|info| {
-        let settings: Vec<String> =
-            info.settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
         let mode = engine_label(info.engine);
-        let suffix =
-            if settings.is_empty() { String::new() } else { format!(": {}", settings.join(", ")) };
+        let settings = format_settings(info.settings);
+        let suffix = if settings.is_empty() { settings } else { format!(": {settings}") };
         (info.name.to_string(), format!("{} ({mode}{suffix})", info.about).trim_start().to_string())
     });
     page.table("scenarios", &scenarios.collect::<Vec<_>>());

@@ -6,11 +6,10 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use splitbrain::invariants::{Anomaly, Isolation, Phenomenon, TransactionOutcome};
 use splitbrain::{Evidence, Omission, Verdict, Violation};
-use splitbrain_histories::record::Process;
 use splitbrain_histories::transactions::{Finding, Findings, Level, Listing, Transactions};
 
-use super::linearize::{heading, pluralize};
-use super::{Page, count, quantity};
+use super::linearize::{heading, process_json};
+use super::{Page, count, pluralize, quantity};
 
 /// A history and the results of checking it.
 pub(crate) struct IsolationReport {
@@ -142,12 +141,12 @@ impl IsolationReport {
         }
         let Some(kind) = anomaly.cycle.iter().map(|edge| edge.kind.len()).max() else { return };
         page.gap();
-        for it in anomaly.cycle.iter().take(MAX_SHOWN) {
-            let (from, to) = (&listings[it.from].name, &listings[it.to].name);
+        for edge in anomaly.cycle.iter().take(MAX_SHOWN) {
+            let (from, to) = (&listings[edge.from].name, &listings[edge.to].name);
             page.row_with_width(
                 2 * width + kind + 7,
-                &format!("{from} ─{}→ {to}", it.kind),
-                &it.reason,
+                &format!("{from} ─{}→ {to}", edge.kind),
+                &edge.reason,
             );
         }
         if anomaly.transactions.len() > MAX_SHOWN {
@@ -176,7 +175,7 @@ impl IsolationReport {
         let mut parts = format!(
             "{} of {} on {}",
             quantity(self.history.listings().len() as u64, "transaction"),
-            pluralize(self.processes() as u64, "process", "processes"),
+            pluralize(self.processes(), "process", "processes"),
             quantity(self.history.keys() as u64, "key")
         );
         for (outcome, label) in [
@@ -233,10 +232,7 @@ impl IsolationReport {
 
     fn transaction_json(&self, index: usize) -> Value {
         let listing = &self.history.listings()[index];
-        let process = match &listing.process {
-            Process::Number(number) => json!(number),
-            Process::Name(name) => json!(name),
-        };
+        let process = process_json(&listing.process);
         json!({
             "name": listing.name, "process": process, "outcome": outcome(listing.fate),
             "operations": self.history.operations(index),

@@ -8,7 +8,7 @@ use splitbrain_histories::objects::{
 use splitbrain_histories::record::Process;
 
 use super::timeline::{Bar, render};
-use super::{Page, Tone, count, quantity};
+use super::{Page, Tone, count, pluralize, quantity};
 
 /// The maximum width of the picture.
 const MAX_WIDTH: usize = 96;
@@ -284,8 +284,7 @@ fn states(candidates: &[PossibleState]) -> Vec<String> {
 fn describe_extent(result: &Checked) -> String {
     let analysis = &result.looked;
     let mut parts = quantity(result.operations as u64, "operation");
-    parts
-        .push_str(&format!(" of {}", pluralize(analysis.processes as u64, "process", "processes")));
+    parts.push_str(&format!(" of {}", pluralize(analysis.processes, "process", "processes")));
     if let Some(keys) = analysis.keys {
         parts.push_str(&format!(" on {}", quantity(keys as u64, "key")));
     }
@@ -301,10 +300,11 @@ fn describe_extent(result: &Checked) -> String {
     format!("{parts}; {} visited", quantity(analysis.states, "state"))
 }
 
-pub(super) fn pluralize(number: u64, singular: &str, plural: &str) -> String {
-    match number {
-        1 => format!("1 {singular}"),
-        _ => format!("{} {plural}", count(number)),
+/// Returns a process as JSON: its number or its name.
+pub(super) fn process_json(process: &Process) -> Value {
+    match process {
+        Process::Number(number) => json!(number),
+        Process::Name(name) => json!(name),
     }
 }
 
@@ -422,10 +422,7 @@ fn add_details(value: &mut Value, result: &Checked) {
     let analysis = &result.looked;
     let op = |number: usize| {
         let op = &analysis.operations[number];
-        let process = match &op.process {
-            Process::Number(number) => json!(number),
-            Process::Name(name) => json!(name),
-        };
+        let process = process_json(&op.process);
         json!({
             "process": process, "asked": op.asked, "answered": op.answered,
             "line": op.begun.line, "column": op.begun.column,

@@ -40,6 +40,16 @@ pub(crate) struct Style {
     pub(crate) parameters: &'static [Parameter],
 }
 
+/// Formats a count with a noun whose plural may be irregular.
+fn pluralize(number: usize, singular: &str, plural: &str) -> String {
+    format!("{} {}", count(number as u64), if number == 1 { singular } else { plural })
+}
+
+/// Formats the settings of a scenario: `lease 3, skew 1`.
+pub(crate) fn format_settings(settings: &[(&str, u64)]) -> String {
+    Vec::from_iter(settings.iter().map(|(name, value)| format!("{name} {value}"))).join(", ")
+}
+
 /// Prints the headline of a verdict.
 pub(crate) fn headline(page: &mut Page, engine: Engine, system: &SystemReport, verdict: &Verdict) {
     let bug = system.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();

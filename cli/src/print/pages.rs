@@ -8,7 +8,7 @@ use splitbrain::report::SystemReport;
 
 use super::catalog::engine_label;
 use super::command::Command;
-use super::{count, quantity};
+use super::{count, format_settings, quantity};
 
 /// The size of an explored scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -136,8 +136,6 @@ fn scenarios(text: &mut String, model: &dyn AnyModel, sizes: &BTreeMap<String, S
          states | transitions | depth |\n|---|---|---|---|---|---|---|\n",
     );
     for info in model.scenarios() {
-        let settings: Vec<String> =
-            info.settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
         let sizes = sizes.get(info.name);
         let figure = |field: fn(&ScenarioSize) -> u64| match sizes {
             Some(sizes) => count(field(sizes)),
@@ -149,7 +147,7 @@ fn scenarios(text: &mut String, model: &dyn AnyModel, sizes: &BTreeMap<String, S
             info.name,
             info.about,
             engine_label(info.engine),
-            settings.join(", "),
+            format_settings(info.settings),
             figure(|sizes| sizes.states),
             figure(|sizes| sizes.transitions),
             figure(|sizes| u64::from(sizes.depth)),

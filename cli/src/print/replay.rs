@@ -11,19 +11,18 @@ pub(crate) fn print(page: &mut Page, path: &str, report: &ReplayReport) {
     let recorded = report.steps as u64;
     match &report.outcome {
         ReplayOutcome::Breaks { after, reason, as_recorded } => {
-            let (tone, status) = if *as_recorded {
-                (Tone::Bad, "violates its invariant, exactly as recorded")
-            } else {
-                (Tone::Bad, "violates its invariant, but not as recorded")
-            };
-            page.headline(tone, &format!("✗ {path}: {status}"));
+            let how = if *as_recorded { "exactly" } else { "but not" };
+            page.headline(
+                Tone::Bad,
+                &format!("✗ {path}: violates its invariant, {how} as recorded"),
+            );
             page.row("violated", &format!("{}: {reason}", report.invariant));
-            let rest = match *after as u64 == recorded {
-                _ if report.of_run => {
-                    format!("a repeated run of {}", quantity(*after as u64, "step"))
-                }
-                true => format!("the last of {}", quantity(recorded, "step")),
-                false => format!("step {after} of {recorded}"),
+            let rest = if report.of_run {
+                format!("a repeated run of {}", quantity(*after as u64, "step"))
+            } else if *after as u64 == recorded {
+                format!("the last of {}", quantity(recorded, "step"))
+            } else {
+                format!("step {after} of {recorded}")
             };
             page.row("after", &rest);
         }

@@ -9,10 +9,10 @@ pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, 
     let shrunk = &report.counterexample;
     let before = quantity(report.before as u64, "step");
     let after = shrunk.steps as u64;
-    let text = match shrunk.steps < report.before {
-        _ if shrunk.plan.is_some() => format!("✓ a run of {before}, with a shrunk fault plan"),
-        true => format!("✓ shrunk from {before} to {after}"),
-        false => format!("✓ {before}, and no shorter trace was found"),
+    let text = match shrunk.plan {
+        Some(_) => format!("✓ a run of {before}, with a shrunk fault plan"),
+        None if shrunk.steps < report.before => format!("✓ shrunk from {before} to {after}"),
+        None => format!("✓ {before}, and no shorter trace was found"),
     };
     page.headline(Tone::Good, &text);
     page.row("violated", &format!("{}: {}", shrunk.invariant, shrunk.reason));

@@ -22,7 +22,7 @@ pub(in crate::conformance) struct LinkFaults {
 }
 
 impl LinkFaults {
-    pub(in crate::conformance) fn of(scenario: &AnyScenario) -> LinkFaults {
+    pub(in crate::conformance) fn new(scenario: &AnyScenario) -> LinkFaults {
         let (faults, kinds) = (scenario.faults, scenario.simulated_faults());
         let in_order = scenario.links == Links::Fifo;
         LinkFaults {

@@ -116,7 +116,7 @@ impl<'a> LogChecker<'a> {
         LogChecker {
             scenario,
             lines,
-            faults: LinkFaults::of(scenario),
+            faults: LinkFaults::new(scenario),
             views: Views::default(),
             out,
             sent: IndexMap::default(),

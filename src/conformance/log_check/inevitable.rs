@@ -119,8 +119,8 @@ impl LogChecker<'_> {
 impl Enumeration<'_, '_> {
     fn run(mut self) -> Result<Inevitability, String> {
         let monitor = match &self.invariant.scope {
-            Scope::History(it) => {
-                Some(Rc::new(MonitorState { monitor: it.clone_box(), violation: None }))
+            Scope::History(monitor) => {
+                Some(Rc::new(MonitorState { monitor: monitor.clone_box(), violation: None }))
             }
             _ => None,
         };

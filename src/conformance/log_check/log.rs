@@ -224,7 +224,7 @@ impl<'a> NodeLines<'a> {
             timed: BTreeSet::new(),
             has_states: false,
             notes: Vec::new(),
-            vocabulary: Vocabulary::of(scenario),
+            vocabulary: Vocabulary::new(scenario),
             inputs: 0,
             ignored: BTreeSet::new(),
             ambiguous: BTreeSet::new(),
@@ -260,7 +260,8 @@ impl<'a> NodeLines<'a> {
                     return Err(LogError::Stopped(format!("{reason}, reading {name}"), read));
                 }
                 let (text, number) = (record.text, record.line);
-                let location = LineLocation { text: TextRange::of(&record), file, number, rank: 0 };
+                let location =
+                    LineLocation { text: TextRange::from_record(&record), file, number, rank: 0 };
                 let at_line = |reason| format!("{name}, line {number}: {reason}");
                 match self.reader.read(text) {
                     Ok(Some(line)) if self.is_byzantine(&line) => byzantine.push(location),

@@ -46,7 +46,7 @@ pub(super) struct TextRange {
 }
 
 impl TextRange {
-    pub(super) fn of(record: &LogRecord<'_>) -> TextRange {
+    pub(super) fn from_record(record: &LogRecord<'_>) -> TextRange {
         let LogRecord { text, offset, .. } = *record;
         TextRange { offset, length: text.len() as u32, checksum: checksum(text.as_bytes()) }
     }

@@ -211,13 +211,7 @@ impl LogChecker<'_> {
             if let Some((actual, to)) = line.peer.zip(*to).filter(|(actual, to)| actual != to) {
                 let [system, model] =
                     [actual, to].map(|node| self.lines.log.with_node_names(&node.to_string()));
-                differences.push(Difference {
-                    field: "to".into(),
-                    system,
-                    model: Some(model),
-                    fields: Vec::new(),
-                    mistyped: None,
-                });
+                differences.push(Difference::new("to", system, Some(model)));
             }
             let compared = abbreviate_debug(&view.payload.message);
             miss(describe_effect(effect)).comparing(compared, differences)

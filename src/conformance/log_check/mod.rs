@@ -240,8 +240,8 @@ fn search(
         moves.len()
     };
     let mut guessed = BTreeMap::new();
-    for it in moves.iter().filter(|taken| taken.basis != Basis::Cause) {
-        *guessed.entry(checker.action_label(&it.step.act)).or_insert(0) += 1;
+    for taken in moves.iter().filter(|taken| taken.basis != Basis::Cause) {
+        *guessed.entry(checker.action_label(&taken.step.act)).or_insert(0) += 1;
     }
     moves.retain(|taken| mismatch.as_ref().is_none_or(|at| at.node == taken.step.node));
     let last_steps = moves[moves.len().saturating_sub(LAST_STEPS)..].iter();

@@ -22,7 +22,7 @@ pub(super) struct Vocabulary {
 }
 
 impl Vocabulary {
-    pub(super) fn of(scenario: &AnyScenario) -> Vocabulary {
+    pub(super) fn new(scenario: &AnyScenario) -> Vocabulary {
         // Serde lists the variants of an enum when it is given an unknown one.
         let variants = |role, probe: &str| {
             let error = scenario.protocol.codec().read(role, probe).err()?.to_string();

@@ -170,8 +170,8 @@ impl<'a> Replayer<'a> {
             (invariant, Checks::new(single), monitor.flatten())
         });
         let mut upcoming = vec![VecDeque::new(); strict.nodes];
-        for it in moves.iter().filter(|taken| taken.step.act != Act::Tick) {
-            upcoming[it.step.node.index()].push_back(it.clock);
+        for taken in moves.iter().filter(|taken| taken.step.act != Act::Tick) {
+            upcoming[taken.step.node.index()].push_back(taken.clock);
         }
         let mailboxes = strict.node_ids().map(|_| Arc::default()).collect();
         Replayer {
@@ -185,7 +185,7 @@ impl<'a> Replayer<'a> {
                 panicked: None,
             },
             out: strict.outbox(),
-            faults: LinkFaults::of(strict),
+            faults: LinkFaults::new(strict),
             max_steps: if let Extent::Trace(steps) = extent { steps } else { SAVED_STEPS },
             needs_messages: relaxed.invariants.iter().any(reads_messages),
             last_removed: BTreeMap::new(),

@@ -272,7 +272,7 @@ impl<'a> LateWalk<'a> {
     fn take_maybe_duplicated(&mut self, step: &AnyStep) -> bool {
         if let Act::Deliver { from, message } = step.act.clone()
             && self.scenario.links != Links::Set
-            && LinkFaults::of(self.scenario).duplicates
+            && LinkFaults::new(self.scenario).duplicates
             && below(&mut self.rng, 3) == 0
         {
             self.take(&Step::new(step.node, Act::Duplicate { from, message }));

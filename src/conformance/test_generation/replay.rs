@@ -238,9 +238,9 @@ impl Suite {
         let label = if parts.is_empty() { "" } else { "; it left out: " };
         eprintln!("note: only the fields that the system reports were compared{label}{parts}");
         let is_lossy = |step: &TestStep| match &step.feed {
-            Stimulus::Receive { message: it, .. } | Stimulus::Timeout(it) | Stimulus::Input(it) => {
-                is_explicit(it)
-            }
+            Stimulus::Receive { message: value, .. }
+            | Stimulus::Timeout(value)
+            | Stimulus::Input(value) => is_explicit(value),
             _ => false,
         };
         if self.tests.iter().flat_map(|test| &test.steps).any(is_lossy) {
@@ -333,13 +333,7 @@ fn diff_unordered(
     let one_sided = |to, system: Option<&Json>, model: Option<&Json>| {
         let [system, model] =
             [system, model].map(|value| value.map_or("nothing".to_string(), abbreviate));
-        Difference {
-            field: format!("one of {}", path(to)),
-            system,
-            model: Some(model),
-            fields: Vec::new(),
-            mistyped: None,
-        }
+        Difference::new(&format!("one of {}", path(to)), system, Some(model))
     };
     let mut diffs = Vec::new();
     for (to, value) in extra {

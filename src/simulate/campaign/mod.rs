@@ -284,7 +284,7 @@ fn report_legacy_campaign(
 
 /// Implements [`run`](crate::simulate::run()).
 pub(in crate::simulate) fn run(scenario: &AnyScenario, plan: &Plan, seed: u64) -> Outcome {
-    PreparedScenario::of(scenario).run(plan, (seed, 0), None)
+    PreparedScenario::new(scenario).run(plan, (seed, 0), None)
 }
 
 /// Implements [`record`](crate::simulate::record).
@@ -294,7 +294,7 @@ pub(in crate::simulate) fn record(
     (seed, run): (u64, u64),
     only: Option<&str>,
 ) -> (Outcome, Vec<AnyStep>) {
-    let (outcome, journal) = PreparedScenario::of(scenario).run_recorded(
+    let (outcome, journal) = PreparedScenario::new(scenario).run_recorded(
         plan,
         (seed, run),
         only,
@@ -404,7 +404,7 @@ impl CampaignTotals {
         let unchecked =
             results.runs.saturating_sub(results.failures).saturating_sub(results.asked_to_settle);
         if results.cut_short + results.at_boundary == 0
-            && RecoveryCheck::of(scenario, campaign.only.as_deref()) == RecoveryCheck::Due
+            && RecoveryCheck::new(scenario, campaign.only.as_deref()) == RecoveryCheck::Due
             && let Some(omission) = unconverged(scenario, unchecked)
         {
             omitted.push(omission);

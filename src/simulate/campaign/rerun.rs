@@ -85,7 +85,7 @@ impl Rerun {
         let mut extended = scenario.clone();
         extended.storm.healed = scenario.storm.healed * TIMEOUT_FACTOR;
         let streams = (self.seed, self.run);
-        let outcome = PreparedScenario::of(&extended).run(&self.plan, streams, Some(goal));
+        let outcome = PreparedScenario::new(&extended).run(&self.plan, streams, Some(goal));
         match outcome.violation {
             Some(found) if found.invariant == goal => StallKind::Stuck,
             None if !outcome.cut_short && !outcome.at_boundary => StallKind::Slow,
@@ -151,7 +151,7 @@ impl Rerun {
     /// Repeats the run, recording only the number of steps and the last one.
     fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
         let (streams, only) = ((self.seed, self.run), Some(goal));
-        PreparedScenario::of(scenario).run_recorded(
+        PreparedScenario::new(scenario).run_recorded(
             &self.plan,
             streams,
             only,

@@ -78,7 +78,7 @@ impl<'a> Runner<'a> {
         let after = own.map(|entry| RunId::of(entry.run).timed().saturating_add(1)).max();
         let after = after.unwrap_or(0).min(u64::MAX - campaign.runs);
         let first = campaign.first.max(sampler.run_number(after));
-        let (prepared, profile) = (PreparedScenario::of(scenario), OnceLock::new());
+        let (prepared, profile) = (PreparedScenario::new(scenario), OnceLock::new());
         Ok(Runner { prepared, campaign, strategy, adds_paced, lacks_paced, corpus, first, profile })
     }
 
@@ -226,7 +226,7 @@ pub(in crate::simulate) fn paced_plan(
     strategy: &PlanStrategy,
     streams: (u64, u64),
 ) -> Plan {
-    let prepared = PreparedScenario::of(scenario);
+    let prepared = PreparedScenario::new(scenario);
     prepared.paced((strategy, prepared.profile(strategy)), streams, Some(NO_PANIC)).0
 }
 

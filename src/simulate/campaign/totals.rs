@@ -36,10 +36,10 @@ pub struct CampaignState {
     /// Runs truncated at the step limit.
     pub cut_short: u64,
     /// Runs after which a `recovers` invariant was neither confirmed nor refuted.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub recovery_undecided: u64,
     /// Runs that ended at the state constraint.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub at_boundary: u64,
     /// How often the system was quiescent: no message was in flight to a live node.
     pub quiet: u64,
@@ -51,7 +51,7 @@ pub struct CampaignState {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmoved: Vec<usize>,
     /// Runs in which clients were almost never answered.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub unserved: u64,
     /// One such run, as an offset from the first run. Older files lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -77,16 +77,8 @@ pub struct CampaignState {
     pub kept: Vec<DistinctFailure>,
     /// Whether the scenario named no fault kinds, so that runs sampled those that its fault budget
     /// allows. False in older files, whose runs sampled every basic kind.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub as_allowed: bool,
-}
-
-fn is_false(it: &bool) -> bool {
-    !it
-}
-
-fn is_zero(runs: &u64) -> bool {
-    *runs == 0
 }
 
 fn default_true() -> bool {
@@ -154,7 +146,8 @@ fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
         Some("left out crashes, or lost the messages to nodes that were down")
     } else if duplicates && scenario.links == Links::Fifo {
         Some("duplicated no messages on FIFO links")
-    } else if scenario.boundary.is_some() && RecoveryCheck::of(scenario, None) == RecoveryCheck::Due
+    } else if scenario.boundary.is_some()
+        && RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
     {
         Some("did not check recovery in runs that ended at the state constraint")
     } else {

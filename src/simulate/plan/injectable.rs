@@ -72,8 +72,8 @@ impl PlanStrategy {
 impl Plan {
     /// Describes the first fault that does not have its effect in `scenario`.
     fn omitted_faults(&self, scenario: &AnyScenario) -> Option<String> {
-        let assumes_restarts =
-            scenario.faults.restarts > 0 && RecoveryCheck::of(scenario, None) == RecoveryCheck::Due;
+        let assumes_restarts = scenario.faults.restarts > 0
+            && RecoveryCheck::new(scenario, None) == RecoveryCheck::Due;
         if assumes_restarts && self.faults.iter().any(TimedFault::is_permanent) {
             let why = "a permanent crash: the check of recovery restarts every node, because the \
                        fault budget has restarts";

@@ -301,7 +301,7 @@ mod tests {
             let samples = samples(latency, 1_000);
             assert_eq!(samples.iter().max(), Some(&Latency::MOST.as_micros()), "{latency}");
         }
-        assert!(samples(&each_kind()[6], 10_000).iter().all(|it| *it >= 10_000));
+        assert!(samples(&each_kind()[6], 10_000).iter().all(|sample| *sample >= 10_000));
         let normal = samples(&each_kind()[4], 10_000);
         assert_eq!(normal.iter().min(), Some(&5_000), "what would be shorter takes the least");
     }

@@ -435,14 +435,31 @@ pub struct PlanTree {
     next: Simplification,
 }
 
+/// The settings that shrinking simplifies, in order.
+const RESETS: &[fn(&mut Plan)] = &[
+    |plan| plan.loss = 0,
+    |plan| plan.duplication = 0,
+    |plan| plan.clocks.clear(),
+    |plan| plan.latency = Latency::Constant(1.ms()),
+    |plan| plan.workload.clients = plan.workload.clients.min(1),
+    |plan| plan.network = None,
+    |plan| plan.workload.arrivals = None,
+    |plan| {
+        plan.workload.retries = None;
+        plan.workload.waits = None;
+    },
+    |plan| plan.workload.mix.clear(),
+    |plan| plan.workload.keys = plan.workload.keys.map(|_| Keys::One),
+    |plan| plan.workload.repeats = false,
+];
+
 /// A shrinking step.
 #[derive(Clone, Copy, Debug)]
 enum Simplification {
     /// Removes `count` faults, starting at index `from`.
     Remove { from: usize, count: usize },
-    /// In turn: no loss, no duplication, exact clocks, constant latency, one client, no network, a
-    /// plain workload, and no repetition.
-    Reset(u8),
+    /// Applies the entry of [`RESETS`] with this index.
+    Reset(usize),
     /// Halves the duration of a fault.
     Shorten { fault: usize, times: u8 },
     /// Nothing is left to try.
@@ -464,19 +481,7 @@ impl PlanTree {
                 let end = (from + count).min(plan.faults.len());
                 plan.faults.drain(from.min(end)..end);
             }
-            Simplification::Reset(0) => plan.loss = 0,
-            Simplification::Reset(1) => plan.duplication = 0,
-            Simplification::Reset(2) => plan.clocks.clear(),
-            Simplification::Reset(3) => plan.latency = Latency::Constant(1.ms()),
-            Simplification::Reset(4) => plan.workload.clients = plan.workload.clients.min(1),
-            Simplification::Reset(5) => plan.network = None,
-            Simplification::Reset(6) => plan.workload.arrivals = None,
-            Simplification::Reset(7) => (plan.workload.retries, plan.workload.waits) = (None, None),
-            Simplification::Reset(8) => plan.workload.mix.clear(),
-            Simplification::Reset(9) => {
-                plan.workload.keys = plan.workload.keys.map(|_| Keys::One);
-            }
-            Simplification::Reset(_) => plan.workload.repeats = false,
+            Simplification::Reset(index) => RESETS[index](&mut plan),
             // A shorter crash would end in a restart, which the scenario may not allow.
             Simplification::Shorten { fault, .. } if plan.faults[fault].is_permanent() => {}
             Simplification::Shorten { fault, .. } => {
@@ -500,11 +505,13 @@ impl PlanTree {
                     (false, false) => Simplification::Reset(0),
                 }
             }
-            Simplification::Reset(10) if faults > 0 => {
+            Simplification::Reset(index) if index + 1 < RESETS.len() => {
+                Simplification::Reset(index + 1)
+            }
+            Simplification::Reset(_) if faults > 0 => {
                 Simplification::Shorten { fault: 0, times: 0 }
             }
-            Simplification::Reset(10) => Simplification::Done,
-            Simplification::Reset(index) => Simplification::Reset(index + 1),
+            Simplification::Reset(_) => Simplification::Done,
             Simplification::Shorten { fault, times } if kept && times < 12 => {
                 Simplification::Shorten { fault, times: times + 1 }
             }

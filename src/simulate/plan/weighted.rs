@@ -14,7 +14,7 @@ pub(in crate::simulate) struct WeightedIndex {
 
 impl WeightedIndex {
     /// Creates a distribution. At least one weight must be positive.
-    pub(in crate::simulate) fn of(weights: impl IntoIterator<Item = u64>) -> WeightedIndex {
+    pub(in crate::simulate) fn new(weights: impl IntoIterator<Item = u64>) -> WeightedIndex {
         let mut sum = 0;
         let sums = weights.into_iter().map(|weight| {
             sum += weight;
@@ -27,14 +27,14 @@ impl WeightedIndex {
     pub(in crate::simulate) fn of_keys(keys: Keys) -> WeightedIndex {
         let uniform = |of: u32| (0..of).map(|_| 1);
         match keys {
-            Keys::One => WeightedIndex::of(uniform(1)),
-            Keys::Uniform { of } => WeightedIndex::of(uniform(of)),
-            Keys::Zipf { of, exponent } => WeightedIndex::of((1..=of).map(|k| zipf(k, exponent))),
-            Keys::Hot { of: 1, .. } => WeightedIndex::of(uniform(1)),
+            Keys::One => WeightedIndex::new(uniform(1)),
+            Keys::Uniform { of } => WeightedIndex::new(uniform(of)),
+            Keys::Zipf { of, exponent } => WeightedIndex::new((1..=of).map(|k| zipf(k, exponent))),
+            Keys::Hot { of: 1, .. } => WeightedIndex::new(uniform(1)),
             Keys::Hot { of, share } => {
                 let (hot, others) = (u64::from(share), u64::from(of) - 1);
                 let rest = (0..others).map(|_| 1_000_000 - hot);
-                WeightedIndex::of(std::iter::once(hot * others).chain(rest))
+                WeightedIndex::new(std::iter::once(hot * others).chain(rest))
             }
         }
     }
@@ -95,7 +95,7 @@ mod tests {
 
     #[test]
     fn zero_weights_are_skipped_and_samples_are_stable() {
-        let mix = WeightedIndex::of([0, 3, 0, 1]);
+        let mix = WeightedIndex::new([0, 3, 0, 1]);
         let found = counts(&mix, 4);
         assert_eq!((found[0], found[2]), (0, 0));
         assert!(found[1].abs_diff(75_000) < 600, "{found:?}");

@@ -40,12 +40,8 @@ pub struct Workload {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retries: Option<Retries>,
     /// Whether clients repeat their scripts.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub repeats: bool,
-}
-
-fn is_false(it: &bool) -> bool {
-    !it
 }
 
 /// When requests arrive in an open loop.

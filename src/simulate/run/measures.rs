@@ -109,6 +109,7 @@ impl Measures {
 
 /// Collects the metrics of a run. It allocates nothing per message, but a response may grow the
 /// histogram.
+#[derive(Default)]
 pub(in crate::simulate) struct MetricsRecorder {
     /// Whether clients wait for responses.
     enabled: bool,
@@ -125,7 +126,7 @@ pub(in crate::simulate) struct MetricsRecorder {
 }
 
 impl MetricsRecorder {
-    /// Creates a gauge for `clients` clients.
+    /// Creates a recorder for `clients` clients.
     pub(in crate::simulate) fn new<P: Protocol>(
         config: &SimulationConfig<P>,
         clients: usize,
@@ -133,11 +134,7 @@ impl MetricsRecorder {
         MetricsRecorder {
             enabled: config.answered.is_some(),
             since: vec![None; clients],
-            open: 0,
-            open_since: 0,
-            healed_at: None,
-            slices: [Vec::new(), Vec::new()],
-            measures: Measures::default(),
+            ..MetricsRecorder::default()
         }
     }
 
@@ -250,15 +247,7 @@ mod tests {
     const B: ClientId = ClientId(1);
 
     fn metrics() -> MetricsRecorder {
-        MetricsRecorder {
-            enabled: true,
-            since: vec![None; 2],
-            open: 0,
-            open_since: 0,
-            healed_at: None,
-            slices: [Vec::new(), Vec::new()],
-            measures: Measures::default(),
-        }
+        MetricsRecorder { enabled: true, since: vec![None; 2], ..MetricsRecorder::default() }
     }
 
     fn slices(slices: &[Slice]) -> Vec<(u64, u64)> {

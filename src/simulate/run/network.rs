@@ -72,10 +72,12 @@ impl Run<'_> {
     fn direct_trip(&mut self, from: NodeId, to: NodeId) -> Trip {
         let plan = self.plan;
         let cut = self.cuts[self.link(from, to)] > 0;
-        let delivery = match cut {
-            true => Delivery::Cut,
-            false if self.sample_fault(plan.loss) => Delivery::Lost,
-            false => Delivery::Arrives,
+        let delivery = if cut {
+            Delivery::Cut
+        } else if self.sample_fault(plan.loss) {
+            Delivery::Lost
+        } else {
+            Delivery::Arrives
         };
         let twice = self.sample_fault(plan.duplication) && delivery.arrives();
         let delay = self.travel_time(from, to);

@@ -72,13 +72,13 @@ pub struct Tally {
     /// Clocks that jumped, got stuck or were corrected.
     pub jumps: u64,
     /// Nodes and links that became slow.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub slowed: u64,
     /// Unsynced records that a power failure lost.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub unsynced: u64,
     /// Lost records that were torn (partly written).
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub torn: u64,
 }
 
@@ -145,8 +145,4 @@ impl Tally {
         let kinds = [lost, duplicated, partitions, pauses, crashes, wipes, jumps, slowed];
         kinds.iter().filter(|count| **count > 0).count()
     }
-}
-
-fn is_zero(count: &u64) -> bool {
-    *count == 0
 }

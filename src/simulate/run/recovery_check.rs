@@ -26,7 +26,7 @@ pub(in crate::simulate) enum RecoveryCheck {
 
 impl RecoveryCheck {
     /// Returns the state at the start of a run that checks the invariant `only`, or all.
-    pub(in crate::simulate) fn of(scenario: &AnyScenario, only: Option<&str>) -> RecoveryCheck {
+    pub(in crate::simulate) fn new(scenario: &AnyScenario, only: Option<&str>) -> RecoveryCheck {
         let mut checked =
             scenario.invariants.iter().filter(|invariant| only.is_none_or(|n| n == invariant.name));
         if checked

@@ -60,7 +60,7 @@ struct OpenRequest {
 
 impl Sessions {
     /// Creates the sessions of a run, or returns `None` if the workload is plain.
-    pub(in crate::simulate) fn of(
+    pub(in crate::simulate) fn new(
         config: &SimulationConfig<AnyProtocol>,
         plan: &Plan,
         (seed, run): (u64, u64),
@@ -82,7 +82,7 @@ impl Sessions {
         Some(Sessions {
             stream: stream(seed, run, Purpose::Workload),
             keys: WeightedIndex::of_keys(workload.keys.unwrap_or(Keys::Uniform { of: all })),
-            mix: WeightedIndex::of(names.iter().map(weight)),
+            mix: WeightedIndex::new(names.iter().map(weight)),
             sessions: vec![Session::default(); workload.sessions()],
             queues: match workload.arrivals {
                 Some(_) => vec![VecDeque::new(); usize::from(workload.clients)],

@@ -73,10 +73,6 @@ fn nodes(nodes: &[NodeId]) -> String {
     shown.collect::<Vec<_>>().join(" ")
 }
 
-fn pluralize(number: usize, singular: &str, plural: &str) -> String {
-    format!("{} {}", count(number as u64), if number == 1 { singular } else { plural })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -8,8 +8,8 @@ use splitbrain::explore::coverage::{
 };
 use splitbrain::report::ExploreReport;
 
-use super::{nodes, pluralize};
-use crate::print::{LABEL_WIDTH, Page, count, quantity};
+use super::nodes;
+use crate::print::{LABEL_WIDTH, Page, count, pluralize, quantity};
 
 /// The maximum number of parts that are listed for each component.
 const MAX_PARTS: usize = 6;
