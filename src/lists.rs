@@ -85,11 +85,14 @@ impl<T> SharedSort<T> for [T] {
 /// Returns, for each position in turn, the position to swap it with in order to sort a list.
 fn sorting_swaps(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
     let mut order: Vec<usize> = (0..len).collect();
-    let (mut item_at, mut position_of) = (order.clone(), order.clone());
+    let mut item_at = order.clone();
+    let mut position_of = order.clone();
     order.sort_by(|&one, &other| compare(one, other));
     for (index, entry) in order.iter_mut().enumerate() {
-        let (other, displaced) = (position_of[*entry], item_at[index]);
-        (item_at[other], position_of[displaced]) = (displaced, other);
+        let other = position_of[*entry];
+        let displaced = item_at[index];
+        item_at[other] = displaced;
+        position_of[displaced] = other;
         *entry = other;
     }
     order

@@ -43,7 +43,8 @@ impl OffsetIndex {
 
     /// Returns the peak size of a table with `entries` entries while `additional` are added.
     pub(crate) fn peak_bytes(entries: usize, additional: usize) -> usize {
-        let (current, grown) = (cells_for(entries), cells_for(entries + additional));
+        let current = cells_for(entries);
+        let grown = cells_for(entries + additional);
         // While the table doubles, the old one is still there.
         size_of::<AtomicU64>() * if grown == current { current } else { grown + grown / 2 }
     }

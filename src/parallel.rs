@@ -43,7 +43,8 @@ pub(crate) fn on_threads(phase: &str, threads: usize, work: &(dyn Fn() + Sync)) 
     }
     // The benchmarks time this span to measure the serial share of a search.
     let _span = tracing::trace_span!("parallel", phase).entered();
-    let (interrupt, abandoned) = (Interrupt::current(), OnceLock::new());
+    let interrupt = Interrupt::current();
+    let abandoned = OnceLock::new();
     let active_helpers = AtomicUsize::new(threads - 1);
     let help = || {
         if let Err(reason) = interrupt.run(work) {
@@ -225,7 +226,8 @@ fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync))
         // then takes the items of other threads from the end.
         let is_caller = std::thread::current().id() == caller;
         let thread = if is_caller { 0 } else { 1 + started.fetch_add(1, Ordering::Relaxed) };
-        let (first, end) = (thread * count / threads, (thread + 1) * count / threads);
+        let first = thread * count / threads;
+        let end = (thread + 1) * count / threads;
         for index in (first..end).chain((0..first).rev()).chain((end..count).rev()) {
             if !claimed[index].swap(true, Ordering::Relaxed)
                 && let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(index)))

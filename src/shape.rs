@@ -381,10 +381,12 @@ impl<'a> Scanner<'a> {
     /// Splits at top-level commas, and drops an empty last part.
     fn split(&self, part: TextRange) -> Vec<TextRange> {
         let mut parts = Vec::new();
-        let (mut start, mut first) = (part.from, part.delims.0);
+        let mut start = part.from;
+        let mut first = part.delims.0;
         for (number, comma) in self.outermost(part).filter(|(_, delim)| delim.byte == b',') {
             parts.push(self.part(start, comma.offset, (first, number)));
-            (start, first) = (comma.offset + 1, number + 1);
+            start = comma.offset + 1;
+            first = number + 1;
         }
         if start < part.to {
             let last = self.part(start, part.to, (first, part.delims.1));

@@ -144,7 +144,8 @@ impl CampaignFile {
     /// # Errors
     /// The file is damaged, or is not a shard of this campaign.
     pub(crate) fn read_shard(&self, text: &str, model: &str) -> Result<ShardResults, CliError> {
-        let (mut file, path) = (self.parse(text)?, self.path.display());
+        let mut file = self.parse(text)?;
+        let path = self.path.display();
         let Some(ShardInfo { shard, checksum, digests }) = file.part.take() else {
             return Err(CliError(format!(
                 "{path} is a whole campaign, not a shard; name another file"

@@ -193,7 +193,8 @@ pub(super) fn exchanges(
     exact: &[ValueRole],
 ) -> Result<Vec<TestStep>, String> {
     let scenario = without_monitors(scenario);
-    let (protocol, mut out) = (&scenario.protocol, scenario.outbox());
+    let protocol = &scenario.protocol;
+    let mut out = scenario.outbox();
     let test_step = |node, feed, after: &AnyNode, out: &AnyOutbox| TestStep {
         node,
         feed,

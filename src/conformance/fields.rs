@@ -449,7 +449,8 @@ impl NodeNames {
             (_, _, Json::Array(items)) => Cow::Owned(items.len().to_string()),
             (_, _, bare) => scalar(bare)?,
         };
-        let (named, printed) = (self.node(&text), NodeId::parse_exact(&text));
+        let named = self.node(&text);
+        let printed = NodeId::parse_exact(&text);
         match if side == Side::Model { printed.or(named) } else { named.or(printed) } {
             Some(node) => node.hash(hasher),
             None => normalized_chars(&text).for_each(|ch| ch.hash(hasher)),

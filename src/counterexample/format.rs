@@ -211,7 +211,8 @@ impl Counterexample {
 fn found_by(by: &FoundBy) -> String {
     match by {
         FoundBy::Simulate { seed, run } => {
-            let (seed, run) = (exact::json(*seed), exact::json(*run));
+            let seed = exact::json(*seed);
+            let run = exact::json(*run);
             format!(r#"{{"engine":"simulate","seed":{seed},"run":{run}}}"#)
         }
         FoundBy::Explore | FoundBy::Hand => json(by),

@@ -129,15 +129,18 @@ fn unshrunk(
     found_by: FoundBy,
     observer: &dyn Observer,
 ) -> Option<Minimized> {
-    let (violation, minimality) = (failure.violation.clone(), Minimality::AsFound);
+    let violation = failure.violation.clone();
+    let minimality = Minimality::AsFound;
     let file = if failure.stalls {
-        let (streams, goal) = ((failure.seed, failure.run), &violation.invariant);
+        let streams = (failure.seed, failure.run);
+        let goal = &violation.invariant;
         let repeated = observer.interrupt(GRACE).run(|| {
             let (rerun, _) = Rerun::failing(scenario, &failure.plan, streams, goal)?;
             Some(Rerun { later: rerun.later(scenario, goal), ..rerun })
         });
         let rerun = repeated.unwrap_or_else(|_| {
-            let (plan, steps) = (failure.plan.clone(), failure.trace.len() as u64);
+            let plan = failure.plan.clone();
+            let steps = failure.trace.len() as u64;
             Some(Rerun {
                 seed: failure.seed,
                 run: failure.run,
@@ -150,6 +153,6 @@ fn unshrunk(
     } else {
         Counterexample::new(scenario, failure.trace.clone(), violation, found_by, minimality)
     };
-    let (scenario, before) = (scenario.clone(), failure.trace.len());
-    Some(Minimized { scenario, file, before, tries: 0, stages: Vec::new() })
+    let before = failure.trace.len();
+    Some(Minimized { scenario: scenario.clone(), file, before, tries: 0, stages: Vec::new() })
 }

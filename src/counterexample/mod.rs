@@ -455,7 +455,8 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns the continuation in which the system fails to recover after these steps, if any.
     pub(crate) fn unrecovered(&self, scenario: &Scenario<P>) -> Option<Unrecovered> {
         let scenario = self.with_recorded_loss(scenario);
-        let (system, steps) = (scenario.erased(), untyped_steps(&self.steps));
+        let system = scenario.erased();
+        let steps = untyped_steps(&self.steps);
         let state = replay_all(&system, &steps).ok()?;
         Unrecovered::after(&system, &steps, &state, self.target())
     }

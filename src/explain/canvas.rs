@@ -107,9 +107,11 @@ impl Canvas {
 
     /// Draws a caption: what happened, followed by its effect in bold.
     pub(super) fn caption(&mut self, at: Point, anchor: Anchor, action: &str, effect: &str) {
-        let (Point { x, y }, anchor) = (at, anchor.name());
+        let Point { x, y } = at;
+        let anchor = anchor.name();
         let gap = if action.is_empty() || effect.is_empty() { "" } else { " " };
-        let (action, effect) = (escaped(action), escaped(effect));
+        let action = escaped(action);
+        let effect = escaped(effect);
         self.element(format_args!(
             "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\">{action}{gap}\
              <tspan class=\"came\">{effect}</tspan></text>"
@@ -117,14 +119,16 @@ impl Canvas {
     }
 
     pub(super) fn line(&mut self, from: Point, to: Point, class: &str) {
-        let (Point { x: x1, y: y1 }, Point { x: x2, y: y2 }) = (from, to);
+        let Point { x: x1, y: y1 } = from;
+        let Point { x: x2, y: y2 } = to;
         self.element(format_args!(
             "<line x1=\"{x1:.1}\" y1=\"{y1:.1}\" x2=\"{x2:.1}\" y2=\"{y2:.1}\" class=\"{class}\"/>"
         ));
     }
 
     pub(super) fn rectangle(&mut self, at: Point, size: (f64, f64), class: &str) {
-        let (Point { x, y }, (width, height)) = (at, size);
+        let Point { x, y } = at;
+        let (width, height) = size;
         self.element(format_args!(
             "<rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{width:.1}\" height=\"{height:.1}\" \
              rx=\"5\" class=\"{class}\"/>"
@@ -198,7 +202,8 @@ impl Canvas {
 
     /// Returns the document. `title` and `description` are for screen readers.
     pub(super) fn finish(self, width: f64, height: f64, title: &str, description: &str) -> String {
-        let (title, description) = (escaped(title), escaped(description));
+        let title = escaped(title);
+        let description = escaped(description);
         format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width:.0}\" \
              height=\"{height:.0}\" viewBox=\"0 0 {width:.0} {height:.0}\" role=\"img\" \

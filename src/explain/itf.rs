@@ -135,7 +135,8 @@ fn document(scenario: &AnyScenario, trace: &ItfTrace, loop_start: Option<usize>)
     let mut text = format!("{{\"#meta\":{meta},\n\"vars\":{vars},\n{lasso}\"states\":[\n");
     // One state per line.
     for (index, state) in states.iter().enumerate() {
-        let (variables, step) = (variables(state), json!(state.step));
+        let variables = variables(state);
+        let step = json!(state.step);
         let comma = if index + 1 < states.len() { "," } else { "" };
         text +=
             &format!("{{\"#meta\":{{\"index\":{index}}},{variables},\"step\":{step}}}{comma}\n");
@@ -148,7 +149,8 @@ fn document(scenario: &AnyScenario, trace: &ItfTrace, loop_start: Option<usize>)
 /// An empty set becomes an empty map if some value has a map at the same path, so that no variable
 /// changes its type. `Debug` prints both as `{}`.
 fn texts(count: usize, value: &dyn Fn(usize) -> Json) -> Vec<String> {
-    let (mut texts, mut maps) = (Vec::new(), BTreeSet::new());
+    let mut texts = Vec::new();
+    let mut maps = BTreeSet::new();
     for at in 0..count {
         let mut value = value(at);
         texts.push(value.to_string());
@@ -311,7 +313,8 @@ mod tests {
             ["(A({}), B({}), {})", "(A({a: {}}), B({a}), {})", "(A({a: {b: c}}), A({}), {a})"];
         let texts = texts(printed.len(), &|at| expression(&Shape::parse_simplified(printed[at])));
         let states: Vec<Json> = texts.iter().map(|text| text.parse().expect("JSON")).collect();
-        let (map, set) = (json!({ "#map": [] }), json!({ "#set": [] }));
+        let map = json!({ "#map": [] });
+        let set = json!({ "#set": [] });
         let first = &states[0]["#tup"];
         assert_eq!([&first[0]["value"], &first[1]["value"], &first[2]], [&map, &set, &set]);
         assert_eq!(states[1]["#tup"][0]["value"]["#map"][0][1], map);

@@ -58,7 +58,8 @@ impl RenderedTrace {
     /// Returns the lines for one step: its message arrow, if any, and a note with its effects.
     #[inline]
     fn signals(&self, step: &RenderedStep) -> Vec<String> {
-        let (node, number) = (step.node, self.number_of(step.number));
+        let node = step.node;
+        let number = self.number_of(step.number);
         let (subject, _) = shortened(&self.with_names(&step.subject), MAX_CHARS);
         let effects = self.events_of(step).into_iter().chain(self.changes_of(step));
         let mut notes: Vec<String> = effects.map(|line| folded(&line, MAX_CHARS)).collect();

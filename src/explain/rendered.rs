@@ -310,7 +310,8 @@ impl RenderedTrace {
     /// Describes the ending in one line.
     pub(super) fn summary(&self) -> String {
         let steps = |number: usize| pluralize(number, "step");
-        let (shown, all) = (self.steps.len(), self.number_of(self.steps.len()));
+        let shown = self.steps.len();
+        let all = self.number_of(self.steps.len());
         let last = match self.left_out {
             0 => String::new(),
             _ => format!("; these are the last {shown}"),

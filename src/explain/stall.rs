@@ -36,7 +36,8 @@ pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> Ren
             scenario.node_ids().zip(&nodes).map(|(me, node)| describe_node(scenario, me, node));
         let later = run.later;
         let plan = run.plan.to_string().lines().map(str::to_string).collect();
-        let (before, nodes) = (kinds(before), nodes.collect());
+        let before = kinds(before);
+        let nodes = nodes.collect();
         Ending::Stalls { later, plan, before, nodes, invariant, sentence: description, reason }
     } else {
         Ending::Breaks { step: trace.steps.len(), invariant, sentence: description, reason }

@@ -114,7 +114,8 @@ impl Protocol for Naive {
     fn on_input(&self, state: &mut State, input: Input, out: &mut Outbox<Self>) {
         match input {
             Input::Put(command) => {
-                let (term, index) = (state.term, state.log.len());
+                let term = state.term;
+                let index = state.log.len();
                 state.log.push((term, command.clone()));
                 out.broadcast(Message::Append { term, index, command });
             }

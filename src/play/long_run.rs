@@ -83,7 +83,8 @@ impl WindowStart {
             }
             self.unmonitored.take(&play.unmonitored, step, &mut unmonitored_out);
             if let (Some(scenario), Some(correct)) = (&play.correct, &mut self.correct) {
-                let (mut out, at) = (scenario.outbox(), step.node.index());
+                let mut out = scenario.outbox();
+                let at = step.node.index();
                 let is_same = step_in_place(scenario, correct, step, &mut out).is_ok()
                     && correct.world.nodes[at] == self.unmonitored.world.nodes[at]
                     && (&out.sends, &out.events)
@@ -114,7 +115,8 @@ impl Play {
         let (path, steps) = self.decode(path);
         if steps.len() <= LONG_RUN {
             let view = self.walk((path, steps), PlayPosition::initial(self), &mut |_, _| {});
-            let (reached, nodes_in_full) = (Vec::new(), Vec::new());
+            let reached = Vec::new();
+            let nodes_in_full = Vec::new();
             return RunWindow { view, skipped: 0, reached, not_offered: 0, nodes_in_full };
         }
         let skipped = (steps.len() / STRIDE - 1) * STRIDE;

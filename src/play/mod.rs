@@ -329,8 +329,8 @@ impl Play {
         if self.scenario.links == Links::Set {
             steps.retain(|step| !matches!(step.act, Act::Drop { .. }));
         }
-        let (by, minimality) = (FoundBy::Hand, Minimality::AsFound);
-        let file = Counterexample::new(&self.scenario, steps, violation, by, minimality);
+        let minimality = Minimality::AsFound;
+        let file = Counterexample::new(&self.scenario, steps, violation, FoundBy::Hand, minimality);
         self.scenario.protocol.has_codec().then(|| file.text().ok())?
     }
 
@@ -551,7 +551,8 @@ impl Play {
         let same = path.split('.').zip(recorded).take_while(|(one, other)| one == other).count();
         let mut codes = recorded[..same].to_vec();
         let mut steps = self.recorded[..same].to_vec();
-        let (mut state, mut out) = (None, self.unmonitored.outbox());
+        let mut state = None;
+        let mut out = self.unmonitored.outbox();
         for token in path.split('.').skip(same) {
             let state = state.get_or_insert_with(|| self.unmonitored_after(&steps));
             let step = if recorded.get(steps.len()).is_some_and(|code| code == token) {
@@ -721,7 +722,8 @@ impl<'a> PlayPosition<'a> {
     /// Renumbers a step to exclude the hidden startup steps.
     fn renumber(&self, rendered: &RenderedStep) -> RenderedStep {
         let shown = |number: usize| number.saturating_sub(self.hidden);
-        let (number, sent_at) = (shown(rendered.number), rendered.sent_at.map(shown));
+        let number = shown(rendered.number);
+        let sent_at = rendered.sent_at.map(shown);
         RenderedStep {
             number,
             sent_at,

@@ -406,7 +406,8 @@ fn failure_report(
         ..FailureReport::from_saved(failure.seed, distinct)
     };
     if let Some(found) = from_failure(scenario, failure, effort, observer) {
-        (report.tries, report.stages) = (found.tries, found.stages);
+        report.tries = found.tries;
+        report.stages = found.stages;
         report.counterexample =
             Some(CounterexampleReport::new(&found.scenario, &found.file, observer));
     }

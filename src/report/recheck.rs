@@ -94,7 +94,8 @@ impl Recheck {
 pub(crate) fn recheck(
     file: &Counterexample,
     replay: &Replay,
-    (restored, declared): (&AnyScenario, &AnyScenario),
+    restored: &AnyScenario,
+    declared: &AnyScenario,
     effort: &Recheck,
     observer: &mut dyn Observer,
 ) -> (Option<FixStatus>, Evidence) {
@@ -142,7 +143,7 @@ pub(crate) fn recheck(
     let restored = &with_only_invariant(restored, file);
     let declared = &with_only_invariant(declared, file);
     let interrupt = observer.interrupt(Duration::ZERO);
-    let mut rechecker = Rechecker::new(file, (restored, declared), effort, observer);
+    let mut rechecker = Rechecker::new(file, restored, declared, effort, observer);
     let end = interrupt.run(|| match &file.run {
         Some(run) => rechecker.after_stalled_run(run),
         None => rechecker.after_trace(),
@@ -161,7 +162,8 @@ pub(crate) fn recheck(
             (Some(status), Evidence { violation, covered: context, ..Evidence::default() })
         }
         (Break(RecheckEnd::Blocked(omission)), _) => {
-            let (omitted, covered) = (vec![omission], rechecker.covered());
+            let omitted = vec![omission];
+            let covered = rechecker.covered();
             (None, Evidence { omitted, covered, ..Evidence::default() })
         }
         (Continue(()), Some(why)) if rechecker.unproved.is_some() => {
@@ -219,7 +221,8 @@ struct Rechecker<'a> {
 impl<'a> Rechecker<'a> {
     fn new(
         file: &'a Counterexample,
-        (restored, declared): (&'a AnyScenario, &'a AnyScenario),
+        restored: &'a AnyScenario,
+        declared: &'a AnyScenario,
         effort: &'a Recheck,
         observer: &'a mut dyn Observer,
     ) -> Rechecker<'a> {
@@ -451,7 +454,8 @@ impl<'a> Rechecker<'a> {
                 Err(why) => return Break(RecheckEnd::Blocked(Omission::Unchecked(why))),
             };
             if let Some(failure) = simulated.failure {
-                let (violation, run) = (failure.violation, RunId::of(failure.run));
+                let violation = failure.violation;
+                let run = RunId::of(failure.run);
                 if violation.invariant != *invariant {
                     return Break(masked_by(&violation.invariant, &violation.reason));
                 }

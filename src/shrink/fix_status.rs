@@ -111,7 +111,8 @@ pub(crate) fn may_depend_on_samples(scenario: &AnyScenario, trace: &[AnyStep]) -
 /// Returns whether the trace, as far as it still replays, takes no step from beyond the state
 /// constraint.
 fn stays_within_constraint(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
-    let (mut was_within, mut stays) = (true, true);
+    let mut was_within = true;
+    let mut stays = true;
     if scenario.boundary.is_some() {
         replay_with(&without_monitors(scenario), trace, None, &mut |_, state| {
             stays &= was_within;
@@ -139,7 +140,8 @@ pub(crate) fn bounded_by(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenar
     if scenario.has_invariant(InvariantKind::Recovers)
         || scenario.has_invariant(InvariantKind::Converges)
     {
-        let (spent, allowed) = (bounded.faults, scenario.faults);
+        let spent = bounded.faults;
+        let allowed = scenario.faults;
         bounded.faults = Faults {
             crashes: spent.crashes.max(allowed.crashes.min(1)),
             restarts: spent.restarts.max(allowed.restarts.min(1)),

@@ -112,13 +112,14 @@ pub(super) fn fails(
 ) -> Option<(Vec<AnyStep>, Violation)> {
     let start = Start::of_trace(scenario, steps);
     let rest = &steps[initial_step_count(steps)..];
-    fails_from(scenario, (start.state, start.steps), rest, target, replayer)
+    fails_from(scenario, start.state, start.steps, rest, target, replayer)
 }
 
 /// Like [`fails`], but starts from a state and the steps that led to it.
 pub(super) fn fails_from(
     scenario: &AnyScenario,
-    (mut state, mut taken): (SearchState, Vec<AnyStep>),
+    mut state: SearchState,
+    mut taken: Vec<AnyStep>,
     steps: &[AnyStep],
     target: &Violation,
     replayer: &mut Replayer<'_>,
@@ -180,7 +181,8 @@ pub(super) fn adapt_step(
     let rewritten = |act| AnyStep { node: step.node, act, choices: step.choices.clone() };
     let is_delivery = matches!(step.act, AnyAct::Deliver { .. });
     let mut similar = |from: NodeId, message: &Value| {
-        let (me, protocol) = (step.node, &scenario.protocol);
+        let me = step.node;
+        let protocol = &scenario.protocol;
         let mailbox = state.world.mail.get(me.index())?;
         let node = &state.world.nodes[me.index()];
         let matching = |envelope: &&Envelope<Value>| {

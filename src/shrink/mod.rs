@@ -136,7 +136,8 @@ pub fn shrink<P: Protocol>(
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<Shrunk<P>, String> {
-    let (system, trace) = (scenario.erased(), untyped_steps(trace));
+    let system = scenario.erased();
+    let trace = untyped_steps(trace);
     let shrunk = shrink_trace(&system, &trace, invariant, origin, effort, observer)?;
     Ok(shrunk.typed(scenario))
 }
@@ -255,7 +256,8 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
         let scenario = scenario.clone();
         let cache = DebugCache::new();
         let stages = Vec::new();
-        let (tries, stopped) = (0, false);
+        let tries = 0;
+        let stopped = false;
         Shrinker { scenario, failing, violation, cache, tries, effort, observer, stopped, stages }
     }
 
@@ -288,7 +290,8 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
     }
 
     fn stage(&mut self, name: &'static str) {
-        let (nodes, steps) = (self.scenario.nodes, self.failing.steps());
+        let nodes = self.scenario.nodes;
+        let steps = self.failing.steps();
         tracing::debug!(stage = name, nodes, steps, tries = self.tries, "shrunk");
         self.stages.push((name, nodes, steps));
     }
@@ -380,7 +383,8 @@ impl TraceShrinker<'_> {
         if target != NO_PANIC {
             self.scenario.goals.clear();
         }
-        let (scenario, trace) = (self.scenario.clone(), self.failing.clone());
+        let scenario = self.scenario.clone();
+        let trace = self.failing.clone();
         self.attempt(&scenario, &trace);
     }
 }

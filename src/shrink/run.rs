@@ -48,7 +48,8 @@ pub(super) fn shrink(
         return Err(format!("{} of seed {seed} does not break `{invariant}`", RunId::of(*run)));
     };
     let max_runs = effort.tries / 100;
-    let (before, runs) = (run.steps as usize, effort.runs.min(max_runs / 4));
+    let before = run.steps as usize;
+    let runs = effort.runs.min(max_runs / 4);
     let effort = Effort { tries: max_runs, runs, ..effort };
     let mut shrinker = Shrinker::new(scenario, run, violation, effort, observer);
     let minimality = shrinker.until_interrupted(|shrinker| {
@@ -91,8 +92,8 @@ impl Shrinkable for Rerun {
     }
 
     fn take(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: Failure) -> bool {
-        let (streams, goal) = ((run.seed, run.run), &shrinker.violation.invariant);
-        let failing = Rerun::failing(smaller, &run.plan, streams, goal);
+        let streams = (run.seed, run.run);
+        let failing = Rerun::failing(smaller, &run.plan, streams, &shrinker.violation.invariant);
         failing.is_some_and(|failing| shrinker.keep(smaller, failing))
     }
 }

@@ -27,7 +27,8 @@ pub(super) fn without_samples(shrinker: &mut TraceShrinker<'_>) {
     bounded.depth = Some((shrinker.failing.len() - initial_step_count(&shrinker.failing)) as u32);
     let invariant = shrinker.violation.invariant.clone();
     let states = Some(shrinker.effort.states.min(UNSAMPLED_STATES));
-    let (only, threads) = (Some(invariant.clone()), shrinker.observer.threads());
+    let only = Some(invariant.clone());
+    let threads = shrinker.observer.threads();
     let limits = Limits { states, only, threads, ..Limits::default() };
     let Ok(explored) = explore(&bounded, &limits, shrinker.observer) else { return };
     if let Some(found) = explored.found.into_iter().find(|found| found.invariant == invariant)

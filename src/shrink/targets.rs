@@ -33,7 +33,8 @@ impl Targets {
         }
         let Some(request) = scenario.storm.request else { return Targets(known) };
         for inputs in distinct(missing).chunk_by(|one, other| one.0 == other.0) {
-            let (client, mut left) = (inputs[0].0, inputs.len());
+            let client = inputs[0].0;
+            let mut left = inputs.len();
             let numbers = 0..(trace.len() + MARGIN) as u32;
             for (to, input) in
                 numbers.map_while(|number| request(&scenario.protocol, client, number))

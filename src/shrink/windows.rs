@@ -60,7 +60,7 @@ fn replace_one(
                 path.iter().cloned().chain(reachable.path_to(number)).collect();
             let target = &shrinker.violation;
             if let Some((trace, violation)) =
-                fails_from(&scenario, (current, taken), &rest, target, &mut replayer)
+                fails_from(&scenario, current, taken, &rest, target, &mut replayer)
                 && trace.len() < shrinker.failing.len()
                 && shrinker.still_fails(&trace)
             {

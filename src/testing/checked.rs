@@ -143,7 +143,7 @@ impl<P: Saved> Scenario<P> {
     /// When the scenario is invalid.
     #[track_caller]
     pub fn simulate_within(&self, runs: u64, seed: u64, time: Duration) -> Checked<P> {
-        let result = run_simulation(&self.erased_saved(), (runs, seed), Sampler::Both, time);
+        let result = run_simulation(&self.erased_saved(), runs, seed, Sampler::Both, time);
         result.unwrap_or_else(|why| panic!("{why}")).typed(self)
     }
 
@@ -154,7 +154,7 @@ impl<P: Saved> Scenario<P> {
     /// When the scenario is invalid.
     #[track_caller]
     pub fn simulate_with(&self, runs: u64, seed: u64, sampler: Sampler) -> Checked<P> {
-        let result = run_simulation(&self.erased_saved(), (runs, seed), sampler, Duration::MAX);
+        let result = run_simulation(&self.erased_saved(), runs, seed, sampler, Duration::MAX);
         result.unwrap_or_else(|why| panic!("{why}")).typed(self)
     }
 }
@@ -197,7 +197,8 @@ fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, St
 
 fn run_simulation(
     scenario: &AnyScenario,
-    (runs, seed): (u64, u64),
+    runs: u64,
+    seed: u64,
     sampler: Sampler,
     time: Duration,
 ) -> Result<Checked, String> {
@@ -260,7 +261,8 @@ impl AnyScenario {
             Some(goal) => format!(", then up to {} for `{}`", self.storm.healed, goal.name),
             None => String::new(),
         };
-        let (name, fault_phase) = (&self.name, self.storm.stormy);
+        let name = &self.name;
+        let fault_phase = self.storm.stormy;
         let assumptions = self.runs_in_words().join("; ");
         let kinds = tally.occurred().describe();
         format!("{name}, simulated: {assumptions}; faults for up to {fault_phase}: {kinds}{healed}")
@@ -389,7 +391,7 @@ impl<P: Saved> Checked<P> {
         let (runs, seed, time) = self.preempted?;
         let simulate = || {
             let timed =
-                run_simulation(&self.scenario.erased_saved(), (runs, seed), Sampler::Timed, time);
+                run_simulation(&self.scenario.erased_saved(), runs, seed, Sampler::Timed, time);
             Some(timed.ok()?.counterexample?.1.typed())
         };
         self.timed.get_or_init(simulate).as_ref()

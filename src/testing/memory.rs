@@ -77,7 +77,8 @@ fn number_after(text: &str, name: &str) -> Option<u64> {
 fn cgroup_headroom(root: &Path, groups: &str) -> Option<u64> {
     let min = |line: &str| {
         let mut parts = line.splitn(3, ':').skip(1);
-        let (controllers, group) = (parts.next()?, parts.next()?);
+        let controllers = parts.next()?;
+        let group = parts.next()?;
         let (folder, limit, used) = match controllers {
             "" => (root.to_path_buf(), "memory.max", "anon "),
             _ if controllers.split(',').any(|one| one == "memory") => {

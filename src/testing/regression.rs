@@ -116,7 +116,7 @@ fn check_fixed(folder: &Path, scenarios: &[AnyScenario], codec: &dyn Codec, effo
             panic!("{file_name}: still violates `{invariant}` after step {steps}: {reason}");
         }
         let observer = &mut TestObserver::new(file_name);
-        let (status, evidence) = recheck(file, &replay, (fixed, declared), effort, observer);
+        let (status, evidence) = recheck(file, &replay, fixed, declared, effort, observer);
         match (evidence.verdict(), status) {
             (Verdict::Holds { .. }, _) => {}
             (Verdict::Violated { reason, .. }, _) => {

@@ -102,7 +102,8 @@ fn find(
     }
     let clock = Stopwatch::start();
     let campaign = Campaign { threads, only, ..Campaign::new(bugs.runs, bugs.seed) };
-    let (simulation, effort) = (request(bug.simulated.0), Some(Effort::default()));
+    let simulation = request(bug.simulated.0);
+    let effort = Some(Effort::default());
     // Shrink afterwards, so that the time covers only finding the bug.
     let found = model.simulate(&simulation, &campaign, None, &mut watcher)?;
     let seconds = clock.seconds();

@@ -116,7 +116,8 @@ fn run_task(
 ) -> Result<(CheckOutput, Summary), CliError> {
     let request = invocation.request(task.scenario, task.bug.map(|bug| bug.name));
     let only = task.bug.map(|bug| bug.invariant.to_string());
-    let (resources, save_flags) = (&check.resources, &check.saving);
+    let resources = &check.resources;
+    let save_flags = &check.saving;
     // Checks run one after the other, so each may use all threads.
     let threads = check.threads.map_or_else(cores, usize::from);
     match task.engine {

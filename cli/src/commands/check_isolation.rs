@@ -31,7 +31,9 @@ pub(super) fn check_isolation(
     let mut errors = None;
     let mut history = None;
     if let Some(records) = records.map_err(to_error)? {
-        (notes, unanswered, errors) = (records.notes(), records.unanswered(), records.errors());
+        notes = records.notes();
+        unanswered = records.unanswered();
+        errors = records.errors();
         history = Transactions::of_while(records, initial.as_ref(), &mut || limits.allow(None))
             .map_err(to_error)?;
     }

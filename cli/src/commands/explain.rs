@@ -14,7 +14,7 @@ use crate::session::{CliError, Session, exit};
 pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8, CliError> {
     let (source, text) = read_input(&explain.file)?;
     let model = crate::files::find_model(session.catalog, &text, &source)?;
-    let output = render(model, explain.format, (&text, &source))?;
+    let output = render(model, explain.format, &text, &source)?;
     let out = explain.out.as_deref().filter(|path| !is_stdio(path));
     if let Some(path) = out {
         write_whole(path, &output)?;
@@ -38,7 +38,8 @@ pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8
 pub(super) fn render(
     model: &dyn AnyModel,
     format: Format,
-    (text, source): (&str, &str),
+    text: &str,
+    source: &str,
 ) -> Result<String, CliError> {
     let trace = || model.story(text, source);
     Ok(match format {

@@ -139,14 +139,16 @@ pub(super) fn run(
         print::reasons(&mut page, &report.verdict);
         page.row("report", "process 0 prints it");
         let mut value = serde_json::to_value(&report.verdict)?;
-        (value["process"], value["exit_code"]) = (json!(process), json!(code));
+        value["process"] = json!(process);
+        value["exit_code"] = json!(code);
         return Ok((
             CheckOutput { page, value, code, save_error: None },
             Summary::from_exploration(&report),
         ));
     }
     let label = request.bug.as_deref().unwrap_or(&request.scenario);
-    let (mut saved, mut save_error) = (Vec::new(), None);
+    let mut saved = Vec::new();
+    let mut save_error = None;
     for counterexample in &report.counterexamples {
         let name = file_name(model.name(), label, &counterexample.invariant);
         let path = session.save(save_flags, &name, counterexample);

@@ -70,13 +70,15 @@ pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Resul
             // A shard counts its failures without recording them.
             let (results, _) =
                 model.run_shard(&request(bug), &campaign, &mut |_| {}, &mut watcher)?;
-            (runs, failed) = (runs + results.runs, failed + results.failures);
+            runs = runs + results.runs;
+            failed = failed + results.failures;
             paced_runs += results.paced().unwrap_or_default().runs;
             check_interrupted()?;
         }
         let cpu_seconds = cpu_time() - start;
         let cpu_seconds_per_failure = (failed > 0).then(|| cpu_seconds / failed as f64);
-        let (model, bug) = (model.name(), bug.name);
+        let model = model.name();
+        let bug = bug.name;
         rows.push(Hits {
             model,
             bug,

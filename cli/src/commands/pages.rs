@@ -59,7 +59,8 @@ fn measure_scenarios(
     deep: bool,
     previous: &BTreeMap<String, ScenarioSize>,
 ) -> Result<ScenarioSizes, CliError> {
-    let (mut systems, mut sizes) = (Vec::new(), BTreeMap::new());
+    let mut systems = Vec::new();
+    let mut sizes = BTreeMap::new();
     for info in model.scenarios() {
         let request = Request { scenario: info.name.to_string(), ..Request::default() };
         systems.push(model.describe(&request)?);

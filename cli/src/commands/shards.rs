@@ -24,7 +24,8 @@ use crate::shard::Shard;
 /// Refuses flags that cannot work with shards.
 pub(super) fn check_flags(simulate: &Simulate) -> Result<(), CliError> {
     let flags = &simulate.long;
-    let (shard, merge) = (flags.shard.is_some(), !flags.merge.is_empty());
+    let shard = flags.shard.is_some();
+    let merge = !flags.merge.is_empty();
     let too_many = flags.shard.is_some_and(|shard| u64::from(shard.of) > simulate.runs);
     let conflicts = [
         (shard && merge, "--shard runs one shard and --merge reads all shards; give one of them"),
@@ -57,7 +58,8 @@ pub(super) fn check_flags(simulate: &Simulate) -> Result<(), CliError> {
 /// Runs one shard, resuming from its file if that exists.
 pub(super) fn run(
     session: &mut Session<'_>,
-    (model, request): (&dyn AnyModel, &Request),
+    model: &dyn AnyModel,
+    request: &Request,
     campaign: &Campaign,
     shard: Shard,
     path: &Path,
@@ -75,14 +77,16 @@ pub(super) fn run(
             let reason = format!("{file_name} is shard {}, not {shard}", saved.shard);
             return Err(CliError(format!("{reason}; give each shard a file of its own")));
         }
-        (part.from, digests, prior_elapsed) =
-            (Some(Box::new(saved.results)), saved.digests, saved.elapsed);
+        part.from = Some(Box::new(saved.results));
+        digests = saved.digests;
+        prior_elapsed = saved.elapsed;
     }
     let title = format!("{} {}, shard {shard}", model.name(), request.scenario);
     let mut watcher = Watcher::new(&title, &simulate.resources, session.progress)?;
     watcher.threads = campaign.threads;
     watcher.run_for(None, prior_elapsed);
-    let (digests, clock) = (RefCell::new(digests), Stopwatch::start());
+    let digests = RefCell::new(digests);
+    let clock = Stopwatch::start();
     let write = |results| {
         let elapsed = prior_elapsed + Duration::from_secs_f64(clock.seconds());
         campaign_file.write_shard(shard, results, &digests.borrow(), elapsed)
@@ -123,7 +127,8 @@ pub(super) fn run(
     };
     let mut page = Page::new(session.colour);
     page.line(&format!("{title}: {state}"));
-    let (completed, requested) = (count(results.runs), quantity(part.runs, "run"));
+    let completed = count(results.runs);
+    let requested = quantity(part.runs, "run");
     page.row(
         "covered",
         &format!(
@@ -209,11 +214,12 @@ impl Observer for Writer<'_> {
 /// Merges the shards of `--merge`, if any, into the state that `campaign` resumes from.
 pub(super) fn merge(
     session: &mut Session<'_>,
-    (model, request): (&dyn AnyModel, &Request),
+    model: &dyn AnyModel,
+    request: &Request,
     campaign: &mut Campaign,
     flags: &CampaignFlags,
 ) -> Result<(), CliError> {
-    let parts = read_all((model, request), (campaign, flags.sampler()), &flags.merge)?;
+    let parts = read_all(model, request, campaign, flags.sampler(), &flags.merge)?;
     if parts.values().any(|(_, part)| part.results.paced().is_some()) {
         for (file_name, _) in parts.values().filter(|(_, part)| part.results.paced().is_none()) {
             session.eprintln(&format!(
@@ -232,7 +238,8 @@ pub(super) fn merge(
         let requested = shard.part_of(campaign).runs;
         let is_last = results.failures > 0 && !campaign.keep_going;
         if results.runs != requested && !is_last {
-            let (completed, requested) = (count(results.runs), quantity(requested, "run"));
+            let completed = count(results.runs);
+            let requested = quantity(requested, "run");
             gaps.push(format!(
                 "shard {shard} ({file_name}) has finished {completed} of {requested}"
             ));
@@ -264,8 +271,10 @@ const MAX_GAPS: usize = 10;
 
 /// Reads the shards, and returns them by number with the names of their files.
 fn read_all(
-    (model, request): (&dyn AnyModel, &Request),
-    (campaign, sampler): (&Campaign, Sampler),
+    model: &dyn AnyModel,
+    request: &Request,
+    campaign: &Campaign,
+    sampler: Sampler,
     paths: &[PathBuf],
 ) -> Result<BTreeMap<u16, (String, ShardResults)>, CliError> {
     let mut parts: BTreeMap<u16, (String, ShardResults)> = BTreeMap::new();

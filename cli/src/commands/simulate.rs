@@ -69,11 +69,12 @@ pub(super) fn simulate(
         ..Campaign::new(simulate.runs, simulate.seed)
     });
     if let (Some(shard), Some(path)) = (simulate.long.shard, &simulate.long.campaign) {
-        return shards::run(session, (model, &request), &campaign, shard, path, simulate);
+        return shards::run(session, model, &request, &campaign, shard, path, simulate);
     }
-    shards::merge(session, (model, &request), &mut campaign, &simulate.long)?;
+    shards::merge(session, model, &request, &mut campaign, &simulate.long)?;
     let effort = (!simulate.no_shrink).then(Effort::default);
-    let (resources, save_flags) = (&simulate.resources, &simulate.saving);
+    let resources = &simulate.resources;
+    let save_flags = &simulate.saving;
     let inputs = (&campaign, simulate.plan.as_deref(), simulate.corpus.as_deref());
     run_and_report(session, model, &request, inputs, effort, &simulate.long, resources, save_flags)?
         .0
@@ -118,7 +119,8 @@ fn print_plan(
     let seed = simulate.seed;
     let run = simulate.long.sampler().run_number(simulate.first_run);
     let plan = model.plan(request, plans, seed, run)?;
-    let (timeline, toml) = (plan.to_string(), plan.to_toml());
+    let timeline = plan.to_string();
+    let toml = plan.to_toml();
     if session.json {
         session
             .print_json(&json!({ "seed": seed, "run": run, "timeline": timeline, "toml": toml }))?;
@@ -279,7 +281,7 @@ pub(super) fn run_and_report(
     print::simulate::print(&mut page, &report, &context, &session.style(model));
     let others = saved.get(1..).unwrap_or_default();
     let other_commands = commands.get(1..).unwrap_or_default();
-    metrics::other_failures(&mut page, program, &report, (others, other_commands));
+    metrics::other_failures(&mut page, program, &report, others, other_commands);
     if let Some(path) = &flags.report {
         let contents = report::Contents {
             report: &report,

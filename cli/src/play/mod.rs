@@ -271,7 +271,10 @@ mod tests {
         let lines = ChunkedWriter(Box::new(BrokenPipe));
         let stopwatch = Stopwatch::start();
         let mut search = Search { lines, stopwatch, reported_at: -1.0 };
-        let (states, transitions, depth, frontier) = (1, 0, 0, 1);
+        let states = 1;
+        let transitions = 0;
+        let depth = 0;
+        let frontier = 1;
         let levels = &[0];
         let update =
             Progress::Exploring { states, transitions, depth, frontier, levels, deepest: None };

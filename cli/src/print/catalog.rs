@@ -78,7 +78,8 @@ pub(crate) fn model(page: &mut Page, model: &dyn AnyModel) {
 /// Prints the known bugs of a model.
 pub(crate) fn bugs(page: &mut Page, model: &dyn AnyModel) {
     let bugs = model.bugs().iter().map(|bug| {
-        let (explored, simulated) = (bug.explored.0, bug.simulated.0);
+        let explored = bug.explored.0;
+        let simulated = bug.simulated.0;
         let found = match model.why_only_explored(bug.name) {
             Some(_) => format!("exploring {explored}"),
             None => format!("exploring {explored} and by simulating {simulated}"),

@@ -35,7 +35,8 @@ impl IsolationReport {
         match self.findings.at(level) {
             Finding::Holds => {}
             Finding::Violated(anomaly) => {
-                let (invariant, reason) = (flag(level), self.summary(anomaly));
+                let invariant = flag(level);
+                let reason = self.summary(anomaly);
                 evidence.violation = Some(Violation { invariant, reason });
             }
             Finding::Unchecked(message) => {
@@ -49,8 +50,10 @@ impl IsolationReport {
 
     /// Prints the result, and returns it as JSON with its exit code.
     pub(crate) fn report(&self, page: &mut Page) -> (Value, u8) {
-        let (evidence, level) = (self.evidence(), self.findings.level());
-        let (verdict, finding) = (evidence.verdict(), self.findings.at(level));
+        let evidence = self.evidence();
+        let level = self.findings.level();
+        let verdict = evidence.verdict();
+        let finding = self.findings.at(level);
         let mut value = heading(page, &format!("{}, {}", self.name, level.words()), &verdict);
         let mut row = |page: &mut Page, key: &str, text: &str| {
             page.row(&key.replace('_', " "), text);
@@ -113,7 +116,8 @@ impl IsolationReport {
 
     /// Describes an anomaly in one sentence.
     fn summary(&self, anomaly: &Anomaly) -> String {
-        let (label, cycle) = (anomaly.phenomenon.words(), &anomaly.cycle);
+        let label = anomaly.phenomenon.words();
+        let cycle = &anomaly.cycle;
         if cycle.len() <= MAX_SHOWN {
             return format!("{label}: {}", anomaly.reason);
         }
@@ -131,7 +135,8 @@ impl IsolationReport {
         for &index in anomaly.transactions.iter().take(MAX_SHOWN) {
             let listing = &listings[index];
             let operations = truncate(self.history.operations(index), "operation");
-            let (fate, position) = (outcome(listing.fate), location(listing, columns));
+            let fate = outcome(listing.fate);
+            let position = location(listing, columns);
             let text = format!(
                 "process {}, {fate} ({position}): {}",
                 listing.process,

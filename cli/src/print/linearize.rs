@@ -40,7 +40,8 @@ fn evidence(result: &Checked, limit: &str) -> Evidence {
             evidence.violation = Some(Violation { invariant: "linearizable".to_string(), reason });
         }
         HistoryVerdict::Inconclusive { reached, key } => {
-            let (key, op) = (key_suffix(key.as_deref()), &analysis.operations[*reached]);
+            let key = key_suffix(key.as_deref());
+            let op = &analysis.operations[*reached];
             evidence.omitted.push(Omission::Stopped(format!(
                 "{limit}, while linearizing {} by process {}{key} ({})",
                 describe(op),
@@ -59,7 +60,8 @@ fn evidence(result: &Checked, limit: &str) -> Evidence {
 /// Prints the result of a check, and returns it as JSON with its exit code. `limit` is what ended the
 /// search early.
 pub(crate) fn report(page: &mut Page, name: &str, result: &Checked, limit: &str) -> (Value, u8) {
-    let (analysis, evidence) = (&result.looked, evidence(result, limit));
+    let analysis = &result.looked;
+    let evidence = evidence(result, limit);
     let verdict = evidence.verdict();
     let subject = format!("{name}, as a {}, linearizable", analysis.object.words());
     let mut value = heading(page, &subject, &verdict);
@@ -143,7 +145,8 @@ fn explain(page: &mut Page, analysis: &HistoryReport) {
         page.line(&all);
         for (index, number) in window.linearized.iter().enumerate() {
             let op = &analysis.operations[*number];
-            let (operation, position) = (describe(op), locations.format(op));
+            let operation = describe(op);
+            let position = locations.format(op);
             page.line(&format!(
                 "  [{}] process {}: {operation} ({position})",
                 index + 1,

@@ -123,7 +123,8 @@ pub(crate) fn other_failures(
     page: &mut Page,
     program: &str,
     report: &SimulateReport,
-    (saved, rerun): (&[Option<String>], &[String]),
+    saved: &[Option<String>],
+    rerun: &[String],
 ) {
     let Some(first) = &report.failure else { return };
     if report.other_failures.is_empty() {

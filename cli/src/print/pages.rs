@@ -160,7 +160,8 @@ fn bugs(text: &mut String, model: &dyn AnyModel) {
         "\n## Its known bugs\n\n| bug | what goes wrong | breaks | source |\n|---|---|---|---|\n",
     );
     for bug in model.bugs() {
-        let (model, name) = (model.name(), bug.name);
+        let model = model.name();
+        let name = bug.name;
         let _ = writeln!(
             text,
             "| [{name}](../../counterexamples/{model}-{name}.json) | {} | {} | {} |",

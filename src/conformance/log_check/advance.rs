@@ -60,7 +60,8 @@ impl<'a> LogChecker<'a> {
         me: NodeId,
         budget: u32,
     ) -> Vec<Explanation> {
-        let (line, mut found) = (self.next_line(run, me), Vec::new());
+        let line = self.next_line(run, me);
+        let mut found = Vec::new();
         if run.cursor(me).phase == NodePhase::Unstarted {
             let first =
                 line.filter(|line| line.verb == Some(Verb::Lifecycle) && line.kind == "start");
@@ -78,7 +79,7 @@ impl<'a> LogChecker<'a> {
                     continue;
                 }
                 for (run, _, cause) in self.logged_candidates(&run, me, &line, budget - spent) {
-                    self.take_logged(&run, me, (&cause, &line), &mut found);
+                    self.take_logged(&run, me, &cause, &line, &mut found);
                 }
                 let explains = line.verb.is_none_or(|verb| !verb.is_cause());
                 for (run, extra, cause) in self.unlogged_candidates(&run, me, &[me], budget - spent)
@@ -152,9 +153,9 @@ impl<'a> LogChecker<'a> {
         let state = StateView::new(&self.scenario.protocol, &node.state);
         let matches = state.matches(&self.lines.reader.names, line);
         if matches {
-            found.push(skip_to(run, me, (at + 1, *phase)))
+            found.push(skip_to(run, me, at + 1, *phase))
         } else {
-            self.record_state_miss(run, (me, *at), None, &state)
+            self.record_state_miss(run, me, *at, None, &state)
         }
         matches
     }
@@ -188,14 +189,13 @@ impl<'a> LogChecker<'a> {
                 );
                 continue;
             }
-            candidates.extend(
-                self.logged_arrivals(run, (from, me), (line, 0)).into_iter().map(immediate),
-            );
+            candidates
+                .extend(self.logged_arrivals(run, (from, me), line, 0).into_iter().map(immediate));
             if candidates.is_empty() {
                 self.record_message_miss(run, (from, me), line);
             }
             for (run, spent, after_seq) in self.sending_runs(run, (from, me), &[me], budget) {
-                let causes = self.logged_arrivals(&run, (from, me), (line, after_seq));
+                let causes = self.logged_arrivals(&run, (from, me), line, after_seq);
                 if causes.is_empty() {
                     self.record_message_miss(&run, (from, me), line);
                 }
@@ -302,8 +302,10 @@ impl<'a> LogChecker<'a> {
         reaction: &Reaction,
         affordable: bool,
     ) -> Option<Explanation> {
-        let (me, act) = (reaction.step.node, &reaction.step.act);
-        let (cursor, line) = (run.cursor(me), self.next_line(run, me));
+        let me = reaction.step.node;
+        let act = &reaction.step.act;
+        let cursor = run.cursor(me);
+        let line = self.next_line(run, me);
         // The step may have happened at any earlier clock reading, with another result.
         let clocks = cursor.node.clock.zip(line.as_ref().and_then(|line| line.clock));
         self.cuts.cut_if(clocks.is_some_and(|(now, then)| now < then), SearchCut::EarlierClock);
@@ -358,7 +360,8 @@ impl<'a> LogChecker<'a> {
         &mut self,
         run: &Explanation,
         me: NodeId,
-        (cause, line): (&StepCause, &LogLine),
+        cause: &StepCause,
+        line: &LogLine,
         found: &mut Vec<Explanation>,
     ) {
         let cursor = run.cursor(me);
@@ -385,12 +388,13 @@ impl<'a> LogChecker<'a> {
         cause: Option<&LogLine>,
         found: &mut Vec<Explanation>,
     ) {
-        let (me, effects) = (reaction.step.node, &reaction.effects);
+        let me = reaction.step.node;
+        let effects = &reaction.effects;
         let first = run.cursor(me).next_line;
         let starts = run.cursor(me).phase == NodePhase::Unstarted;
         let state = StateView::new(&self.scenario.protocol, &reaction.node.state);
         if cause.is_some_and(|line| !state.matches(&self.lines.reader.names, line)) {
-            return self.record_state_miss(run, (me, first), Some(reaction), &state);
+            return self.record_state_miss(run, me, first, Some(reaction), &state);
         }
         let basis = match (starts, cause) {
             (true, _) => Basis::Start,
@@ -403,7 +407,8 @@ impl<'a> LogChecker<'a> {
         let mut unmatched =
             effects.iter().filter(|(_, effect)| effect.logged && self.has_lines(me)).count();
         loop {
-            let (next, names) = (self.lines.line(me, at), &self.lines.reader.names);
+            let next = self.lines.line(me, at);
+            let names = &self.lines.reader.names;
             if next.as_ref().is_some_and(|line| line.verb.is_none() && state.matches(names, line)) {
                 at += 1;
                 continue;
@@ -458,11 +463,11 @@ impl<'a> LogChecker<'a> {
             // Prefer the effects that must have a line.
             let is_paired = is_effect && (add(&|index| effects[index].1.logged) || add(&|_| true));
             if is_paired && !state.matches(names, &next) || next.verb.is_none() && at == first {
-                return self.record_state_miss(run, (me, at), Some(reaction), &state);
+                return self.record_state_miss(run, me, at, Some(reaction), &state);
             }
             if !is_paired {
                 if !ends || continues {
-                    self.record_effect_miss(run, at, (reaction, &state), &pairing);
+                    self.record_effect_miss(run, at, reaction, &state, &pairing);
                 }
                 return;
             }
@@ -484,7 +489,7 @@ fn describes(
 }
 
 /// Returns the run with a node moved to line `at` without a step.
-fn skip_to(run: &Explanation, me: NodeId, (at, phase): (usize, NodePhase)) -> Explanation {
+fn skip_to(run: &Explanation, me: NodeId, at: usize, phase: NodePhase) -> Explanation {
     let mut next = run.clone();
     next.nodes[me.index()] = NodeCursor::new(run.cursor(me).node.clone(), at, phase);
     next

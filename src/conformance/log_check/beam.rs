@@ -105,7 +105,8 @@ impl<'a> Beam<'a> {
 
     /// Searches until `effort` handler calls have brought no progress.
     pub(super) fn search(&mut self, effort: u64) -> Result<SearchEnd, String> {
-        let (mut round, mut runs) = (0, vec![self.checker.initial_run()?]);
+        let mut round = 0;
+        let mut runs = vec![self.checker.initial_run()?];
         let mut checkpoints = Checkpoints(Vec::new());
         let total = self.checker.lines.total();
         let mut explained = 0;
@@ -122,7 +123,8 @@ impl<'a> Beam<'a> {
                     return Ok(SearchEnd::Conforms);
                 }
                 if best > explained {
-                    (explained, work_at_progress) = (best, self.checker.work());
+                    explained = best;
+                    work_at_progress = self.checker.work();
                     self.checker.guesses.clear();
                 }
             }
@@ -142,7 +144,8 @@ impl<'a> Beam<'a> {
                 return Ok(SearchEnd::Inconclusive);
             }
             if runs.is_empty() {
-                (stuck_at, self.level) = (explained, EffortLevel(self.level.0 + 1));
+                stuck_at = explained;
+                self.level = EffortLevel(self.level.0 + 1);
                 (round, runs) = checkpoints
                     .rewind_to(self.postponed_since().saturating_sub(self.level.rounds()));
                 if round == 0 {
@@ -191,7 +194,8 @@ impl<'a> Beam<'a> {
         if !self.level.all_orders() {
             self.checker.cuts.fix_order();
         }
-        let (mut found, mut max_budget) = (Vec::new(), u32::MAX);
+        let mut found = Vec::new();
+        let mut max_budget = u32::MAX;
         let round_deadline = self.checker.work() + self.level.max_calls();
         for budget in 0.. {
             let mut cut = false;
@@ -229,7 +233,8 @@ impl<'a> Beam<'a> {
     /// Adds the runs that explain one more step. Returns whether more unlogged steps might give
     /// others.
     fn successors(&mut self, run: &Explanation, budget: u32, found: &mut Vec<Explanation>) -> bool {
-        let (all_orders, before) = (self.level.all_orders(), found.len());
+        let all_orders = self.level.all_orders();
+        let before = found.len();
         let mut budget = budget;
         let mut postponed = false;
         let mut cut = false;
@@ -258,7 +263,8 @@ impl<'a> Beam<'a> {
                 if is_open && run.lag as usize >= 4 * self.level.rounds() || budget < reserve {
                     return true;
                 }
-                (budget, postponed) = (budget - reserve, true);
+                budget = budget - reserve;
+                postponed = true;
             }
         }
         // Nodes without remaining lines have not been checked for unlogged steps yet.

@@ -133,7 +133,8 @@ impl LogChecker<'_> {
     ) -> Vec<StepCause> {
         let link = run.link(from, me);
         let waiting = link.queues[0].iter().take_while(|entry| entry.seq > after_seq);
-        let (has_lines, faults) = (self.has_lines(me), self.faults);
+        let has_lines = self.has_lines(me);
+        let faults = self.faults;
         let waiting = waiting.filter(|entry| may_arrive_unlogged(link, entry, has_lines, faults));
         let newest = self.cuts.within_window(waiting.map(|entry| (0, entry)));
         self.arrivals(run, (from, me), newest)
@@ -162,7 +163,8 @@ impl LogChecker<'_> {
         let mut causes = Vec::<StepCause>::new();
         let last_delivered = run.link(from, me).last_delivered;
         for (queue, QueueEntry { payload, seq }) in entries.into_iter().rev() {
-            let (node, message) = (&run.cursor(me).node, payload.message.clone());
+            let node = &run.cursor(me).node;
+            let message = payload.message.clone();
             if !node.can_receive(&self.scenario.protocol, me, from, &message) {
                 self.record_rejection(run, me, || {
                     format!("{me} defers {} now", simplified_debug(&message))
@@ -187,7 +189,8 @@ impl LogChecker<'_> {
         &mut self,
         run: &Explanation,
         (from, me): (NodeId, NodeId),
-        (line, after_seq): (&LogLine, u32),
+        line: &LogLine,
+        after_seq: u32,
     ) -> Vec<StepCause> {
         let is_indexed = self.lines.shapes.contains_key(&(shape_hash(&line.value), line.is_debug));
         let shape = if is_indexed { &line.value } else { &Json::Object(Default::default()) };
@@ -381,7 +384,8 @@ impl LogChecker<'_> {
 
     /// Returns the requests that the scenario's clients may send to the node next.
     fn client_inputs(&self, run: &Explanation, me: NodeId) -> Vec<ClientInput> {
-        let (scenario, mut inputs) = (self.scenario, Vec::new());
+        let scenario = self.scenario;
+        let mut inputs = Vec::new();
         for (client, &count) in run.request_counts.iter().enumerate() {
             let script = scenario.lanes.get(client).map_or(&[][..], |script| &script.inputs);
             let last = count.checked_sub(1).filter(|_| scenario.storm.answered.is_some());
@@ -421,7 +425,8 @@ fn may_arrive_unlogged(
 fn stringified_variants(value: &Json) -> impl Iterator<Item = Json> {
     let mut waiting = std::collections::VecDeque::from([String::new()]);
     let copies = std::iter::from_fn(move || {
-        let (pointer, mut copy) = (waiting.pop_front()?, value.clone());
+        let pointer = waiting.pop_front()?;
+        let mut copy = value.clone();
         let part = copy.pointer_mut(&pointer)?;
         let keys = part.as_object().into_iter().flatten();
         let keys = keys.map(|(key, _)| key.replace('~', "~0").replace('/', "~1"));

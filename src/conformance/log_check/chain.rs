@@ -16,7 +16,8 @@ impl<T> Chain<T> {
     }
 
     pub(super) fn push(&mut self, item: T) {
-        let (length, rest) = (self.len() + 1, std::mem::take(self));
+        let length = self.len() + 1;
+        let rest = std::mem::take(self);
         self.0 = Some(Rc::new(ChainCell { item, length, rest }));
     }
 
@@ -36,7 +37,8 @@ impl<T> Chain<T> {
         other: &'a Self,
         limit: usize,
     ) -> Option<[Vec<&'a T>; 2]> {
-        let (mut tails, mut prefixes) = ([self, other], [Vec::new(), Vec::new()]);
+        let mut tails = [self, other];
+        let mut prefixes = [Vec::new(), Vec::new()];
         let address = |chain: &Self| chain.0.as_ref().map(Rc::as_ptr);
         while address(tails[0]) != address(tails[1]) {
             let longer = usize::from(tails[1].len() > tails[0].len());

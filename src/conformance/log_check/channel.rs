@@ -23,7 +23,8 @@ pub(in crate::conformance) struct LinkFaults {
 
 impl LinkFaults {
     pub(in crate::conformance) fn new(scenario: &AnyScenario) -> LinkFaults {
-        let (faults, kinds) = (scenario.faults, scenario.simulated_faults());
+        let faults = scenario.faults;
+        let kinds = scenario.simulated_faults();
         let in_order = scenario.links == Links::Fifo;
         LinkFaults {
             in_order,

@@ -196,7 +196,8 @@ impl<'a> LogChecker<'a> {
         cause: &StepCause,
         clock: Option<u64>,
     ) -> Vec<Reaction> {
-        let (protocol, mut reactions) = (&self.scenario.protocol, Vec::new());
+        let protocol = &self.scenario.protocol;
+        let mut reactions = Vec::new();
         let mut script = Some(Vec::new());
         while let Some(choices) = script {
             if self.calls.is_multiple_of(64) && self.stopped.is_none() {
@@ -251,7 +252,8 @@ impl<'a> LogChecker<'a> {
         let (queue, seq) = cause.slot;
         let mut next = run.clone();
         let crashes = phase == NodePhase::Crashing;
-        let (clock, before) = (node.clock, run.cursor(me).next_line as u32);
+        let clock = node.clock;
+        let before = run.cursor(me).next_line as u32;
         next.moves.push(Move { step: step.clone(), seq, clock, basis, line: before, crashes });
         next.cost += cause.cost + if crashes { cost::CRASH } else { 0 };
         if basis == Basis::Undone {

@@ -108,7 +108,8 @@ impl LogChecker<'_> {
             // Only its history variable would be tracked, and not the steps of the specification.
             return false;
         }
-        let (scenario, faults) = (self.scenario, self.faults);
+        let scenario = self.scenario;
+        let faults = self.faults;
         let loses = scenario.faults.drops > 0 || faults.in_order && faults.loses;
         let knows_messages = scenario.links == Links::Set || !(loses || faults.duplicates);
         matches!(invariant.scope, Scope::Node(_) | Scope::History(_))
@@ -254,7 +255,8 @@ impl Enumeration<'_, '_> {
     /// Calls the handler of a step again, which refills the outbox. Returns whether monitors see
     /// the step.
     fn rerun_handler(&mut self, run: &Explanation, Move { step, clock, .. }: &Move) -> bool {
-        let (protocol, out) = (&self.checker.scenario.protocol, &mut self.checker.out);
+        let protocol = &self.checker.scenario.protocol;
+        let out = &mut self.checker.out;
         let mut node = run.cursor(step.node).node.clone();
         node.clock = *clock;
         out.choices.chooser = Chooser::Script(step.choices.clone());
@@ -289,7 +291,8 @@ impl Enumeration<'_, '_> {
         taken: &Move,
         next: &Explanation,
     ) -> Vec<InvariantState> {
-        let (me, mut steps) = (taken.step.node, vec![taken.step.clone()]);
+        let me = taken.step.node;
+        let mut steps = vec![taken.step.clone()];
         if let Act::Input { input, .. } = &taken.step.act
             && next.request_counts.len() > 1
             && client_in(&self.checker.view(Verb::Input, input).json).is_none()
@@ -299,7 +302,8 @@ impl Enumeration<'_, '_> {
                 step.act = Act::Input { client: ClientId(client), input: input.clone() };
             }
         }
-        let (protocol, out) = (&self.checker.scenario.protocol, &self.checker.out);
+        let protocol = &self.checker.scenario.protocol;
+        let out = &self.checker.out;
         let mut found = Vec::new();
         for step in &steps {
             let mut watches = [MonitorState::clone(monitor)];
@@ -321,7 +325,8 @@ impl Enumeration<'_, '_> {
 
     /// Evaluates an invariant that has no monitor at the end of `run`.
     fn check_state(&mut self, last: &Move, run: &Explanation) -> InvariantState {
-        let (scenario, me) = (self.checker.scenario, last.step.node);
+        let scenario = self.checker.scenario;
+        let me = last.step.node;
         let nodes = run.nodes.iter().map(|cursor| Shared::new(cursor.node.clone())).collect();
         let mailboxes =
             if reads_messages(self.invariant) { self.mailboxes(run) } else { Vec::new() };

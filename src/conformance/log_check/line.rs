@@ -190,7 +190,8 @@ impl LineReader {
         if let (Some(Verb::Timeout), false, Some(payload)) =
             (verb, self.byzantine.is_empty(), value.get("own"))
         {
-            (kind, value) = (fields::kind(payload).to_string(), payload.clone());
+            kind = fields::kind(payload).to_string();
+            value = payload.clone();
         }
         for path in self.ignored.iter().filter(|path| path.contains('.') && !path.contains('=')) {
             let is_found = match (path.strip_prefix("state."), &mut state) {
@@ -327,7 +328,8 @@ fn expand_dotted(flat: Map<String, Json>) -> Result<Map<String, Json>, String> {
         if path.matches('.').count() + 1 >= MAX_DEPTH {
             return Err(too_deep());
         }
-        let (mut parent, mut name) = (&mut fields, path.as_str());
+        let mut parent = &mut fields;
+        let mut name = path.as_str();
         while let Some((outer, rest)) = name.split_once('.') {
             let inner = parent.entry(outer).or_insert_with(|| Json::Object(Map::new()));
             parent = inner.as_object_mut().ok_or(format!("it has `{outer}` and `{path}`"))?;

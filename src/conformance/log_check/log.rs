@@ -259,7 +259,8 @@ impl<'a> NodeLines<'a> {
                 {
                     return Err(LogError::Stopped(format!("{reason}, reading {name}"), read));
                 }
-                let (text, number) = (record.text, record.line);
+                let text = record.text;
+                let number = record.line;
                 let location =
                     LineLocation { text: TextRange::from_record(&record), file, number, rank: 0 };
                 let at_line = |reason| format!("{name}, line {number}: {reason}");
@@ -299,7 +300,8 @@ impl<'a> NodeLines<'a> {
             (byzantine, "as written by a Byzantine node, or sent to one".to_string()),
         ] {
             if let Some(first) = skipped.first() {
-                let (all, first) = (pluralize(skipped.len(), "line"), self.describe(first));
+                let all = pluralize(skipped.len(), "line");
+                let first = self.describe(first);
                 self.notes.push(format!("{all} left out {reason}; the first: {first}"));
             }
         }
@@ -474,7 +476,8 @@ impl LoggedKinds {
 
     /// Returns whether the kind is logged every time.
     pub(super) fn include(&self, verb: Verb, kind: &str) -> bool {
-        let (key, all) = ((verb, normalize(kind)), (verb, String::new()));
+        let key = (verb, normalize(kind));
+        let all = (verb, String::new());
         let declared = [&key, &all].into_iter().find_map(|entry| {
             let always = self.always.contains(entry).then_some(true);
             self.sometimes.contains(entry).then_some(false).or(always)

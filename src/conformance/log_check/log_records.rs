@@ -38,7 +38,8 @@ pub(super) fn items(file: &str) -> Result<impl Iterator<Item = LogRecord<'_>>, S
     };
     let items =
         items.map_err(|error| format!("line {}: {}", error.line(), syntax_error(&error)))?;
-    let (mut line, mut counted) = (1, 0);
+    let mut line = 1;
+    let mut counted = 0;
     Ok(items.into_iter().map(move |item| {
         let text = item.get();
         let start = item.get().as_ptr().addr() - file.as_ptr().addr();

@@ -126,7 +126,8 @@ impl LogSource {
             }
             LogSource::Disk(file, length) => {
                 let mut reader = BufReader::new(FileCursor(file, 0).take(*length));
-                let (mut bytes, mut number) = (Vec::new(), 0);
+                let mut bytes = Vec::new();
+                let mut number = 0;
                 while offset < *length {
                     read_line(&mut reader, &mut bytes).map_err(unreadable)?;
                     let line = str::from_utf8(&bytes).map_err(|error| {

@@ -139,7 +139,8 @@ impl LogChecker<'_> {
     pub(super) fn record_state_miss(
         &mut self,
         run: &Explanation,
-        (me, at): (NodeId, usize),
+        me: NodeId,
+        at: usize,
         step: Option<&Reaction>,
         state: &StateView<'_>,
     ) {
@@ -187,7 +188,8 @@ impl LogChecker<'_> {
         &mut self,
         run: &Explanation,
         at: usize,
-        (reaction, state): (&Reaction, &StateView<'_>),
+        reaction: &Reaction,
+        state: &StateView<'_>,
         pairing: &Pairing,
     ) {
         let me = reaction.step.node;
@@ -195,7 +197,7 @@ impl LogChecker<'_> {
             return;
         };
         if line.verb.is_none() {
-            return self.record_state_miss(run, (me, at), Some(reaction), state);
+            return self.record_state_miss(run, me, at, Some(reaction), state);
         }
         let unmatched =
             reaction.effects.iter().zip(&pairing.line_of).filter(|(_, actual)| actual.is_none());
@@ -341,7 +343,8 @@ impl LogChecker<'_> {
             let seen =
                 self.views.kinds.iter().filter(|((of, _), kind)| *of == verb && !kind.is_empty());
             let seen: Vec<&str> = seen.map(|(_, kind)| kind.as_str()).collect();
-            let (verb, kind) = (verb.name(), &line.kind);
+            let verb = verb.name();
+            let kind = &line.kind;
             let hint = format!("{}it has done: {}", suggestion(&seen, kind), seen.join(", "));
             let hint = if seen.is_empty() { String::new() } else { format!("; {hint}") };
             hints.push(format!("up to there, the model has done no `{verb} {kind}`{hint}"));

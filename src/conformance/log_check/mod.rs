@@ -108,7 +108,8 @@ fn stopped_report(scenario: &AnyScenario, reason: String, lines: usize) -> LogRe
         covered: "no lines".to_string(),
         ..Evidence::default()
     };
-    let (found_by, minimality) = (FoundBy::Explore, Minimality::AsFound);
+    let found_by = FoundBy::Explore;
+    let minimality = Minimality::AsFound;
     LogReport {
         verdict: evidence.verdict(),
         lines,
@@ -220,7 +221,8 @@ fn search(
     let Beam { mut checker, furthest: (_, runs), .. } = beam;
     let mut moves: Vec<&Move> = runs[0].moves.iter().collect();
     moves.reverse();
-    let (lines, explained) = (checker.lines.total(), runs[0].explained());
+    let lines = checker.lines.total();
+    let explained = runs[0].explained();
     let covered = format!("{explained} of {}", pluralize(lines, "line"));
     let mut assessment = match &end {
         SearchEnd::Conforms => checker.assess_run(&moves, has_all_runs)?,
@@ -340,7 +342,8 @@ impl LogChecker<'_> {
                 .violations
                 .retain(|(violation, length)| violation.invariant == invariant && length.is_some());
             if !longer.violations.is_empty() {
-                (witness.steps, witness.violations) = (longer.steps, longer.violations);
+                witness.steps = longer.steps;
+                witness.violations = longer.violations;
             }
         }
         let has_names = log.describe_names().is_some();
@@ -428,7 +431,8 @@ impl LogChecker<'_> {
 
     /// Describes the logged and the unlogged kinds by verb, such as `send vote, append`.
     fn describe_kinds(&self) -> (Vec<String>, Vec<String>) {
-        let (kinds, mut lists) = (&self.lines.kinds, (Vec::new(), Vec::new()));
+        let kinds = &self.lines.kinds;
+        let mut lists = (Vec::new(), Vec::new());
         for verb in Verb::ALL.into_iter().filter(|verb| *verb != Verb::Lifecycle) {
             let mut known = kinds.found.clone();
             known.extend(self.views.kinds.clone());

@@ -31,7 +31,8 @@ pub(super) struct TornStep {
 impl LogChecker<'_> {
     /// Records a step that is followed by a crash at the node's line `end`, if it may be torn.
     pub(super) fn record_crash(&mut self, run: &Explanation, reaction: &Reaction, end: usize) {
-        let (step, me) = (&reaction.step, reaction.step.node);
+        let step = &reaction.step;
+        let me = reaction.step.node;
         let lines = run.cursor(me).next_line..end;
         let is_known =
             self.torn.iter().rev().take(16).any(|torn| (&torn.step, &torn.lines) == (step, &lines));
@@ -77,7 +78,8 @@ impl LogChecker<'_> {
     /// Returns whether a node with the `logged` fields may hold some, but not all, of the changes
     /// between two states.
     fn may_be_partial(&self, logged: &Map<String, Json>, nodes: [&AnyNode; 2]) -> bool {
-        let (protocol, names) = (&self.scenario.protocol, &self.lines.reader.names);
+        let protocol = &self.scenario.protocol;
+        let names = &self.lines.reader.names;
         let [old, new] = nodes.map(|node| fields::state(protocol, &node.state));
         let [old, new] = [&old, &new].map(fields::innermost);
         let old_fields = old.as_object().into_iter().flatten();

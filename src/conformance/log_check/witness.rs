@@ -135,7 +135,9 @@ fn relaxed(strict: &AnyScenario) -> AnyScenario {
     scenario.invariants.retain(is_safety);
     scenario.goals.clear();
     scenario.patience.clear();
-    (scenario.offered, scenario.may_crash, scenario.lost_only_when_down) = (None, None, false);
+    scenario.offered = None;
+    scenario.may_crash = None;
+    scenario.lost_only_when_down = false;
     scenario.clocks.apart = u64::MAX;
     scenario
 }
@@ -204,7 +206,8 @@ impl<'a> Replayer<'a> {
 
     /// Starts each node with the clock reading and the choices that the run gives it.
     fn start(&mut self, starts: &[&Move]) -> Result<(), String> {
-        let (scenario, mut shown) = (self.relaxed, Observations::default());
+        let scenario = self.relaxed;
+        let mut shown = Observations::default();
         for me in scenario.node_ids() {
             let start = starts.iter().find(|start| start.step.node == me);
             let choices = start.map(|start| start.step.choices.clone()).unwrap_or_default();
@@ -235,7 +238,8 @@ impl<'a> Replayer<'a> {
 
     /// Takes the step of a move, after the steps that it implies.
     fn apply_move(&mut self, next: &Move, arrives_again: bool) -> Result<(), String> {
-        let (Move { step, clock, seq, .. }, me) = (next, next.step.node);
+        let Move { step, clock, seq, .. } = next;
+        let me = next.step.node;
         while let Some(target) = clock.filter(|_| self.clock(me) < *clock) {
             if !self.is_recording() {
                 self.skip_ticks(me, target - 1);
@@ -248,7 +252,7 @@ impl<'a> Replayer<'a> {
                 self.act(me, Act::Crash)?;
             }
             Act::Deliver { from, message } if self.keeps_messages() => {
-                self.prepare_delivery((*from, me), (message, *seq), arrives_again)?;
+                self.prepare_delivery((*from, me), message, *seq, arrives_again)?;
             }
             _ => {}
         }
@@ -298,7 +302,8 @@ impl<'a> Replayer<'a> {
     fn prepare_delivery(
         &mut self,
         (from, me): (NodeId, NodeId),
-        (message, seq): (&Value, u32),
+        message: &Value,
+        seq: u32,
         mut again: bool,
     ) -> Result<(), String> {
         match self.strict.links {
@@ -385,7 +390,8 @@ impl<'a> Replayer<'a> {
                 None => check_invariant(invariant, scenario, world, changed).err(),
             };
             let Some(error) = error else { return true };
-            let (invariant, reason) = (invariant.name.to_string(), error.to_string());
+            let invariant = invariant.name.to_string();
+            let reason = error.to_string();
             self.witness.violations.push((Violation { invariant, reason }, length));
             false
         });

@@ -72,7 +72,8 @@ impl<'a> CaseSearch<'a> {
         wanted: &mut dyn FnMut(&[usize]) -> bool,
     ) -> Vec<Vec<AnyStep>> {
         // Deep states have more messages in flight, and so more that a node has not yet received.
-        let (is_deep, [new, others]) = (self.visited() % 2 == 1, &mut self.queues);
+        let is_deep = self.visited() % 2 == 1;
+        let [new, others] = &mut self.queues;
         let other = || if is_deep { others.pop_back() } else { others.pop_front() };
         let Some(state) = new.pop_front().or_else(other) else { return Vec::new() };
         let scenario = self.scenario;
@@ -85,7 +86,7 @@ impl<'a> CaseSearch<'a> {
                     return;
                 }
                 let (ids, call) =
-                    cases_of(scenario, cases, (&current, &step, &after), (&observed, out));
+                    cases_of(scenario, cases, &current, &step, &after, &observed, out);
                 let is_new = self.calls.insert(call);
                 if wanted(&ids) {
                     runs.push([self.states.path_to(state), vec![step.clone()]].concat());
@@ -103,11 +104,14 @@ impl<'a> CaseSearch<'a> {
 fn cases_of(
     scenario: &AnyScenario,
     cases: &mut Cases,
-    (before, step, after): (&SearchState, &AnyStep, &SearchState),
-    (observed, out): (&Observations, &AnyOutbox),
+    before: &SearchState,
+    step: &AnyStep,
+    after: &SearchState,
+    observed: &Observations,
+    out: &AnyOutbox,
 ) -> (Vec<usize>, usize) {
     let [old, new] = [before, after].map(|state| &*state.world.nodes[step.node.index()]);
-    let (ids, call) = cases.for_step(&scenario.protocol, (old, step, new), out);
+    let (ids, call) = cases.for_step(&scenario.protocol, old, step, new, out);
     let mut ids = ids.to_vec();
     let changes = old != new && !matches!(step.act, Act::Drop { .. } | Act::Duplicate { .. });
     for (index, goal) in scenario.goals.iter().enumerate() {
@@ -130,7 +134,7 @@ pub(super) fn cases_in(
     for step in &run[initial_step_count(run)..] {
         let before = current.clone();
         let observed = current.take(scenario, step, &mut out);
-        found.extend(cases_of(scenario, cases, (&before, step, &current), (&observed, &out)).0);
+        found.extend(cases_of(scenario, cases, &before, step, &current, &observed, &out).0);
     }
     found
 }

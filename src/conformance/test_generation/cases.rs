@@ -156,7 +156,9 @@ impl Cases {
     pub(super) fn for_step(
         &mut self,
         protocol: &AnyProtocol,
-        (before, step, after): (&AnyNode, &AnyStep, &AnyNode),
+        before: &AnyNode,
+        step: &AnyStep,
+        after: &AnyNode,
         out: &AnyOutbox,
     ) -> (Rc<Vec<usize>>, usize) {
         let call = (before.clone(), step.clone());

@@ -151,7 +151,8 @@ pub(crate) fn generate_untyped(
     states: usize,
     progress: ProgressCallback<'_>,
 ) -> Result<GeneratedTests, String> {
-    let (mut runnable, mut skipped) = (Vec::new(), Vec::new());
+    let mut runnable = Vec::new();
+    let mut skipped = Vec::new();
     for scenario in all {
         match check_runnable(scenario) {
             Ok(()) => runnable.push(scenario.clone()),
@@ -176,12 +177,14 @@ pub(crate) fn generate_untyped(
     let mut cases = Cases::default();
     let mut candidates = Vec::new();
     let mut searched = Vec::new();
-    let (mut found, mut stopped) = (BTreeSet::new(), None);
+    let mut found = BTreeSet::new();
+    let mut stopped = None;
     cases.record_initial(&first.protocol, &SearchState::first(&scenarios[0]));
     for (number, scenario) in scenarios.iter().enumerate() {
         let mut search = CaseSearch::with_prefix(scenario, &prefix(scenario)?);
         let mut out = scenario.outbox();
-        let (before, mut last_new_at) = (count_step_cases(&cases, &found), 0);
+        let before = count_step_cases(&cases, &found);
+        let mut last_new_at = 0;
         while !search.is_done() && search.visited() < states && stopped.is_none() {
             let mut is_new =
                 |ids: &[usize]| ids.iter().filter(|case| found.insert(**case)).count() > 0;
@@ -214,7 +217,7 @@ pub(crate) fn generate_untyped(
         stopped.is_none()
     };
     let mut selected =
-        greedy_cover(&scenarios, &mut cases, (candidates, found), &mut should_continue);
+        greedy_cover(&scenarios, &mut cases, candidates, found, &mut should_continue);
     selected.extend(late_runs(&runnable, &selected, &mut cases, states, &mut should_continue));
     // Short tests come first, because their failures are easier to read.
     selected.shared_sort_by_key(|run| run.steps.len());
@@ -252,7 +255,8 @@ fn count_step_cases(cases: &Cases, numbers: &BTreeSet<usize>) -> usize {
 fn greedy_cover(
     scenarios: &[AnyScenario],
     cases: &mut Cases,
-    (mut candidates, mut uncovered): (Vec<Candidate>, BTreeSet<usize>),
+    mut candidates: Vec<Candidate>,
+    mut uncovered: BTreeSet<usize>,
     should_continue: &mut dyn FnMut() -> bool,
 ) -> Vec<Candidate> {
     let mut selected: Vec<Candidate> = Vec::new();
@@ -278,7 +282,8 @@ fn greedy_cover(
                 longer = search.visit(cases, &mut out, &mut is_uncovered).into_iter().next();
             }
             let Some(steps) = longer else { break };
-            (run.cases, run.steps) = (cases_in(scenario, cases, &steps), steps);
+            run.cases = cases_in(scenario, cases, &steps);
+            run.steps = steps;
         }
         selected.push(run);
     }

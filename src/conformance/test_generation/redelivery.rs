@@ -79,7 +79,8 @@ pub(super) fn late_runs(
     let mut runs = Vec::new();
     let mut covered = BTreeSet::new();
     scenarios.iter_mut().for_each(|scenario| scenario.invariants.retain(is_safety));
-    let (mut walks, mut fruitless) = (0, 0);
+    let mut walks = 0;
+    let mut fruitless = 0;
     while budget > 0 && fruitless < MAX_FRUITLESS_WALKS && should_continue() {
         let mut rng = stream(0, walks, Purpose::Run);
         let guide = (walks % 2 == 1 && !guides.is_empty())
@@ -89,7 +90,7 @@ pub(super) fn late_runs(
         let prefix = scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
         let initial =
             guide.map_or(prefix, |guide| &guide.steps[..guide.steps.len().min(MAX_STEPS / 2)]);
-        let walk = LateWalk::with_prefix(scenario, initial, (cases, rng), restarts);
+        let walk = LateWalk::with_prefix(scenario, initial, cases, rng, restarts);
         let (steps, found) = walk.run(&mut covered, &mut budget);
         fruitless = if found.is_empty() { fruitless + 1 } else { 0 };
         runs.extend((fruitless == 0).then_some(Candidate {
@@ -107,7 +108,8 @@ impl<'a> LateWalk<'a> {
     fn with_prefix(
         scenario: &'a AnyScenario,
         prefix: &[AnyStep],
-        (cases, rng): (&'a mut Cases, ChaCha8Rng),
+        cases: &'a mut Cases,
+        rng: ChaCha8Rng,
         restarts: bool,
     ) -> LateWalk<'a> {
         let Start { state: current, steps, .. } = Start::of_trace(scenario, prefix);
@@ -141,7 +143,8 @@ impl<'a> LateWalk<'a> {
         covered: &mut BTreeSet<usize>,
         budget: &mut usize,
     ) -> (Vec<AnyStep>, BTreeSet<usize>) {
-        let (mut found, mut end) = (BTreeSet::new(), 0);
+        let mut found = BTreeSet::new();
+        let mut end = 0;
         let mut changed = self.steps.last().map(|step| step.node);
         for _ in 0..MAX_STEPS {
             if self.steps.len() >= MAX_STEPS || self.current.panicked.is_some() {
@@ -171,7 +174,8 @@ impl<'a> LateWalk<'a> {
 
     /// Returns the messages that a node can receive now.
     fn receivable(&self, me: NodeId) -> Vec<Envelope<Value>> {
-        let (node, scenario) = (&self.current.world.nodes[me.index()], self.scenario);
+        let node = &self.current.world.nodes[me.index()];
+        let scenario = self.scenario;
         let waiting = self.current.world.mail[me.index()].deliverable(scenario.links);
         waiting
             .filter(|envelope| {
@@ -246,7 +250,8 @@ impl<'a> LateWalk<'a> {
     /// only requests of the kinds that the client scripts have, since the system under test may
     /// support no others.
     fn requests(&self, me: NodeId) -> Vec<AnyStep> {
-        let (scenario, mut steps) = (self.scenario, Vec::new());
+        let scenario = self.scenario;
+        let mut steps = Vec::new();
         let scripted = || scenario.lanes.iter().flat_map(|script| &script.inputs);
         let clients =
             if self.is_simulated { scenario.storm.clients } else { scenario.lanes.len() as u8 };

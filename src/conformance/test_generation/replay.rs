@@ -208,7 +208,8 @@ impl Suite {
     /// empty.
     #[track_caller]
     pub fn replay<S: System>(&self, mut new_system: impl FnMut(&Test) -> S) -> Vec<Divergence> {
-        let (mut divergences, mut compared) = (Vec::new(), 0);
+        let mut divergences = Vec::new();
+        let mut compared = 0;
         let mut omitted = BTreeSet::new();
         for test in &self.tests {
             match test.compare(&mut new_system(test), &mut omitted) {
@@ -258,7 +259,8 @@ impl Suite {
     pub fn assert_passes<S: System>(&self, new_system: impl FnMut(&Test) -> S) {
         let divergences = self.replay(new_system);
         if let Some(first) = divergences.first() {
-            let (failed, all) = (divergences.len(), pluralize(self.tests.len(), "test"));
+            let failed = divergences.len();
+            let all = pluralize(self.tests.len(), "test");
             panic!("the system diverges from the model in {failed} of {all}, earliest in\n{first}");
         }
         let omitted = self.stopped.iter().cloned().map(Omission::Stopped).collect();
@@ -320,7 +322,8 @@ fn diff_unordered(
     let names = NodeNames::default();
     let mut pairing = Pairing::new(expected.len());
     let matches = |one: usize, other: usize| {
-        let ((to, actual), (other, expected)) = (actual[one], expected[other]);
+        let (to, actual) = actual[one];
+        let (other, expected) = expected[other];
         to == other && names.matches_kind(kind(actual), expected) && names.matches(actual, expected)
     };
     let extra: Vec<ListItem<'_>> = (0..actual.len())

@@ -89,7 +89,8 @@ impl Test {
         run: &[AnyStep],
     ) -> Result<Test, String> {
         let protocol = scenario.protocol.codec().write_protocol(&scenario.protocol);
-        let (found_by, minimality) = (FoundBy::Explore, Minimality::AsFound);
+        let found_by = FoundBy::Explore;
+        let minimality = Minimality::AsFound;
         let file =
             Counterexample::new(scenario, run.to_vec(), Violation::none(), found_by, minimality);
         Ok(Test {
@@ -166,7 +167,7 @@ impl Suite {
     /// The folder has no tests, or a file is not a valid test.
     #[inline]
     pub fn load(folder: impl AsRef<Path>) -> Result<Suite, FileError> {
-        let (folder, missed) = (folder.as_ref().join(TESTS), folder.as_ref().join(MISSED_GOALS));
+        let [folder, missed] = [TESTS, MISSED_GOALS].map(|name| folder.as_ref().join(name));
         let files = numbered_files(&folder)
             .map_err(|source| FileError::Unreadable { path: folder.clone(), source })?;
         if files.is_empty() {

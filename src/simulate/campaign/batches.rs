@@ -34,7 +34,8 @@ impl CampaignTotals {
         if runner.adds_paced {
             self.results.add_paced(PacedRuns::default());
         }
-        let (mut stopped, interrupt) = (None, observer.interrupt(Duration::ZERO));
+        let mut stopped = None;
+        let interrupt = observer.interrupt(Duration::ZERO);
         while stopped.is_none() && !campaign.is_over(&self.results) {
             // A resumed campaign may already be done.
             if campaign.until == Until::Enough && self.results.runs > 0 && observer.enough() {
@@ -42,7 +43,7 @@ impl CampaignTotals {
             }
             let count = BATCH.min(campaign.end() - campaign.first - self.results.runs);
             let elapsed = self.results.virtual_micros;
-            let (finished, interrupted) = runner.batch((self.results.runs, count), &interrupt);
+            let (finished, interrupted) = runner.batch(self.results.runs, count, &interrupt);
             for round in finished {
                 self.add(&round);
                 let violation = round.outcome.violation.as_ref();
@@ -87,7 +88,8 @@ impl CampaignTotals {
             .into_iter()
             .zip(count)
             .map(|(failure, count)| Failure { alike: count, ..failure });
-        let (failure, others) = (failures.next(), failures.collect::<Vec<_>>());
+        let failure = failures.next();
+        let others = failures.collect::<Vec<_>>();
         let violation = failure.as_ref().map(|failure| &failure.violation);
         let evidence = self.evidence(scenario, campaign, violation, stopped);
         let results = &mut self.results;

@@ -95,7 +95,8 @@ pub(crate) fn kind_of(reason: &str, scenario: &AnyScenario) -> String {
     let names: Vec<String> = scenario.node_ids().map(|node| scenario.node_name(node)).collect();
     let is_node =
         |word: &str| NodeId::parse_exact(word).is_some() || names.iter().any(|name| name == word);
-    let (mut kind, mut depth) = (String::new(), 0_u32);
+    let mut kind = String::new();
+    let mut depth = 0_u32;
     // Whether a run that does not recover starts by losing messages is incidental.
     for part in without_recovery_prefix(reason).split_inclusive(is_separator) {
         let word = part.trim_end_matches(is_separator);

@@ -388,8 +388,8 @@ impl CampaignTotals {
         }
         let mut omitted: Vec<Omission> = stopped.map(Omission::Stopped).into_iter().collect();
         if results.cut_short > 0 {
-            let (runs, steps) = (results.cut_short, scenario.storm.steps);
-            omitted.push(Omission::TruncatedRuns { runs, steps });
+            let steps = scenario.storm.steps;
+            omitted.push(Omission::TruncatedRuns { runs: results.cut_short, steps });
         }
         omitted.extend(not_injected(scenario, &campaign.plans));
         let is_checked = |name: &str| campaign.only.as_ref().is_none_or(|only| only == name);
@@ -397,8 +397,8 @@ impl CampaignTotals {
             && is_checked(goal.name)
             && results.at_boundary > 0
         {
-            let (runs, goal) = (results.at_boundary, goal.name.to_string());
-            omitted.push(Omission::ConstrainedRuns { runs, goal });
+            let goal = goal.name.to_string();
+            omitted.push(Omission::ConstrainedRuns { runs: results.at_boundary, goal });
         }
         // Files of earlier releases do not count these runs as undecided.
         let unchecked =

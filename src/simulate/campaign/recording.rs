@@ -23,9 +23,11 @@ pub(super) fn record_failure(
     interrupt: &Interrupt,
 ) -> Failure {
     interrupt.run(|| record_and_confirm(runner, entry.clone(), failed)).unwrap_or_else(|_| {
-        let (Entry { seed, run, plan }, violation) = (entry.clone(), failed.clone());
-        let (trace, replays, stalls) = (Vec::new(), false, false);
-        Failure { seed, run, plan, violation, trace, replays, stalls, alike: 1 }
+        let Entry { seed, run, plan } = entry.clone();
+        let trace = Vec::new();
+        let replays = false;
+        let stalls = false;
+        Failure { seed, run, plan, violation: failed.clone(), trace, replays, stalls, alike: 1 }
     })
 }
 
@@ -43,7 +45,8 @@ fn record_and_confirm(
     let mut trace = journal.steps;
     let nondeterministic =
         |reason: String| Violation { invariant: DETERMINISTIC.to_string(), reason };
-    let (mut replays, mut stalls) = (false, false);
+    let mut replays = false;
+    let mut stalls = false;
     let mut violation = match outcome.violation {
         _ if failed.invariant == DETERMINISTIC => failed.clone(),
         None => nondeterministic(format!(

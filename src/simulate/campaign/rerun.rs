@@ -72,8 +72,8 @@ impl Rerun {
         (seed, run): (u64, u64),
         goal: &str,
     ) -> Option<(Rerun, Violation)> {
-        let (plan, later) = (plan.clone(), StallKind::Unknown);
-        let mut rerun = Rerun { seed, run, plan, steps: 0, later };
+        let later = StallKind::Unknown;
+        let mut rerun = Rerun { seed, run, plan: plan.clone(), steps: 0, later };
         let (outcome, journal) = rerun.count(scenario, goal);
         rerun.steps = journal.count;
         let violation = outcome.violation.filter(|found| found.invariant == goal)?;
@@ -118,7 +118,8 @@ impl Rerun {
         };
         match journal.steps.into_iter().next_back() {
             Some(step) => {
-                let (at, enabled) = (steps.saturating_sub(1), Vec::new());
+                let at = steps.saturating_sub(1);
+                let enabled = Vec::new();
                 Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled }))
             }
             None => Replay::RanToEnd,
@@ -150,7 +151,8 @@ impl Rerun {
 
     /// Repeats the run, recording only the number of steps and the last one.
     fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
-        let (streams, only) = ((self.seed, self.run), Some(goal));
+        let streams = (self.seed, self.run);
+        let only = Some(goal);
         PreparedScenario::new(scenario).run_recorded(
             &self.plan,
             streams,

@@ -78,7 +78,8 @@ impl<'a> Runner<'a> {
         let after = own.map(|entry| RunId::of(entry.run).timed().saturating_add(1)).max();
         let after = after.unwrap_or(0).min(u64::MAX - campaign.runs);
         let first = campaign.first.max(sampler.run_number(after));
-        let (prepared, profile) = (PreparedScenario::new(scenario), OnceLock::new());
+        let prepared = PreparedScenario::new(scenario);
+        let profile = OnceLock::new();
         Ok(Runner { prepared, campaign, strategy, adds_paced, lacks_paced, corpus, first, profile })
     }
 
@@ -109,9 +110,10 @@ impl<'a> Runner<'a> {
         if !self.is_paced(run) {
             return self.repeat(self.timed_entry(run));
         }
-        let (seed, only) = (self.campaign.seed, self.campaign.only.as_deref());
+        let seed = self.campaign.seed;
+        let only = self.campaign.only.as_deref();
         let profile = self.profile.get_or_init(|| self.prepared.profile(&self.strategy));
-        let (plan, outcome) = self.prepared.paced((&self.strategy, *profile), (seed, run), only);
+        let (plan, outcome) = self.prepared.paced(&self.strategy, *profile, (seed, run), only);
         let entry = Entry { seed, run, plan };
         if self.campaign.twice && outcome.violation.is_none() {
             self.repeat(entry)
@@ -122,7 +124,8 @@ impl<'a> Runner<'a> {
 
     /// Executes a run whose plan is known.
     fn repeat(&self, entry: Entry) -> (Entry, Outcome) {
-        let (streams, only) = ((entry.seed, entry.run), self.campaign.only.as_deref());
+        let streams = (entry.seed, entry.run);
+        let only = self.campaign.only.as_deref();
         let once = |listener: Option<&mut dyn Listener>| {
             self.prepared.run_recorded(&entry.plan, streams, only, RecordLevel::Nothing, listener).0
         };
@@ -138,7 +141,8 @@ impl<'a> Runner<'a> {
             Some(run) => self.execute(run),
             None => self.repeat(self.corpus[index as usize].clone()),
         };
-        let (first_digest, steps) = (outcome.digest, outcome.tally.steps);
+        let first_digest = outcome.digest;
+        let steps = outcome.tally.steps;
         let mut round = Round { outcome, first_digest, paced: PacedRuns::default(), entry };
         match sampled {
             _ if self.is_paced(sampled.unwrap_or(self.first)) => {
@@ -154,7 +158,8 @@ impl<'a> Runner<'a> {
 
     /// Adds paced runs, at least one, until they have about as many steps as the timed run.
     fn add_paced(&self, round: &mut Round, timed: u64) {
-        let (budget, mut spent) = (round.outcome.tally.steps, 0);
+        let budget = round.outcome.tally.steps;
+        let mut spent = 0;
         for index in 0..PACED_PER_TIMED {
             let (entry, outcome) = self.execute(RunId::Paced(timed, index).number());
             round.paced.runs += 1;
@@ -180,11 +185,13 @@ impl<'a> Runner<'a> {
     /// therefore always a prefix of the uninterrupted result.
     pub(super) fn batch(
         &self,
-        (first, count): (u64, u64),
+        first: u64,
+        count: u64,
         interrupt: &Interrupt,
     ) -> (Vec<Round>, Option<String>) {
         let Campaign { threads, keep_going, .. } = *self.campaign;
-        let (next, end) = (AtomicU64::new(first), AtomicU64::new(first + count));
+        let next = AtomicU64::new(first);
+        let end = AtomicU64::new(first + count);
         let work = || {
             let mut done = Vec::new();
             loop {
@@ -227,7 +234,7 @@ pub(in crate::simulate) fn paced_plan(
     streams: (u64, u64),
 ) -> Plan {
     let prepared = PreparedScenario::new(scenario);
-    prepared.paced((strategy, prepared.profile(strategy)), streams, Some(NO_PANIC)).0
+    prepared.paced(strategy, prepared.profile(strategy), streams, Some(NO_PANIC)).0
 }
 
 impl Outcome {

@@ -120,7 +120,8 @@ impl FromStr for RunId {
         let parse = || match text.split_once('.') {
             None => Some(RunId::of(text.parse().ok()?)),
             Some((run, index)) => {
-                let (run, index) = (run.parse().ok()?, index.parse().ok()?);
+                let run = run.parse().ok()?;
+                let index = index.parse().ok()?;
                 (run < STRIDE && index < PACED_PER_TIMED).then_some(RunId::Paced(run, index))
             }
         };

@@ -152,10 +152,12 @@ mod tests {
     use super::*;
     use crate::explain::toy::scenario;
     use crate::observer::NoObserver;
+    use crate::{Invariant, violated};
 
     #[test]
     fn the_wording_in_a_shard_does_not_affect_the_merge() {
-        let failing = scenario(1).always("never", "It never holds.", |_, _| false);
+        let never = Invariant::node("never", "It never holds.", |_, _, _| violated("no"));
+        let failing = scenario(1).invariant(never);
         let failing = &failing.erased();
         let campaign = &Campaign::new(1, 1);
         let mut digests = Vec::new();

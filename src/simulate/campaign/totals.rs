@@ -253,7 +253,8 @@ impl CampaignTotals {
         kinds: &mut FailureKinds<'_>,
         interrupt: &Interrupt,
     ) -> Result<Option<String>, String> {
-        let (scenario, campaign) = (runner.prepared.scenario, runner.campaign);
+        let scenario = runner.prepared.scenario;
+        let campaign = runner.campaign;
         if let Some(capture) = self.capture {
             return Err(capture.refusal("a saved campaign"));
         }
@@ -328,7 +329,8 @@ impl CampaignTotals {
                 || results.paced().is_some() && RunId::of(kept.run).is_paced()
         };
         if let Some(other) = results.kept.iter().find(|kept| !in_range(kept)) {
-            let (first, run) = (campaign.first, other.run);
+            let first = campaign.first;
+            let run = other.run;
             return Err(format!("its run {run} failed, which is not among {first} to {end}"));
         }
         if results.failures < results.kept.len() as u64

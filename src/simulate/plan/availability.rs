@@ -77,7 +77,8 @@ impl FaultFilter {
         for (one, from) in up.iter().enumerate() {
             for (other, to) in up.iter().enumerate().skip(one + 1) {
                 let both = self.reaches(active, *from, *to) && self.reaches(active, *to, *from);
-                (reach[one][other], reach[other][one]) = (both, both);
+                reach[one][other] = both;
+                reach[other][one] = both;
             }
         }
         has_clique(&reach, usize::from(self.min_alive), (0..up.len()).collect())

@@ -30,7 +30,8 @@ impl Panels {
         let row = self.panels.len() / self.columns;
         let column = self.panels.len() % self.columns;
         let (x, y) = (column as f64 * SIDE, row as f64 * (SIDE + TITLE));
-        let (middle, below) = (SIDE / 2.0, SIDE + 12.0);
+        let middle = SIDE / 2.0;
+        let below = SIDE + 12.0;
         self.panels.push(format!(
             "<g transform=\"translate({x:.0} {y:.0})\">\n{body}<text class=\"title\" \
              x=\"{middle:.0}\" y=\"{below:.0}\">{title}</text>\n</g>\n"
@@ -131,7 +132,8 @@ fn distribution(latency: &Latency) -> String {
         }
     }
     let max = f64::from(*counts.iter().max().expect("forty of them"));
-    let (floor, width) = (SIDE - 24.0, (SIDE - 12.0) / 40.0);
+    let floor = SIDE - 24.0;
+    let width = (SIDE - 12.0) / 40.0;
     let mut svg = String::new();
     for (at, counts) in counts.iter().enumerate().filter(|(_, counts)| **counts > 0) {
         let height = (f64::from(*counts) / max * (floor - 10.0)).max(0.5);

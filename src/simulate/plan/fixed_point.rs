@@ -32,7 +32,8 @@ pub(in crate::simulate) fn mul_exp(value: u64, exponent: i128, max: u64) -> u64 
     // As a power of two, in units of 2^-32.
     let power = (exponent * i128::from(LOG2_E)) >> 32;
     let (whole, fraction) = (power >> 32, (power & 0xffff_ffff) as u64);
-    let (slot, rest) = ((fraction >> 24) as usize, (fraction & 0xff_ffff) << 8);
+    let slot = (fraction >> 24) as usize;
+    let rest = (fraction & 0xff_ffff) << 8;
     let factor = EXP2[slot] + (((EXP2[slot + 1] - EXP2[slot]) * rest) >> 32);
     let product = u128::from(value) * u128::from(factor);
     let scaled = match whole {
@@ -59,7 +60,9 @@ const fn exp2_table() -> [u64; 257] {
     let mut i = 0;
     while i <= 256 {
         let t = LN_2 * i as u128 / 256;
-        let (mut term, mut sum, mut n) = (1_u128 << 60, 0, 1);
+        let mut term = 1_u128 << 60;
+        let mut sum = 0;
+        let mut n = 1;
         while term > 0 {
             sum += term;
             term = ((term * t) >> 60) / n;

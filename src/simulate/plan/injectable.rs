@@ -43,7 +43,8 @@ impl PlanStrategy {
     /// The basic kinds are usually named together, as `FaultKinds::ALL`, which asks for whichever of
     /// them apply. So they count as left out only if none does.
     fn omitted_faults(&self, scenario: &AnyScenario) -> Option<String> {
-        let (requested, possible) = (self.kinds, self.injectable());
+        let requested = self.kinds;
+        let possible = self.injectable();
         let missing = if !scenario.has_explicit_kinds() {
             // `may_crash` is a declared bound of both engines, but `keeps` limits only simulation.
             let crashes = requested.crashes && !possible.crashes && !self.may_crash.is_empty();
@@ -121,7 +122,8 @@ pub(crate) fn fault_notes(scenario: &AnyScenario, plans: &Plans) -> Vec<String> 
             notes.push("the plan's `network` replaces its `loss` and `duplication`".to_string());
         }
     } else if let Ok(strategy) = PlanStrategy::of(scenario).under(plans, scenario) {
-        let (requested, possible) = (strategy.kinds, strategy.injectable());
+        let requested = strategy.kinds;
+        let possible = strategy.injectable();
         let missing = FaultKinds {
             partitions: requested.partitions && !possible.partitions,
             pauses: requested.pauses && !possible.pauses,

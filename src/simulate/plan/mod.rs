@@ -344,7 +344,8 @@ impl fmt::Display for Plan {
         if let Some(network) = &self.network {
             writeln!(f, "fault phase {}, through {network}", self.stormy)?;
         } else {
-            let (loss, duplication) = (percent(self.loss), percent(self.duplication));
+            let loss = percent(self.loss);
+            let duplication = percent(self.duplication);
             writeln!(f, "fault phase {}, latency {}", self.stormy, self.latency)?;
             writeln!(f, "loss {loss} %, duplication {duplication} %")?;
         }
@@ -352,7 +353,8 @@ impl fmt::Display for Plan {
         for ClockError { node, offset, drift } in &self.clocks {
             let apart = if *offset < 0 { "behind" } else { "ahead" };
             let pace = if *drift < 0 { "slow" } else { "fast" };
-            let (offset, drift) = (offset.unsigned_abs(), drift.unsigned_abs());
+            let offset = offset.unsigned_abs();
+            let drift = drift.unsigned_abs();
             writeln!(f, "{node}'s clock is {offset}us {apart} and {drift}ppm {pace}")?;
         }
         for timed @ TimedFault { at, lasts: duration, fault } in &self.faults {

@@ -28,7 +28,8 @@ impl Workload {
         &self,
         config: &SimulationConfig<P>,
     ) -> Option<String> {
-        let (open, retries) = (self.arrivals.is_some(), self.retries.is_some());
+        let open = self.arrivals.is_some();
+        let retries = self.retries.is_some();
         if !config.generates_requests() && !self.is_plain() {
             let why = "the scenario's clients follow fixed scripts; leave out all but clients, \
              think, gives_up and repeats";
@@ -91,7 +92,8 @@ pub(in crate::simulate) struct WorkloadSpace {
 impl WorkloadSpace {
     /// Samples the keys, operation mix, arrivals and retry policy.
     pub(in crate::simulate) fn sample(&self, stream: &mut impl Rng, workload: &mut Workload) {
-        let (of, every) = (self.keys, workload.think);
+        let of = self.keys;
+        let every = workload.think;
         let exponent = pick(stream, &[700, 1_000, 1_500]);
         let share = pick(stream, &[500_000, 900_000]);
         let keys =

@@ -102,7 +102,8 @@ impl PlanStrategy {
     /// Samples the weight of each kind of fault. Most bugs need one kind several times, so the
     /// weights are uneven.
     fn sample_mix(&self, stream: &mut ChaCha8Rng, duration: Span) -> Vec<(FaultChoice, Span)> {
-        let (mut kinds, mut mix) = (self.fault_choices(self.kinds), Vec::new());
+        let mut kinds = self.fault_choices(self.kinds);
+        let mut mix = Vec::new();
         kinds.dedup();
         while mix.is_empty() && !kinds.is_empty() {
             for &kind in &kinds {
@@ -147,7 +148,8 @@ impl PlanStrategy {
 impl Pace<'_> {
     /// Samples the faults, usually none, that begin at `at` after a step of `node`.
     pub(in crate::simulate) fn after_step(&mut self, node: NodeId, at: Span) -> Vec<TimedFault> {
-        let (strategy, stream) = (self.strategy, &mut self.stream);
+        let strategy = self.strategy;
+        let stream = &mut self.stream;
         if self.choices.is_empty() || below(stream, self.steps_per_fault) > 0 {
             return Vec::new();
         }

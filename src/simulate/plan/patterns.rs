@@ -78,7 +78,8 @@ impl PlanStrategy {
                 several(base.rolling_restart(at, &self.may_crash, duration, every))
             }
             FaultChoice::CrashLoop => {
-                let (node, down) = (pick(stream, &self.may_crash), sample_short(stream));
+                let node = pick(stream, &self.may_crash);
+                let down = sample_short(stream);
                 several(base.crash_loop(at, node, [down, sample_short(stream)], times))
             }
             FaultChoice::Stuck => one(Fault::Stuck(pick(stream, &self.clocks))),

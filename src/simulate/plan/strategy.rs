@@ -303,11 +303,13 @@ impl PlanStrategy {
             FaultChoice::Isolate => Fault::Isolate(any(stream)),
             FaultChoice::Split => Fault::Split(self.sample_side(stream)),
             FaultChoice::Bridge => {
-                let (side, bridge) = (self.sample_side(stream), any(stream));
+                let side = self.sample_side(stream);
+                let bridge = any(stream);
                 Fault::Bridge { side, bridge }
             }
             FaultChoice::OnePath => {
-                let (from, offset) = (any(stream), below(stream, u64::from(self.nodes) - 1) as u8);
+                let from = any(stream);
+                let offset = below(stream, u64::from(self.nodes) - 1) as u8;
                 Fault::OneWay { from, to: self.node_after(from.0, 1 + offset) }
             }
             FaultChoice::Pause => Fault::Pause(any(stream)),
@@ -315,7 +317,8 @@ impl PlanStrategy {
             FaultChoice::Wipe => Fault::Wipe(pick(stream, &self.may_crash)),
             FaultChoice::PowerCut => Fault::PowerCut(pick(stream, &self.may_crash)),
             FaultChoice::Jump => {
-                let (node, by) = (pick(stream, &self.clocks), 2 * self.clock_error);
+                let node = pick(stream, &self.clocks);
+                let by = 2 * self.clock_error;
                 Fault::Jump { node, by: sample_signed(stream, by) }
             }
             FaultChoice::Minority

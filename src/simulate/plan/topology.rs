@@ -166,7 +166,8 @@ impl Network {
             Topology::Star(centre) => usual(from == *centre || to == *centre),
             Topology::Tree(children) => usual((high - 1) / usize::from((*children).max(1)) == low),
             Topology::Racks { nodes, racks, datacentre, between } => {
-                let (nodes, racks) = (usize::from(*nodes).max(1), usize::from(*racks).max(1));
+                let nodes = usize::from(*nodes).max(1);
+                let racks = usize::from(*racks).max(1);
                 let (low, high) = (low / nodes, high / nodes);
                 let link = match (low == high, low / racks == high / racks) {
                     (true, _) => &self.link,
@@ -429,7 +430,8 @@ mod tests {
     #[test]
     fn racks_and_regions_select_their_links() {
         let link_with = |span| Box::new(Link::with_latency(Latency::Constant(span)));
-        let (datacentre, between) = (link_with(5.ms()), link_with(90.ms()));
+        let datacentre = link_with(5.ms());
+        let between = link_with(90.ms());
         let racks = with(Topology::Racks { nodes: 2, racks: 2, datacentre, between });
         let latency = |network: &Network, from, to| {
             let (link, extra) = network.link(8, NodeId(from), NodeId(to)).expect("a link");

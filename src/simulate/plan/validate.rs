@@ -63,7 +63,8 @@ impl Plan {
             (PlanPart::Whole, format!("{share} in a million is too many; write at most 1000000"))
         });
         let too_long = (self.stormy > MAX_FAULT_PHASE).then(|| {
-            let (fault_phase, max) = (self.stormy, MAX_FAULT_PHASE);
+            let fault_phase = self.stormy;
+            let max = MAX_FAULT_PHASE;
             (
                 PlanPart::Whole,
                 format!("a fault phase of {fault_phase} is too long; write at most {max}"),
@@ -93,7 +94,8 @@ impl Plan {
         &self,
         scenario: &Scenario<P>,
     ) -> Option<(PlanPart, String)> {
-        let (clients, kinds) = (self.workload.clients, kinds_of(scenario));
+        let clients = self.workload.clients;
+        let kinds = kinds_of(scenario);
         if let Some(max) = max_clients(scenario).filter(|max| clients > *max) {
             let why = format!(
                 "the workload has {}, but the scenario allows {max}; use fewer",
@@ -242,7 +244,8 @@ pub(in crate::simulate) fn max_clients<P: Protocol>(scenario: &Scenario<P>) -> O
 
 /// Returns the kinds of fault that a plan may have: those that the scenario names or samples.
 fn kinds_of<P: Protocol>(scenario: &Scenario<P>) -> FaultKinds {
-    let (named, sampled) = (scenario.storm.kinds, scenario.simulated_faults());
+    let named = scenario.storm.kinds;
+    let sampled = scenario.simulated_faults();
     FaultKinds { wipes: named.wipes || sampled.wipes, power: named.power || sampled.power, ..named }
 }
 

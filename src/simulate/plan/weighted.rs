@@ -32,7 +32,8 @@ impl WeightedIndex {
             Keys::Zipf { of, exponent } => WeightedIndex::new((1..=of).map(|k| zipf(k, exponent))),
             Keys::Hot { of: 1, .. } => WeightedIndex::new(uniform(1)),
             Keys::Hot { of, share } => {
-                let (hot, others) = (u64::from(share), u64::from(of) - 1);
+                let hot = u64::from(share);
+                let others = u64::from(of) - 1;
                 let rest = (0..others).map(|_| 1_000_000 - hot);
                 WeightedIndex::new(std::iter::once(hot * others).chain(rest))
             }
@@ -86,7 +87,8 @@ mod tests {
         ] {
             let found = counts(&WeightedIndex::of_keys(keys), keys.of() as usize);
             for (k, count) in (1..).zip(found) {
-                let (found, share) = (f64::from(count) / 1e5, share(k));
+                let found = f64::from(count) / 1e5;
+                let share = share(k);
                 let error = 1e-9 + 4.0 * (share * (1.0 - share) / 1e5).sqrt();
                 assert!((found - share).abs() <= error, "{keys}: key {k} {found}, not {share}");
             }

@@ -224,7 +224,8 @@ impl Arrivals {
 
     fn error(self) -> Option<String> {
         if self.every() < Arrivals::MIN_INTERVAL {
-            let (every, min) = (self.every(), Arrivals::MIN_INTERVAL);
+            let every = self.every();
+            let min = Arrivals::MIN_INTERVAL;
             return Some(format!("requests arrive every {every}; write {min} or more"));
         }
         (self.outstanding() == 0)
@@ -327,7 +328,8 @@ impl fmt::Display for Workload {
 
 impl fmt::Display for Arrivals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (every, outstanding) = (self.every(), self.outstanding());
+        let every = self.every();
+        let outstanding = self.outstanding();
         let how = if matches!(self, Arrivals::Poisson { .. }) { " on average" } else { "" };
         write!(f, "requests arrive every {every}{how}, {outstanding} outstanding per client")
     }

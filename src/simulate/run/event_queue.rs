@@ -82,7 +82,8 @@ impl EventQueue {
     #[inline]
     pub(in crate::simulate) fn pop(&mut self, end: u64) -> Option<(u64, u64, SimEvent)> {
         let QueueEntry { key, event } = *self.soon.last()?;
-        let (at, seq) = ((key >> 64) as u64, key as u64);
+        let at = (key >> 64) as u64;
+        let seq = key as u64;
         if at > end {
             return None;
         }

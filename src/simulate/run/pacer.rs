@@ -31,11 +31,14 @@ impl PreparedScenario<'_> {
     pub(in crate::simulate) fn profile(&self, strategy: &PlanStrategy) -> Profile {
         let Profile { mut scales, mut steps } = Profile::default();
         for number in 0..PILOT_RUNS {
-            let (streams, only) = ((0, number), Some(NO_PANIC));
+            let streams = (0, number);
+            let only = Some(NO_PANIC);
             let plan = strategy.sample(&mut stream(0, number, Purpose::Plan));
             let mut cluster = self.clusters.create(streams, only, RecordLevel::Nothing, None);
             let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
-            (run.step_limit, run.recovery_phase, run.scales) = (PILOT_STEPS, Span::ZERO, scales);
+            run.step_limit = PILOT_STEPS;
+            run.recovery_phase = Span::ZERO;
+            run.scales = scales;
             run.execute();
             scales = run.scales;
             steps = steps.saturating_add(match run.outcome.tally.steps {
@@ -49,7 +52,8 @@ impl PreparedScenario<'_> {
     /// Executes a paced run, and returns the plan that reproduces it.
     pub(in crate::simulate) fn paced(
         &self,
-        (strategy, profile): (&PlanStrategy, Profile),
+        strategy: &PlanStrategy,
+        profile: Profile,
         streams: (u64, u64),
         only: Option<&str>,
     ) -> (Plan, Outcome) {
@@ -62,9 +66,11 @@ impl PreparedScenario<'_> {
         let faults = std::mem::take(&mut run.faults).into_owned();
         let fault_phase = run.fault_phase;
         let (mut outcome, recovery) = run.finish();
-        (plan.faults, plan.stormy) = (faults, fault_phase);
+        plan.faults = faults;
+        plan.stormy = fault_phase;
         self.check_within_constraint(
-            (&mut outcome, recovery),
+            &mut outcome,
+            recovery,
             &plan,
             streams,
             only,

@@ -139,7 +139,8 @@ impl Run<'_> {
     /// Checks the `recovers` invariants as if faults stopped now, and on request those of
     /// `converges`.
     fn check_recovery(&mut self, convergence: bool) {
-        let (scenario, only) = (self.scenario, self.only);
+        let scenario = self.scenario;
+        let only = self.only;
         let mut world = None;
         for invariant in scenario
             .invariants
@@ -181,7 +182,8 @@ impl Run<'_> {
             _ => None,
         });
         // The links whose next message is a copy that no step has made yet.
-        let (mut in_flight, mut pending_copies) = (Vec::new(), Vec::new());
+        let mut in_flight = Vec::new();
+        let mut pending_copies = Vec::new();
         for (to, from, (delivery, slot)) in deferred.chain(arriving) {
             if let Some(at) = pending_copies.iter().position(|link| *link == (to, from)) {
                 pending_copies.swap_remove(at);

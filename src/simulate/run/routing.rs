@@ -119,7 +119,8 @@ impl<'a> Router<'a> {
         conditions: &LinkConditions<'_>,
         stream: &mut impl Rng,
     ) -> Trip {
-        let (mut current, mut at) = (from, conditions.now);
+        let mut current = from;
+        let mut at = conditions.now;
         // A partition between the endpoints cuts every route.
         let mut delivery =
             if conditions.cuts(from, to) { Delivery::Cut } else { Delivery::Arrives };
@@ -148,7 +149,8 @@ impl<'a> Router<'a> {
                 let copy_at = state.arrival(departed, slowdown, stream);
                 duplicate = duplicate.or(Some(copy_at));
             }
-            (current, at) = (next, arrives);
+            current = next;
+            at = arrives;
         }
         // A message to oneself uses no link, but still takes a microsecond.
         let delay = (at - conditions.now).max(1);

@@ -108,7 +108,8 @@ impl Sessions {
 
     /// Gives a session a random request.
     fn request(&mut self, session: usize, operations: Option<&Operations<AnyProtocol>>) {
-        let (mut operation, mut key) = ("", 0);
+        let mut operation = "";
+        let mut key = 0;
         if let Some(operations) = operations {
             key = self.keys.sample(&mut self.stream) as u32;
             let index = self.mix.sample(&mut self.stream);
@@ -116,7 +117,8 @@ impl Sessions {
         }
         let request = OpenRequest { operation, key, tries: 0, accepted_at: None };
         let session = &mut self.sessions[session];
-        (session.request, session.busy) = (Some(request), true);
+        session.request = Some(request);
+        session.busy = true;
     }
 }
 
@@ -210,7 +212,8 @@ impl Run<'_> {
     /// Gives up an accepted but unanswered request if it is time to. Returns whether the session is
     /// left without a request.
     fn try_give_up(&mut self, session: usize) -> bool {
-        let (now, workload) = (self.now, &self.plan.workload);
+        let now = self.now;
+        let workload = &self.plan.workload;
         let sessions = self.sessions.as_mut().expect("the workload has sessions");
         let state = &mut sessions.sessions[session];
         let Some(OpenRequest { accepted_at: Some(since), .. }) = state.request else {
@@ -246,7 +249,8 @@ impl Run<'_> {
         let session = usize::from(client.0);
         if !self.build_request(client) {
             let state = &mut self.sessions().sessions[session];
-            (state.request, state.done) = (None, true);
+            state.request = None;
+            state.done = true;
             return;
         }
         let now = self.now;
@@ -278,7 +282,8 @@ impl Run<'_> {
 
     /// Returns when the session retries or gives up, whichever is first.
     fn next_try(&mut self, session: usize) -> u64 {
-        let (now, workload) = (self.now, &self.plan.workload);
+        let now = self.now;
+        let workload = &self.plan.workload;
         let state = &self.sessions().sessions[session];
         let request = state.request.expect("it has just tried");
         let may_give_up = state.given_up < workload.gives_up;

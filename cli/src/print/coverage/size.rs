@@ -31,8 +31,8 @@ pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage
         print_group(page, &group);
     }
     page.gap();
-    parts(page, "budgets", &coverage.budgets, ("combination", "combinations"));
-    parts(page, "monitors", &coverage.monitors, ("monitor state", "monitor states"));
+    parts(page, "budgets", &coverage.budgets, "combination", "combinations");
+    parts(page, "monitors", &coverage.monitors, "monitor state", "monitor states");
     page.gap();
     let suggestions = coverage.bound_hints();
     let mut label = "bound first";
@@ -71,12 +71,12 @@ fn print_group(page: &mut Page, group: &[&NodeStates]) {
     );
     let each = if all.len() > 1 { ", each" } else { "" };
     page.row(&format!("{}{each}", nodes(&all)), &slots);
-    parts(page, "  state", locals, ("local state", "local states"));
-    parts(page, "  mail", mailboxes, ("mailbox", "mailboxes"));
+    parts(page, "  state", locals, "local state", "local states");
+    parts(page, "  mail", mailboxes, "mailbox", "mailboxes");
 }
 
 /// Prints the number of distinct values, and how many would remain without each part.
-fn parts(page: &mut Page, label: &str, counts: &ValueSummary, (singular, plural): (&str, &str)) {
+fn parts(page: &mut Page, label: &str, counts: &ValueSummary, singular: &str, plural: &str) {
     let mut total = pluralize(counts.count, singular, plural);
     if counts.looked_at < counts.count {
         total = format!(
@@ -152,7 +152,8 @@ fn idle_messages(report: &ExploreReport, coverage: &Coverage) -> String {
     let idle: Vec<String> = messages
         .filter(|kind| kind.idle * 2 > kind.calls)
         .map(|kind| {
-            let (idle, calls) = (count(kind.idle), count(kind.calls));
+            let idle = count(kind.idle);
+            let calls = count(kind.calls);
             format!("{} in {idle} of {calls} calls", kind.name)
         })
         .collect();
