@@ -182,7 +182,7 @@ fn with_parameters_of_named_model(
                     )),
                 };
             sub.mut_args(|arg| {
-                let Some(name) = parameter_name(arg) else {
+                let Some(name) = parameter_name(&arg) else {
                     return arg;
                 };
                 match parameters.iter().find(|parameter| parameter.name == name) {

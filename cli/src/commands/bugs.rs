@@ -15,7 +15,6 @@ use super::hits;
 use crate::arguments::{Bugs, ResourceLimits};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
-use crate::print::format_settings;
 use crate::progress::{Stopwatch, Watcher, interrupted};
 use crate::session::{CliError, Session, file_text};
 
@@ -210,6 +209,6 @@ fn format_scenario((scenario, settings): (&str, &[(&str, u64)])) -> String {
     if settings.is_empty() {
         scenario.to_string()
     } else {
-        format!("{scenario} with {}", format_settings(settings))
+        format!("{scenario} with {}", print::format_settings(settings))
     }
 }

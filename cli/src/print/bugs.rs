@@ -5,8 +5,7 @@ use std::fmt::Write as _;
 use serde::Serialize;
 use splitbrain::catalog::Equivalent;
 
-use super::count;
-use super::format_settings;
+use super::{count, format_settings};
 
 /// The effort needed to find one bug.
 #[derive(Debug, Serialize)]

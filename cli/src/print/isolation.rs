@@ -1,8 +1,8 @@
 //! The report of `check-isolation`.
 
-use clap::ValueEnum;
 use std::collections::BTreeSet;
 
+use clap::ValueEnum;
 use serde_json::{Value, json};
 use splitbrain::invariants::{Anomaly, Isolation, Phenomenon, TransactionOutcome};
 use splitbrain::{Evidence, Omission, Verdict, Violation};
