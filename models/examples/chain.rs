@@ -1,14 +1,11 @@
 //! Chain replication: repair after a crash, update latency by chain length, and how CRAQ spreads
 //! queries. `cargo run --example chain`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
-use splitbrain::engine::NoObserver;
-use splitbrain::explain::render;
-use splitbrain::explore::{Limits, path_to};
+use common::{build, print_briefly, trace_via_waypoints};
 use splitbrain::simulate::{FaultKinds, Latency, Plan, SimulationConfig, Workload, record, run};
-use splitbrain::{Act, ClientId, Goal, Observed, Scenario, Span, To, Units};
+use splitbrain::{Act, ClientId, Goal, Observed, Span, To, Units};
 use splitbrain_models::chain::{Chain, ChainModel, Event, Input, Message, Request, Server, State};
 use splitbrain_models::parts::machine::Serial;
 
@@ -75,19 +72,13 @@ fn main() -> Result<(), String> {
 /// Prints the repair of a chain as a list of steps and as a diagram.
 fn repair() -> Result<(), String> {
     let settings = [("updates", 1), ("queries", 0), ("crashes", 1)];
-    let scenario = scenario("crash", &settings)?
+    let scenario = build(&ChainModel, "crash", None, &settings)?
         .waypoint("n2 is down, and only n1 has the update", |_, nodes| {
             let has_update = |index: usize| server(&nodes[index].state).history.last().0 == 1;
             !nodes[2].up && has_update(1) && !has_update(2) && !has_update(3)
         })
         .waypoint("n1 knows that the tail has it", |_, nodes| server(&nodes[1].state).clean.0 == 1);
-    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
-    let trace = render(&scenario, &steps, None);
-    for step in trace.steps_in_words() {
-        // Omit the state changes, which the diagram shows.
-        println!("{}", step.split(" — ").next().unwrap_or_default());
-    }
-    println!("\n{}", trace.to_text());
+    print_briefly(&trace_via_waypoints(&scenario)?);
     Ok(())
 }
 
@@ -99,23 +90,12 @@ fn server(state: &State) -> &Server {
     }
 }
 
-fn scenario(name: &str, settings: &[(&str, u64)]) -> Result<Scenario<Chain>, String> {
-    let settings: BTreeMap<String, u64> =
-        settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&ChainModel, name, None, &settings).map_err(|error| error.to_string())
-}
-
 /// Returns a plan without faults in which every message takes 10 ms.
 fn plan(clients: u8, duration: Span) -> Plan {
     Plan {
-        stormy: duration,
         latency: Latency::Constant(10.ms()),
-        loss: 0,
-        duplication: 0,
-        network: None,
         workload: Workload { clients, think: 100.ms(), gives_up: 0, ..Workload::default() },
-        clocks: Vec::new(),
-        faults: Vec::new(),
+        ..Plan::fault_free(duration)
     }
 }
 
@@ -123,8 +103,12 @@ fn plan(clients: u8, duration: Span) -> Plan {
 /// servers. The same seed gives the same run, which ends at its goal.
 fn latency_to(servers: u64, until: Goal<Chain>) -> Result<u64, String> {
     let time_to = |goal: Goal<Chain>| -> Result<u64, String> {
-        let mut fault_free =
-            scenario("small", &[("members", servers), ("updates", 1), ("queries", 0)])?;
+        let mut fault_free = build(
+            &ChainModel,
+            "small",
+            None,
+            &[("members", servers), ("updates", 1), ("queries", 0)],
+        )?;
         fault_free.storm = SimulationConfig::default().lasts(Span::ZERO, 60.s()).progress(goal);
         Ok(run(&fault_free, &plan(1, Span::ZERO), 1).lasted.as_micros() / 1_000)
     };
@@ -165,7 +149,7 @@ fn requests<const EVERY: u32>(_: &Chain, client: ClientId, k: u32) -> Option<(To
 
 /// Simulates three clients for twenty seconds, and counts their queries.
 fn queries(apportioned: u64, requests: Requests) -> Result<QueryCounts, String> {
-    let mut fault_free = scenario("small", &[("apportioned", apportioned)])?;
+    let mut fault_free = build(&ChainModel, "small", None, &[("apportioned", apportioned)])?;
     let answered = fault_free.storm.answered.ok_or("clients wait for answers")?;
     fault_free.storm = SimulationConfig::default()
         .lasts(20.s(), Span::ZERO)

@@ -1,13 +1,11 @@
 //! One run with Lamport, vector and hybrid timestamps side by side, and the effect of a clock that
 //! is far ahead. `cargo run --example clocks`
 
-use std::collections::BTreeMap;
+mod common;
 
+use common::{build, trace_via_waypoints};
 use splitbrain::Nodes;
-use splitbrain::catalog::build;
-use splitbrain::engine::NoObserver;
-use splitbrain::explain::{RenderedTrace, render};
-use splitbrain::explore::{Limits, path_to};
+use splitbrain::explain::RenderedTrace;
 use splitbrain_models::clocks::{Clocks, ClocksModel, State};
 use splitbrain_models::parts::clocks::{HybridLogicalClock, HybridStamp};
 
@@ -35,10 +33,9 @@ This is the run with vector clocks. The other runs differ only in their timestam
 ";
 
 fn main() -> Result<(), String> {
-    let names = ["lamport", "vector", "hybrid-jump"];
-    let traces = names.map(trace_for);
-    let [lamport, vector, hybrid] = traces;
-    let (lamport, vector, hybrid) = (lamport?, vector?, hybrid?);
+    let lamport = trace_for("lamport")?;
+    let vector = trace_for("vector")?;
+    let hybrid = trace_for("hybrid-jump")?;
     println!("{INTRO}");
     println!("  {:6} {:<30} {:<9} {:<18} hybrid", "event", "what", "Lamport", "vector");
     let columns = events(&lamport).into_iter().zip(events(&vector)).zip(events(&hybrid));
@@ -80,9 +77,7 @@ fn events(trace: &RenderedTrace) -> Vec<StampedEvent> {
 /// Returns the run with one kind of clock. Each waypoint adds one event.
 fn trace_for(scenario: &str) -> Result<RenderedTrace, String> {
     let settings = [("nodes", 3), ("sends", 2), ("works", 0), ("senders", 3)];
-    let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_string(), value)));
-    let base = build(&ClocksModel, scenario, None, &settings).map_err(|error| error.to_string())?;
-    let scenario = base
+    let scenario = build(&ClocksModel, scenario, None, &settings)?
         .names(&["alice", "bob", "carol"])
         .waypoint("alice's clock, if she has one, has ticked", |_, nodes| {
             nodes[0].clock.is_none_or(|now| now == 1)
@@ -95,8 +90,7 @@ fn trace_for(scenario: &str) -> Result<RenderedTrace, String> {
         .waypoint("alice has received carol's message", |_, nodes| {
             event_counts(nodes) == [2, 2, 2]
         });
-    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
-    Ok(render(&scenario, &steps, None))
+    trace_via_waypoints(&scenario)
 }
 
 /// Returns how many events each process had.

@@ -1,14 +1,13 @@
 //! Replicated data types during a partition: both sides keep updating, and converge when it heals.
 //! `cargo run --example crdt`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::Scenario;
-use splitbrain::catalog::{Model, build};
+use common::{build, trace_to_goal};
+use splitbrain::catalog::Model;
 use splitbrain::engine::NoObserver;
-use splitbrain::explain::render;
-use splitbrain::explore::{Limits, explore, reach};
-use splitbrain_models::crdt::{CrdtModel, Replication};
+use splitbrain::explore::{Limits, explore};
+use splitbrain_models::crdt::CrdtModel;
 use splitbrain_models::parts::crdt::{AnyCrdt, Change, Kind, OrSet};
 use splitbrain_models::parts::dots::ReplicaId;
 
@@ -60,9 +59,8 @@ fn main() -> Result<(), String> {
         print_partition_row(kind);
     }
     println!("{SYSTEM}");
-    let scenario = scenario("or-set", None)?;
-    let steps = reach(&scenario, "add-wins", &Limits::default(), &mut NoObserver)?;
-    let trace = render(&scenario, &steps, None);
+    let scenario = build(&CrdtModel, "or-set", None, &[])?;
+    let trace = trace_to_goal(&scenario, "add-wins")?;
     println!("{}\n\n{}{SYSTEM_NOTES}", trace.steps_in_words().join("\n"), trace.to_text());
     println!("{BUGS}");
     print_bugs()
@@ -128,14 +126,10 @@ fn print_partition_row(kind: Kind) {
     println!("{:<17}{on_left:<15}{on_right:<15}{}", kind.name(), left.value());
 }
 
-fn scenario(name: &str, bug: Option<&str>) -> Result<Scenario<Replication>, String> {
-    build(&CrdtModel, name, bug, &BTreeMap::new()).map_err(|error| error.to_string())
-}
-
 /// Prints the invariant that each bug violates, and the length of its counterexample.
 fn print_bugs() -> Result<(), String> {
     for info in CrdtModel.bugs() {
-        let scenario = scenario(info.explored.0, Some(info.name))?;
+        let scenario = build(&CrdtModel, info.explored.0, Some(info.name), &[])?;
         let limits = Limits { only: Some(info.invariant.to_string()), ..Limits::default() };
         let found = explore(&scenario, &limits, &mut NoObserver)?.found;
         let violation = found.iter().find(|found| found.invariant == info.invariant);

@@ -1,14 +1,11 @@
 //! A keyed store that gossips: the cost of push, pull and push-pull, and what a digest must record.
 //! `cargo run --example crdt_store`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::Scenario;
-use splitbrain::catalog::build;
-use splitbrain::engine::NoObserver;
-use splitbrain::explain::{RenderedTrace, render};
-use splitbrain::explore::{Limits, reach};
-use splitbrain_models::crdt_store::{CrdtStoreModel, Replica};
+use common::{build, trace_to_goal};
+use splitbrain::explain::RenderedTrace;
+use splitbrain_models::crdt_store::CrdtStoreModel;
 
 const COST: &str = "\
 THE COST OF CONVERGENCE
@@ -51,24 +48,14 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-fn scenario(name: &str, settings: &[(&str, u64)]) -> Result<Scenario<Replica>, String> {
-    let parameters: BTreeMap<String, u64> =
-        settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&CrdtStoreModel, name, None, &parameters).map_err(|error| error.to_string())
-}
-
 /// Returns a shortest trace in which the replicas converge after concurrent updates.
 fn convergence(name: &str) -> Result<RenderedTrace, String> {
-    let scenario = scenario(name, &[("updates", 2)])?;
-    let steps = reach(&scenario, "in-step", &Limits::default(), &mut NoObserver)?;
-    Ok(render(&scenario, &steps, None))
+    trace_to_goal(&build(&CrdtStoreModel, name, None, &[("updates", 2)])?, "in-step")
 }
 
 /// Returns a trace in which n0's first update is lost and its second arrives.
 fn gap() -> Result<RenderedTrace, String> {
-    let scenario = scenario("mail", &[])?;
-    let steps = reach(&scenario, "gap", &Limits::default(), &mut NoObserver)?;
-    Ok(render(&scenario, &steps, None))
+    trace_to_goal(&build(&CrdtStoreModel, "mail", None, &[])?, "gap")
 }
 
 /// Formats the numbers of steps, messages and digests in a trace.

@@ -1,12 +1,10 @@
 //! Compares three leader election algorithms: the cost of an election, and of recovery from the
 //! leader's crash. `cargo run --example elections`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
-use splitbrain::engine::NoObserver;
-use splitbrain::explain::{Kind, RenderedTrace, render};
-use splitbrain::explore::{Limits, path_to};
+use common::{build, trace_via_waypoints};
+use splitbrain::explain::{Kind, RenderedTrace};
 use splitbrain::{NodeId, Nodes, Scenario};
 use splitbrain_models::election::randomized::{Lot, Member, Stance};
 use splitbrain_models::election::{Election, ElectionModel, Standing, State};
@@ -74,12 +72,7 @@ fn shortest(
     settings: &[(&str, u64)],
     add_waypoints: impl Fn(Scenario<Election>) -> Scenario<Election>,
 ) -> Result<RenderedTrace, String> {
-    let parameters: BTreeMap<String, u64> =
-        settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    let base = build(&ElectionModel, name, None, &parameters).map_err(|error| error.to_string())?;
-    let scenario = add_waypoints(base);
-    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
-    Ok(render(&scenario, &steps, None))
+    trace_via_waypoints(&add_waypoints(build(&ElectionModel, name, None, settings)?))
 }
 
 /// Returns a trace in which n0 starts an election and all nodes learn the leader.

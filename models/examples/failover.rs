@@ -1,14 +1,14 @@
 //! Primary and backup: how long an update takes by mode, and what a failover may lose.
 //! `cargo run --example failover`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
+use common::{build, trace_to_goal};
 use splitbrain::engine::NoObserver;
 use splitbrain::explain::render;
-use splitbrain::explore::{Limits, explore, reach};
+use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::{Latency, Plan, SimulationConfig, Workload, run};
-use splitbrain::{Goal, Observed, Scenario, Span, Units};
+use splitbrain::{Goal, Observed, Span, Units};
 use splitbrain_models::primary_backup::{Event, PrimaryBackup, PrimaryBackupModel};
 
 const LATENCY: &str = "\
@@ -49,41 +49,26 @@ fn main() -> Result<(), String> {
         println!("  {name:<18} {median:>8} ms {p90:>14} ms {p99:>15} ms");
     }
     println!("\n{LATENCY_NOTES}\n{LOST}");
-    let asynchronous = scenario("async", None, &[("backups", 1)])?;
-    let steps = reach(&asynchronous, "answered-and-lost", &Limits::default(), &mut NoObserver)?;
-    println!("{}\n{FENCED}", render(&asynchronous, &steps, None).to_text());
-    let buggy = scenario("failover", Some("old-primary-reads"), &[])?;
+    let asynchronous = build(&PrimaryBackupModel, "async", None, &[("backups", 1)])?;
+    let trace = trace_to_goal(&asynchronous, "answered-and-lost")?;
+    println!("{}\n{FENCED}", trace.to_text());
+    let buggy = build(&PrimaryBackupModel, "failover", Some("old-primary-reads"), &[])?;
     let report = explore(&buggy, &Limits::default(), &mut NoObserver)?;
     let first = report.found.first().ok_or("the bug was not found")?;
     println!("{}", render(&buggy, &first.trace, Some("linearizability")).to_text());
     Ok(())
 }
 
-fn scenario(
-    name: &str,
-    bug: Option<&str>,
-    settings: &[(&str, u64)],
-) -> Result<Scenario<PrimaryBackup>, String> {
-    let settings: BTreeMap<String, u64> =
-        settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&PrimaryBackupModel, name, bug, &settings).map_err(|error| error.to_string())
-}
-
 /// Returns the latency of an update in microseconds. The same seed gives the same run, which ends
 /// at its goal, so it is run once to the request and once to the response.
 fn latency(mode: u64, seed: u64) -> Result<u64, String> {
     let plan = Plan {
-        stormy: Span::ZERO,
         latency: Latency::Exponential { least: 2.ms(), rest: 8.ms() },
-        loss: 0,
-        duplication: 0,
-        network: None,
         workload: Workload { clients: 1, think: 10.ms(), gives_up: 0, ..Workload::default() },
-        clocks: Vec::new(),
-        faults: Vec::new(),
+        ..Plan::fault_free(Span::ZERO)
     };
     let settings = [("mode", mode), ("backups", 2), ("updates", 1), ("queries", 0)];
-    let mut fault_free = scenario("small", None, &settings)?;
+    let mut fault_free = build(&PrimaryBackupModel, "small", None, &settings)?;
     let mut time_to = |goal: Goal<PrimaryBackup>| {
         fault_free.storm = SimulationConfig::default().lasts(Span::ZERO, 60.s()).progress(goal);
         run(&fault_free, &plan, seed).lasted.as_micros()

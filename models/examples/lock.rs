@@ -1,13 +1,11 @@
 //! A lock that survives the crash of the leader that granted it, and why it still needs fencing.
 //! `cargo run --example lock`
 
-use std::collections::BTreeMap;
+mod common;
 
+use common::{build, trace_via_waypoints};
 use splitbrain::Nodes;
-use splitbrain::catalog::build;
-use splitbrain::engine::NoObserver;
-use splitbrain::explain::{RenderedTrace, render};
-use splitbrain::explore::{Limits, path_to};
+use splitbrain::explain::RenderedTrace;
 use splitbrain_models::lock::Token;
 use splitbrain_models::replicated_lock::{Client, ReplicatedLock, ReplicatedLockModel, State};
 
@@ -59,9 +57,7 @@ fn truncate(text: &str) -> String {
 
 /// Returns a shortest trace of the failover.
 fn failover_trace() -> Result<RenderedTrace, String> {
-    let base = build(&ReplicatedLockModel, "takeover", None, &BTreeMap::new())
-        .map_err(|error| error.to_string())?;
-    let scenario = base
+    let scenario = build(&ReplicatedLockModel, "takeover", None, &[])?
         .waypoint("alice has sent a write", |_, nodes| {
             alice(nodes).holding.is_some_and(|holding| holding.requests == 1)
         })
@@ -70,8 +66,7 @@ fn failover_trace() -> Result<RenderedTrace, String> {
         .waypoint("alice knows that her write was rejected", |_, nodes| {
             alice(nodes).holding.is_none_or(|holding| holding.open.is_none())
         });
-    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
-    Ok(render(&scenario, &steps, None))
+    trace_via_waypoints(&scenario)
 }
 
 /// Returns the client at a node.

@@ -1,15 +1,13 @@
 //! SWIM during a partition: which members declare which dead, and how all are alive again
 //! afterwards. `cargo run --example membership`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
-use splitbrain::engine::NoObserver;
+use common::{build, trace_to_goal};
 use splitbrain::explain::{RenderedStep, render};
-use splitbrain::explore::{Limits, reach};
 use splitbrain::simulate::{Fault, Latency, Plan, TimedFault, Workload, record};
-use splitbrain::{NodeId, Scenario, Units};
-use splitbrain_models::swim::{Swim, SwimModel};
+use splitbrain::{NodeId, Units};
+use splitbrain_models::swim::SwimModel;
 
 const SUSPICION: &str = "\
 A SUSPICION, AND HOW IT IS REFUTED
@@ -45,12 +43,11 @@ Things to notice:
   whichever order they arrive.";
 
 fn main() -> Result<(), String> {
-    let patient = scenario("patient", &[])?;
-    let steps = reach(&patient, "refutation-heard", &Limits::default(), &mut NoObserver)?;
-    let trace = render(&patient, &steps, None);
+    let patient = build(&SwimModel, "patient", None, &[])?;
+    let trace = trace_to_goal(&patient, "refutation-heard")?;
     println!("{SUSPICION}\n{}\n{REFUTED}\n\n{PARTITION}", trace.to_text());
 
-    let simulated = scenario("storm", &[])?;
+    let simulated = build(&SwimModel, "storm", None, &[])?;
     let (outcome, steps) = record(&simulated, &plan(), (1, 0), None);
     if let Some(violation) = outcome.violation {
         return Err(violation.reason);
@@ -66,24 +63,14 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-fn scenario(name: &str, settings: &[(&str, u64)]) -> Result<Scenario<Swim>, String> {
-    let parameters: BTreeMap<String, u64> =
-        settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&SwimModel, name, None, &parameters).map_err(|error| error.to_string())
-}
-
 /// Returns a plan that splits the members into two pairs from 2 s to 14 s.
 fn plan() -> Plan {
     let split = Fault::Split(vec![NodeId(0), NodeId(1)]);
     Plan {
-        stormy: 15.s(),
         latency: Latency::Uniform { least: 1.ms(), most: 5.ms() },
-        loss: 0,
-        duplication: 0,
-        network: None,
         workload: Workload { clients: 0, think: 1.s(), gives_up: 0, ..Workload::default() },
-        clocks: Vec::new(),
         faults: vec![TimedFault { at: 2.s(), lasts: 12.s(), fault: split }],
+        ..Plan::fault_free(15.s())
     }
 }
 

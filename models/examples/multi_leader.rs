@@ -1,9 +1,9 @@
 //! Two leaders accept conflicting writes: four ways to resolve the conflict, and how a third leader
 //! catches up. `cargo run --example multi_leader`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
+use common::build;
 use splitbrain::engine::{NoObserver, Shared, replay_all};
 use splitbrain::explain::{RenderedTrace, render};
 use splitbrain::explore::{Limits, path_to};
@@ -73,10 +73,7 @@ type Leaders = Vec<Shared<Node<MultiLeader>>>;
 /// Returns the trace and its final state.
 fn run(scenario: &str) -> Result<(RenderedTrace, Leaders), String> {
     let settings = [("writers", 2), ("saves", 3), ("exchanges", 1)];
-    let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_string(), value)));
-    let base =
-        build(&MultiLeaderModel, scenario, None, &settings).map_err(|error| error.to_string())?;
-    let scenario = base
+    let scenario = build(&MultiLeaderModel, scenario, None, &settings)?
         .names(&["paris", "berlin", "rome"])
         .waypoint("paris has accepted a write", |_, nodes| seen(nodes) == [[1, 0], [0, 0], [0, 0]])
         .waypoint("paris has accepted another", |_, nodes| seen(nodes) == [[2, 0], [0, 0], [0, 0]])

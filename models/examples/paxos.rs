@@ -1,73 +1,59 @@
 //! Two proposers race: a nack, an adopted value, and what goes wrong without adoption. `cargo run
 //! --example paxos`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
+use common::{build, print_briefly, trace_via_waypoints};
 use splitbrain::engine::NoObserver;
 use splitbrain::explain::render;
-use splitbrain::explore::{Limits, explore, path_to};
+use splitbrain::explore::{Limits, explore};
 use splitbrain::{Nodes, Scenario};
 use splitbrain_models::paxos::{Paxos, PaxosModel, Phase, Proposer, State, Value};
 
 const V1: Value = Value(1);
 
+const RACE: &str = "\
+THE RACE
+
+Three acceptors (a1, a2, a3), any two of them a quorum, and two proposers (p1, p2).
+p1 proposes v1 and p2 proposes v2. Ballot 1.n3 is the first ballot of node n3,
+which is p1; n4 is p2. The trace takes a shortest path to each of five waypoints:
+";
+
+const RACE_NOTES: &str = "\
+p2 wanted to propose v2, but proposes v1. It cannot rule out that v1 was chosen: it has
+seen one vote for p1's ballot, and has not asked every acceptor. p1 was rejected and
+could have given up, because its value is chosen without it.
+
+WHAT IF P2 KEPT ITS OWN VALUE?
+";
+
+const BUG_NOTES: &str = "
+No node knows that two values are chosen, and perhaps none ever will. Only an
+observer of all votes can see it, such as the invariant.";
+
 fn main() -> Result<(), String> {
-    println!("THE RACE");
-    println!();
-    println!("Three acceptors (a1, a2, a3), any two of them a quorum, and two proposers (p1, p2).");
-    println!("p1 proposes v1 and p2 proposes v2. Ballot 1.n3 is the first ballot of node n3,");
-    println!("which is p1; n4 is p2. The trace takes a shortest path to each of five waypoints:");
-    println!();
+    println!("{RACE}");
     let race = race()?;
     for waypoint in &race.waypoints {
         println!("  - {}", waypoint.sentence);
     }
     println!();
-    let steps = path_to(&race, &Limits::default(), &mut NoObserver)?;
-    let trace = render(&race, &steps, None);
-    for step in trace.steps_in_words() {
-        // Omit the state changes, which the diagram shows.
-        println!("{}", step.split(" — ").next().unwrap_or_default());
-    }
-    println!();
-    println!("{}", trace.to_text());
-    println!(
-        "p2 wanted to propose v2, but proposes v1. It cannot rule out that v1 was chosen: it has"
-    );
-    println!(
-        "seen one vote for p1's ballot, and has not asked every acceptor. p1 was rejected and"
-    );
-    println!("could have given up, because its value is chosen without it.");
-    println!();
-
-    println!("WHAT IF P2 KEPT ITS OWN VALUE?");
-    println!();
-    let buggy = scenario("race", Some("ignore-accepted"), &[])?;
+    print_briefly(&trace_via_waypoints(&race)?);
+    println!("{RACE_NOTES}");
+    let buggy = build(&PaxosModel, "race", Some("ignore-accepted"), &[])?;
     let limits = Limits { only: Some("agreement".to_string()), ..Limits::default() };
     let report = explore(&buggy, &limits, &mut NoObserver)?;
     let first = report.found.first().ok_or("the bug was not found")?;
     let trace = render(&buggy, &first.trace, Some("agreement"));
     println!("{}", trace.to_text());
-    println!();
-    println!("No node knows that two values are chosen, and perhaps none ever will. Only an");
-    println!("observer of all votes can see it, such as the invariant.");
+    println!("{BUG_NOTES}");
     Ok(())
-}
-
-fn scenario(
-    name: &str,
-    bug: Option<&str>,
-    settings: &[(&str, u64)],
-) -> Result<Scenario<Paxos>, String> {
-    let parameters: BTreeMap<String, u64> =
-        settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&PaxosModel, name, bug, &parameters).map_err(|error| error.to_string())
 }
 
 /// Returns a scenario in which acceptors send nacks and p1 may try twice.
 fn race() -> Result<Scenario<Paxos>, String> {
-    Ok(scenario("nacks", None, &[("acceptors", 3)])?
+    Ok(build(&PaxosModel, "nacks", None, &[("acceptors", 3)])?
         .waypoint("p1 has proposed v1, and one acceptor has accepted it.", |_, nodes| {
             votes_for_v1(nodes) == 1
         })

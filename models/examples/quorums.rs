@@ -2,12 +2,9 @@
 //!
 //! `cargo run --example quorums`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
-use splitbrain::engine::NoObserver;
-use splitbrain::explain::render;
-use splitbrain::explore::{Limits, path_to};
+use common::{build, trace_via_waypoints};
 use splitbrain::{NodeId, Scenario};
 use splitbrain_models::flexible_paxos::FlexiblePaxosModel;
 use splitbrain_models::multi_paxos::{MultiPaxos, Slot};
@@ -19,9 +16,7 @@ type Settings<'a> = &'a [(&'a str, u64)];
 /// Returns a scenario with four replicas, in which n0 leads and receives one command.
 fn scenario(name: &str, quorums: Settings<'_>) -> Result<Scenario<MultiPaxos<Total>>, String> {
     let defaults = [("turns", 1), ("commands", 1), ("at", 1)];
-    let parameters: BTreeMap<String, u64> =
-        defaults.iter().chain(quorums).map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&FlexiblePaxosModel, name, None, &parameters).map_err(|error| error.to_string())
+    build(&FlexiblePaxosModel, name, None, &[&defaults, quorums].concat())
 }
 
 /// Each quorum system's title, scenario, parameters and commentary.
@@ -115,12 +110,7 @@ fn describe(verb: &str, system: &QuorumSystem) {
 fn show(scenario: Scenario<MultiPaxos<Total>>) -> Result<(), String> {
     let scenario = scenario
         .waypoint("n0 has executed the command", |_, nodes| nodes[0].state.executed == Slot(1));
-    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
-    let trace = render(&scenario, &steps, None);
-    println!();
-    for line in trace.steps_in_words() {
-        println!("{line}");
-    }
-    println!("\n{}", trace.to_text());
+    let trace = trace_via_waypoints(&scenario)?;
+    println!("\n{}\n\n{}", trace.steps_in_words().join("\n"), trace.to_text());
     Ok(())
 }

@@ -1,9 +1,10 @@
 //! The lifecycle of a Raft cluster: it elects a leader, replicates a command, loses the leader,
 //! elects another, and adds a server. `cargo run --example raft`
 
-use splitbrain::engine::NoObserver;
-use splitbrain::explain::{RenderedTrace, render};
-use splitbrain::explore::{Limits, path_to};
+mod common;
+
+use common::trace_via_waypoints;
+use splitbrain::explain::RenderedTrace;
 use splitbrain::settings::TimerBound;
 use splitbrain::{ClientId, Faults, NodeId, Nodes, Scenario, To};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
@@ -93,8 +94,7 @@ fn trace(chapters: usize) -> Result<RenderedTrace, String> {
     let scenario = CHAPTERS[..chapters]
         .iter()
         .fold(cluster(), |scenario, (title, reached, _)| scenario.waypoint(title, *reached));
-    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
-    Ok(render(&scenario, &steps, None))
+    trace_via_waypoints(&scenario)
 }
 
 /// Returns a cluster of four servers, three of them members. n0 and then n1 may become candidates,

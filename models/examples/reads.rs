@@ -1,9 +1,9 @@
 //! Compares Raft reads through the log, by ReadIndex and by lease, and shows a stale read without
 //! any of them.
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
+use common::build;
 use splitbrain::engine::NoObserver;
 use splitbrain::explain::{RenderedTrace, render};
 use splitbrain::explore::{Limits, explore};
@@ -19,7 +19,7 @@ const N0: NodeId = NodeId(0);
 const TERM: Term = Term(1);
 const READER: ClientId = ClientId(1);
 
-fn main() {
+fn main() -> Result<(), String> {
     println!("A counter on three servers. n0 leads; the first entry of its term is committed.");
     println!("A client reads at n0. Which steps are needed before it gets a response?\n");
 
@@ -38,20 +38,22 @@ fn main() {
     show(
         "Through the log",
         "The read is an entry like any other: a majority writes it to disk, then it is answered.",
-        ("read-index", 0),
+        "read-index",
+        0,
         [
             vec![input_step(Input::Command(read()))],
             round_trips([to_n1, to_n2], Message::Appended { term: TERM, matched: Index(2) }),
         ]
         .concat(),
-    );
+    )?;
 
     let round = Round(1);
     show(
         "By ReadIndex",
         "Nothing is written: n0 asks a majority to confirm that it is still the leader.\nThat \
          takes as many messages, but one round serves all reads that arrived before it.",
-        ("read-index", 1),
+        "read-index",
+        1,
         [
             vec![input_step(Input::Read(read()))],
             round_trips(
@@ -60,7 +62,7 @@ fn main() {
             ),
         ]
         .concat(),
-    );
+    )?;
 
     let second_read = Request { client: ClientId(2), ..read() };
     show(
@@ -68,12 +70,13 @@ fn main() {
         "A recent round is enough. Its responders elect no other leader for 3 ticks of their \
          clocks,\nand no clock drifts by more than 1 tick meanwhile. So for 1 tick, n0 sends \
          nothing.",
-        ("lease", 2),
+        "lease",
+        2,
         vec![Step::new(N0, Act::Input { client: ClientId(2), input: Input::Read(second_read) })],
-    );
+    )?;
 
-    let scenario = scenario("read-index", Some("read-no-quorum"), &[]);
-    let report = explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    let scenario = build(&RaftExtensionsModel, "read-index", Some("read-no-quorum"), &[])?;
+    let report = explore(&scenario, &Limits::default(), &mut NoObserver)?;
     let trace = render(&scenario, &report.found[0].trace, Some(&report.found[0].invariant));
     println!("== With none of them\n");
     println!(
@@ -84,11 +87,18 @@ n0 answers another client that the counter is 0 (13), which is a stale read. No 
 has one. A ReadIndex round would have prevented it, because n2 no longer follows n0.\n"
     );
     println!("{}", trace.to_text());
+    Ok(())
 }
 
 /// Prints one way to read: its cost and its steps.
-fn show(title: &str, notes: &str, (name, mode): (&str, u64), steps: Vec<Step<Counter>>) {
-    let scenario = scenario(name, None, &[("by", mode)]);
+fn show(
+    title: &str,
+    notes: &str,
+    name: &str,
+    mode: u64,
+    steps: Vec<Step<Counter>>,
+) -> Result<(), String> {
+    let scenario = build(&RaftExtensionsModel, name, None, &[("by", mode)])?;
     let (_, prefix) = scenario.prefix.clone().expect("n0 leads already");
     let before = prefix.len();
     let trace: RenderedTrace = render(&scenario, &[prefix, steps].concat(), None);
@@ -96,16 +106,7 @@ fn show(title: &str, notes: &str, (name, mode): (&str, u64), steps: Vec<Step<Cou
     println!("== {title}: {sent} messages\n\n{notes}\n");
     trace.steps_in_words().iter().skip(before).for_each(|line| println!("{line}"));
     println!();
-}
-
-fn scenario(
-    name: &str,
-    bug: Option<&str>,
-    parameters: &[(&str, u64)],
-) -> splitbrain::Scenario<Counter> {
-    let parameters: BTreeMap<String, u64> =
-        parameters.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&RaftExtensionsModel, name, bug, &parameters).expect("a scenario of the catalog")
+    Ok(())
 }
 
 /// Returns a read, which is a command that adds zero.

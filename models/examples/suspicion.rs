@@ -1,12 +1,9 @@
 //! Plots the φ detector's suspicion over time: the same silence after different heartbeat
 //! histories. `cargo run --example suspicion`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
-use splitbrain::engine::NoObserver;
-use splitbrain::explain::render;
-use splitbrain::explore::{Limits, reach};
+use common::{build, trace_to_goal};
 use splitbrain_models::parts::phi_accrual::{Phi, PhiAccrual, Settings};
 use splitbrain_models::phi_accrual::PhiAccrualModel;
 
@@ -54,10 +51,8 @@ fn main() -> Result<(), String> {
         }
     }
     println!("\n{NOTES}\n{MODEL}");
-    let scenario = build(&PhiAccrualModel, "small", None, &BTreeMap::new())
-        .map_err(|error| error.to_string())?;
-    let steps = reach(&scenario, "trusted-again", &Limits::default(), &mut NoObserver)?;
-    let trace = render(&scenario, &steps, None);
+    let scenario = build(&PhiAccrualModel, "small", None, &[])?;
+    let trace = trace_to_goal(&scenario, "trusted-again")?;
     println!("{}\n\n{}\n{CONCLUSION}", trace.steps_in_words().join("\n"), trace.to_text());
     Ok(())
 }

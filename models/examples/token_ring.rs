@@ -1,9 +1,9 @@
 //! The two ways in which a token ring fails: with no token, and with two.
 //! `cargo run --example token_ring`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
+use common::build;
 use splitbrain_models::token_ring::TokenRingModel;
 
 const NO_TOKEN: &str = "\
@@ -30,14 +30,14 @@ original was lost, the copy replaces it. Otherwise the copy is recognized as a d
 fn main() -> Result<(), String> {
     println!("{NO_TOKEN}\n{}", diagram("crash", "dies-with-holder")?);
     println!("{TWO_TOKENS}\n{}", diagram("ring", "makes-new-token")?);
-    let scenario = build(&TokenRingModel, "crash", None, &BTreeMap::new());
-    println!("{ONE_TOKEN}\n  {}", scenario.map_err(|error| error.to_string())?.explore().verdict);
+    let scenario = build(&TokenRingModel, "crash", None, &[])?;
+    println!("{ONE_TOKEN}\n  {}", scenario.explore().verdict);
     Ok(())
 }
 
 /// Returns the diagram of a shortest counterexample for a bug.
 fn diagram(scenario: &str, bug: &str) -> Result<String, String> {
-    let scenario = build(&TokenRingModel, scenario, Some(bug), &BTreeMap::new());
-    let checked = scenario.map_err(|error| error.to_string())?.explore();
+    let scenario = build(&TokenRingModel, scenario, Some(bug), &[])?;
+    let checked = scenario.explore();
     Ok(checked.render().ok_or("the bug was not found")?.to_text())
 }

@@ -1,11 +1,10 @@
 //! A participant that voted yes must wait for the coordinator; shows what happens if it does not.
 //! `cargo run --example two_phase_commit`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::Scenario;
-use splitbrain::catalog::build;
-use splitbrain_models::two_phase_commit::{TwoPhaseCommit, TwoPhaseCommitModel};
+use common::build;
+use splitbrain_models::two_phase_commit::TwoPhaseCommitModel;
 
 const DOWN: &str = "\
 THE COORDINATOR STAYS DOWN
@@ -29,20 +28,10 @@ flight, and the coordinator counts it:
 ";
 
 fn main() -> Result<(), String> {
-    let stays_down = scenario("crash", None, &[("restarts", 0)])?.explore();
+    let stays_down = build(&TwoPhaseCommitModel, "crash", None, &[("restarts", 0)])?.explore();
     println!("{DOWN}\n{}", stays_down.render().ok_or("no participant is blocked")?.to_text());
     println!("{RESTARTED}\n  {}\n", scenario("crash", None, &[])?.explore().verdict);
-    let unilateral = scenario("votes", Some("aborts-in-doubt"), &[])?.explore();
+    let unilateral = build(&TwoPhaseCommitModel, "votes", Some("aborts-in-doubt"), &[])?.explore();
     println!("{UNILATERAL}\n{}", unilateral.render().ok_or("all agree")?.to_text());
     Ok(())
-}
-
-fn scenario(
-    name: &str,
-    bug: Option<&str>,
-    settings: &[(&str, u64)],
-) -> Result<Scenario<TwoPhaseCommit>, String> {
-    let parameters: BTreeMap<String, u64> =
-        settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&TwoPhaseCommitModel, name, bug, &parameters).map_err(|error| error.to_string())
 }

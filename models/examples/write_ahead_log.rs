@@ -1,14 +1,14 @@
 //! What a power failure leaves of a log, what group commit saves, and how an untruncated torn
 //! record loses the records after it. `cargo run --example write_ahead_log`
 
-use std::collections::BTreeMap;
+mod common;
 
-use splitbrain::catalog::build;
+use common::build;
 use splitbrain::engine::{NoObserver, replay_all};
 use splitbrain::explain::render;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::{Plan, Workload, record};
-use splitbrain::{Act, ClientId, NodeId, Scenario, Step, Units};
+use splitbrain::{Act, ClientId, NodeId, Step, Units};
 use splitbrain_models::write_ahead_log::{
     Input, Key, Server, Timer, Value, WriteAheadLog, WriteAheadLogModel,
 };
@@ -69,16 +69,6 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-fn scenario(
-    name: &str,
-    bug: Option<&str>,
-    settings: &[(&str, u64)],
-) -> Result<Scenario<WriteAheadLog>, String> {
-    let parameters: BTreeMap<String, u64> =
-        settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&WriteAheadLogModel, name, bug, &parameters).map_err(|error| error.to_string())
-}
-
 /// Returns the server after three writes, the sync of the first of them, and a crash that leaves
 /// its log in one of five ways.
 fn after_crash(choice: u32) -> Result<Server, String> {
@@ -93,7 +83,7 @@ fn after_crash(choice: u32) -> Result<Server, String> {
             .map(|act| Step::new(server, act))
             .collect();
     steps.push(Step { node: server, act: Act::Restart, choices: vec![choice] });
-    let scenario = scenario("crash", None, &[("writes", 1), ("keys", 3)])?;
+    let scenario = build(&WriteAheadLogModel, "crash", None, &[("writes", 1), ("keys", 3)])?;
     let state = replay_all(&scenario, &steps)?;
     Ok(state.world.nodes[0].state.clone())
 }
@@ -102,7 +92,7 @@ fn after_crash(choice: u32) -> Result<Server, String> {
 fn group_commit_row(clients: u8) -> Result<String, String> {
     let workload = Workload { clients, think: 2.ms(), gives_up: 0, ..Workload::default() };
     let plan = Plan { workload, ..Plan::fault_free(10.s()) };
-    let (_, steps) = record(&scenario("storm", None, &[])?, &plan, (1, 0), None);
+    let (_, steps) = record(&build(&WriteAheadLogModel, "storm", None, &[])?, &plan, (1, 0), None);
     let count = |predicate: fn(&Act<WriteAheadLog>) -> bool| {
         steps.iter().filter(|step| predicate(&step.act)).count()
     };
@@ -114,7 +104,7 @@ fn group_commit_row(clients: u8) -> Result<String, String> {
 
 /// Returns a shortest trace that loses an acknowledged write.
 fn torn_tail_kept() -> Result<String, String> {
-    let scenario = scenario("again", Some("torn-tail-kept"), &[])?;
+    let scenario = build(&WriteAheadLogModel, "again", Some("torn-tail-kept"), &[])?;
     let limits = Limits { only: Some("durability".to_string()), ..Limits::default() };
     let report = explore(&scenario, &limits, &mut NoObserver)?;
     let found = report.found.first().ok_or("nothing is lost")?;
