@@ -5,6 +5,7 @@
 //! implement [`Listed`] or [`Model`].
 
 mod any;
+mod building;
 #[doc(hidden)]
 pub mod digits;
 mod listed;
@@ -202,23 +203,24 @@ pub fn build<M: Model + ?Sized>(
     bug: Option<&str>,
     overrides: &BTreeMap<String, u64>,
 ) -> Result<Scenario<M::Protocol>, RequestError> {
-    let lists = (model.scenarios(), model.bugs(), model.parameters());
-    build_with(model.name(), lists, (scenario, bug, overrides), |request| model.build(request))
+    let tables =
+        Tables { scenarios: model.scenarios(), bugs: model.bugs(), parameters: model.parameters() };
+    let request = resolve(model.name(), tables, scenario, bug, overrides)?;
+    build_with(model.name(), request, |request| model.build(request))
 }
 
-/// A model's scenarios, bugs and parameters.
-type ModelLists = (&'static [ScenarioInfo], &'static [BugInfo], &'static [Parameter]);
-
-/// The requested scenario, bug and parameters.
-type NamedRequest<'a> = (&'a str, Option<&'a str>, &'a BTreeMap<String, u64>);
+/// The tables of a model in which a request's names are looked up.
+struct Tables {
+    scenarios: &'static [ScenarioInfo],
+    bugs: &'static [BugInfo],
+    parameters: &'static [Parameter],
+}
 
 fn build_with<P: Protocol>(
     model: &str,
-    lists: ModelLists,
-    named: NamedRequest<'_>,
+    request: ScenarioRequest<'_>,
     build: impl FnOnce(&ScenarioRequest<'_>) -> Result<Scenario<P>, String>,
 ) -> Result<Scenario<P>, RequestError> {
-    let request = resolve(model, lists, named)?;
     let mut scenario = build(&request).map_err(RequestError)?;
     scenario.model = model.to_string();
     scenario.name = request.scenario.to_string();
@@ -229,8 +231,10 @@ fn build_with<P: Protocol>(
 
 fn resolve(
     model: &str,
-    (scenarios, bugs, parameters): ModelLists,
-    (scenario, bug, overrides): NamedRequest<'_>,
+    Tables { scenarios, bugs, parameters }: Tables,
+    scenario: &str,
+    bug: Option<&str>,
+    overrides: &BTreeMap<String, u64>,
 ) -> Result<ScenarioRequest<'static>, RequestError> {
     let info = find(scenarios, scenario, |info| info.name, "scenario", quoted(model))?;
     let bug = bug.map(|bug| find(bugs, bug, |info| info.name, "bug", quoted(model))).transpose()?;

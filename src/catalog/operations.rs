@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::catalog::any::{AnyModel, Error, Request};
-use crate::catalog::{RequestError, build_with};
+use crate::catalog::{RequestError, Tables, build_with, resolve};
 use crate::conformance::{
     GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
     untyped_log_of,
@@ -47,8 +47,10 @@ fn build_system(
     bug: Option<&str>,
     overrides: &BTreeMap<String, u64>,
 ) -> Result<AnyScenario, RequestError> {
-    let lists = (model.scenarios(), model.bugs(), model.parameters());
-    build_with(model.name(), lists, (scenario, bug, overrides), |request| model.system(request))
+    let tables =
+        Tables { scenarios: model.scenarios(), bugs: model.bugs(), parameters: model.parameters() };
+    let request = resolve(model.name(), tables, scenario, bug, overrides)?;
+    build_with(model.name(), request, |request| model.system(request))
 }
 
 impl dyn AnyModel + '_ {

@@ -5,6 +5,7 @@
 
 use crate::catalog::{Parameter, ScenarioInfo, ScenarioRequest};
 
+pub use crate::catalog::building::applicable;
 pub use crate::{
     __bugs as bugs, __model as model, __parameters as parameters, __scenarios as scenarios,
 };
@@ -65,7 +66,7 @@ macro_rules! __parameters {
 /// scenario's name, and the parameters that differ from their defaults.
 ///
 /// If scenarios differ in more than parameters, the table starts with a struct whose fields have
-/// defaults. A row overrides them after `=>`, and `Setup::of(request)` returns the row's value.
+/// defaults. A row overrides them after `=>`, and `Setup::new(request)` returns the row's value.
 ///
 /// ```text
 /// struct Setup {
@@ -92,7 +93,7 @@ macro_rules! __scenarios {
 
         impl $setup {
             #[allow(clippy::needless_update, reason = "a row may set every field")]
-            fn of(request: &$crate::catalog::ScenarioRequest<'_>) -> $setup {
+            fn new(request: &$crate::catalog::ScenarioRequest<'_>) -> $setup {
                 const DEFAULT: $setup = $setup { $($field: $default,)+ };
                 const ROWS: &[$setup] = &[$($setup { $($($key: $value,)+)? ..DEFAULT }),+];
                 ROWS[$crate::catalog::tables::row(SCENARIOS, request)]

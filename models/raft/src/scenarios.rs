@@ -2,9 +2,8 @@
 
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
-use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::extensions::no_unheard_leader;
@@ -131,59 +130,32 @@ type Counter = Raft<Total>;
 /// Builds the requested scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let options = Options { check_quorum: request.get("check-quorum") == 1, ..Options::default() };
-    let bug = request.bug.and_then(Bug::named);
-    let protocol = Raft { options, bug, ..Raft::new(Total(0)) };
     let nodes = request.get("nodes") as usize;
-    let mut scenario = Scenario::new(request.scenario, protocol, nodes)
-        .timer("elections", |timer| *timer == Timer::Election, elections(request)?)
-        .timer(
-            "heartbeats",
-            |timer| *timer == Timer::Heartbeat,
-            TimerBound::Times(request.count("heartbeats")),
-        )
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("crashes"),
-            drops: request.count("drops"),
-            duplicates: request.count("duplicates"),
-            ..Faults::NONE
-        })
+    Ok(cluster(request, options)?
         .shrinks_to(nodes.min(3))
-        .simulation((Setup::of(request).simulation)());
-    if request.get("set-links") == 1 {
-        scenario = scenario.links(Links::Set);
-    }
-    for script in scripts(request)? {
-        scenario = scenario.client(script);
-    }
-    for invariant in invariants::all(Total(0)) {
-        scenario = scenario.invariant(invariant);
-    }
-    if Setup::of(request).recovery {
-        scenario = scenario.invariant(invariants::leader_after_recovery());
-    }
-    if request.get("check-quorum") == 1 {
-        scenario = scenario.invariant(no_unheard_leader());
-    }
-    if let Some((name, steps)) = Setup::of(request).prefix.map(prefix) {
-        scenario = scenario.after(name, steps);
-    }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+        .simulation((Setup::new(request).simulation)())
+        .with_clients(scripts(request)?)
+        .with_invariants(invariants::all(Total(0)))
+        .invariant_if(Setup::new(request).recovery, invariants::leader_after_recovery())
+        .invariant_if(request.get("check-quorum") == 1, no_unheard_leader())
+        .with_prefix(Setup::new(request).prefix.map(prefix))
+        .goal(leader_elected())
+        .with_goals(Setup::new(request).goals.iter().map(|goal| goal())))
 }
 
 /// Returns the steps that precede a scenario, with their description.
 fn prefix(prefix: Prefix) -> (&'static str, Vec<Step<Counter>>) {
-    let empty = (Index(0), Term(0));
     let (n0, n1, n2) = (NodeId(0), NodeId(1), NodeId(2));
-    let first = election_steps(n0, n1, Term(1), empty);
-    let second = election_steps(n1, n2, Term(2), empty);
+    let first = election_steps(n0, n1, Term(1), Index(0), Term(0));
+    let second = election_steps(n1, n2, Term(2), Index(0), Term(0));
     let rivals = [first, vec![command_step(0, n0)], second, vec![command_step(1, n1)]].concat();
     match prefix {
         Prefix::Rivals => ("n0 leads term 1, n1 term 2, each with an entry of its own", rivals),
         Prefix::Figure8 => {
-            let term_update =
-                Step::new(n0, Act::Deliver { from: n1, message: vote_request(Term(2), empty) });
-            let third = election_steps(n0, n2, Term(3), (Index(1), Term(1)));
+            let message =
+                Message::RequestVote { term: Term(2), last_index: Index(0), last_term: Term(0) };
+            let term_update = Step::new(n0, Act::Deliver { from: n1, message });
+            let third = election_steps(n0, n2, Term(3), Index(1), Term(1));
             let name = "n0 leads term 1, n1 term 2, each with an entry of its own, and n0 term 3";
             (name, [rivals, vec![term_update], third].concat())
         }
@@ -195,19 +167,16 @@ pub(super) fn election_steps(
     leader: NodeId,
     voter: NodeId,
     term: Term,
-    last_log: (Index, Term),
+    last_index: Index,
+    last_term: Term,
 ) -> Vec<Step<Counter>> {
     let vote = Message::Vote { term, granted: true };
+    let request = Message::RequestVote { term, last_index, last_term };
     vec![
         Step::new(leader, Act::Timeout(Timer::Election)),
-        Step::new(voter, Act::Deliver { from: leader, message: vote_request(term, last_log) }),
+        Step::new(voter, Act::Deliver { from: leader, message: request }),
         Step::new(leader, Act::Deliver { from: voter, message: vote }),
     ]
-}
-
-/// Returns a candidate's RequestVote, given its last log entry.
-pub(super) fn vote_request(term: Term, (last_index, last_term): (Index, Term)) -> Message<Total> {
-    Message::RequestVote { term, last_index, last_term }
 }
 
 /// Returns the step in which a client sends its first command to `node`.
@@ -223,15 +192,18 @@ pub(super) fn first_request(client: u8) -> Input<Add> {
     Input::Command(Request { client: ClientId(client), serial: Serial(0), command })
 }
 
-/// Returns how election timers fire: in the order of `turns` if set, otherwise a bounded number of
-/// times at any server.
-pub(super) fn elections(request: &ScenarioRequest<'_>) -> Result<TimerBound, String> {
-    let turns = nodes_named(request, "turns")?;
-    Ok(if turns.is_empty() {
-        TimerBound::Times(request.count("elections"))
-    } else {
-        TimerBound::Turns(turns)
-    })
+/// Returns a cluster with the requested size, timers, faults and links.
+pub(super) fn cluster(
+    request: &ScenarioRequest<'_>,
+    options: Options,
+) -> Result<Scenario<Counter>, String> {
+    let protocol = Raft { options, bug: request.bug.and_then(Bug::named), ..Raft::new(Total(0)) };
+    let elections = request.times_or_turns("elections", nodes_named(request, "turns")?);
+    Ok(Scenario::new(request.scenario, protocol, request.get("nodes") as usize)
+        .timer("elections", |timer| *timer == Timer::Election, elections)
+        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, request.times("heartbeats"))
+        .faults(request.faults())
+        .links(if request.get("set-links") == 1 { Links::Set } else { Links::Unordered }))
 }
 
 /// Returns the servers that a parameter names, one digit each: 121 is n0, n1, n0.
@@ -258,13 +230,6 @@ pub(super) fn scripts(request: &ScenarioRequest<'_>) -> Result<Vec<Script>, Stri
         tries.map(|to| (to, input.clone())).collect()
     };
     Ok((0..request.get("commands") as u8).map(script).collect())
-}
-
-/// Returns the goals of each scenario.
-fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
-    let mut goals = vec![leader_elected()];
-    goals.extend(Setup::of(request).goals.iter().map(|goal| goal()));
-    goals
 }
 
 /// Simulation settings: three clients that add, retrying until answered, under every fault except

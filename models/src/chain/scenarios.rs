@@ -1,11 +1,10 @@
 //! The scenarios: chains, workloads, faults and bounds under which they are checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
+use splitbrain::{Goal, Invariant, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Chain, Event, Input, MASTER, Request, Timer, invariants};
@@ -117,23 +116,19 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Chain>, String> {
     let protocol = Chain { members, apportioned: request.get("apportioned") == 1, bug };
     let servers = members + spares;
     let nodes = usize::from(servers) + 1;
-    let scenario = Scenario::new("chain", protocol, nodes)
+    Ok(Scenario::new("chain", protocol, nodes)
         .names(&NAMES[..nodes])
-        .faults(faults(request))
+        .faults(request.faults())
         .may_crash((1..=servers).map(NodeId))
-        .timer(
-            "repeats",
-            |timer| *timer == Timer::Repeat,
-            TimerBound::Times(request.count("repeats")),
-        )
+        .timer("repeats", |timer| *timer == Timer::Repeat, request.times("repeats"))
         .input_guard_about(subject, |input, node| match input {
             Input::Report(_) => !node.up,
             Input::Update(_) | Input::Query(_) => true,
         })
-        .simulation(simulation(request));
-    let scenario = scripts(request, servers).into_iter().fold(scenario, Scenario::client);
-    let scenario = invariants_of(request).into_iter().fold(scenario, Scenario::invariant);
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+        .simulation(simulation(request))
+        .with_clients(scripts(request, servers))
+        .with_invariants(invariants_of(request))
+        .with_goals(goals(request)))
 }
 
 /// Returns the node that an input concerns. For a report, that is the suspected server.
@@ -144,26 +139,10 @@ fn subject(input: &Input) -> NodeId {
     }
 }
 
-fn faults(request: &ScenarioRequest<'_>) -> Faults {
-    Faults {
-        crashes: request.count("crashes"),
-        restarts: request.count("restarts"),
-        duplicates: request.count("duplicates"),
-        ..Faults::NONE
-    }
-}
-
 /// Returns the client scripts. The failure detector is one more client for each server, which
 /// reports it once per possible crash.
 fn scripts(request: &ScenarioRequest<'_>, servers: u8) -> Vec<Vec<(To, Input)>> {
-    let make_request =
-        |client, serial| Request { client: ClientId(client), serial: Serial(serial) };
-    let updates = request.get("updates") as u8;
-    let mut scripts: Vec<Vec<_>> = (0..updates)
-        .map(|client| vec![(To::Any, Input::Update(make_request(client, 0)))])
-        .collect();
-    let queries = request.get("queries") as u32;
-    scripts.push((0..queries).map(|k| (To::Any, Input::Query(make_request(updates, k)))).collect());
+    let mut scripts = counted::scripts(request, Input::Update, Input::Query);
     if request.get("crashes") > 0 {
         for server in (1..=servers).map(NodeId) {
             let report = (To::Node(MASTER), Input::Report(Suspect(server)));
@@ -178,26 +157,20 @@ fn scripts(request: &ScenarioRequest<'_>, servers: u8) -> Vec<Vec<(To, Input)>> 
 /// both join and fail, because obsolete messages can then be dropped, which leaves one state in a
 /// hundred.
 fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Chain>> {
-    let simulated = is_simulation(request);
-    let mut all = vec![
-        invariants::update_propagation(),
-        invariants::clean_is_everywhere(),
-        invariants::durability(),
-        counted::linearizability(),
-    ];
-    let setup = Setup::of(request);
-    if setup.quiescence && !setup.lossy {
-        all.extend([invariants::all_pass_on(), invariants::all_clean()]);
-    }
-    if simulated || setup.recovery {
-        all.push(invariants::recovers());
-    }
+    let setup = Setup::new(request);
+    let quiescence = setup.quiescence && !setup.lossy;
     // A server that stays down never rejoins the chain.
     let all_restart = request.get("crashes") == 0 || request.get("restarts") > 0;
-    if all_restart && setup.rejoins {
-        all.push(invariants::whole_in_the_end());
-    }
-    all
+    applicable([
+        (true, invariants::update_propagation()),
+        (true, invariants::clean_is_everywhere()),
+        (true, invariants::durability()),
+        (true, counted::linearizability()),
+        (quiescence, invariants::all_pass_on()),
+        (quiescence, invariants::all_clean()),
+        (is_simulation(request) || setup.recovery, invariants::recovers()),
+        (all_restart && setup.rejoins, invariants::whole_in_the_end()),
+    ])
 }
 
 /// Returns the goals of each scenario.
@@ -211,7 +184,7 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Chain>> {
     let crashes = (nonzero("crashes") || simulated) && updates;
     let last = simulated || request.get("restarts") >= members && request.get("crashes") >= members;
     let joins = spares > 0 || nonzero("restarts") || simulated;
-    let reachable = [
+    applicable([
         (updates, counted::updated()),
         (updates && queries, counted::queried()),
         (apportioned, invariants::clean_read()),
@@ -221,8 +194,7 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Chain>> {
         (crashes && members > 2, invariants::middle_bridged()),
         (joins && updates && (members > 1 || spares > 0), invariants::joined()),
         (last && nonzero("crashes"), invariants::resumed()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }
 
 /// The number of ordinary clients in simulation. Each further client acts as the failure detector
@@ -231,7 +203,7 @@ const CLIENTS: u8 = 3;
 
 /// The simulation settings.
 fn simulation(params: &ScenarioRequest<'_>) -> SimulationConfig<Chain> {
-    let lossy = Setup::of(params).lossy;
+    let lossy = Setup::new(params).lossy;
     SimulationConfig::default()
         .lasts(60.s(), 60.s())
         .fault_kinds(FaultKinds { loss: lossy, partitions: lossy, ..FaultKinds::ALL })

@@ -1,9 +1,9 @@
 //! The scenarios for logical clocks.
 
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::catalog::{Equivalent, ScenarioRequest};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Clocks, Input, Kind, invariants};
@@ -112,7 +112,7 @@ const MAX_REQUESTS: u32 = 40;
 
 /// Builds a scenario for the kind of clock that its name starts with.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Clocks>, String> {
-    let kind = Setup::of(request).kind;
+    let kind = Setup::new(request).kind;
     if kind == Kind::Hybrid && request.get("ahead") < request.get("apart") {
         return Err(format!(
             "a clock without a guard gets as far ahead as physical clocks are apart, which may be \
@@ -135,12 +135,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Clocks>, String> {
     let increment = u32::from(request.count("increment"));
     let clocks = Clocks { kind, ahead, increment, bug };
     let mut scenario = Scenario::new("clocks", clocks, nodes)
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("restarts"),
-            duplicates: request.count("duplicates"),
-            ..Faults::NONE
-        })
+        .faults(request.faults())
         .simulation(simulation(kind, nodes));
     if matches!(kind, Kind::Hybrid | Kind::Guarded) {
         scenario = scenario.clocks(splitbrain::settings::Clocks {
@@ -153,10 +148,10 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Clocks>, String> {
     if kind == Kind::Broadcast {
         scenario = scenario.may_crash([]).lost_only_when_down().shrinks_to(2);
     }
-    let scenario = scripts(request, kind).into_iter().fold(scenario, Scenario::client);
-    let scenario =
-        invariants::for_kind(kind, nodes).into_iter().fold(scenario, Scenario::invariant);
-    Ok(goals(request, kind).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario
+        .with_clients(scripts(request, kind))
+        .with_invariants(invariants::for_kind(kind, nodes))
+        .with_goals(goals(request, kind)))
 }
 
 /// Returns the client scripts. Each process sends to the others in turn, starting with the next
@@ -192,7 +187,7 @@ fn goals(request: &ScenarioRequest<'_>, kind: Kind) -> Vec<Goal<Clocks>> {
     let many_senders = simulated || request.get("sends") > 0 && request.get("senders") > 1;
     let exceeds_guard = request.get("apart") > request.get("ahead")
         && (simulated || request.get("ticks") > request.get("ahead"));
-    let goals = match kind {
+    applicable(match kind {
         Kind::Lamport => vec![
             (true, invariants::received()),
             (nonzero("works") || many_senders, invariants::advanced_by_message()),
@@ -213,8 +208,7 @@ fn goals(request: &ScenarioRequest<'_>, kind: Kind) -> Vec<Goal<Clocks>> {
             (true, invariants::delivered()),
             (many_senders && request.get("nodes") > 2, invariants::delivered_after_wait()),
         ],
-    };
-    goals.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    })
 }
 
 /// Simulation settings. Clocks tolerate every fault and have no liveness property. Broadcast needs

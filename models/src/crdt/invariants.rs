@@ -183,14 +183,14 @@ pub(super) fn eventually_converges(replicas: u8) -> Invariant<Replication> {
             name,
             description,
             RecoveryConfig::default(),
-            |_, nodes| check_in_sync(nodes),
+            check_in_sync,
         ),
-        _ => Invariant::converges(name, description, 10.s(), |_, nodes| check_in_sync(nodes)),
+        _ => Invariant::converges(name, description, 10.s(), check_in_sync),
     }
 }
 
 /// Checks that all live replicas have seen the same updates and are equal.
-fn check_in_sync(nodes: &Nodes<Replication>) -> InvariantResult {
+fn check_in_sync(_: &Replication, nodes: &Nodes<Replication>) -> InvariantResult {
     let mut live = nodes.iter().enumerate().filter(|(_, node)| node.up);
     let Some((one, first)) = live.next() else { return Ok(()) };
     let first = &first.state.copy;

@@ -81,7 +81,7 @@ mod bug_effects;
 mod bugs;
 mod invariants;
 mod lists;
-mod scenarios;
+pub(crate) mod scenarios;
 mod state;
 
 use std::fmt;

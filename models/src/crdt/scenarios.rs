@@ -1,10 +1,9 @@
 //! The scenarios in which replicated types are checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, Links, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Exchange, Memory, Replication, Timer, invariants, lists};
@@ -112,12 +111,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String>
         .shrinks_to(2)
         // Merging tolerates any loss, duplication and reordering.
         .links(Links::Set)
-        .timer("gossip", |Timer::Gossip| true, TimerBound::Times(request.count("gossips")))
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("crashes"),
-            ..Faults::NONE
-        })
+        .timer("gossip", |Timer::Gossip| true, request.times("gossips"))
+        .faults(request.faults())
         .may_crash([NodeId(0)])
         .invariant(invariants::explained())
         .invariant(invariants::converged())
@@ -127,7 +122,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String>
     for client in 0..replicas {
         let updates = 0..request.get("updates") as u32;
         let change = |k| {
-            if Setup::of(request).backwards {
+            if Setup::new(request).backwards {
                 typed_backwards(client, k)
             } else {
                 change(protocol.kind, client, k)
@@ -136,23 +131,20 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String>
         let script = updates.map(|k| (To::Node(NodeId(client)), change(k)));
         scenario = scenario.client(script);
     }
-    if protocol.kind == Kind::Sequence {
-        scenario = scenario.invariant(lists::strong_list());
-    }
-    if protocol.memory == Memory::Disk {
-        scenario = scenario.invariant(invariants::remembers());
-    }
-    if is_simulation(request) || Setup::of(request).any_may_crash {
+    scenario = scenario
+        .invariant_if(protocol.kind == Kind::Sequence, lists::strong_list())
+        .invariant_if(protocol.memory == Memory::Disk, invariants::remembers());
+    if is_simulation(request) || Setup::new(request).any_may_crash {
         scenario.may_crash = None;
     }
     if is_simulation(request) {
         scenario = scenario.simulation(simulation(replicas));
     }
-    Ok(goals(request, &protocol).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario.with_goals(goals(request, &protocol)))
 }
 
 fn protocol(request: &ScenarioRequest<'_>) -> Result<Replication, String> {
-    let kind = Setup::of(request).kind;
+    let kind = Setup::new(request).kind;
     let exchange = if request.get("deltas") == 1 { Exchange::Deltas } else { Exchange::States };
     let memory = if request.get("disk") == 1 { Memory::Disk } else { Memory::Nothing };
     if exchange == Exchange::Deltas && memory == Memory::Nothing {
@@ -166,9 +158,12 @@ fn protocol(request: &ScenarioRequest<'_>) -> Result<Replication, String> {
 }
 
 /// Returns a client's k-th update. It alternates between two operations if the type has two.
-fn change(kind: Kind, client: u8, k: u32) -> Change {
-    let first = k.is_multiple_of(2);
-    let value = 1 + client + 4 * (k as u8);
+pub(crate) fn change(kind: Kind, client: u8, k: u32) -> Change {
+    operation(kind, k.is_multiple_of(2), client, 1 + client + 4 * (k as u8))
+}
+
+/// Returns the first or second operation of a type, with `value` if it takes one.
+pub(crate) fn operation(kind: Kind, first: bool, client: u8, value: u8) -> Change {
     match kind {
         Kind::GCounter => Change::Increment,
         Kind::PnCounter if first => Change::Decrement,
@@ -212,14 +207,13 @@ fn goals(request: &ScenarioRequest<'_>, protocol: &Replication) -> Vec<Goal<Repl
     let volatile = protocol.memory == Memory::Nothing;
     let crashes = is_simulation(request) || request.get("crashes") > 0;
     let adds_win = matches!(protocol.kind, Kind::OrSet | Kind::Flag) && request.get("updates") > 1;
-    let reachable = [
+    applicable([
         (true, invariants::merged_concurrent()),
         (true, invariants::equal_after_concurrent_updates()),
         (request.get("replicas") > 2, invariants::relayed()),
         (deltas, invariants::acknowledged()),
         (adds_win, invariants::add_wins()),
-        (Setup::of(request).backwards && request.get("updates") > 1, invariants::interleaved()),
+        (Setup::new(request).backwards && request.get("updates") > 1, invariants::interleaved()),
         (volatile && crashes && request.get("updates") > 1, invariants::restarted_with_new_id()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }

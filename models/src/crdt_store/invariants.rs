@@ -167,14 +167,14 @@ pub(super) fn heals(replicas: u8) -> Invariant<Replica> {
             name,
             description,
             RecoveryConfig::default(),
-            |_, nodes| check_in_sync(nodes),
+            check_in_sync,
         ),
-        _ => Invariant::converges(name, description, 10.s(), |_, nodes| check_in_sync(nodes)),
+        _ => Invariant::converges(name, description, 10.s(), check_in_sync),
     }
 }
 
 /// Checks that all live replicas have seen the same updates.
-fn check_in_sync(nodes: &Nodes<Replica>) -> InvariantResult {
+fn check_in_sync(_: &Replica, nodes: &Nodes<Replica>) -> InvariantResult {
     let mut live = nodes.iter().enumerate().filter(|(_, node)| node.up);
     let Some((one, first)) = live.next() else { return Ok(()) };
     live.try_for_each(|(other, second)| {

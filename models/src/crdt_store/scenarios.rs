@@ -1,14 +1,14 @@
 //! The scenarios in which stores are checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, Links, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Gossip, Key, Replica, Timer, Update, invariants};
-use crate::parts::crdt::{Change, Kind};
+use crate::crdt::scenarios::{change, operation};
+use crate::parts::crdt::Kind;
 
 model! {
     /// A gossiping store of replicated types in the catalog.
@@ -106,22 +106,20 @@ const KINDS: [Kind; 8] = [
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replica>, String> {
     let protocol = protocol(request);
     let replicas = request.get("replicas") as u8;
-    let crashes = request.count("crashes");
-    let times = TimerBound::Times(request.count("gossips"));
     let mut scenario = Scenario::new(request.scenario, protocol.clone(), usize::from(replicas))
         .shrinks_to(2)
         // Merging tolerates any loss, duplication and reordering.
         .links(Links::Set)
-        .timer("anti-entropy", |Timer::AntiEntropy| true, times)
-        .faults(Faults { crashes, restarts: crashes, ..Faults::NONE });
+        .timer("anti-entropy", |Timer::AntiEntropy| true, request.times("gossips"))
+        .faults(request.faults());
     let invariants = invariants::for_replicas(replicas, protocol.durable);
-    scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
+    scenario = scenario.with_invariants(invariants);
     for client in 0..replicas {
         let updates = 0..request.get("updates") as u32;
         let script = updates.map(|k| (To::Node(NodeId(client)), update(&protocol, client, k)));
         scenario = scenario.client(script);
     }
-    let setup = Setup::of(request);
+    let setup = Setup::new(request);
     if setup.busy {
         scenario = scenario.simulation(busy_simulation(replicas, request.get("keys") as u32));
     } else if is_simulation(request) {
@@ -129,11 +127,11 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replica>, String> {
     } else if !setup.any_may_crash {
         scenario = scenario.may_crash([NodeId(0)]);
     }
-    Ok(goals(request, &protocol).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario.with_goals(goals(request, &protocol)))
 }
 
 fn protocol(request: &ScenarioRequest<'_>) -> Replica {
-    let gossip = Setup::of(request).gossip;
+    let gossip = Setup::new(request).gossip;
     let first = request.get("first") as usize;
     let keys = request.get("keys") as usize;
     Replica {
@@ -149,28 +147,8 @@ fn protocol(request: &ScenarioRequest<'_>) -> Replica {
 /// operations if a key's type has two.
 fn update(protocol: &Replica, client: u8, k: u32) -> Update {
     let keys = protocol.kinds.len() as u32;
-    let (key, round) = (k % keys, k / keys);
-    change(protocol, key as usize, round.is_multiple_of(2), client, 1 + client + 4 * round as u8)
-}
-
-/// Returns the first or second operation of a key's type, with `value` if it takes one.
-fn change(protocol: &Replica, key: usize, first: bool, client: u8, value: u8) -> Update {
-    let change = match protocol.kinds[key] {
-        Kind::GCounter => Change::Increment,
-        Kind::PnCounter if first => Change::Decrement,
-        Kind::PnCounter => Change::Increment,
-        Kind::LwwRegister | Kind::MvRegister => Change::Write(value),
-        Kind::Flag if first => Change::Enable,
-        Kind::Flag => Change::Disable,
-        Kind::OrSet if first => Change::Add(1),
-        Kind::OrSet => Change::Remove(1),
-        Kind::LwwMap if first => Change::Put(1, value),
-        Kind::LwwMap => Change::Delete(1),
-        // The first client inserts at the front, and the others after the first character.
-        Kind::Sequence if first => Change::Insert(client.min(1), char::from(b'a' + value - 1)),
-        Kind::Sequence => Change::Erase(0),
-    };
-    Update(Key(key as u8), change)
+    let key = (k % keys) as usize;
+    Update(Key(key as u8), change(protocol.kinds[key], client, k / keys))
 }
 
 /// Simulation settings: every fault except disk loss and clock faults. Clients use any replica that
@@ -193,9 +171,10 @@ fn client_request(protocol: &Replica, client: ClientId, k: u32) -> Option<(To, U
 fn busy_simulation(replicas: u8, keys: u32) -> SimulationConfig<Replica> {
     simulation(replicas).operations(replicas, &["first", "second"], keys, |store, op| {
         let (client, number) = (op.client.0, op.number as u8);
-        let (key, first) = (op.key as usize, op.operation == "first");
-        let update = || change(store, key, first, client, 1 + client + 5 * number);
-        (number < 10).then(|| (To::Any, update()))
+        let first = op.operation == "first";
+        let kind = store.kinds[op.key as usize];
+        let change = || operation(kind, first, client, 1 + client + 5 * number);
+        (number < 10).then(|| (To::Any, Update(Key(op.key as u8), change())))
     })
 }
 
@@ -210,14 +189,13 @@ fn goals(request: &ScenarioRequest<'_>, protocol: &Replica) -> Vec<Goal<Replica>
     let set = protocol.kinds.iter().position(|kind| *kind == Kind::OrSet);
     let updated_twice = |index| request.get("updates") as usize > protocol.kinds.len() + index;
     // With random requests, few runs remove everything.
-    let randomized = Setup::of(request).busy;
+    let randomized = Setup::new(request).busy;
     let removes = !randomized && set.is_some_and(|index| simulated || updated_twice(index));
-    let reachable = [
+    applicable([
         (removes, invariants::removed()),
         (simulated || request.get("updates") >= request.get("keys"), invariants::in_step()),
         (request.get("replicas") > 2, invariants::relayed()),
         (gaps, invariants::gap()),
         (!protocol.durable && crashes && several, invariants::reborn()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }

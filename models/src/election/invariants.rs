@@ -36,7 +36,7 @@ pub(super) fn leaders_agree() -> Invariant<Election> {
             let mut known: Option<(NodeId, KnownLeader)> = None;
             for (index, node) in nodes.iter().enumerate() {
                 let Some((me, status)) = live_status(index, node) else { continue };
-                let Some(belief) = KnownLeader::of(me, node, status) else { continue };
+                let Some(belief) = KnownLeader::new(me, node, status) else { continue };
                 if belief.is_down(nodes) {
                     continue;
                 }
@@ -65,7 +65,7 @@ enum KnownLeader {
 }
 
 impl KnownLeader {
-    fn of(me: NodeId, node: &Node<Election>, status: Standing) -> Option<KnownLeader> {
+    fn new(me: NodeId, node: &Node<Election>, status: Standing) -> Option<KnownLeader> {
         let anonymous = matches!(node.state, State::Randomized(_));
         match status {
             Standing::Outside | Standing::Open => None,
@@ -148,7 +148,7 @@ pub(super) fn eventual_leader() -> Invariant<Election> {
             let mut known: Option<KnownLeader> = None;
             let live = nodes.iter().enumerate().filter_map(|(index, node)| {
                 let (me, status) = live_status(index, node)?;
-                Some((me, KnownLeader::of(me, node, status)))
+                Some((me, KnownLeader::new(me, node, status)))
             });
             for (me, belief) in live {
                 match belief {
@@ -278,7 +278,7 @@ pub(super) fn ids_tie() -> Goal<Election> {
 fn agree_on_leader(nodes: &Nodes<Election>, prefix: &Nodes<Election>) -> bool {
     let mut beliefs = prefix.iter().enumerate().map(|(index, node)| {
         let me = NodeId::at(index);
-        KnownLeader::of(me, node, node.state.standing(me))
+        KnownLeader::new(me, node, node.state.standing(me))
     });
     let Some(Some(first)) = beliefs.next() else { return false };
     !first.is_down(nodes) && beliefs.all(|belief| belief == Some(first))

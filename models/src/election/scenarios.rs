@@ -1,9 +1,8 @@
 //! The scenarios in which elections are checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Goal, Links, Node, NodeId, Scenario, To, Units};
 
@@ -133,10 +132,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
         .simulation(simulation(algorithm))
         .invariant(invariants::one_leader())
         .invariant(invariants::leaders_agree())
-        .invariant(invariants::leader_known());
-    for script in scripts(request, algorithm) {
-        scenario = scenario.client(script);
-    }
+        .invariant(invariants::leader_known())
+        .with_clients(scripts(request, algorithm));
     scenario = match algorithm {
         Algorithm::Bully => bully(scenario, request).invariant(invariants::eventual_leader()),
         Algorithm::Ring | Algorithm::RingInOrder { .. } => {
@@ -144,12 +141,12 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
         }
         Algorithm::Randomized { .. } => randomized(scenario, request)?,
     };
-    Ok(goals(request, algorithm).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario.with_goals(goals(request, algorithm)))
 }
 
-/// Returns the algorithm that a scenario's name selects.
+/// Returns the algorithm of the requested scenario.
 fn algorithm(request: &ScenarioRequest<'_>) -> Result<Algorithm, String> {
-    match Setup::of(request).family {
+    match Setup::new(request).family {
         Family::Bully => Ok(Algorithm::Bully),
         Family::Ring => ring(request),
         Family::Randomized => Ok(Algorithm::Randomized { ids: request.get("ids") as u8 }),
@@ -194,25 +191,18 @@ fn crashable(request: &ScenarioRequest<'_>) -> Vec<NodeId> {
 /// Returns the fault budget. Only the bully algorithm needs messages to crashed nodes to be
 /// dropped.
 fn faults(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Faults {
-    let crashes = request.count("crashes");
-    let drops = match algorithm {
-        Algorithm::Bully if crashes > 0 || is_simulation(request) => Faults::ANY,
-        Algorithm::Bully
-        | Algorithm::Ring
-        | Algorithm::RingInOrder { .. }
-        | Algorithm::Randomized { .. } => 0,
-    };
-    Faults { crashes, restarts: request.count("restarts"), drops, ..Faults::NONE }
+    let crashes = request.get("crashes") > 0 || is_simulation(request);
+    let drops = if algorithm == Algorithm::Bully && crashes { Faults::ANY } else { 0 };
+    Faults { drops, ..request.faults() }
 }
 
 /// Adds the bully algorithm's assumptions about the network.
 fn bully(scenario: Scenario<Election>, request: &ScenarioRequest<'_>) -> Scenario<Election> {
-    let scenario =
-        scenario.links(Links::Fifo).may_crash(crashable(request)).lost_only_when_down().timer(
-            "retries",
-            |timer| *timer == Timer::Coordinator,
-            TimerBound::Times(request.count("retries")),
-        );
+    let scenario = scenario
+        .links(Links::Fifo)
+        .may_crash(crashable(request))
+        .lost_only_when_down()
+        .timer("retries", |timer| *timer == Timer::Coordinator, request.times("retries"));
     if request.get("synchrony") == 0 {
         return scenario;
     }
@@ -230,8 +220,7 @@ fn bully(scenario: Scenario<Election>, request: &ScenarioRequest<'_>) -> Scenari
     )
 }
 
-/// Adds FIFO links and a bound on rounds. Each bound has its own function, because a constraint
-/// cannot capture a value. Simulations need no bound.
+/// Adds FIFO links and a bound on rounds. Simulations need no bound.
 fn randomized(
     scenario: Scenario<Election>,
     request: &ScenarioRequest<'_>,
@@ -276,12 +265,8 @@ fn scripts(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Vec<Vec<(To, 
     };
     let callers = (0..request.get("callers") as u8).map(NodeId);
     let mut scripts: Vec<_> = callers.map(|caller| times("calls", caller, Input::Elect)).collect();
-    let detects = match algorithm {
-        Algorithm::Bully | Algorithm::Ring | Algorithm::RingInOrder { .. } => {
-            simulated || request.get("crashes") > 0
-        }
-        Algorithm::Randomized { .. } => false,
-    };
+    let is_anonymous = matches!(algorithm, Algorithm::Randomized { .. });
+    let detects = !is_anonymous && (simulated || request.get("crashes") > 0);
     let nodes = (0..request.get("nodes") as u8).map(NodeId).filter(|_| detects);
     for observer in nodes {
         for suspect in crashable(request).into_iter().filter(|suspect| *suspect != observer) {
@@ -300,10 +285,7 @@ fn scripts(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Vec<Vec<(To, 
 ///
 /// No algorithm tolerates duplicates.
 fn simulation(algorithm: Algorithm) -> SimulationConfig<Election> {
-    let crashes = match algorithm {
-        Algorithm::Bully | Algorithm::Ring | Algorithm::RingInOrder { .. } => true,
-        Algorithm::Randomized { .. } => false,
-    };
+    let crashes = !matches!(algorithm, Algorithm::Randomized { .. });
     SimulationConfig::default()
         .lasts(60.s(), 60.s())
         .fault_kinds(FaultKinds { pauses: true, crashes, ..FaultKinds::NONE })
@@ -330,10 +312,9 @@ fn goals(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Vec<Goal<Electi
             (request.get("rounds") > 1 || simulated, invariants::ids_tie()),
         ],
     };
-    let reachable = reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal));
     // If only some nodes call, their ids may all be discarded by the next node.
     let all_call = request.get("callers") == request.get("nodes");
     let ids_meet = matches!(algorithm, Algorithm::RingInOrder { .. }) && all_call;
     let discarded = ids_meet.then(invariants::id_discarded);
-    [invariants::elected()].into_iter().chain(reachable).chain(discarded).collect()
+    [invariants::elected()].into_iter().chain(applicable(reachable)).chain(discarded).collect()
 }

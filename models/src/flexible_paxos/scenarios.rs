@@ -1,7 +1,7 @@
 //! The scenarios for Flexible Paxos, with their quorums and goals.
 
+use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::catalog::{ScenarioRequest, digits};
 use splitbrain::play::Highlights;
 use splitbrain::{Goal, NodeId, Scenario, Step};
 
@@ -120,14 +120,11 @@ type Counter = MultiPaxos<Total>;
 
 /// Builds the requested scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
-    let mut scenario = base_scenario(request, phases(request)?)?;
-    if let Some((name, steps)) = Setup::of(request).prefix.map(prefix) {
-        scenario = scenario.after(name, steps);
-    }
-    if Setup::of(request).recovery {
-        scenario = scenario.invariant(invariants::eventually_executed());
-    }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    Ok(base_scenario(request, phases(request)?)?
+        .with_prefix(Setup::new(request).prefix.map(prefix))
+        .invariant_if(Setup::new(request).recovery, invariants::eventually_executed())
+        .with_goals([leads(), answered(), chosen_by_few()])
+        .with_goals(Setup::new(request).goals.iter().map(|goal| goal())))
 }
 
 /// Returns the steps that precede a scenario, with their description: n0's command is chosen, and a
@@ -189,7 +186,7 @@ fn phases(request: &ScenarioRequest<'_>) -> Result<Phases, String> {
                 }
             }
             _ => {
-                let weights = digits::decode(request.get("weights"));
+                let weights = request.list("weights");
                 let weights = weights.into_iter().map(u32::from).collect();
                 Ok(QuorumSystem::Weights { weights, least: u32::from(least(phase)) })
             }
@@ -197,11 +194,4 @@ fn phases(request: &ScenarioRequest<'_>) -> Result<Phases, String> {
     };
     Phases::checked(system("prepare")?, system("accept")?)
         .map_err(|error| format!("{error}: change `prepare` or `accept`"))
-}
-
-/// Returns the goals of each scenario.
-fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
-    let mut goals = vec![leads(), answered(), chosen_by_few()];
-    goals.extend(Setup::of(request).goals.iter().map(|goal| goal()));
-    goals
 }

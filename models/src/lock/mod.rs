@@ -47,7 +47,7 @@
 
 mod bugs;
 mod invariants;
-mod scenarios;
+pub(crate) mod scenarios;
 mod state;
 pub(crate) mod store;
 pub(crate) mod store_invariants;

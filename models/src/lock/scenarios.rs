@@ -1,11 +1,11 @@
 //! The scenarios: clusters, workloads, faults and bounds under which the lock is checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
-use splitbrain::settings::{Clocks, TimerBound};
+use splitbrain::settings::Clocks;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, Invariant, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::state::Event;
@@ -113,24 +113,19 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
     let mut scenario = Scenario::new("lock", Lock { lease, skew, bug }, nodes)
         .names(&names(usize::from(clients)))
         .clocks(clocks(request, nodes))
-        .faults(faults(request))
-        .timer(
-            "retries",
-            |timer| *timer == Timer::Retry,
-            TimerBound::Times(request.count("retries")),
-        )
+        .faults(request.faults())
+        .timer("retries", |timer| *timer == Timer::Retry, request.times("retries"))
         .simulation(simulation(clients));
     for client in 1..=clients {
         let to = To::Node(NodeId(client));
-        scenario = scenario.client(workload(request).into_iter().map(|input| (to, input)));
+        scenario = scenario.client(workload(request, true).into_iter().map(|input| (to, input)));
     }
-    scenario = match Setup::of(request).may_crash {
+    scenario = match Setup::new(request).may_crash {
         MayCrash::Service => scenario.may_crash([SERVICE]),
         MayCrash::Clients => scenario.may_crash((1..=clients).map(NodeId)),
         MayCrash::Any => scenario,
     };
-    let scenario = invariants_of(request).into_iter().fold(scenario, Scenario::invariant);
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario.with_invariants(invariants_of(request)).with_goals(goals(request)))
 }
 
 /// Returns the nodes' names: the service, the clients, the store.
@@ -151,21 +146,12 @@ fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
     }
 }
 
-fn faults(request: &ScenarioRequest<'_>) -> Faults {
-    Faults {
-        crashes: request.count("crashes"),
-        restarts: request.count("restarts"),
-        duplicates: request.count("duplicates"),
-        ..Faults::NONE
-    }
-}
-
-/// Returns one client's inputs, in order.
-fn workload(request: &ScenarioRequest<'_>) -> Vec<Input> {
+/// Returns one client's inputs, in order. It skips the renewals unless it `renews`.
+pub(crate) fn workload(request: &ScenarioRequest<'_>, renews: bool) -> Vec<Input> {
     let times = |parameter: &str, input| vec![input; usize::from(request.count(parameter))];
     let round = [
         vec![Input::Acquire],
-        times("renews", Input::Renew),
+        if renews { times("renews", Input::Renew) } else { Vec::new() },
         times("reads", Input::Read),
         times("writes", Input::Write),
         times("reads", Input::Read),
@@ -186,7 +172,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Lock>> {
     // A service that stays down serves nobody.
     if request.get("crashes") == 0
         || request.get("restarts") > 0
-        || Setup::of(request).may_crash == MayCrash::Clients
+        || Setup::new(request).may_crash == MayCrash::Clients
     {
         all.push(invariants::eventually_served());
     }
@@ -204,8 +190,8 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Lock>> {
     let expires = is_simulation(request) || request.get("ticks") >= request.get("lease");
     let passed_on = contested && (expires || nonzero("releases"));
     let duplicated = nonzero("duplicates") && request.get("writes") > 1;
-    let crashes = |nodes| Setup::of(request).may_crash == nodes && nonzero("crashes");
-    let reachable = [
+    let crashes = |nodes| Setup::new(request).may_crash == nodes && nonzero("crashes");
+    applicable([
         (true, store_invariants::acquired()),
         (contested && expires, invariants::lease_expired()),
         (passed_on, invariants::waiter_served()),
@@ -214,8 +200,7 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Lock>> {
         (nonzero("reads") && nonzero("writes") && passed_on, store_invariants::handed_over()),
         (crashes(MayCrash::Clients) && contested && expires, invariants::passed_on_after_crash()),
         (crashes(MayCrash::Service) && nonzero("restarts"), invariants::lease_survives_restart()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }
 
 /// The simulation settings. A tick is a quarter of a second, so a lease lasts two seconds.

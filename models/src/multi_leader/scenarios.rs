@@ -2,9 +2,8 @@
 
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, Invariant, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Input, MultiLeader, Resolution, Timer, invariants};
@@ -96,33 +95,22 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<MultiLeader>, String>
             "simulations have {SIMULATED_NODES} leaders: set `leaders` to {SIMULATED_NODES}"
         ));
     }
-    let resolution = Setup::of(request).resolution;
+    let resolution = Setup::new(request).resolution;
     let bug = request.bug.and_then(Bug::named);
     let keys = request.get("keys") as u8;
     let leaders = usize::from(request.count("leaders"));
-    let mut scenario =
-        Scenario::new("multi_leader", MultiLeader { resolution, keys, bug }, leaders)
-            .timer(
-                "exchanges",
-                |timer| *timer == Timer::Exchange,
-                TimerBound::Times(request.count("exchanges")),
-            )
-            .faults(Faults {
-                crashes: request.count("crashes"),
-                restarts: request.count("restarts"),
-                ..Faults::NONE
-            })
-            .simulation(
-                SimulationConfig::default()
-                    .lasts(20.s(), 20.s())
-                    .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-                    .clients(SIMULATED_NODES as u8, client_request),
-            );
-    for script in scripts(request) {
-        scenario = scenario.client(script);
-    }
-    let scenario = invariants_of(request).into_iter().fold(scenario, Scenario::invariant);
-    Ok(goals(request, resolution).into_iter().fold(scenario, Scenario::goal))
+    Ok(Scenario::new("multi_leader", MultiLeader { resolution, keys, bug }, leaders)
+        .timer("exchanges", |timer| *timer == Timer::Exchange, request.times("exchanges"))
+        .faults(request.faults())
+        .simulation(
+            SimulationConfig::default()
+                .lasts(20.s(), 20.s())
+                .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+                .clients(SIMULATED_NODES as u8, client_request),
+        )
+        .with_clients(scripts(request))
+        .with_invariants(invariants_of(request))
+        .with_goals(goals(request, resolution)))
 }
 
 /// Returns the client scripts. Each user opens and saves one key after another, and each leader's
@@ -164,7 +152,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<MultiLeader>> {
         invariants::no_silent_loss(),
         invariants::causal_order(usize::from(request.count("leaders"))),
     ];
-    if is_simulation(request) || Setup::of(request).converges {
+    if is_simulation(request) || Setup::new(request).converges {
         all.push(invariants::converges());
     }
     all

@@ -1,11 +1,10 @@
 //! The scenarios in which Multi-Paxos is checked.
 
+use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::catalog::{ScenarioRequest, digits};
 use splitbrain::play::Highlights;
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::invariants::{
@@ -130,15 +129,11 @@ type Counter = MultiPaxos<Total>;
 /// Builds the requested scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = request.get("nodes");
-    let mut scenario =
-        base_scenario(request, Phases::majority(nodes as u8))?.shrinks_to(nodes.min(3) as usize);
-    if let Some((name, steps)) = Setup::of(request).prefix.map(prefix) {
-        scenario = scenario.after(name, steps);
-    }
-    if Setup::of(request).recovery {
-        scenario = scenario.invariant(invariants::eventually_executed());
-    }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    Ok(base_scenario(request, Phases::majority(nodes as u8))?
+        .shrinks_to(nodes.min(3) as usize)
+        .with_prefix(Setup::new(request).prefix.map(prefix))
+        .invariant_if(Setup::new(request).recovery, invariants::eventually_executed())
+        .with_goals(goals(request)))
 }
 
 /// Builds a scenario with these quorums, without its goals.
@@ -150,28 +145,16 @@ pub(crate) fn base_scenario(
     let bug = request.bug.and_then(Bug::named);
     let protocol = MultiPaxos { machine: Total(0), phases, bug };
     let invariants = invariants::all(&protocol);
-    let mut scenario = Scenario::new(request.scenario, protocol, usize::from(nodes))
-        .timer("elections", |timer| *timer == Timer::Election, elections(request, nodes)?)
-        .timer(
-            "heartbeats",
-            |timer| *timer == Timer::Heartbeat,
-            TimerBound::Times(request.count("heartbeats")),
-        )
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("crashes"),
-            drops: request.count("drops"),
-            duplicates: request.count("duplicates"),
-            ..Faults::NONE
-        })
-        .simulation(simulation());
-    if request.get("set-links") == 1 {
-        scenario = scenario.links(Links::Set);
-    }
-    for script in scripts(request, nodes)? {
-        scenario = scenario.client(script);
-    }
-    Ok(invariants.into_iter().fold(scenario, Scenario::invariant))
+    let turns = nodes_named(request, "turns", 0..nodes, LARGER_CLUSTER_HINT)?;
+    let elections = request.times_or_turns("elections", turns);
+    Ok(Scenario::new(request.scenario, protocol, usize::from(nodes))
+        .timer("elections", |timer| *timer == Timer::Election, elections)
+        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, request.times("heartbeats"))
+        .faults(request.faults())
+        .simulation(simulation())
+        .links(if request.get("set-links") == 1 { Links::Set } else { Links::Unordered })
+        .with_clients(scripts(request, nodes)?)
+        .with_invariants(invariants))
 }
 
 /// Returns the steps that precede a scenario, with their description.
@@ -267,17 +250,6 @@ fn first_request(client: u8) -> Request<Add> {
 /// The advice in the error for a digit that names no node.
 const LARGER_CLUSTER_HINT: &str = "take a larger cluster";
 
-/// Returns how election timers fire: in the order of `turns` if set, otherwise a bounded number of
-/// times at any server.
-fn elections(request: &ScenarioRequest<'_>, nodes: u8) -> Result<TimerBound, String> {
-    let turns = nodes_named(request, "turns", 0..nodes, LARGER_CLUSTER_HINT)?;
-    Ok(if turns.is_empty() {
-        TimerBound::Times(request.count("elections"))
-    } else {
-        TimerBound::Turns(turns)
-    })
-}
-
 /// One client's script: its requests and their destinations.
 type Script = Vec<(To, Request<Add>)>;
 
@@ -298,19 +270,18 @@ fn scripts(request: &ScenarioRequest<'_>, nodes: u8) -> Result<Vec<Script>, Stri
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
     // Only n0 leads, and only n1 receives commands.
-    if Setup::of(request).forwards && only_forwarded(request) {
+    if Setup::new(request).forwards && only_forwarded(request) {
         return vec![leads(), forwarded_answered()];
     }
     let mut goals = vec![leads()];
-    goals.extend(Setup::of(request).goals.iter().map(|goal| goal()));
+    goals.extend(Setup::new(request).goals.iter().map(|goal| goal()));
     goals
 }
 
 /// Returns whether every command must be forwarded by n1.
 fn only_forwarded(request: &ScenarioRequest<'_>) -> bool {
-    let list = |parameter| digits::decode(request.get(parameter));
     let one_attempt = request.get("commands") == 1 && request.get("retries") == 0;
-    one_attempt && list("turns") == [1] && list("at") == [2]
+    one_attempt && request.list("turns") == [1] && request.list("at") == [2]
 }
 
 /// Simulation settings: three clients that add, retrying until answered, under every fault except

@@ -3,7 +3,8 @@
 //!
 //! Each update returns the total, so a lost, duplicated or reordered update shows in the responses.
 
-use splitbrain::{ClientId, Goal, Invariant, InvariantResult, Observed, Protocol, data};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::{ClientId, Goal, Invariant, InvariantResult, Observed, Protocol, To, data};
 
 use super::machine::{Add, Replies, Serial, Total};
 
@@ -79,4 +80,17 @@ pub fn enter(replies: &mut Replies<Total>, seen: Seen) -> InvariantResult {
         Seen::Updated(Request { client, serial }, total)
         | Seen::Queried(Request { client, serial }, total) => replies.answer(client, serial, total),
     }
+}
+
+/// Returns a client script for each of the requested `updates`, and one with all `queries`.
+pub(crate) fn scripts<I>(
+    request: &ScenarioRequest<'_>,
+    update: fn(Request) -> I,
+    query: fn(Request) -> I,
+) -> Vec<Vec<(To, I)>> {
+    let id = |client, serial| Request { client: ClientId(client), serial: Serial(serial) };
+    let writers = request.get("updates") as u8;
+    let updates = (0..writers).map(|client| vec![(To::Any, update(id(client, 0)))]);
+    let queries = (0..request.get("queries") as u32).map(|k| (To::Any, query(id(writers, k))));
+    updates.chain([queries.collect()]).collect()
 }

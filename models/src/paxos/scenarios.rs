@@ -1,11 +1,11 @@
 //! The scenarios: acceptors, proposers, quorums, retries and crashes under which Paxos is checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Event, Message, Paxos, Propose, Timer, Value, invariants};
@@ -107,16 +107,15 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
     let invariants = invariants::all(&phases);
     let protocol = Paxos { phases, nacks: request.get("nacks") == 1, bug };
     let links = if request.get("set-links") == 1 { Links::Set } else { Links::Unordered };
-    let crashes = request.count("crashes");
     let nodes = usize::from(acceptors + proposers);
     let mut scenario = Scenario::new(request.scenario, protocol, nodes)
         .names(&names(acceptors, proposers))
         .links(links)
         .timer("retries", |timer| *timer == Timer::Retry, retries(request)?)
-        .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
+        .faults(request.faults())
         .simulation(simulation(proposers));
     // Acceptors are symmetric, and so are proposers, so it does not matter which one crashes.
-    scenario = match Setup::of(request).may_crash {
+    scenario = match Setup::new(request).may_crash {
         MayCrash::Any => scenario,
         MayCrash::Proposer => scenario.may_crash([NodeId(acceptors)]),
         MayCrash::Acceptor => scenario.may_crash([NodeId(0)]),
@@ -126,17 +125,16 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
         let values = (0..request.get("asks") as u8).map(|k| Value(1 + client + k * proposers));
         scenario = scenario.client(values.map(|value| (to, Propose(value))));
     }
-    if Setup::of(request).rivals {
+    if Setup::new(request).rivals {
         scenario = scenario.after(
             "p1 proposes v1 with the promises of a1 and a2, p2 v2 with those of a2 and a3",
             rivals(acceptors, proposers)?,
         );
     }
-    scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
-    if Setup::of(request).recovery {
-        scenario = scenario.invariant(invariants::eventually_learned());
-    }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario
+        .with_invariants(invariants)
+        .invariant_if(Setup::new(request).recovery, invariants::eventually_learned())
+        .with_goals(goals(request)))
 }
 
 /// Returns the requested quorums.
@@ -160,11 +158,7 @@ fn retries(request: &ScenarioRequest<'_>) -> Result<TimerBound, String> {
     let proposers = request.get("proposers") as u8;
     let range = acceptors..acceptors + proposers;
     let turns = nodes_named(request, "turns", range, "set `proposers` higher")?;
-    Ok(if turns.is_empty() {
-        TimerBound::Times(request.count("retries"))
-    } else {
-        TimerBound::Turns(turns)
-    })
+    Ok(request.times_or_turns("retries", turns))
 }
 
 /// Returns the steps after which the first two proposers have each proposed their own value.
@@ -205,15 +199,14 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Paxos>> {
     let retried = nonzero("retries") || nonzero("turns") || is_simulation;
     let contested = request.get("proposers") > 1 || request.get("asks") > 1;
     let crashes = nonzero("crashes");
-    let at_proposer = Setup::of(request).may_crash == MayCrash::Proposer;
-    let reachable = [
+    let at_proposer = Setup::new(request).may_crash == MayCrash::Proposer;
+    applicable([
         (true, invariants::learned()),
         (contested, invariants::adopted()),
         (contested && nonzero("nacks") && retried, invariants::retried_after_nack()),
         (crashes && !at_proposer || is_simulation, invariants::vote_survives_restart()),
         (crashes && at_proposer || is_simulation, invariants::ballot_survives_restart()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }
 
 /// Simulation settings: each client keeps submitting new values at its own proposer, and every

@@ -1,10 +1,10 @@
 //! The detector in the catalog: parameters, scenarios and known bugs by name.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::{Clocks, TimerBound};
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::settings::Clocks;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Detection, Input, TICK, Timer, WATCHER, invariants};
@@ -91,14 +91,9 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Detection>, String> {
     let mut scenario = Scenario::new("phi_accrual", Detection { settings, period, bug }, nodes)
         .shrinks_to(2)
         .clocks(Clocks { of: vec![WATCHER], until: request.get("ticks"), apart: 0, tick: TICK })
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("restarts"),
-            duplicates: request.count("duplicates"),
-            ..Faults::NONE
-        })
+        .faults(request.faults())
         .may_crash(watched)
-        .timer("beats", |timer| *timer == Timer::Beat, TimerBound::Times(request.count("beats")))
+        .timer("beats", |timer| *timer == Timer::Beat, request.times("beats"))
         .simulation(simulation())
         .invariant(invariants::finite())
         .invariant(invariants::rises_in_silence())
@@ -109,7 +104,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Detection>, String> {
     if set_backs > 0 {
         scenario = scenario.client(vec![(To::Node(WATCHER), Input::SetBack(2)); set_backs]);
     }
-    Ok(goals(request, &settings).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario.with_goals(goals(request, &settings)))
 }
 
 fn settings(request: &ScenarioRequest<'_>) -> Result<Settings, String> {
@@ -137,12 +132,11 @@ fn goals(request: &ScenarioRequest<'_>, settings: &Settings) -> Vec<Goal<Detecti
     let simulated = is_simulation(request);
     let long_enough = simulated || request.get("ticks") >= settings.detection();
     let set_back = request.get("ticks") >= settings.detection() + 2 * request.get("set-backs");
-    let reachable = [
+    applicable([
         (long_enough && (nonzero("crashes") || simulated), invariants::crash_suspected()),
         (long_enough && (nonzero("beats") || simulated), invariants::trusted_again()),
         (simulated || nonzero("set-backs") && set_back, invariants::suspected_though_set_back()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }
 
 /// The simulation settings. A tick is a tenth of a second.

@@ -1,10 +1,9 @@
 //! The scenarios: servers, workloads, faults and bounds under which they are checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
+use splitbrain::{Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Event, Input, Mode, PrimaryBackup, Request, Timer, invariants};
@@ -106,25 +105,23 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PrimaryBackup>, Strin
         PrimaryBackup { mode: mode(request), backups: request.get("backups") as u8, bug };
     let servers = 1 + protocol.backups + request.get("spares") as u8;
     let nodes = usize::from(servers) + 1;
-    let invariants = invariants_of(request, &protocol);
-    let scenario = Scenario::new("primary_backup", protocol, nodes)
+    let one_primary = invariants::one_primary(&protocol);
+    let waits_for_backup = protocol.mode != Mode::Asynchronous;
+    let recovery = is_simulation(request) || Setup::new(request).recovery;
+    Ok(Scenario::new("primary_backup", protocol, nodes)
         .names(&NAMES[..nodes])
-        .faults(faults(request))
+        .faults(request.faults())
         .may_crash((1..=servers).map(NodeId))
-        .timer(
-            "suspicions",
-            |timer| matches!(timer, Timer::Dead(_)),
-            TimerBound::Times(request.count("suspicions")),
-        )
-        .timer(
-            "repeats",
-            |timer| *timer == Timer::Repeat,
-            TimerBound::Times(request.count("repeats")),
-        )
-        .simulation((Setup::of(request).simulation)());
-    let scenario = scripts(request).into_iter().fold(scenario, Scenario::client);
-    let scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+        .timer("suspicions", |timer| matches!(timer, Timer::Dead(_)), request.times("suspicions"))
+        .timer("repeats", |timer| *timer == Timer::Repeat, request.times("repeats"))
+        .simulation((Setup::new(request).simulation)())
+        .with_clients(counted::scripts(request, Input::Update, Input::Query))
+        .invariant(one_primary)
+        .invariant(invariants::replica_agreement())
+        .invariant_if(waits_for_backup, invariants::durability())
+        .invariant_if(waits_for_backup, counted::linearizability())
+        .invariant_if(recovery, invariants::recovers())
+        .with_goals(goals(request)))
 }
 
 fn mode(request: &ScenarioRequest<'_>) -> Mode {
@@ -133,46 +130,6 @@ fn mode(request: &ScenarioRequest<'_>) -> Mode {
         1 => Mode::SemiSynchronous,
         _ => Mode::Asynchronous,
     }
-}
-
-fn faults(request: &ScenarioRequest<'_>) -> Faults {
-    Faults {
-        crashes: request.count("crashes"),
-        restarts: request.count("restarts"),
-        duplicates: request.count("duplicates"),
-        ..Faults::NONE
-    }
-}
-
-/// Returns the client scripts.
-fn scripts(request: &ScenarioRequest<'_>) -> Vec<Vec<(To, Input)>> {
-    let make_request =
-        |client, serial| Request { client: ClientId(client), serial: Serial(serial) };
-    let updates = request.get("updates") as u8;
-    let mut scripts: Vec<Vec<_>> = (0..updates)
-        .map(|client| vec![(To::Any, Input::Update(make_request(client, 0)))])
-        .collect();
-    let queries = request.get("queries") as u32;
-    scripts.push((0..queries).map(|k| (To::Any, Input::Query(make_request(updates, k)))).collect());
-    scripts
-}
-
-/// Returns the invariants that the mode guarantees.
-fn invariants_of(
-    request: &ScenarioRequest<'_>,
-    protocol: &PrimaryBackup,
-) -> Vec<Invariant<PrimaryBackup>> {
-    let mut all = vec![invariants::one_primary(protocol), invariants::replica_agreement()];
-    match mode(request) {
-        Mode::Synchronous | Mode::SemiSynchronous => {
-            all.extend([invariants::durability(), counted::linearizability()]);
-        }
-        Mode::Asynchronous => {}
-    }
-    if is_simulation(request) || Setup::of(request).recovery {
-        all.push(invariants::recovers());
-    }
-    all
 }
 
 /// Returns the goals of each scenario.
@@ -185,15 +142,14 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<PrimaryBackup>> {
     let transfers = updates
         && has_backup
         && (request.get("spares") > 0 || request.get("backups") > 1 && suspects);
-    let reachable = [
+    applicable([
         (updates, counted::updated()),
         (updates && nonzero("queries"), counted::queried()),
         (updates && has_backup && suspects, invariants::failed_over()),
         (has_backup && suspects, invariants::two_primaries()),
         (transfers, invariants::transferred()),
         (mode(request) == Mode::Asynchronous && suspects, invariants::acked_update_lost()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }
 
 /// Simulation settings with varied clients: each run samples the share of updates, whether clients

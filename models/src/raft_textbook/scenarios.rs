@@ -2,9 +2,8 @@
 
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Act, ClientId, Faults, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Entry, Input, Message, Part, RaftTextbook, Timer, invariants};
@@ -79,13 +78,9 @@ enum Prefix {
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<RaftTextbook>, String> {
-    let (nodes, crashes) = (request.count("nodes"), request.count("crashes"));
+    let nodes = request.count("nodes");
     let turns = nodes_named(request, "turns", 0..nodes as u8, "set `nodes` higher")?;
-    let elections = if turns.is_empty() {
-        TimerBound::Times(request.count("elections"))
-    } else {
-        TimerBound::Turns(turns)
-    };
+    let elections = request.times_or_turns("elections", turns);
     let [noop, durable_commit] = ["noop", "durable-commit"].map(|name| request.get(name) == 1);
     let protocol = RaftTextbook { noop, durable_commit, bug: request.bug.and_then(Bug::named) };
     let commands = (0..request.get("commands")).map(|number| Input::Command(format!("x{number}")));
@@ -93,7 +88,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<RaftTextbook>, String
     let mut scenario = Scenario::new(request.scenario, protocol, nodes.into())
         .links(Links::Set)
         .timer("elections", |_| true, elections)
-        .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
+        .faults(request.faults())
         .simulation(simulation())
         .goal(invariants::leader_elected());
     for inputs in [commands.collect(), appends.collect::<Vec<_>>()] {
@@ -101,13 +96,12 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<RaftTextbook>, String
             scenario = scenario.client(inputs.into_iter().map(|input| (To::Any, input)));
         }
     }
-    if Setup::of(request).applies {
+    if Setup::new(request).applies {
         scenario = scenario.goal(invariants::command_applied());
     }
-    if let Some((name, steps)) = Setup::of(request).prefix.map(|it| prefix(it, noop)) {
-        scenario = scenario.after(name, steps);
-    }
-    Ok(invariants::all().into_iter().fold(scenario, Scenario::invariant))
+    Ok(scenario
+        .with_prefix(Setup::new(request).prefix.map(|kind| prefix(kind, noop)))
+        .with_invariants(invariants::all()))
 }
 
 /// Returns the steps that precede a scenario, with their description.

@@ -3,19 +3,18 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::catalog::{ScenarioRequest, digits};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, path_to};
 use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{
-    ClientId, Faults, Goal, Invariant, Links, NodeId, Nodes, Scenario, Step, To, Units,
-};
+use splitbrain::{ClientId, Goal, Invariant, Links, NodeId, Nodes, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::state::{Event, State, Timer};
 use super::{Bug, Client, ReplicatedLock, Server, invariants};
+use crate::lock::scenarios::workload;
 use crate::lock::{Input, store_invariants};
 use crate::parts::named::nodes_named;
 use crate::raft;
@@ -135,11 +134,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
         .names(&names(usize::from(servers), usize::from(clients)))
         .links(Links::Set)
         .clocks(clocks(request, &turns, nodes))
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("restarts"),
-            ..Faults::NONE
-        })
+        .faults(request.faults())
         .timer(
             "elections",
             |timer| *timer == Timer::Raft(raft::Timer::Election),
@@ -148,32 +143,31 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
         .timer(
             "heartbeats",
             |timer| *timer == Timer::Raft(raft::Timer::Heartbeat),
-            TimerBound::Times(request.count("heartbeats")),
+            request.times("heartbeats"),
         )
-        .timer(
-            "retries",
-            |timer| *timer == Timer::Retry,
-            TimerBound::Times(request.count("retries")),
-        )
+        .timer("retries", |timer| *timer == Timer::Retry, request.times("retries"))
         .simulation(simulation(clients));
     for client in servers..servers + clients {
         let to = To::Node(NodeId(client));
+        // Only the first client renews, which saves states.
         let first = client == servers;
         scenario = scenario.client(workload(request, first).into_iter().map(|input| (to, input)));
     }
-    scenario.may_crash = Setup::of(request).may_crash.map(|node| vec![node]);
+    scenario.may_crash = Setup::new(request).may_crash.map(|node| vec![node]);
     if let Some((name, _)) = WAYPOINTS[..usize::from(request.count("from"))].last() {
         let steps = path_to_waypoint(&scenario, usize::from(request.count("from")))?;
         scenario = scenario.after(name, steps);
     }
-    scenario = invariants_of(request).into_iter().fold(scenario, Scenario::invariant);
+    scenario = scenario.with_invariants(invariants_of(request));
     // Progress needs a running majority, and a clock at every server, because any of them may lead
     // after faults stop.
     let have_clocks = (0..servers).all(|server| scenario.clocks.of.contains(&NodeId(server)));
-    if have_clocks && (request.get("crashes") == 0 || request.get("restarts") > 0) {
-        scenario = scenario.invariant(invariants::eventually_answered());
-    }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario
+        .invariant_if(
+            have_clocks && (request.get("crashes") == 0 || request.get("restarts") > 0),
+            invariants::eventually_answered(),
+        )
+        .with_goals(goals(request)))
 }
 
 /// A description of a global state, and a predicate that recognizes it.
@@ -202,7 +196,8 @@ fn path_to_waypoint(
 ) -> Result<Vec<Step<ReplicatedLock>>, String> {
     let mut search = scenario.clone();
     (search.protocol.bug, search.clocks.until) = (None, 0);
-    (search.invariants, search.goals) = (Vec::new(), Vec::new());
+    search.invariants.clear();
+    search.goals.clear();
     search.timers.iter_mut().filter(|rule| rule.name == "retries").for_each(|rule| {
         rule.firing = TimerBound::Times(0);
     });
@@ -246,21 +241,6 @@ fn clocks(request: &ScenarioRequest<'_>, turns: &[NodeId], nodes: usize) -> Cloc
     }
 }
 
-/// Returns one client's inputs, in order. Only the first client renews, which saves states.
-fn workload(request: &ScenarioRequest<'_>, first: bool) -> Vec<Input> {
-    let times = |parameter: &str, input| vec![input; usize::from(request.count(parameter))];
-    let round = [
-        vec![Input::Acquire],
-        if first { times("renews", Input::Renew) } else { Vec::new() },
-        times("reads", Input::Read),
-        times("writes", Input::Write),
-        times("reads", Input::Read),
-        times("releases", Input::Release),
-    ]
-    .concat();
-    round.repeat(usize::from(request.count("acquires")))
-}
-
 /// The store's responses are checked only where clients read, as in [`lock`](crate::lock).
 fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<ReplicatedLock>> {
     let mut all = vec![
@@ -281,23 +261,22 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<ReplicatedLock>> {
     let nonzero = |parameter| request.get(parameter) > 0;
     let expires = is_simulation(request) || request.get("ticks") >= request.get("lease");
     let passed_on = request.get("clients") > 1 && (expires || nonzero("releases"));
-    let failover = digits::decode(request.get("turns")).len() > 1;
-    let reachable = [
+    let failover = request.list("turns").len() > 1;
+    applicable([
         (request.get("from") < 2, store_invariants::acquired()),
         (expires, invariants::lease_expired()),
         (passed_on, invariants::passed_on()),
         (passed_on && failover, invariants::passed_on_after_failover()),
         (passed_on && nonzero("writes"), store_invariants::write_fenced()),
         (nonzero("renews"), store_invariants::renewed()),
-        (nonzero("renews") && Setup::of(request).renews_in_time, invariants::renewed_in_time()),
+        (nonzero("renews") && Setup::new(request).renews_in_time, invariants::renewed_in_time()),
         (failover && nonzero("retries") && request.get("from") == 1, invariants::answered_again()),
         (
-            nonzero("restarts") && Setup::of(request).may_crash == Some(FOLLOWER),
+            nonzero("restarts") && Setup::new(request).may_crash == Some(FOLLOWER),
             invariants::grant_survives_restart(),
         ),
         (nonzero("reads") && nonzero("writes") && passed_on, store_invariants::handed_over()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }
 
 /// The simulation settings. A tick is a quarter of a second, so a lease lasts four seconds.

@@ -5,7 +5,7 @@ use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::invariants::{
@@ -140,12 +140,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
     };
     let mut scenario = Scenario::new("swim", protocol, nodes as usize)
         .timer("waits for an ack", |Timer::Probe| true, TimerBound::Turns(turns))
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("restarts"),
-            drops: request.count("drops"),
-            ..Faults::NONE
-        })
+        .faults(request.faults())
         .may_crash(nodes_named(request, "mortal", 0..nodes as u8, hint)?)
         .simulation(simulation(request));
     if assumes_timing {
@@ -168,8 +163,9 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
     } else {
         invariants::with_convergence(assumes_timing, invariants::views_converge_always())
     };
-    let scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario
+        .with_invariants(invariants)
+        .with_goals(Setup::new(request).goals.iter().map(|goal| goal())))
 }
 
 /// The last node leaves and joins in turn, or joins first if it is outside.
@@ -180,14 +176,9 @@ fn inputs(request: &ScenarioRequest<'_>) -> Vec<(To, Input)> {
     turns.take(request.get("inputs") as usize).map(|input| (last, input)).collect()
 }
 
-/// Returns the goals of each scenario.
-fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Swim>> {
-    Setup::of(request).goals.iter().map(|goal| goal()).collect()
-}
-
 /// The simulation settings, with the faults that the scenario is meant for.
 fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Swim> {
-    let setup = Setup::of(request);
+    let setup = Setup::new(request);
     let config = SimulationConfig::default()
         .lasts(120.s(), 60.s())
         .fault_kinds(setup.faults)

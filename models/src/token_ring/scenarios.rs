@@ -3,11 +3,8 @@
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{
-    Faults, Goal, Invariant, NodeId, Nodes, RecoveryConfig, Scenario, To, Units, violated,
-};
+use splitbrain::{Goal, Invariant, NodeId, Nodes, RecoveryConfig, Scenario, To, Units, violated};
 
 use super::bugs::BUGS;
 use super::{Bug, Enter, Stance, Timer, TokenRing};
@@ -106,15 +103,10 @@ fn one_inside_one_waiting() -> Goal<TokenRing> {
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TokenRing>, String> {
     let nodes = usize::from(request.count("nodes"));
     let protocol = TokenRing { bug: request.bug.and_then(Bug::named) };
-    let times = |parameter| TimerBound::Times(request.count(parameter));
     let mut scenario = Scenario::new("token_ring", protocol, nodes)
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("restarts"),
-            ..Faults::NONE
-        })
-        .timer("passes", |timer| *timer == Timer::PassOn, times("passes"))
-        .timer("repeats", |timer| *timer == Timer::SayAgain, times("repeats"))
+        .faults(request.faults())
+        .timer("passes", |timer| *timer == Timer::PassOn, request.times("passes"))
+        .timer("repeats", |timer| *timer == Timer::SayAgain, request.times("repeats"))
         .simulation(simulation())
         .invariant(mutual_exclusion())
         .invariant(starvation_freedom())

@@ -1,10 +1,9 @@
 //! The scenarios for two-phase commit.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Goal, Scenario, Units};
+use splitbrain::{Goal, Scenario, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Timer, TwoPhaseCommit, invariants};
@@ -58,38 +57,27 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TwoPhaseCommit>, Stri
     let protocol = TwoPhaseCommit { bug: request.bug.and_then(Bug::named) };
     let scenario = Scenario::new("two_phase_commit", protocol, nodes);
     let participants = scenario.node_ids().skip(1).collect();
-    let mut scenario = scenario
+    Ok(scenario
         .names(&["coordinator", "n1", "n2", "n3", "n4"][..nodes])
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("restarts"),
-            ..Faults::NONE
-        })
-        .timer(
-            "questions",
-            |timer| *timer == Timer::Ask,
-            TimerBound::Times(request.count("questions")),
-        )
+        .faults(request.faults())
+        .timer("questions", |timer| *timer == Timer::Ask, request.times("questions"))
         .simulation(simulation())
         .invariant(invariants::agreement())
         .invariant(invariants::final_decision())
-        .invariant(invariants::all_said_yes(participants));
-    if Setup::of(request).recovery {
-        scenario = scenario.invariant(invariants::outcome_known());
-    }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+        .invariant(invariants::all_said_yes(participants))
+        .invariant_if(Setup::new(request).recovery, invariants::outcome_known())
+        .with_goals(goals(request)))
 }
 
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<TwoPhaseCommit>> {
     let crashes = request.get("crashes") > 0 && !is_simulation(request);
-    let reachable = [
+    applicable([
         (true, invariants::committed()),
         (true, invariants::aborted()),
         (crashes, invariants::ended_without_coordinator()),
         (crashes, invariants::blocked()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }
 
 /// The simulation settings. There is one transaction, so simulations are short, and there can be

@@ -1,9 +1,9 @@
 //! The scenarios for the write-ahead log.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Input, Key, Value, WriteAheadLog, invariants};
@@ -59,11 +59,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<WriteAheadLog>, Strin
     let checkpoint = u32::from(request.count("checkpoint"));
     let mut scenario = Scenario::new("write_ahead_log", WriteAheadLog { checkpoint, bug }, 1)
         .names(&["server"])
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("restarts"),
-            ..Faults::NONE
-        })
+        .faults(request.faults())
         .simulation(simulation())
         .invariant(invariants::durability())
         .invariant(invariants::validity())
@@ -73,10 +69,12 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<WriteAheadLog>, Strin
         scenario = scenario.client(script(request, client));
     }
     // A server that stays down answers no client.
-    if request.get("crashes") == 0 || request.get("restarts") > 0 {
-        scenario = scenario.invariant(invariants::eventually_written());
-    }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario
+        .invariant_if(
+            request.get("crashes") == 0 || request.get("restarts") > 0,
+            invariants::eventually_written(),
+        )
+        .with_goals(goals(request)))
 }
 
 /// Returns the unique value of a client's k-th write.
@@ -106,7 +104,7 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<WriteAheadLog>> {
     let writes = request.get("writers") * request.get("writes");
     let interval = request.get("checkpoint");
     let recovers = simulated || request.get("crashes") > 0 && request.get("restarts") > 0;
-    let reachable = [
+    applicable([
         (true, invariants::answered()),
         // Two more clients must write while the first one's sync is in progress.
         (request.get("writers") > 2, invariants::group_commit()),
@@ -115,8 +113,7 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<WriteAheadLog>> {
         (recovers, invariants::torn()),
         (interval > 0 && (simulated || writes >= interval), invariants::checkpointed()),
         (interval > 0 && recovers && (simulated || writes > interval), invariants::redone()),
-    ];
-    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
+    ])
 }
 
 /// The simulation settings.

@@ -4,7 +4,7 @@ use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::parameters;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Scenario, Units};
+use splitbrain::{Scenario, Units};
 
 use super::{AtomicCommit, Timer, invariants};
 
@@ -27,15 +27,16 @@ pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(
 ) -> Scenario<P> {
     let sites = 1 + usize::from(request.count("participants"));
     let crashes = request.count("crashes");
-    let restarts = request.count("restarts");
     let takeovers = request.count("takeovers");
     let scenario = Scenario::new(request.scenario, protocol, sites);
     let participants = scenario.node_ids().skip(1).collect();
     // There is only one transaction, so short simulations work best.
     let kinds = FaultKinds { clocks: false, ..FaultKinds::ALL };
-    let scenario = scenario
+    // A simulation restarts every site before it ends.
+    let outlives_coordinator = crashes > 0 && takeovers > 0 && !is_simulation;
+    scenario
         .names(&["coordinator", "n1", "n2", "n3", "n4"][..sites])
-        .faults(Faults { crashes, restarts, ..Faults::NONE })
+        .faults(request.faults())
         .timer("takeovers", |timer| *timer == Timer::TakeOver, TimerBound::Times(takeovers))
         .simulation(
             SimulationConfig::default().lasts(600.ms(), 1.s()).fault_kinds(kinds).repeats(false),
@@ -44,11 +45,6 @@ pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(
         .invariant(invariants::all_said_yes(participants))
         .invariant(invariants::outcome_known())
         .goal(invariants::committed())
-        .goal(invariants::aborted());
-    // A simulation restarts every site before it ends.
-    if crashes > 0 && takeovers > 0 && !is_simulation {
-        scenario.goal(invariants::committed_without_coordinator())
-    } else {
-        scenario
-    }
+        .goal(invariants::aborted())
+        .with_goals(outlives_coordinator.then(invariants::committed_without_coordinator))
 }

@@ -2,10 +2,9 @@
 
 use splitbrain::byzantine::{TimerOrForgery, WithByzantine};
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Act, Faults, Goal, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, Goal, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::{Broadcast, Bug, ByzantineBroadcast, Message, SENDER, Value, invariants};
@@ -76,11 +75,10 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<System>, String> {
     let forgeries = [Message::Send, Message::Echo, Message::Ready].into_iter();
     let forgeries: Vec<Message> =
         forgeries.flat_map(|kind| values.iter().copied().map(kind)).collect();
-    let crashes = request.count("crashes");
     let scenario = Scenario::new("byzantine_broadcast", protocol, nodes)
         .names(&["sender"])
-        .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
-        .timer("repetitions", |_| true, TimerBound::Times(request.count("repetitions")))
+        .faults(request.faults())
+        .timer("repetitions", |_| true, request.times("repetitions"))
         .simulation(simulation_config())
         .with_byzantine(byzantine_nodes.iter().map(|node| (*node, forgeries.clone())))
         .invariant(invariants::agreement());
@@ -88,7 +86,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<System>, String> {
         0 => scenario,
         forgeries => scenario.max_forgeries(forgeries),
     };
-    if Setup::of(request).split {
+    if Setup::new(request).split {
         return match (nodes, &byzantine_nodes[..], values) {
             (5, [SENDER], [_, _]) => Ok(split(scenario)),
             _ => Err("`split` needs five nodes, two values and only a Byzantine sender: use \
@@ -102,7 +100,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<System>, String> {
     } else {
         scenario.client([(To::Node(SENDER), Broadcast(Value::A))]).invariant(invariants::validity())
     };
-    Ok(goals(byzantine_sender, values).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario.with_goals(goals(byzantine_sender, values)))
 }
 
 /// Returns the Byzantine nodes: the sender if requested, then the highest-numbered nodes.
@@ -146,12 +144,11 @@ fn split(scenario: Scenario<System>) -> Scenario<System> {
 
 /// Returns the goals that are reachable with these parameters.
 fn goals(byzantine_sender: bool, values: &[Value]) -> Vec<Goal<System>> {
-    let reachable = [
+    applicable([
         (true, invariants::all_delivered()),
         (byzantine_sender, invariants::left_out()),
         (byzantine_sender && values.len() > 1, invariants::outvoted()),
-    ];
-    reachable.into_iter().filter_map(|(enabled, goal)| enabled.then_some(goal)).collect()
+    ])
 }
 
 /// The simulation settings. There is only one broadcast, so short runs work best.

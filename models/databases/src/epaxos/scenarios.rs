@@ -1,11 +1,11 @@
 //! The scenarios: which replicas receive commands, recover instances and crash.
 
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::catalog::{ScenarioRequest, digits};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
 use splitbrain_models::parts::ballot::Ballot;
 use splitbrain_models::parts::counted;
 use splitbrain_models::parts::counted::Request;
@@ -85,21 +85,16 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<EPaxos>, String> {
     let f = usize::from(request.count("f"));
     let nodes = 2 * f + 1;
     let node_list = |parameter| nodes_named(request, parameter, 0..nodes as u8, "set `f` higher");
-    let recoveries = match node_list("turns")? {
-        turns if turns.is_empty() => TimerBound::Times(request.count("recoveries")),
-        turns => TimerBound::Turns(turns),
-    };
-    let crashes = request.count("crashes");
-    let restarts = request.count("restarts");
+    let recoveries = request.times_or_turns("recoveries", node_list("turns")?);
     let protocol = EPaxos { f, bug: request.bug.and_then(Bug::named) };
     let mut scenario = Scenario::new("epaxos", protocol, nodes)
         .links(Links::Set)
-        .faults(Faults { crashes, restarts, ..Faults::NONE })
+        .faults(request.faults())
         .timer("recoveries", |_| true, recoveries)
         .invariant(invariants::consistency())
         .invariant(invariants::interference_ordered())
         .invariant(invariants::execution_consistency());
-    scenario = if Setup::of(request).busy {
+    scenario = if Setup::new(request).busy {
         // Abandoned commands have too many orders for a linearizability check.
         scenario.simulation(busy_config())
     } else {
@@ -120,7 +115,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<EPaxos>, String> {
     for (client, (node, command)) in (0..).zip(updates.chain(queries)) {
         scenario = scenario.client([(To::Node(node), command(first_request(client)))]);
     }
-    if Setup::of(request).slow_path {
+    if Setup::new(request).slow_path {
         if f != 1 || node_list("updates")? != [NodeId(0), NodeId(2)] {
             return Err("`ballots` begins with updates at n0 and n2 of three replicas: leave `f` \
                         and `updates` as they are, or take another scenario"
@@ -130,7 +125,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<EPaxos>, String> {
             .timer("recoveries of n0.1", |timer| timer.0.leader == NodeId(0), TimerBound::Times(0))
             .after("n2 has accepted its own update with a dependency on that of n0", slow_path());
     }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario.with_goals(goals(request)))
 }
 
 fn first_request(client: u8) -> Request {
@@ -158,19 +153,18 @@ fn slow_path() -> Vec<Step<EPaxos>> {
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<EPaxos>> {
     let is_simulation = is_simulation(request);
-    let [updates, queries] = ["updates", "queries"].map(|name| digits::decode(request.get(name)));
+    let [updates, queries] = ["updates", "queries"].map(|name| request.list(name));
     let has_conflict = updates.iter().chain(&queries).any(|leader| Some(leader) != updates.first());
     let recoveries = request.get("recoveries") > 0 || request.get("turns") > 0;
-    let reachable = [
+    applicable([
         (true, counted::updated()),
         (is_simulation || request.get("queries") > 0, counted::queried()),
-        (!Setup::of(request).slow_path, invariants::fast_path()),
+        (!Setup::new(request).slow_path, invariants::fast_path()),
         (has_conflict, invariants::slow_path()),
         (has_conflict, invariants::cycle()),
         (is_simulation || recoveries, invariants::recovered()),
         (is_simulation || request.get("recoveries") > 1, invariants::no_op()),
-    ];
-    reachable.into_iter().filter_map(|(enabled, goal)| enabled.then_some(goal)).collect()
+    ])
 }
 
 /// Three clients send eight commands each, and retry until they get a reply.

@@ -1,11 +1,10 @@
 //! The systems in which Kafka is checked: brokers, records, elections and faults.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, NodeId, Scenario, To, Units};
 use splitbrain_models::parts::detector::Suspect;
 use splitbrain_models::parts::named::nodes_named;
 
@@ -75,20 +74,15 @@ scenarios! {
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Kafka>, String> {
     let brokers = request.get("brokers") as u8;
     let crashes = request.count("crashes");
-    let restarts = request.count("restarts");
     let leaders = nodes_named(request, "leaders", 1..brokers + 1, "set `brokers` higher")?;
     let protocol = Kafka { bug: request.bug.and_then(Bug::named) };
     let nodes = usize::from(brokers) + 1;
     let mut scenario = Scenario::new(request.scenario, protocol, nodes)
         .names(&["controller", "n1", "n2", "n3", "n4", "n5"][..nodes])
-        .faults(Faults { crashes, restarts, ..Faults::NONE })
+        .faults(request.faults())
         .may_crash((1..=brokers).map(NodeId))
-        .timer(
-            "repeats",
-            |timer| *timer == Timer::Repeat,
-            TimerBound::Times(request.count("repeats")),
-        )
-        .timer("lags", |timer| *timer == Timer::Lag, TimerBound::Times(request.count("lags")))
+        .timer("repeats", |timer| *timer == Timer::Repeat, request.times("repeats"))
+        .timer("lags", |timer| *timer == Timer::Lag, request.times("lags"))
         .client(vec![(To::Any, Input::Produce); usize::from(request.count("records"))])
         .client(leaders.iter().map(|leader| (To::Node(CONTROLLER), Input::Elect(*leader))))
         .input_guard_about(subject, |input, node| !matches!(input, Input::Report(_)) || !node.up)
@@ -103,10 +97,9 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Kafka>, String> {
             scenario = scenario.client(vec![report; usize::from(crashes)]);
         }
     }
-    if request.get("recovery") == 1 {
-        scenario = scenario.invariant(invariants::in_sync_in_the_end());
-    }
-    Ok(goals(request, &leaders).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario
+        .invariant_if(request.get("recovery") == 1, invariants::in_sync_in_the_end())
+        .with_goals(goals(request, &leaders)))
 }
 
 /// Returns the node that an input concerns. For a report, that is the suspected broker.
@@ -128,10 +121,7 @@ fn goals(request: &ScenarioRequest<'_>, leaders: &[NodeId]) -> Vec<Goal<Kafka>> 
         (lags, invariants::shrunk()),
         (lags, invariants::expanded()),
     ];
-    reachable
-        .into_iter()
-        .filter_map(|(enabled, goal)| (enabled || is_simulation).then_some(goal))
-        .collect()
+    applicable(reachable.map(|(applies, goal)| (applies || is_simulation, goal)))
 }
 
 /// Bugs appear around elections, so short runs work best.

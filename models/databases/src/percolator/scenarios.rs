@@ -1,11 +1,10 @@
 //! The scenarios: the clients' programs, their timeouts and the crashes.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{Goal, NodeId, Scenario, To, Units};
 
 use super::Key::{X, Y};
 use super::Program::{Deposit, Report, Transfer, Withdraw};
@@ -81,34 +80,20 @@ scenarios! {
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Percolator>, String> {
-    let Setup { programs, serializable, .. } = Setup::of(request);
+    let Setup { programs, serializable, .. } = Setup::new(request);
     let nodes = FIRST_CLIENT.index() + programs.len();
     let clients = (FIRST_CLIENT.index()..nodes).map(NodeId::at);
     let for_update = request.get("for-update") == 1;
     let protocol = Percolator { for_update, bug: request.bug.and_then(Bug::named) };
     let mut scenario = Scenario::new("percolator", protocol, nodes)
         .names(&["oracle", "x", "y", "n3", "n4", "n5"][..nodes])
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("restarts"),
-            ..Faults::NONE
-        })
-        .timer(
-            "retries",
-            |timer| *timer == Timer::Retry,
-            TimerBound::Times(request.count("retries")),
-        )
-        .timer(
-            "clean-ups",
-            |it| *it == Timer::Patience,
-            TimerBound::Times(request.count("clean-ups")),
-        )
+        .faults(request.faults())
+        .timer("retries", |timer| *timer == Timer::Retry, request.times("retries"))
+        .timer("clean-ups", |timer| *timer == Timer::Patience, request.times("clean-ups"))
         .simulation(simulation_config())
         .invariant(invariants::read_committed())
-        .invariant(invariants::snapshot_isolation());
-    if for_update || serializable {
-        scenario = scenario.invariant(invariants::serializable());
-    }
+        .invariant(invariants::snapshot_isolation())
+        .invariant_if(for_update || serializable, invariants::serializable());
     // No transaction can finish without the oracle and the rows.
     if request.get("restarts") == 0 {
         scenario = scenario.may_crash(clients.clone());
@@ -116,26 +101,24 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Percolator>, String> 
     for (client, programs) in clients.zip(programs).filter(|(_, programs)| !programs.is_empty()) {
         scenario = scenario.client(programs.iter().map(|program| (To::Node(client), *program)));
     }
-    let scenario = scenario.invariant(invariants::transactions_end());
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario.invariant(invariants::transactions_end()).with_goals(goals(request)))
 }
 
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Percolator>> {
-    let Setup { programs, anomaly, serializable } = Setup::of(request);
+    let Setup { programs, anomaly, serializable } = Setup::new(request);
     let is_simulation = is_simulation(request);
     let for_update = request.get("for-update") == 1;
     let has_cleanups = is_simulation || request.get("clean-ups") > 0;
     let transfers = is_simulation || programs.concat().contains(&Transfer(X));
-    let reachable = [
+    applicable([
         (true, invariants::committed()),
         (has_cleanups || for_update && anomaly, invariants::aborted()),
         (has_cleanups && transfers, invariants::rolled_forward()),
         (has_cleanups && transfers, invariants::rolled_back()),
         (has_cleanups, invariants::presumed_dead()),
         (anomaly && !serializable && !for_update, invariants::write_skew()),
-    ];
-    reachable.into_iter().filter_map(|(enabled, goal)| enabled.then_some(goal)).collect()
+    ])
 }
 
 /// The maximum number of transactions per client in a simulation. The monitors keep them all.

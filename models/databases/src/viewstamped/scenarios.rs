@@ -1,10 +1,9 @@
 //! The scenarios: what clients ask, whose timers fire, and who crashes.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
+use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, Links, NodeId, Scenario, To, Units};
 use splitbrain_models::parts::counted;
 use splitbrain_models::parts::counted::Request;
 use splitbrain_models::parts::machine::Serial;
@@ -74,48 +73,41 @@ scenarios! {
     simulate "storm-5" { f: 2, crashes: 1 },
 }
 
-fn build(params: &ScenarioRequest<'_>) -> Result<Scenario<Viewstamped>, String> {
-    let f = usize::from(params.count("f"));
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Viewstamped>, String> {
+    let f = usize::from(request.count("f"));
     let nodes = 2 * f + 1;
-    let node_list = |parameter| nodes_named(params, parameter, 0..nodes as u8, "set `f` higher");
-    let timeouts = match node_list("turns")? {
-        turns if turns.is_empty() => TimerBound::Times(params.count("timeouts")),
-        turns => TimerBound::Turns(turns),
-    };
-    let heartbeats = TimerBound::Times(params.count("heartbeats"));
-    let crashes = params.count("crashes");
-    let protocol = Viewstamped { f, bug: params.bug.and_then(Bug::named) };
+    let node_list = |parameter| nodes_named(request, parameter, 0..nodes as u8, "set `f` higher");
+    let timeouts = request.times_or_turns("timeouts", node_list("turns")?);
+    let protocol = Viewstamped { f, bug: request.bug.and_then(Bug::named) };
     let mut scenario = Scenario::new("viewstamped", protocol, nodes)
         .links(Links::Set)
-        .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
+        .faults(request.faults())
         .timer("timeouts", |timer| *timer == Timer::GiveUp, timeouts)
-        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, heartbeats)
+        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, request.times("heartbeats"))
         .simulation(simulation_config())
         .invariant(invariants::acknowledged_survive())
         .invariant(invariants::agreement())
         .invariant(invariants::views_only_grow())
-        .invariant(counted::linearizability());
-    // Checking recovery from every state costs many times the search itself.
-    if params.get("calm") == 1 {
-        scenario = scenario.invariant(invariants::all_catch_up());
-    }
-    scenario.may_crash = Setup::of(params).may_crash.map(Vec::from);
+        .invariant(counted::linearizability())
+        // Checking recovery from every state costs many times the search itself.
+        .invariant_if(request.get("calm") == 1, invariants::all_catch_up());
+    scenario.may_crash = Setup::new(request).may_crash.map(Vec::from);
     let targets = node_list("at")?;
-    for client in 0..params.get("requests") as u8 {
+    for client in 0..request.get("requests") as u8 {
         let to = targets.get(usize::from(client)).map_or(To::Any, |node| To::Node(*node));
-        let retries = if client == 0 { usize::from(params.count("retries")) } else { 0 };
+        let retries = if client == 0 { usize::from(request.count("retries")) } else { 0 };
         let attempts = [to].into_iter().chain(std::iter::repeat_n(To::Any, retries));
-        let request = Request { client: ClientId(client), serial: Serial(0) };
-        scenario = scenario.client(attempts.map(|to| (to, request)));
+        let input = Request { client: ClientId(client), serial: Serial(0) };
+        scenario = scenario.client(attempts.map(|to| (to, input)));
     }
-    Ok(goals(params).into_iter().fold(scenario, Scenario::goal))
+    Ok(scenario.with_goals(goals(request)))
 }
 
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Viewstamped>> {
     let is_simulation = is_simulation(request);
     let has_view_change = request.get("timeouts") > 0 || request.get("turns") > 0;
-    let reachable = [
+    applicable([
         (true, counted::updated()),
         (has_view_change, invariants::carried_over()),
         (
@@ -123,8 +115,7 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Viewstamped>> {
             invariants::transferred(),
         ),
         (request.get("crashes") > 0, invariants::recovered()),
-    ];
-    reachable.into_iter().filter_map(|(enabled, goal)| enabled.then_some(goal)).collect()
+    ])
 }
 
 /// The simulation settings. A majority stays up, because a group that has lost most of its logs

@@ -2,9 +2,9 @@
 
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::{Clocks, TimerBound};
+use splitbrain::settings::Clocks;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Goal, NodeId, Scenario, Step, To, Units};
 
 use super::invariants;
 use super::invariants::{
@@ -17,10 +17,9 @@ use crate::invariants::{command_committed, leader_after_recovery, leader_elected
 use crate::log::{Entry, Index, Payload};
 use crate::parts::machine::{Add, Request, Serial, Total};
 use crate::scenarios::{
-    PARAMETERS as RAFT, command_step, election_steps, elections, first_request, nodes_named,
-    scripts,
+    PARAMETERS as RAFT, cluster, command_step, election_steps, first_request, nodes_named, scripts,
 };
-use crate::state::{Event, Input, Message, Term, Timer};
+use crate::state::{Event, Input, Message, Term};
 use crate::{Bug, Options, Raft};
 
 model! {
@@ -188,47 +187,27 @@ type Counter = Raft<Total>;
 
 /// Builds the requested scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
-    let protocol = Raft {
-        bug: request.bug.and_then(Bug::named),
-        options: options(request)?,
-        ..Raft::new(Total(0))
-    };
     let nodes = request.get("nodes") as usize;
-    let mut scenario = Scenario::new(request.scenario, protocol, nodes)
-        .timer("elections", |timer| *timer == Timer::Election, elections(request)?)
-        .timer(
-            "heartbeats",
-            |timer| *timer == Timer::Heartbeat,
-            TimerBound::Times(request.count("heartbeats")),
-        )
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("crashes"),
-            drops: request.count("drops"),
-            ..Faults::NONE
-        })
+    let may_block = request.get("pre-vote") == 1 && request.get("set-links") == 0;
+    let scenario = cluster(request, options(request)?)?
         .clocks(clocks(request, nodes))
         .shrinks_to(nodes.min(3))
-        .simulation(simulation(request));
-    if request.get("set-links") == 1 {
-        scenario = scenario.links(Links::Set);
-    }
-    scenario = with_clients(scenario, request)?;
-    scenario = with_invariants(scenario, request);
-    if let Some((name, steps)) = Setup::of(request).prefix.map(|it| prefix(it, request)) {
-        scenario = scenario.after(name, steps);
-    }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+        .simulation(simulation(request))
+        .with_clients(scripts(request)?)
+        .with_invariants(invariants::all(Total(0)))
+        .invariant_if(may_block, invariants::mutual_block())
+        .invariant_if(request.get("check-quorum") == 1, invariants::no_unheard_leader())
+        .invariant_if(Setup::new(request).recovery, leader_after_recovery())
+        .with_prefix(Setup::new(request).prefix.map(|kind| prefix(kind, request)))
+        .with_goals(goals(request));
+    with_readers_and_operator(scenario, request)
 }
 
-fn with_clients(
+fn with_readers_and_operator(
     mut scenario: Scenario<Counter>,
     request: &ScenarioRequest<'_>,
 ) -> Result<Scenario<Counter>, String> {
-    for script in scripts(request)? {
-        scenario = scenario.client(script);
-    }
-    let anywhere = Setup::of(request).reads_anywhere.then_some(To::Any);
+    let anywhere = Setup::new(request).reads_anywhere.then_some(To::Any);
     let named = nodes_named(request, "reads")?.into_iter().map(To::Node);
     for (index, to) in named.chain(anywhere).enumerate() {
         let reader = ClientId(request.get("commands") as u8 + index as u8);
@@ -240,25 +219,6 @@ fn with_clients(
         }
     }
     Ok(scenario)
-}
-
-fn with_invariants(
-    mut scenario: Scenario<Counter>,
-    request: &ScenarioRequest<'_>,
-) -> Scenario<Counter> {
-    for invariant in invariants::all(Total(0)) {
-        scenario = scenario.invariant(invariant);
-    }
-    if request.get("pre-vote") == 1 && request.get("set-links") == 0 {
-        scenario = scenario.invariant(invariants::mutual_block());
-    }
-    if request.get("check-quorum") == 1 {
-        scenario = scenario.invariant(invariants::no_unheard_leader());
-    }
-    if Setup::of(request).recovery {
-        scenario = scenario.invariant(leader_after_recovery());
-    }
-    scenario
 }
 
 fn read_mode(request: &ScenarioRequest<'_>) -> Reads {
@@ -313,7 +273,7 @@ fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
 /// Returns the steps that precede a scenario, with their description.
 fn prefix(prefix: Prefix, request: &ScenarioRequest<'_>) -> (&'static str, Vec<Step<Counter>>) {
     let (n0, n1) = (NodeId(0), NodeId(1));
-    let election = election_steps(n0, n1, Term(1), (Index(0), Term(0)));
+    let election = election_steps(n0, n1, Term(1), Index(0), Term(0));
     let noop = replicate_steps(n0, n1, Index(0), Payload::Noop, Index(0));
     let setup = [election, noop].concat();
     match prefix {
@@ -333,13 +293,11 @@ fn prefix(prefix: Prefix, request: &ScenarioRequest<'_>) -> (&'static str, Vec<S
             (name, [setup, lease_steps].concat())
         }
         Prefix::Command => {
-            let command = match first_request(0) {
-                Input::Command(client_request) => Payload::Command(client_request),
-                Input::Change(_) | Input::Read(_) | Input::Transfer(_) => {
-                    unreachable!("the first request is a command")
-                }
+            let Input::Command(command) = first_request(0) else {
+                unreachable!("the first request is a command")
             };
-            let replication = replicate_steps(n0, n1, Index(1), command, Index(1));
+            let replication =
+                replicate_steps(n0, n1, Index(1), Payload::Command(command), Index(1));
             let steps = [setup, vec![command_step(0, n0)], replication].concat();
             ("n0 leads term 1, and answered a command that n1 stored", steps)
         }
@@ -373,7 +331,7 @@ fn read(client: ClientId, serial: u32) -> Input<Add> {
 
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
-    match Setup::of(request).goals {
+    match Setup::new(request).goals {
         [] if has_leases(request) => {
             vec![command_committed(), read_at_once(), read_confirmed(), lease_expired()]
         }

@@ -2,9 +2,8 @@
 
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Observed, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, NodeId, Observed, Scenario, To, Units};
 
 use super::invariants::{
     change_committed, change_rolled_back, elected_without_a_vote, joint_left, leader_retired,
@@ -13,9 +12,9 @@ use super::invariants::{
 use super::{Change, invariants};
 use crate::bugs::MEMBERSHIP as BUGS;
 use crate::parts::machine::{Add, Request, Serial, Total};
-use crate::scenarios::{PARAMETERS as RAFT, elections, first_request, nodes_named};
-use crate::state::{Event, Input, Timer};
-use crate::{Bug, Options, Raft};
+use crate::scenarios::{PARAMETERS as RAFT, cluster, first_request, nodes_named};
+use crate::state::{Event, Input};
+use crate::{Options, Raft};
 
 model! {
     /// Raft with membership changes, replicating a counter.
@@ -131,7 +130,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
             ));
         }
     };
-    let simulated_sizes = if Setup::of(request).joint { [3, 5] } else { [4, 5] };
+    let setup = Setup::new(request);
+    let simulated_sizes = if setup.joint { [3, 5] } else { [4, 5] };
     if is_simulation(request) && !simulated_sizes.contains(&nodes) {
         return Err("`storm` needs four or five servers, and `storm-joint` three or five: set \
                     `nodes` accordingly"
@@ -143,35 +143,15 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         loyal: request.get("loyal") == 1,
         ..Options::default()
     };
-    let bug = request.bug.and_then(Bug::named);
-    let protocol = Raft { options, bug, ..Raft::new(Total(0)) };
-    let initial = protocol.initial_members(nodes as usize);
-    let mut scenario = Scenario::new(request.scenario, protocol, nodes as usize)
-        .timer("elections", |timer| *timer == Timer::Election, elections(request)?)
-        .timer(
-            "heartbeats",
-            |timer| *timer == Timer::Heartbeat,
-            TimerBound::Times(request.count("heartbeats")),
-        )
-        .faults(Faults {
-            crashes: request.count("crashes"),
-            restarts: request.count("crashes"),
-            ..Faults::NONE
-        })
-        .simulation(simulation(request));
-    if request.get("set-links") == 1 {
-        scenario = scenario.links(Links::Set);
-    }
-    for script in scripts(request)? {
-        scenario = scenario.client(script);
-    }
-    for invariant in invariants::all(Total(0), initial) {
-        scenario = scenario.invariant(invariant);
-    }
-    if Setup::of(request).recovery || Setup::of(request).joint && nodes == 3 {
-        scenario = scenario.invariant(invariants::changes_end());
-    }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+    let cluster = cluster(request, options)?;
+    let initial = cluster.protocol.initial_members(nodes as usize);
+    Ok(cluster
+        .simulation(simulation(request))
+        .with_clients(scripts(request)?)
+        .with_invariants(invariants::all(Total(0), initial))
+        .invariant_if(setup.recovery || setup.joint && nodes == 3, invariants::changes_end())
+        .goal(change_committed())
+        .with_goals(setup.goals.iter().map(|goal| goal())))
 }
 
 /// One client's script: its requests and their destinations.
@@ -211,19 +191,12 @@ fn changes(request: &ScenarioRequest<'_>) -> Result<Vec<Change>, String> {
     Ok(changes)
 }
 
-/// Returns the goals of each scenario.
-fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
-    let mut goals = vec![change_committed()];
-    goals.extend(Setup::of(request).goals.iter().map(|goal| goal()));
-    goals
-}
-
 /// Simulation settings: an operator that keeps requesting changes, two clients that add, and every
 /// fault except clock faults (no server reads a clock) and disk loss (which Raft does not
 /// tolerate).
 fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
     let config = SimulationConfig::default();
-    let joint = Setup::of(request).joint;
+    let joint = Setup::new(request).joint;
     let config = match request.get("nodes") {
         3 if joint => {
             config.clients(3, |_, client, number| client_request(client, number, joint_of_three))

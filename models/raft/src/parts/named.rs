@@ -1,7 +1,7 @@
 //! Parameters that name nodes, one digit each.
 
 use splitbrain::NodeId;
-use splitbrain::catalog::{ScenarioRequest, digits};
+use splitbrain::catalog::ScenarioRequest;
 
 /// Returns the nodes that a parameter names, one digit each: 121 is the first of `range`, the
 /// second, then the first. 0 names none. `hint` is the error's advice on how to get more nodes,
@@ -17,7 +17,7 @@ pub fn nodes_named(
 ) -> Result<Vec<NodeId>, String> {
     let first = range.start;
     let count = range.end - first;
-    let nodes = digits::decode(request.get(parameter)).into_iter().map(|digit| match digit {
+    let nodes = request.list(parameter).into_iter().map(|digit| match digit {
         1.. if digit <= count => Ok(NodeId(first + digit - 1)),
         _ => Err(format!(
             "`{parameter}` names nodes by digits from 1 to {count} (1 is n{first}), and {digit} is \
