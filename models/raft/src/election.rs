@@ -87,8 +87,7 @@ impl<S: StateMachine> Raft<S> {
         state.voted_for = Some(out.me());
         state.role = Role::Candidate { votes: Vec::new() };
         self.reset_election_timer(state, out);
-        if self.bug == Some(Bug::CandidateNeverRetries) {
-            out.mark(Bug::CandidateNeverRetries.name());
+        if out.triggers(self.bug, Bug::CandidateNeverRetries, Bug::name) {
             out.cancel_timer(Timer::Election);
         }
         self.forget_leader(state, out);
@@ -108,8 +107,7 @@ impl<S: StateMachine> Raft<S> {
         out: &mut Out<S>,
     ) {
         let mut can_vote = state.voted_for.is_none_or(|other| other == candidate);
-        if self.bug == Some(Bug::DoubleVote) && !can_vote {
-            out.mark(Bug::DoubleVote.name());
+        if !can_vote && out.triggers(self.bug, Bug::DoubleVote, Bug::name) {
             can_vote = true;
         }
         if can_vote && self.is_up_to_date(state, last_log, out) {

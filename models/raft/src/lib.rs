@@ -392,8 +392,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
             out.mark(Bug::ForgotVote.name());
         }
         let mut log = crashed.log.clone();
-        if self.bug == Some(Bug::AckBeforeDurable) && crashed.commit < log.last() {
-            out.mark(Bug::AckBeforeDurable.name());
+        if crashed.commit < log.last() && out.triggers(self.bug, Bug::AckBeforeDurable, Bug::name) {
             log.truncate(crashed.commit);
         }
         let members = self.effective_members(&log, log.base().index, out.cluster());

@@ -132,8 +132,7 @@ impl<S: StateMachine> Raft<S> {
             out.mark(Bug::CommitBeyondMatch.name());
             new_commit = commit.min(last);
         }
-        if self.bug == Some(Bug::MatchIsLastIndex) && matched < last {
-            out.mark(Bug::MatchIsLastIndex.name());
+        if matched < last && out.triggers(self.bug, Bug::MatchIsLastIndex, Bug::name) {
             matched = last;
         }
         self.commit_up_to(state, new_commit, out);

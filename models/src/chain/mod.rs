@@ -236,10 +236,9 @@ impl Chain {
         if incarnation <= master.admitted[server.index()] {
             // This request was already handled. If the server was removed since, it has a new
             // incarnation; otherwise it is serving, and only it may report that it stopped.
-            if self.bug != Some(Bug::NoLives) {
+            if !out.triggers(self.bug, Bug::NoLives, Bug::name) {
                 return;
             }
-            out.mark(Bug::NoLives.name());
         }
         let layout = &master.layout;
         let replica = Replica { server, life: incarnation };
@@ -282,8 +281,7 @@ impl Chain {
                 let (layout, sequence) = (server.layout.clone(), Sequence(number));
                 out.send(successor, Message::Forward { layout, sequence, update });
             }
-            if new > 0 && self.bug == Some(Bug::CleanWhenSent) {
-                out.mark(Bug::CleanWhenSent.name());
+            if new > 0 && out.triggers(self.bug, Bug::CleanWhenSent, Bug::name) {
                 server.clean = server.history.last();
             }
         }
@@ -312,8 +310,7 @@ impl Chain {
             return;
         }
         server.clean = clean;
-        if self.bug == Some(Bug::CraqDirtySet) && !server.is_clean() {
-            out.mark(Bug::CraqDirtySet.name());
+        if !server.is_clean() && out.triggers(self.bug, Bug::CraqDirtySet, Bug::name) {
             server.clean = server.history.last();
         }
         acknowledge(server, out);
@@ -324,8 +321,7 @@ impl Chain {
         if server.is_clean() {
             return answer(query, server.clean, out);
         }
-        if self.bug == Some(Bug::CraqDirtyRead) {
-            out.mark(Bug::CraqDirtyRead.name());
+        if out.triggers(self.bug, Bug::CraqDirtyRead, Bug::name) {
             return answer(query, server.history.last(), out);
         }
         // While a server joins there is no tail to ask, so the client must retry.

@@ -55,8 +55,8 @@ impl Chain {
         if server.is_clean() && !joins {
             return;
         }
-        if self.bug == Some(Bug::NoResend) && !joins {
-            return out.mark(Bug::NoResend.name());
+        if !joins && out.triggers(self.bug, Bug::NoResend, Bug::name) {
+            return;
         }
         let after = if joins { Sequence::default() } else { server.clean };
         let layout = server.layout.clone();
@@ -137,9 +137,7 @@ impl Chain {
         let new =
             numbered.map(|(number, update)| server.history.offer(number, update)).sum::<usize>();
         if new == 0 && server.clean > after {
-            if self.bug == Some(Bug::NoReclean) {
-                out.mark(Bug::NoReclean.name())
-            } else {
+            if !out.triggers(self.bug, Bug::NoReclean, Bug::name) {
                 acknowledge(server, out)
             }
         }

@@ -60,8 +60,8 @@ impl Member {
         self.deliver(&broadcast, out);
         while let Some(index) = self.held.iter().position(|buffered| self.is_deliverable(buffered))
         {
-            if protocol.bug == Some(Bug::NoRecheck) {
-                return out.mark(Bug::NoRecheck.name());
+            if out.triggers(protocol.bug, Bug::NoRecheck, Bug::name) {
+                return;
             }
             let next = self.held.remove(index);
             self.deliver(&next, out);

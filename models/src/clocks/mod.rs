@@ -157,8 +157,7 @@ impl Protocol for Clocks {
         let State::Process(process) = crashed else {
             unreachable!("broadcast members never crash")
         };
-        if self.bug == Some(Bug::ClockForgotten) && process.events > 0 {
-            out.mark(Bug::ClockForgotten.name());
+        if process.events > 0 && out.triggers(self.bug, Bug::ClockForgotten, Bug::name) {
             let State::Process(fresh) = self.start(out) else {
                 unreachable!("a process starts as a process")
             };
@@ -190,8 +189,7 @@ impl Clocks {
                     *clock = clock.showing(stamp);
                 }
                 let advanced = stamp.physical > before.physical && before != HybridStamp::default();
-                if self.bug == Some(Bug::CounterGoesOn) && advanced {
-                    out.mark(Bug::CounterGoesOn.name());
+                if advanced && out.triggers(self.bug, Bug::CounterGoesOn, Bug::name) {
                     stamp.counter = before.counter + 1;
                     *clock = clock.showing(stamp);
                 }
@@ -206,8 +204,7 @@ impl Clocks {
         let received = match (&mut process.clock, stamp) {
             (Clock::Lamport(clock), Stamp::Lamport(stamp)) => {
                 let lags = clock.time() < stamp.time;
-                if self.bug == Some(Bug::NoMax) && lags {
-                    out.mark(Bug::NoMax.name());
+                if lags && out.triggers(self.bug, Bug::NoMax, Bug::name) {
                     clock.tick();
                 } else {
                     clock.receive(stamp.time);
@@ -285,8 +282,7 @@ impl Clocks {
         };
         let from_message =
             stamp.physical == sent.physical && stamp.physical > before.physical.max(now);
-        if self.bug == Some(Bug::CounterReset) && from_message {
-            out.mark(Bug::CounterReset.name());
+        if from_message && out.triggers(self.bug, Bug::CounterReset, Bug::name) {
             stamp.counter = 0;
             *clock = clock.showing(stamp);
         }
@@ -307,8 +303,7 @@ impl Clocks {
             clock.tick();
         }
         let (time, mut node) = (clock.time(), out.me());
-        if self.bug == Some(Bug::NoTieBreak) {
-            out.mark(Bug::NoTieBreak.name());
+        if out.triggers(self.bug, Bug::NoTieBreak, Bug::name) {
             node = NodeId(0);
         }
         Stamp::Lamport(LamportStamp { time, node })

@@ -212,8 +212,7 @@ impl Protocol for Replication {
                     Due::Everything => state.copy.clone(),
                 };
                 out.send(to, Message::Delta(message, end));
-                if self.bug == Some(Bug::DeltaNoAck) {
-                    out.mark(Bug::DeltaNoAck.name());
+                if out.triggers(self.bug, Bug::DeltaNoAck, Bug::name) {
                     state.deltas.acknowledge(to, end, &peers);
                 }
             }
@@ -268,8 +267,7 @@ impl Protocol for Replication {
             Memory::Disk => State { deltas: crashed.deltas.after_crash(), ..crashed.clone() },
             Memory::Nothing => {
                 let mut state = State::fresh(self.kind, out.me(), crashed.life + 1);
-                if self.bug == Some(Bug::IdReuse) {
-                    out.mark(Bug::IdReuse.name());
+                if out.triggers(self.bug, Bug::IdReuse, Bug::name) {
                     state.copy.value = state.copy.value.fork(out.me().into());
                 }
                 state

@@ -186,9 +186,7 @@ impl Protocol for Replica {
 
     fn on_timeout(&self, store: &mut Store, timer: Timer, out: &mut Outbox<Self>) {
         let Timer::AntiEntropy = timer;
-        if self.bug == Some(Bug::GossipsOnce) {
-            out.mark(Bug::GossipsOnce.name())
-        } else {
+        if !out.triggers(self.bug, Bug::GossipsOnce, Bug::name) {
             set_timer(out)
         }
         let peers: Vec<NodeId> = out.peers().collect();
@@ -247,8 +245,7 @@ impl Protocol for Replica {
             return crashed.clone();
         }
         let mut store = Store { life: crashed.life + 1, ..Store::default() };
-        if self.bug == Some(Bug::DigestOutlivesData) && !crashed.seen.is_empty() {
-            out.mark(Bug::DigestOutlivesData.name());
+        if !crashed.seen.is_empty() && out.triggers(self.bug, Bug::DigestOutlivesData, Bug::name) {
             store.seen.clone_from(&crashed.seen);
         }
         store
@@ -285,9 +282,7 @@ impl Replica {
             self.mark_seen(&mut store.seen, &theirs.version, out);
             let Some(mine) = store.entries.get_mut(&key) else {
                 let mut entry = theirs;
-                if self.bug == Some(Bug::MergeKeepsRemoteId) {
-                    out.mark(Bug::MergeKeepsRemoteId.name());
-                } else {
+                if !out.triggers(self.bug, Bug::MergeKeepsRemoteId, Bug::name) {
                     let adopted = Arc::make_mut(&mut entry);
                     adopted.value = adopted.value.fork(me);
                 }
@@ -316,8 +311,8 @@ impl Replica {
         if let (AnyCrdt::LwwRegister(local), AnyCrdt::LwwRegister(remote)) = (&*mine, theirs) {
             let time = |register: &LwwRegister<u8>| register.written.map(|(stamp, _)| stamp.at);
             let tie = local.written != remote.written && time(local) == time(remote);
-            if tie && self.bug == Some(Bug::LwwTie) {
-                return out.mark(Bug::LwwTie.name());
+            if tie && out.triggers(self.bug, Bug::LwwTie, Bug::name) {
+                return;
             }
         }
         mine.merge(theirs);

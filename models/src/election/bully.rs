@@ -126,8 +126,8 @@ impl Member {
             (Member::Normal { coordinator }, Message::Election) => {
                 let leads = *coordinator == out.me();
                 out.send(from, Message::Answer.into());
-                if leads && protocol.bug == Some(Bug::BullyOnlyAnswers) {
-                    return out.mark(Bug::BullyOnlyAnswers.name());
+                if leads && out.triggers(protocol.bug, Bug::BullyOnlyAnswers, Bug::name) {
+                    return;
                 }
                 self.elect(protocol, out);
             }
@@ -137,8 +137,7 @@ impl Member {
             }
             (Member::Electing, Message::Answer) => {
                 self.wait(None, out);
-                if protocol.bug == Some(Bug::BullyOkThenCrash) {
-                    out.mark(Bug::BullyOkThenCrash.name());
+                if out.triggers(protocol.bug, Bug::BullyOkThenCrash, Bug::name) {
                     out.cancel_timer(Timer::Coordinator);
                 }
             }
@@ -149,8 +148,7 @@ impl Member {
             }
             // The message is outdated: a higher node has taken over, or is about to.
             (_, Message::Coordinator) => {
-                if protocol.bug == Some(Bug::BullyStaleCoordinator) {
-                    out.mark(Bug::BullyStaleCoordinator.name());
+                if out.triggers(protocol.bug, Bug::BullyStaleCoordinator, Bug::name) {
                     self.accept_leader(from, out);
                 }
             }

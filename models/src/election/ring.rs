@@ -148,8 +148,7 @@ impl Member {
     fn on_election(&mut self, protocol: &Election, from: NodeId, candidate: NodeId, out: &mut Out) {
         let me = out.me();
         let mut orphaned = self.skips(protocol, candidate, out);
-        if orphaned && protocol.bug == Some(Bug::RingInitiatorCrash) {
-            out.mark(Bug::RingInitiatorCrash.name());
+        if orphaned && out.triggers(protocol.bug, Bug::RingInitiatorCrash, Bug::name) {
             orphaned = false;
         }
         if candidate > me && !orphaned {
@@ -164,11 +163,9 @@ impl Member {
             self.elect(protocol, self.epoch.next(), out);
         } else if !self.participant {
             self.send_own_id(protocol, out);
-        } else if protocol.bug == Some(Bug::RingNoParticipant) {
-            out.mark(Bug::RingNoParticipant.name());
+        } else if out.triggers(protocol.bug, Bug::RingNoParticipant, Bug::name) {
             self.send_own_id(protocol, out);
-        } else if protocol.bug == Some(Bug::RingPassesLower) && !orphaned {
-            out.mark(Bug::RingPassesLower.name());
+        } else if !orphaned && out.triggers(protocol.bug, Bug::RingPassesLower, Bug::name) {
             self.forward(protocol, candidate, out);
         } else {
             // Discard the id, because a higher one is in flight.

@@ -213,13 +213,11 @@ impl Protocol for Lock {
         match crashed {
             State::Service(service) => {
                 let mut issued = service.issued;
-                if self.bug == Some(Bug::TokenReset) && issued > Token::default() {
-                    out.mark(Bug::TokenReset.name());
+                if issued > Token::default() && out.triggers(self.bug, Bug::TokenReset, Bug::name) {
                     issued = Token::default();
                 }
                 let mut lease = service.lease;
-                if self.bug == Some(Bug::LeaseForgotten) && lease.is_some() {
-                    out.mark(Bug::LeaseForgotten.name());
+                if lease.is_some() && out.triggers(self.bug, Bug::LeaseForgotten, Bug::name) {
                     lease = None;
                 }
                 State::Service(Service { issued, lease, waiting: Vec::new() })
@@ -303,11 +301,8 @@ impl Lock {
     /// Frees the lock if `token` holds it. A release with an older token is stale, and is ignored.
     fn release(&self, service: &mut Service, token: Token, out: &mut Outbox<Self>) {
         let Some(lease) = service.lease else { return };
-        if lease.token != token {
-            if self.bug != Some(Bug::ReleaseNotOwner) {
-                return;
-            }
-            out.mark(Bug::ReleaseNotOwner.name());
+        if lease.token != token && !out.triggers(self.bug, Bug::ReleaseNotOwner, Bug::name) {
+            return;
         }
         service.lease = None;
         self.grant_next(service, None, out);
@@ -324,8 +319,7 @@ impl Lock {
         }
         let mut ends = self.local_expiry(until, out);
         let now = out.now();
-        if now >= ends && self.bug == Some(Bug::ReturnAfterExpiry) {
-            out.mark(Bug::ReturnAfterExpiry.name());
+        if now >= ends && out.triggers(self.bug, Bug::ReturnAfterExpiry, Bug::name) {
             ends = now + self.lease - self.skew;
         }
         client.token = token;
@@ -340,8 +334,7 @@ impl Lock {
     /// Returns the local tick at which a client stops relying on a lease that lasts `until` a tick
     /// of the service's clock, allowing for the maximum skew.
     fn local_expiry(&self, until: u64, out: &mut Outbox<Self>) -> u64 {
-        if self.bug == Some(Bug::ClockSkew) && self.skew > 0 {
-            out.mark(Bug::ClockSkew.name());
+        if self.skew > 0 && out.triggers(self.bug, Bug::ClockSkew, Bug::name) {
             return until;
         }
         until.saturating_sub(self.skew)

@@ -131,9 +131,7 @@ impl Protocol for MultiLeader {
         let peers: Vec<NodeId> = out.peers().collect();
         let peer = out.pick(&peers);
         out.send(peer, Message::Digest(leader.seen.clone()));
-        if self.bug == Some(Bug::ExchangesOnce) {
-            out.mark(Bug::ExchangesOnce.name())
-        } else {
+        if !out.triggers(self.bug, Bug::ExchangesOnce, Bug::name) {
             out.set_timer(Timer::Exchange, 200.ms()..400.ms())
         }
     }
@@ -211,12 +209,9 @@ impl MultiLeader {
         if is_in(update.dot, &leader.seen) {
             return;
         }
-        if !leader.seen.includes(&update.after) {
-            if self.bug != Some(Bug::Order) {
-                out.emit(Event::Misses(update.dot));
-                return out.send(from, Message::Pull(leader.seen.clone()));
-            }
-            out.mark(Bug::Order.name());
+        if !leader.seen.includes(&update.after) && !out.triggers(self.bug, Bug::Order, Bug::name) {
+            out.emit(Event::Misses(update.dot));
+            return out.send(from, Message::Pull(leader.seen.clone()));
         }
         leader.seen.raise(update.dot.by.node(), update.dot.number);
         leader.put(update.key, self.version(update, out), &update.context);
@@ -228,8 +223,7 @@ impl MultiLeader {
     fn version(&self, update: &Update, out: &mut Out) -> Version {
         let mut version = update.version();
         // The bug's unsynchronized clock counts only its own leader's writes.
-        if self.bug == Some(Bug::WallClocks) && version.time != update.dot.number {
-            out.mark(Bug::WallClocks.name());
+        if version.time != update.dot.number && out.triggers(self.bug, Bug::WallClocks, Bug::name) {
             version.time = update.dot.number;
         }
         version
@@ -241,8 +235,7 @@ impl MultiLeader {
         if dots.is_empty() {
             return;
         }
-        if self.bug == Some(Bug::UnionMerge) {
-            out.mark(Bug::UnionMerge.name());
+        if out.triggers(self.bug, Bug::UnionMerge, Bug::name) {
             leader.seen.merge(seen);
             for (ours, theirs) in leader.values.iter_mut().zip(values) {
                 ours.extend(theirs.iter().cloned());
@@ -283,9 +276,7 @@ impl MultiLeader {
         };
         let Some(winner) = winner.cloned() else { return };
         let lost = versions.iter().filter(|version| **version != winner).map(|version| version.dot);
-        if self.bug == Some(Bug::LwwLostUpdate) {
-            out.mark(Bug::LwwLostUpdate.name())
-        } else {
+        if !out.triggers(self.bug, Bug::LwwLostUpdate, Bug::name) {
             lost.for_each(|dot| out.emit(Event::Loses(dot)))
         }
         *versions = vec![winner];

@@ -15,8 +15,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         let first = state.executed.next();
         state.promised = state.promised.next_for(out.me());
         state.role = Role::Candidate { promises: Vec::new(), reported: Slots::new() };
-        if self.bug == Some(Bug::StaleLeaderBallot) && has_led {
-            out.mark(Bug::StaleLeaderBallot.name());
+        if has_led && out.triggers(self.bug, Bug::StaleLeaderBallot, Bug::name) {
             return self.become_leader(state, state.accepted.from(first), out);
         }
         reset_election_timer(out);
@@ -43,8 +42,7 @@ impl<S: StateMachine> MultiPaxos<S> {
             if reported.get(slot).is_some_and(|known| known.ballot >= proposal.ballot) {
                 continue;
             }
-            if self.bug == Some(Bug::IgnorePromisedLog) && from != out.me() {
-                out.mark(Bug::IgnorePromisedLog.name());
+            if from != out.me() && out.triggers(self.bug, Bug::IgnorePromisedLog, Bug::name) {
                 continue;
             }
             reported.set(slot, proposal);

@@ -124,8 +124,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
             }
             Some(ballot) if ballot > state.promised => {
                 let is_prepare = matches!(message, Message::Prepare { .. });
-                if self.bug == Some(Bug::OnlyAsPromised) && !is_prepare {
-                    out.mark(Bug::OnlyAsPromised.name());
+                if !is_prepare && out.triggers(self.bug, Bug::OnlyAsPromised, Bug::name) {
                     return on_leader_contact(state, out);
                 }
                 become_follower(state, ballot, out);
@@ -162,10 +161,9 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
             (role, Message::Preempted { by }) => {
                 if by <= state.promised {
                     // This responds to a ballot that the replica has already abandoned.
-                } else if self.bug == Some(Bug::AdoptsForeignBallot)
-                    && matches!(role, Role::Candidate { .. })
+                } else if matches!(role, Role::Candidate { .. })
+                    && out.triggers(self.bug, Bug::AdoptsForeignBallot, Bug::name)
                 {
-                    out.mark(Bug::AdoptsForeignBallot.name());
                     state.promised = by;
                 } else {
                     // Promising a ballot unasked is harmless, and makes the next own ballot higher.
@@ -209,8 +207,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
                 let (ballot, executed) = (state.promised, state.executed);
                 out.broadcast(Message::Heartbeat { ballot, executed });
                 for (slot, Pending { value, accepted_by }) in pending.iter() {
-                    if self.bug == Some(Bug::AcceptSentOnce) {
-                        out.mark(Bug::AcceptSentOnce.name());
+                    if out.triggers(self.bug, Bug::AcceptSentOnce, Bug::name) {
                         continue;
                     }
                     for peer in out.peers().filter(|peer| !accepted_by.contains(peer)) {
@@ -321,8 +318,7 @@ impl<S: StateMachine> MultiPaxos<S> {
     ) {
         let mut slot = slot;
         let end = state.accepted.last().next();
-        if self.bug == Some(Bug::AppendAtLast) && slot > end {
-            out.mark(Bug::AppendAtLast.name());
+        if slot > end && out.triggers(self.bug, Bug::AppendAtLast, Bug::name) {
             slot = end;
         }
         let proposal = Proposal { ballot: state.promised, value };
@@ -374,8 +370,7 @@ impl<S: StateMachine> MultiPaxos<S> {
             return Some(next);
         }
         let last_chosen = state.chosen.last();
-        if self.bug == Some(Bug::ExecuteGap) && last_chosen > next {
-            out.mark(Bug::ExecuteGap.name());
+        if last_chosen > next && out.triggers(self.bug, Bug::ExecuteGap, Bug::name) {
             return Some(last_chosen);
         }
         None

@@ -151,8 +151,7 @@ impl Protocol for Paxos {
                 unreachable!("the proposer has no ballot in progress")
             }
         };
-        if self.bug == Some(Bug::ValueForgotten) {
-            out.mark(Bug::ValueForgotten.name());
+        if out.triggers(self.bug, Bug::ValueForgotten, Bug::name) {
             proposer.own = Value::NOTHING;
         }
         self.start_ballot(proposer, above, out);
@@ -224,8 +223,7 @@ impl Protocol for Paxos {
         match crashed {
             State::Acceptor(acceptor) => {
                 let mut kept = *acceptor;
-                if self.bug == Some(Bug::Amnesia) && kept != Acceptor::default() {
-                    out.mark(Bug::Amnesia.name());
+                if kept != Acceptor::default() && out.triggers(self.bug, Bug::Amnesia, Bug::name) {
                     kept = Acceptor::default();
                 }
                 State::Acceptor(kept)
@@ -259,9 +257,7 @@ impl Paxos {
             // The acceptor has already promised this ballot, or even accepted its proposal.
             return;
         }
-        if self.bug == Some(Bug::PromiseNotStored) {
-            out.mark(Bug::PromiseNotStored.name());
-        } else {
+        if !out.triggers(self.bug, Bug::PromiseNotStored, Bug::name) {
             acceptor.promised = ballot;
         }
         let mut accepted = acceptor.accepted;
@@ -281,11 +277,9 @@ impl Paxos {
         out: &mut Outbox<Self>,
     ) {
         let ballot = proposal.ballot;
-        if ballot < acceptor.promised {
-            if self.bug != Some(Bug::AcceptBelowPromise) {
-                return self.send_nack(acceptor, proposer, ballot, out);
-            }
-            out.mark(Bug::AcceptBelowPromise.name());
+        if ballot < acceptor.promised && !out.triggers(self.bug, Bug::AcceptBelowPromise, Bug::name)
+        {
+            return self.send_nack(acceptor, proposer, ballot, out);
         }
         if acceptor.accepted == Some(proposal) {
             return;
@@ -345,8 +339,7 @@ impl Paxos {
             ballot = buggy;
         }
         let is_retry = matches!(proposer.phase, Phase::Preparing { .. } | Phase::Proposing { .. });
-        if self.bug == Some(Bug::SameBallotAgain) && is_retry {
-            out.mark(Bug::SameBallotAgain.name());
+        if is_retry && out.triggers(self.bug, Bug::SameBallotAgain, Bug::name) {
             ballot = proposer.ballot;
         }
         proposer.ballot = ballot;
@@ -396,8 +389,7 @@ impl Paxos {
     /// P2c).
     fn value_for(&self, own: Value, highest: Option<Vote>, out: &mut Outbox<Self>) -> Value {
         let adopted = highest.map_or(own, |vote| vote.value);
-        if self.bug == Some(Bug::IgnoreAccepted) && adopted != own {
-            out.mark(Bug::IgnoreAccepted.name());
+        if adopted != own && out.triggers(self.bug, Bug::IgnoreAccepted, Bug::name) {
             return own;
         }
         adopted

@@ -249,11 +249,8 @@ impl PrimaryBackup {
             Mode::SemiSynchronous => &service.view.backups[..service.view.backups.len().min(1)],
         };
         let Some(next) = service.view.next(&service.alive, successors) else { return };
-        if !service.acknowledged {
-            if self.bug != Some(Bug::ViewBeforeAck) {
-                return;
-            }
-            out.mark(Bug::ViewBeforeAck.name());
+        if !service.acknowledged && !out.triggers(self.bug, Bug::ViewBeforeAck, Bug::name) {
+            return;
         }
         service.view = next;
         service.acknowledged = false;

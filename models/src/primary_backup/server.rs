@@ -88,8 +88,7 @@ impl PrimaryBackup {
         } else {
             let lags = last < server.history.last();
             let mut acked = last;
-            if lags && self.bug == Some(Bug::TransferRace) {
-                out.mark(Bug::TransferRace.name());
+            if lags && out.triggers(self.bug, Bug::TransferRace, Bug::name) {
                 acked = server.history.last();
             } else {
                 forward_after(server, backup, last, out);
@@ -110,8 +109,7 @@ impl PrimaryBackup {
         if awaited.is_empty() {
             return reply_to_query(server, query, out);
         }
-        if self.bug == Some(Bug::OldPrimaryReads) {
-            out.mark(Bug::OldPrimaryReads.name());
+        if out.triggers(self.bug, Bug::OldPrimaryReads, Bug::name) {
             return reply_to_query(server, query, out);
         }
         for backup in awaited {
@@ -189,8 +187,7 @@ impl PrimaryBackup {
         number: u32,
         out: &mut Outbox<Self>,
     ) -> bool {
-        if number < server.view.number && self.bug == Some(Bug::NoViewCheck) {
-            out.mark(Bug::NoViewCheck.name());
+        if number < server.view.number && out.triggers(self.bug, Bug::NoViewCheck, Bug::name) {
             return true;
         }
         number == server.view.number
@@ -243,8 +240,7 @@ impl PrimaryBackup {
     /// backups have not acknowledged.
     pub(super) fn retransmit(&self, server: &mut Server, out: &mut Outbox<Self>) {
         if !server.leads(out.me()) {
-            if self.bug == Some(Bug::SplitBrain) && server.ready {
-                out.mark(Bug::SplitBrain.name());
+            if server.ready && out.triggers(self.bug, Bug::SplitBrain, Bug::name) {
                 let (number, primary) = (server.view.number + 1, out.me());
                 let backups = server.view.backups.iter().copied();
                 let backups = backups.filter(|backup| *backup != primary).collect();

@@ -72,9 +72,7 @@ impl ReplicatedLock {
     /// server may be down or not the leader.
     pub(super) fn retry(&self, client: &mut Client, out: &mut Outbox<Self>) {
         if let Some(pending) = client.asked {
-            if self.bug == Some(Bug::AsksOneServer) {
-                out.mark(Bug::AsksOneServer.name())
-            } else {
+            if !out.triggers(self.bug, Bug::AsksOneServer, Bug::name) {
                 client.server = NodeId::at((client.server.index() + 1) % self.servers());
             }
             out.send(client.server, Message::Ask(self.request(client, pending.command, out)));
@@ -135,8 +133,7 @@ impl ReplicatedLock {
     fn on_granted(&self, client: &mut Client, token: Token, since: u64, out: &mut Outbox<Self>) {
         let mut ends = self.local_expiry(since);
         let now = out.now();
-        if now >= ends && self.bug == Some(Bug::ReturnAfterExpiry) {
-            out.mark(Bug::ReturnAfterExpiry.name());
+        if now >= ends && out.triggers(self.bug, Bug::ReturnAfterExpiry, Bug::name) {
             ends = self.local_expiry(now);
         }
         if now < ends {

@@ -49,8 +49,7 @@ impl ReplicatedLock {
         }
         server.count = current.map(|stretch| {
             let mut until = out.now() + self.lease;
-            if took_over && self.bug == Some(Bug::LeaseNotRenewedOnFailover) {
-                out.mark(Bug::LeaseNotRenewedOnFailover.name());
+            if took_over && out.triggers(self.bug, Bug::LeaseNotRenewedOnFailover, Bug::name) {
                 until = out.now();
             }
             Count { stretch, until }

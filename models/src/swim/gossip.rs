@@ -47,8 +47,8 @@ impl Swim {
 
     /// Refutes an accusation by moving to a higher incarnation.
     fn refute(&self, state: &mut State, accusation: Record, out: &mut Out) {
-        if self.bug == Some(Bug::NoSelfRefute) {
-            return out.mark(Bug::NoSelfRefute.name());
+        if out.triggers(self.bug, Bug::NoSelfRefute, Bug::name) {
+            return;
         }
         state.incarnation = accusation.incarnation.next();
         state.tells = self.tells;

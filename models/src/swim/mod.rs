@@ -226,8 +226,7 @@ impl Protocol for Swim {
         state.incarnation = crashed.incarnation;
         if state.is_member() {
             state.incarnation = state.incarnation.next();
-            if self.bug == Some(Bug::RestartIncarnationZero) {
-                out.mark(Bug::RestartIncarnationZero.name());
+            if out.triggers(self.bug, Bug::RestartIncarnationZero, Bug::name) {
                 state.incarnation = Incarnation(0);
             }
             self.join(&mut state, out);

@@ -161,9 +161,7 @@ impl TokenRing {
     fn pass_token(&self, member: &Member, out: &mut Out) {
         let next = (out.me().index() + 1) % out.cluster();
         out.send(NodeId::at(next), Token(member.token + 1));
-        if self.bug == Some(Bug::PassesOnce) {
-            out.mark(Bug::PassesOnce.name())
-        } else {
+        if !out.triggers(self.bug, Bug::PassesOnce, Bug::name) {
             out.set_timer(Timer::SayAgain, 100.ms()..200.ms())
         }
     }

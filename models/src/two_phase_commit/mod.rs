@@ -185,8 +185,7 @@ impl Protocol for TwoPhaseCommit {
     fn on_timeout(&self, process: &mut Process, timer: Timer, out: &mut Out) {
         match timer {
             Timer::GiveUp if process.phase == Phase::Collecting => {
-                if self.bug == Some(Bug::SilenceIsConsent) {
-                    out.mark(Bug::SilenceIsConsent.name());
+                if out.triggers(self.bug, Bug::SilenceIsConsent, Bug::name) {
                     process.commit(out);
                     return out.broadcast(Message::Commit);
                 }

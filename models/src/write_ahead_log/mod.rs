@@ -100,12 +100,10 @@ impl Protocol for WriteAheadLog {
                 let lsn = server.last;
                 out.persist(&mut server.log, Record { lsn, key, value });
                 server.waiting.push(Waiting { client, lsn });
-                if self.bug == Some(Bug::AppliedBeforeLogged) {
-                    out.mark(Bug::AppliedBeforeLogged.name());
+                if out.triggers(self.bug, Bug::AppliedBeforeLogged, Bug::name) {
                     server.apply_to(lsn);
                 }
-                if self.bug == Some(Bug::AckBeforeSync) {
-                    out.mark(Bug::AckBeforeSync.name());
+                if out.triggers(self.bug, Bug::AckBeforeSync, Bug::name) {
                     commit(server, lsn, out);
                 }
                 begin_sync(server, out);
@@ -181,8 +179,7 @@ impl WriteAheadLog {
         let (before, count) = (server.log.synced(), server.records_to(covered));
         out.sync_to(&mut server.log, count);
         out.emit(Event::Synced { records: server.log.synced() - before });
-        if self.bug == Some(Bug::SyncAnswersLaterWrites) && covered < server.last {
-            out.mark(Bug::SyncAnswersLaterWrites.name());
+        if covered < server.last && out.triggers(self.bug, Bug::SyncAnswersLaterWrites, Bug::name) {
             return commit(server, server.last, out);
         }
         commit(server, covered, out);
@@ -222,8 +219,7 @@ impl WriteAheadLog {
         }
         out.persist(&mut server.images, image);
         out.set_timer(Timer::Checkpoint, 20.ms()..60.ms());
-        if self.bug == Some(Bug::CheckpointTruncatesUnsynced) {
-            out.mark(Bug::CheckpointTruncatesUnsynced.name());
+        if out.triggers(self.bug, Bug::CheckpointTruncatesUnsynced, Bug::name) {
             server.log.discard_prefix(server.records_to(server.checkpoint()));
         }
     }

@@ -54,11 +54,10 @@ impl Kafka {
         if isr.contains(&follower) || offset < broker.high_watermark {
             return;
         }
-        if offset < broker.log.end_of(Epoch(broker.partition.epoch.0 - 1)) {
-            if self.bug != Some(Bug::JoinsAtHighWatermark) {
-                return;
-            }
-            out.mark(Bug::JoinsAtHighWatermark.name());
+        if offset < broker.log.end_of(Epoch(broker.partition.epoch.0 - 1))
+            && !out.triggers(self.bug, Bug::JoinsAtHighWatermark, Bug::name)
+        {
+            return;
         }
         broker.propose(isr.iter().copied().chain([follower]).collect(), out);
     }

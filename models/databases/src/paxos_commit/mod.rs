@@ -238,8 +238,7 @@ impl PaxosCommit {
 
     fn is_majority(&self, acceptors: usize, out: &mut Out) -> bool {
         let half = usize::from(self.acceptors / 2);
-        if self.bug == Some(Bug::SmallMajority) && acceptors == half {
-            out.mark(Bug::SmallMajority.name());
+        if acceptors == half && out.triggers(self.bug, Bug::SmallMajority, Bug::name) {
             return true;
         }
         acceptors > half

@@ -179,8 +179,7 @@ impl Protocol for Viewstamped {
         let status = Status::Recovering { views: BTreeMap::new(), log: None };
         let mut replica =
             Replica { view: crashed.view, nonce: crashed.nonce + 1, ..empty_replica(status) };
-        if self.bug == Some(Bug::ViewForgotten) && replica.view > View(0) {
-            out.mark(Bug::ViewForgotten.name());
+        if replica.view > View(0) && out.triggers(self.bug, Bug::ViewForgotten, Bug::name) {
             replica.view = View(0);
         }
         views::request_recovery(&replica, out);

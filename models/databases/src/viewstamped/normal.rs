@@ -18,11 +18,10 @@ impl Viewstamped {
         }
         // The client table has what was executed. What may still be lost in a view change is in the
         // log.
-        if replica.log.iter().skip(replica.commit).any(|logged| *logged == request) {
-            if self.bug != Some(Bug::RetryAppended) {
-                return;
-            }
-            out.mark(Bug::RetryAppended.name());
+        if replica.log.iter().skip(replica.commit).any(|logged| *logged == request)
+            && !out.triggers(self.bug, Bug::RetryAppended, Bug::name)
+        {
+            return;
         }
         replica.log.push(request);
         send_latest(replica, out);

@@ -18,11 +18,8 @@ impl Viewstamped {
         else {
             return;
         };
-        if replica.recovers() {
-            if self.bug != Some(Bug::RecoveringTakesPart) {
-                return;
-            }
-            out.mark(Bug::RecoveringTakesPart.name());
+        if replica.recovers() && !out.triggers(self.bug, Bug::RecoveringTakesPart, Bug::name) {
+            return;
         }
         self.change_view(replica, view, out);
     }
@@ -34,8 +31,7 @@ impl Viewstamped {
         out.emit(Event::Changes(view));
         out.broadcast(Message::StartViewChange { view });
         switch_timer(Timer::GiveUp, out);
-        if self.bug == Some(Bug::WaitsForNewPrimary) {
-            out.mark(Bug::WaitsForNewPrimary.name());
+        if out.triggers(self.bug, Bug::WaitsForNewPrimary, Bug::name) {
             out.cancel_timer(Timer::GiveUp);
         }
     }

@@ -47,8 +47,7 @@ impl<S: StateMachine> Raft<S> {
             return self.reset_quorum_timer(out);
         }
         out.emit(Event::SteppedDown { term: state.term });
-        if self.bug == Some(Bug::NoStepDown) {
-            out.mark(Bug::NoStepDown.name());
+        if out.triggers(self.bug, Bug::NoStepDown, Bug::name) {
             return self.reset_quorum_timer(out);
         }
         self.step_down(state, out);

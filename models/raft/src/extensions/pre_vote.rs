@@ -48,8 +48,8 @@ impl<S: StateMachine> Raft<S> {
         out: &mut Out<S>,
     ) {
         if term < state.term {
-            if self.bug == Some(Bug::PreVoteMutualBlock) {
-                return out.mark(Bug::PreVoteMutualBlock.name());
+            if out.triggers(self.bug, Bug::PreVoteMutualBlock, Bug::name) {
+                return;
             }
             // The sender may have the only up-to-date log, so it must learn the term.
             return out.send(from, Message::PreVote { term: state.term, granted: false });

@@ -241,8 +241,7 @@ impl<S: StateMachine> Raft<S> {
     /// committed before (§8).
     fn committed_in_term(&self, state: &State<S>, out: &mut Out<S>) -> bool {
         let committed = state.log.term_at(state.commit) == Some(state.term);
-        if self.bug == Some(Bug::ReadindexNoNoop) && !committed {
-            out.mark(Bug::ReadindexNoNoop.name());
+        if !committed && out.triggers(self.bug, Bug::ReadindexNoNoop, Bug::name) {
             return true;
         }
         committed

@@ -75,8 +75,7 @@ impl<S: StateMachine> Raft<S> {
         out: &mut Out<S>,
     ) {
         let own_last_log = (state.log.last_term(), state.log.last());
-        if self.bug == Some(Bug::TransferUnchecked) && last_log < own_last_log {
-            out.mark(Bug::TransferUnchecked.name());
+        if last_log < own_last_log && out.triggers(self.bug, Bug::TransferUnchecked, Bug::name) {
             last_log = own_last_log;
         }
         self.on_request_vote(state, successor, last_log, out);

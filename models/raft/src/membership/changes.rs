@@ -79,8 +79,8 @@ impl<S: StateMachine> Raft<S> {
 
     /// Adopts the configuration that was just appended.
     pub(in super::super) fn change_members(&self, state: &mut State<S>, out: &mut Out<S>) {
-        if self.bug == Some(Bug::ConfigOnCommitOnly) {
-            return out.mark(Bug::ConfigOnCommitOnly.name());
+        if out.triggers(self.bug, Bug::ConfigOnCommitOnly, Bug::name) {
+            return;
         }
         state.members = self.effective_members(&state.log, state.commit, out.cluster());
     }
@@ -173,8 +173,8 @@ impl<S: StateMachine> Raft<S> {
         }
         if let Some(next) = members.next_alone() {
             let is_own_term = state.log.term_at(index) == Some(state.term);
-            if self.bug == Some(Bug::JointNeverLeft) && !is_own_term {
-                return out.mark(Bug::JointNeverLeft.name());
+            if !is_own_term && out.triggers(self.bug, Bug::JointNeverLeft, Bug::name) {
+                return;
             }
             self.append(state, Payload::Members(Box::new(next)), out);
         } else if !members.votes(out.me()) {
