@@ -100,10 +100,11 @@ fn trace(chapters: usize) -> Result<RenderedTrace, String> {
 /// Returns a cluster of four servers, three of them members. n0 and then n1 may become candidates,
 /// and n0 may crash.
 fn cluster() -> Scenario<Counter> {
-    let (n0, n1, n3) = (NodeId(0), NodeId(1), NodeId(3));
+    let [n0, n1, n3] = [0, 1, 3].map(NodeId);
     let options = Options { members: Some(3), noop: true, ..Options::default() };
     let protocol = Raft { options, ..Raft::new(Total(0)) };
-    let (client, operator) = (ClientId(0), ClientId(1));
+    let client = ClientId(0);
+    let operator = ClientId(1);
     let command = Request { client, serial: Serial(0), command: Add { add: 1 } };
     let change = |serial, command| {
         let serial = Serial(serial);

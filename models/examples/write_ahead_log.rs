@@ -56,7 +56,8 @@ fn main() -> Result<(), String> {
     println!("{POWER_FAILURE}");
     for choice in 0..5 {
         let server = after_crash(choice)?;
-        let (whole, torn) = (server.log.readable().count(), choice > 2);
+        let whole = server.log.readable().count();
+        let torn = choice > 2;
         let half = if torn { "cut off" } else { "-" };
         println!("  {whole:<15} {half:<12} {:?}", server.store.values);
     }

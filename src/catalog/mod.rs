@@ -239,7 +239,7 @@ fn resolve(
     let info = find(scenarios, scenario, |info| info.name, "scenario", quoted(model))?;
     let bug = bug.map(|bug| find(bugs, bug, |info| info.name, "bug", quoted(model))).transpose()?;
     let mut settings: BTreeMap<String, u64> =
-        collect_by_insert(parameters.iter().map(|it| (it.name.to_string(), it.default)));
+        collect_by_insert(parameters.iter().map(|info| (info.name.to_string(), info.default)));
     let mut set = |pairs: &[(&'static str, u64)]| {
         settings.extend(pairs.iter().map(|(name, value)| ((*name).to_string(), *value)));
     };
@@ -250,7 +250,7 @@ fn resolve(
         }
     }
     for (name, value) in overrides {
-        let parameter = find(parameters, name, |it| it.name, "parameter", quoted(model))?;
+        let parameter = find(parameters, name, |info| info.name, "parameter", quoted(model))?;
         if !parameter.range.contains(value) {
             let (min, max) = (parameter.range.start(), parameter.range.end());
             return Err(RequestError(format!(

@@ -211,9 +211,9 @@ impl dyn AnyModel + '_ {
     ) -> Result<GeneratedTests, Error> {
         let first = requests.first().map(|first| build_requested(self, first)).transpose()?;
         let is_compatible = |other: &AnyScenario| {
-            first
-                .as_ref()
-                .is_some_and(|it| (it.nodes, &it.protocol) == (other.nodes, &other.protocol))
+            first.as_ref().is_some_and(|first| {
+                (first.nodes, &first.protocol) == (other.nodes, &other.protocol)
+            })
         };
         let all = requests.iter().filter_map(|request| build_requested(self, request).ok());
         let scenarios: Vec<AnyScenario> = all.filter(is_compatible).collect();
@@ -232,7 +232,8 @@ impl dyn AnyModel + '_ {
         observer: &mut dyn Observer,
     ) -> Result<String, Error> {
         let (scenario, run) = trace_to_goal(self, request, goal, limits, observer)?;
-        let (found_by, minimality) = (FoundBy::Explore, Minimality::AsFound);
+        let found_by = FoundBy::Explore;
+        let minimality = Minimality::AsFound;
         Ok(Counterexample::new(&scenario, run, Violation::none(), found_by, minimality).text()?)
     }
 }
@@ -292,7 +293,8 @@ pub(super) fn report_saved(
         SimulateReport::new(&scenario, campaign, &saved.map_err(Error::Scenario)?, None, observer);
     let failures = results.kept.iter().cloned();
     let mut failures = failures.map(|distinct| FailureReport::from_saved(campaign.seed, distinct));
-    let (failure, other_failures) = (failures.next(), failures.collect());
+    let failure = failures.next();
+    let other_failures = failures.collect();
     Ok(SimulateReport { goals: results.goals.clone(), failure, other_failures, ..report })
 }
 
@@ -365,7 +367,8 @@ pub(super) fn shrink(
     if file.breaks_nothing() {
         return Err(Error::NothingToShrink("it breaks nothing".to_string()));
     }
-    let (invariant, found_by) = (file.invariant.as_str(), file.found_by.clone());
+    let invariant = file.invariant.as_str();
+    let found_by = file.found_by.clone();
     let shrunk = if let Some(Rerun { seed, run, plan, .. }) = file.run {
         let origin = Origin { seed, run, plan };
         minimize_run((&scenario, &origin, invariant), found_by, effort, observer)
@@ -427,7 +430,8 @@ fn trace_to_goal(
 ) -> Result<(AnyScenario, Vec<AnyStep>), Error> {
     let scenario = build_requested(model, request)?;
     let run = explore::reach(&scenario, goal, limits, observer).map_err(|reason| {
-        let (model, scenario) = (&scenario.model, &scenario.name);
+        let model = &scenario.model;
+        let scenario = &scenario.name;
         RequestError(format!("`{model} {scenario}` does not reach `{goal}`: {reason}"))
     })?;
     Ok((scenario, run))

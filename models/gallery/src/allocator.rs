@@ -50,8 +50,9 @@ impl Transitions for Allocator {
             let is_free = clients.iter().all(|client| client.holds.is_disjoint(subset));
             for (me, Client { wants, holds }) in clients.iter().enumerate() {
                 if wants.is_empty() && holds.is_empty() {
-                    enabled
-                        .add(Action::Request(me, subset.clone()), |it| it[me].wants.extend(subset));
+                    enabled.add(Action::Request(me, subset.clone()), |clients| {
+                        clients[me].wants.extend(subset)
+                    });
                 }
                 if is_free && subset.is_subset(wants) {
                     enabled.add(Action::Allocate(me, subset.clone()), |clients| {
@@ -79,7 +80,8 @@ impl Transitions for Allocator {
             };
             conditions.push(Fairness::weak(format!("Return({me})"), returns_all));
             let fair = if self.is_strongly_fair { Fairness::strong } else { Fairness::weak };
-            let allocates = move |_: &_, it: &_| matches!(it, Action::Allocate(to, _) if *to == me);
+            let allocates =
+                move |_: &_, action: &_| matches!(action, Action::Allocate(to, _) if *to == me);
             conditions.push(fair(format!("Allocate({me})"), allocates));
         }
         conditions

@@ -77,7 +77,7 @@ impl Broadcast {
     fn can_progress(&self, state: &State) -> bool {
         state.correct().any(|(_, Process { stage, received })| {
             let echoes =
-                received.len() + state.sent.iter().filter(|it| !received.contains(it)).count();
+                received.len() + state.sent.iter().filter(|from| !received.contains(from)).count();
             self.may_echo(*stage, echoes) || self.may_accept(*stage, echoes)
         })
     }
@@ -92,7 +92,7 @@ impl Transitions for Broadcast {
     fn first(&self) -> Vec<State> {
         let all = 0..self.processes;
         let mut states = Vec::new();
-        for faulty in subsets(all.clone()).into_iter().filter(|it| it.len() == self.faulty) {
+        for faulty in subsets(all.clone()).into_iter().filter(|set| set.len() == self.faulty) {
             for informed in subsets(all.clone().filter(|_| self.broadcasts)) {
                 let process = |me| Process {
                     stage: if informed.contains(&me) { Stage::Informed } else { Stage::Unaware },
@@ -109,7 +109,7 @@ impl Transitions for Broadcast {
         for (at, Process { stage, received }) in state.correct() {
             // `Receive`: any of the echoes that were sent, and any from faulty processes.
             let senders = state.sent.iter().chain(&state.faulty).copied();
-            for hears in subsets(senders.filter(|it| !received.contains(it))) {
+            for hears in subsets(senders.filter(|from| !received.contains(from))) {
                 let echoes = received.len() + hears.len();
                 let step = |state: &mut State, stage| {
                     state.processes[at].stage = stage;
@@ -131,7 +131,7 @@ impl Transitions for Broadcast {
 
 impl State {
     fn correct(&self) -> impl Iterator<Item = (usize, &Process)> {
-        self.processes.iter().enumerate().filter(|(it, _)| !self.faulty.contains(it))
+        self.processes.iter().enumerate().filter(|(id, _)| !self.faulty.contains(id))
     }
 
     fn accepted_count(&self) -> usize {
@@ -149,11 +149,11 @@ pub fn scenario(broadcast: Broadcast) -> Scenario<Broadcast> {
         );
     }
     Scenario::of("broadcast", broadcast)
-        .always("relay", "In the end all correct processes accept, or none.", |it, state| {
-            [0, it.processes - it.faulty].contains(&state.accepted_count())
-                || it.can_progress(state)
+        .always("relay", "In the end all correct processes accept, or none.", |spec, state| {
+            [0, spec.processes - spec.faulty].contains(&state.accepted_count())
+                || spec.can_progress(state)
         })
-        .sometimes("accepted", "All correct processes accept.", |it, state| {
-            state.accepted_count() == it.processes - it.faulty
+        .sometimes("accepted", "All correct processes accept.", |spec, state| {
+            state.accepted_count() == spec.processes - spec.faulty
         })
 }

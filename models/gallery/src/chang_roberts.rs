@@ -51,7 +51,7 @@ impl Transitions for ChangRoberts {
             Node { initiator, started: false, standing, inbox: SmallSet::new() }
         };
         let ring = |initiators: &SmallSet<_>| {
-            (0..self.nodes).map(|it| node(initiators.contains(&it))).collect()
+            (0..self.nodes).map(|id| node(initiators.contains(&id))).collect()
         };
         subsets(0..self.nodes).iter().map(ring).collect()
     }

@@ -137,8 +137,8 @@ impl Transitions for Mongo {
             if is_majority(&|other| server.last() >= other.last()) {
                 self.add(enabled, Action::BecomePrimary(at), |state| {
                     state.term += 1;
-                    for (it, server) in state.servers.iter_mut().enumerate() {
-                        server.leads = it == at;
+                    for (index, server) in state.servers.iter_mut().enumerate() {
+                        server.leads = index == at;
                     }
                 });
             }
@@ -164,10 +164,10 @@ pub fn space(mongo: Mongo) -> Scenario<Mongo> {
     Scenario::of("mongo", mongo)
         .node_constraint("terms and logs do not pass the last", |Mongo { last, .. }, _, node| {
             let State { term, servers } = &node.state;
-            term <= last && servers.iter().all(|it| it.log.len() <= usize::from(*last))
+            term <= last && servers.iter().all(|server| server.log.len() <= usize::from(*last))
         })
         .sometimes("commits", "A server commits an entry.", |_, state| {
-            state.servers.iter().any(|it| it.committed.index > 0)
+            state.servers.iter().any(|server| server.committed.index > 0)
         })
 }
 

@@ -264,7 +264,7 @@ impl Published for Broadcast {
         scenarios: &[small("small", &[], "bcastByz.cfg.")],
         ..ModelInfo::new(|request| {
             let [processes, tolerated, faulty] =
-                ["processes", "tolerated", "faulty"].map(|it| get(request, it));
+                ["processes", "tolerated", "faulty"].map(|name| get(request, name));
             let min_processes = 1 + usize::max(3 * tolerated, faulty);
             if processes < min_processes {
                 return Err(format!(
@@ -320,7 +320,8 @@ impl Published for Mongo {
             let is_fixed = matches!(variant(&COMMIT_POINT, request), Learns::FromSyncSource)
                 && request.bug.is_none();
             let learns = if is_fixed { Learns::FromSyncSource } else { Learns::ByHeartbeat };
-            let (servers, last) = (get(request, "servers"), get(request, "last"));
+            let servers = get(request, "servers");
+            let last = get(request, "last");
             let mongo = Self { servers, last, learns, symmetry: is_on(request, "symmetry") };
             let is_checked = is_fixed || request.bug.is_some();
             Ok(if is_checked { commit_point::scenario(mongo) } else { commit_point::space(mongo) })
@@ -349,7 +350,8 @@ impl Published for PaxosCommit {
         ],
         scenarios: &entries(&PAXOS_COMMIT),
         ..ModelInfo::new(|request| {
-            let (managers, ballots) = (get(request, "managers"), get(request, "ballots"));
+            let managers = get(request, "managers");
+            let ballots = get(request, "ballots");
             Ok(variant(&PAXOS_COMMIT, request)(Self { managers, ballots }))
         })
     };
@@ -445,7 +447,7 @@ impl Published for Percolator {
         scenarios: &[small("small", &[], "Test3.cfg.")],
         ..ModelInfo::new(|request| {
             let [keys, optimistic, pessimistic] =
-                ["keys", "optimistic", "pessimistic"].map(|it| get(request, it));
+                ["keys", "optimistic", "pessimistic"].map(|name| get(request, name));
             Ok(percolator::scenario(Self { keys, optimistic, pessimistic }))
         })
     };

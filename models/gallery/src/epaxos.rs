@@ -125,13 +125,13 @@ impl Transitions for EPaxos {
 
     fn next(&self, state: &State, enabled: &mut Enabled<'_, Self>) {
         let mut all = subsets(0..self.replicas);
-        all.retain(|it| it.len() == self.replicas / 2 + 1);
+        all.retain(|quorum| quorum.len() == self.replicas / 2 + 1);
         for (me, replica) in state.replicas.iter().enumerate() {
-            let quorums: Vec<&Quorum> = all.iter().filter(|it| it.contains(&me)).collect();
+            let quorums: Vec<&Quorum> = all.iter().filter(|quorum| quorum.contains(&me)).collect();
             for quorum in &quorums {
                 // A replica proposes a new command in its next instance.
                 let new = Round { me, instance: (me, replica.begun), ballot: (0, me) };
-                for command in (0..self.commands).filter(|it| !state.proposed.contains(it)) {
+                for command in (0..self.commands).filter(|id| !state.proposed.contains(id)) {
                     enabled.add(new.action(Name::Propose), |state| {
                         state.proposed.insert(command);
                         state.replicas[me].begun += 1;
@@ -182,15 +182,19 @@ impl Transitions for EPaxos {
 
 impl State {
     fn instances(&self) -> impl Iterator<Item = Instance> {
-        self.replicas.iter().zip(0..).flat_map(|(it, owner)| (0..it.begun).map(move |n| (owner, n)))
+        self.replicas
+            .iter()
+            .zip(0..)
+            .flat_map(|(replica, owner)| (0..replica.begun).map(move |n| (owner, n)))
     }
 
     /// Adds the actions by which a replica handles a leader's message.
     fn handle(&self, message: &Message, enabled: &mut Enabled<'_, EPaxos>) {
         let Message { from, to: me, instance, ballot, ref body } = *message;
-        let (round, replica) = (Round { me, instance, ballot }, &self.replicas[me]);
+        let round = Round { me, instance, ballot };
+        let replica = &self.replicas[me];
         let old = replica.log.get(&instance);
-        let others = || replica.log.iter().filter(|(it, _)| **it != instance);
+        let others = || replica.log.iter().filter(|(id, _)| **id != instance);
         let is_current = old.is_none_or(|old| old.ballot == ballot || old.ballot.0 < ballot.0);
         let mut reply = |name, record: Option<(Status, &Value)>, body: Body| {
             enabled.add(round.action(name), |state| {
@@ -206,7 +210,7 @@ impl State {
             // It adds the instances that it knows to the dependencies.
             Body::PreAccept(value) if is_current => {
                 let mut value = Value { seq: value.seq.max(replica.next_seq()), ..value.clone() };
-                value.deps.extend(others().map(|(it, _)| it));
+                value.deps.extend(others().map(|(id, _)| id));
                 let deps = value.deps.clone();
                 let seq = value.seq;
                 let committed = replica.committed();
@@ -234,11 +238,11 @@ impl State {
                     old.ballot.0 <= ballot.0 && old.status < Status::Accepted
                 }) =>
             {
-                let conflicts = others().filter(|(it, Record { value: other, .. })| {
+                let conflicts = others().filter(|(id, Record { value: other, .. })| {
                     !other.deps.contains(&instance)
-                        && (!value.deps.contains(it) || other.seq >= value.seq)
+                        && (!value.deps.contains(id) || other.seq >= value.seq)
                 });
-                let conflicts: Vec<_> = conflicts.map(|(_, it)| Some(it.status)).collect();
+                let conflicts: Vec<_> = conflicts.map(|(_, record)| Some(record.status)).collect();
                 if conflicts.is_empty() {
                     let agreed = Body::TryPreAcceptReply { conflict: None };
                     reply(Name::ReplyTryPreaccept, Some((Status::PreAccepted, value)), agreed);
@@ -263,7 +267,7 @@ impl Replica {
     }
 
     fn committed(&self) -> SmallSet<Instance> {
-        self.log.keys().copied().filter(|&it| self.has_committed(it)).collect()
+        self.log.keys().copied().filter(|&id| self.has_committed(id)).collect()
     }
 }
 
@@ -308,13 +312,14 @@ impl Round {
             _ => None,
         });
         if record.status == Status::PreAccepted && replies.are_from(self.others(quorum)) {
-            let deps = replies.payloads().flat_map(|it| it.0).copied().collect();
-            let seq = replies.payloads().map(|it| it.1).max().unwrap_or(0);
+            let deps = replies.payloads().flat_map(|&(deps, ..)| deps).copied().collect();
+            let seq = replies.payloads().map(|&(_, seq, _)| seq).max().unwrap_or(0);
             let value = Value { command: record.value.command, deps, seq };
             let mut committed = state.replicas[self.me].committed();
-            committed.extend(replies.payloads().flat_map(|it| it.2));
+            committed.extend(replies.payloads().flat_map(|&(.., committed)| committed));
             // In the first ballot it commits at once, if all agree on committed dependencies.
-            let agree = replies.payloads().all(|it| (it.0, it.1) == (&value.deps, value.seq));
+            let agree =
+                replies.payloads().all(|&(deps, seq, _)| *deps == value.deps && seq == value.seq);
             if self.ballot.0 == 0 && agree && value.deps.is_subset(&committed) {
                 enabled.add(self.action(Name::Phase1Fast), |state| {
                     replies.consume(state);
@@ -372,11 +377,14 @@ impl Round {
             // The first leader may have committed at once, if it is silent and the others agree.
             // With enough of them that value is safe, and with half of them it is worth a try.
             Status::PreAccepted => {
-                let value =
-                    reports.clone().map(|(_, it)| &it.value).max().expect("one is the best");
+                let value = reports
+                    .clone()
+                    .map(|(_, report)| &report.value)
+                    .max()
+                    .expect("one is the best");
                 let agree = reports
                     .clone()
-                    .all(|(from, it)| *from != self.instance.0 && it.value == *value);
+                    .all(|(from, report)| *from != self.instance.0 && report.value == *value);
                 match reports.count() {
                     count if agree && count >= quorum.len() - 1 => {
                         finish(&|state| self.start_phase2(state, value, quorum));
@@ -474,11 +482,15 @@ impl Round {
         state: &'a State,
         read: impl Fn(usize, &'a Body) -> Option<T>,
     ) -> Replies<'a, T> {
-        let is_for_round = |it: &&Message| {
-            (it.to, it.instance, it.ballot) == (self.me, self.instance, self.ballot)
+        let is_for_round = |message: &&Message| {
+            (message.to, message.instance, message.ballot) == (self.me, self.instance, self.ballot)
         };
         let matching = state.messages.iter().filter(is_for_round);
-        Replies(matching.filter_map(|it| Some((it, read(it.from, &it.body)?))).collect())
+        Replies(
+            matching
+                .filter_map(|message| Some((message, read(message.from, &message.body)?)))
+                .collect(),
+        )
     }
 
     fn others(self, quorum: &Quorum) -> impl Iterator<Item = &usize> {
@@ -493,10 +505,12 @@ impl Round {
 pub fn scenario(epaxos: EPaxos) -> Scenario<EPaxos> {
     Scenario::of("epaxos", epaxos)
         .always("consistency", "An instance commits one value.", |_, State { commits, .. }| {
-            commits.windows(2).all(|it| it[0].0 != it[1].0 || it[0].1.value == it[1].1.value)
+            commits
+                .windows(2)
+                .all(|pair| pair[0].0 != pair[1].0 || pair[0].1.value == pair[1].1.value)
         })
         .always("nontriviality", "Only commands that were proposed are committed.", |_, state| {
-            let mut commands = state.commits.iter().filter_map(|(_, it)| it.value.command);
+            let mut commands = state.commits.iter().filter_map(|(_, commit)| commit.value.command);
             commands.all(|command| state.proposed.contains(&command))
         })
         .sometimes("commits", "An instance commits.", |_, state| !state.commits.is_empty())

@@ -114,11 +114,15 @@ pub fn scenario(ring: Ewd840) -> Scenario<Ewd840> {
             "Node 0 detects termination only if it has happened.",
             |_, state| !state.is_detected() || state.active.is_empty(),
         )
-        .always("inv", "The token has passed no active node, or its round is spoiled.", |_, it| {
-            it.active.iter().all(|&node| node <= it.token.at)
-                || it.black.iter().any(|&node| node <= it.token.at)
-                || it.token.black
-        })
+        .always(
+            "inv",
+            "The token has passed no active node, or its round is spoiled.",
+            |_, state| {
+                state.active.iter().all(|&node| node <= state.token.at)
+                    || state.black.iter().any(|&node| node <= state.token.at)
+                    || state.token.black
+            },
+        )
         .sometimes("detected", "Termination is detected.", |_, state| state.is_detected())
 }
 

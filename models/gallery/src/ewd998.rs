@@ -99,7 +99,8 @@ impl Transitions for Ring {
             if machine.pending > 0 {
                 enabled.add(Action::Receive(me), |state| {
                     let Machine { counter, pending, .. } = *machine;
-                    let (counter, pending) = (counter - 1, pending - 1);
+                    let counter = counter - 1;
+                    let pending = pending - 1;
                     state.machines[me] = Machine { active: true, black: true, counter, pending };
                 });
             }
@@ -129,7 +130,8 @@ impl State {
 
     /// The state constraint of the published model.
     fn is_within_bounds(&self) -> bool {
-        self.token.sum <= 9 && self.machines.iter().all(|it| it.counter <= 3 && it.pending <= 3)
+        self.token.sum <= 9
+            && self.machines.iter().all(|machine| machine.counter <= 3 && machine.pending <= 3)
     }
 }
 
@@ -157,7 +159,7 @@ pub fn liveness(machines: usize) -> Scenario<Ring> {
 /// Adds `Liveness`, and `TDSpec`: the refinement of `AsyncTerminationDetection`.
 pub fn temporal(machines: usize) -> Scenario<Ring> {
     let mapping = Mapping::state(|_, state: &State| termination::State {
-        nodes: state.machines.iter().map(|it| (it.active, it.pending)).collect(),
+        nodes: state.machines.iter().map(|machine| (machine.active, machine.pending)).collect(),
         is_detected: state.is_detected(),
     });
     liveness(machines).refines(Termination { nodes: machines, is_synchronous: false }, mapping)

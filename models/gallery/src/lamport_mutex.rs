@@ -51,7 +51,8 @@ impl Transitions for Mutex {
 
     fn first(&self) -> Vec<Vec<Process>> {
         let n = self.processes;
-        let (requests, inbox) = (vec![None; n], vec![VecDeque::new(); n]);
+        let requests = vec![None; n];
+        let inbox = vec![VecDeque::new(); n];
         vec![vec![Process { clock: 1, requests, acks: SmallSet::new(), critical: false, inbox }; n]]
     }
 

@@ -48,7 +48,7 @@ impl Process {
         let others =
             self.requests.iter().enumerate().map(|(index, &clock)| (clock, NodeId::at(index)));
         self.acks.len() == self.requests.len()
-            && others.filter(|it| it.0 != 0).all(|other| own <= other)
+            && others.filter(|other| other.0 != 0).all(|other| own <= other)
     }
 }
 
@@ -112,8 +112,8 @@ impl Protocol for Lamport {
 pub fn scenario(max_clock: u8) -> Scenario<Lamport> {
     Scenario::new("lamport", Lamport { max_clock }, 3)
         .links(Links::Fifo)
-        .node_constraint("clocks do not pass the highest", |it, _, node| {
-            node.state.clock <= it.max_clock
+        .node_constraint("clocks do not pass the highest", |spec, _, node| {
+            node.state.clock <= spec.max_clock
         })
         .invariant(Invariant::nodes(
             "mutex",

@@ -93,7 +93,11 @@ impl Transitions for Logless {
             let history = History { elections: SmallSet::new(), logs, in_view: !self.view };
             self.canonical(&State { history, servers, committed: SmallSet::new() })
         };
-        subsets(0..self.servers).into_iter().filter(|it| !it.is_empty()).map(state).collect()
+        subsets(0..self.servers)
+            .into_iter()
+            .filter(|members| !members.is_empty())
+            .map(state)
+            .collect()
     }
 
     fn next(&self, state: &State, enabled: &mut Enabled<'_, Self>) {
@@ -108,11 +112,12 @@ impl Transitions for Logless {
             let current_quorums = quorums(&config.members);
             // A quorum of its configuration elects a server, if none of them has a later term or a
             // newer configuration. It stamps its configuration with the new term.
-            let would_vote = |&it: &usize| {
-                servers[it].term <= *term && servers[it].config.stamp() <= config.stamp()
+            let would_vote = |&voter: &usize| {
+                servers[voter].term <= *term && servers[voter].config.stamp() <= config.stamp()
             };
-            for voters in
-                current_quorums.iter().filter(|it| it.contains(&at) && it.iter().all(would_vote))
+            for voters in current_quorums
+                .iter()
+                .filter(|quorum| quorum.contains(&at) && quorum.iter().all(would_vote))
             {
                 add(Action::BecomeLeader { at, voters: voters.clone() }, &|state| {
                     for &voter in voters {
@@ -134,19 +139,19 @@ impl Transitions for Logless {
                 }
             }
             // A primary's configuration is committed when a quorum has it, in the primary's term.
-            let has_config = |&it: &usize| {
-                servers[it].term == *term && servers[it].config.stamp() == config.stamp()
+            let has_config = |&member: &usize| {
+                servers[member].term == *term && servers[member].config.stamp() == config.stamp()
             };
             if !(*primary
                 && config.term == *term
-                && current_quorums.iter().any(|it| it.iter().all(has_config)))
+                && current_quorums.iter().any(|quorum| quorum.iter().all(has_config)))
             {
                 continue;
             }
             let entry = (history.logs[at].len(), *term);
             add(Action::CommitConfig(at), &|state| _ = state.committed.insert(entry));
             // Then it may change to members whose quorums all overlap the present ones.
-            for members in subsets(0..self.servers).iter().filter(|it| it.contains(&at)) {
+            for members in subsets(0..self.servers).iter().filter(|set| set.contains(&at)) {
                 if quorums(members)
                     .iter()
                     .all(|new| current_quorums.iter().all(|old| !old.is_disjoint(new)))
@@ -176,7 +181,7 @@ impl Logless {
             permute(logs, &permutation);
             permute(servers, &permutation);
             for Server { config, .. } in servers {
-                config.members = config.members.iter().map(|&it| permutation[it]).collect();
+                config.members = config.members.iter().map(|&member| permutation[member]).collect();
             }
             state
         };
@@ -230,12 +235,17 @@ impl Hash for History {
 pub fn scenario(logless: Logless) -> Scenario<Logless> {
     Scenario::of("logless-reconfig", logless)
         .node_constraint("terms and versions do not pass the highest", |bounds, _, node| {
-            let is_within_bounds =
-                |it: &Server| it.term <= bounds.max_term && it.config.version <= bounds.max_version;
+            let is_within_bounds = |server: &Server| {
+                server.term <= bounds.max_term && server.config.version <= bounds.max_version
+            };
             node.state.servers.iter().all(is_within_bounds)
         })
-        .always("state-machine-safety", "One place in the log has one committed entry.", |_, it| {
-            it.committed.windows(2).all(|pair| pair[0].0 != pair[1].0)
+        .always(
+            "state-machine-safety",
+            "One place in the log has one committed entry.",
+            |_, state| state.committed.windows(2).all(|pair| pair[0].0 != pair[1].0),
+        )
+        .sometimes("commits", "Two configurations are committed.", |_, state| {
+            state.committed.len() > 1
         })
-        .sometimes("commits", "Two configurations are committed.", |_, it| it.committed.len() > 1)
 }

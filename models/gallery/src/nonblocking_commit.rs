@@ -82,7 +82,7 @@ impl Transitions for AtomicCommit {
         let participant = |votes_yes| Participant { votes_yes, ..Participant::default() };
         let state = |yes: &SmallSet<usize>| State {
             coordinator: Coordinator::default(),
-            participants: (0..self.participants).map(|it| participant(yes.contains(&it))).collect(),
+            participants: (0..self.participants).map(|id| participant(yes.contains(&id))).collect(),
         };
         subsets(0..self.participants).iter().map(state).collect()
     }
@@ -165,14 +165,15 @@ impl State {
         if heard.is_none() && self.coordinator.told.contains(&me) {
             enabled.add(Action::PreDecide(me), receive(self.coordinator.decision));
         }
-        for (it, other) in self.participants.iter().enumerate().filter(|(it, _)| *it != me) {
+        for (peer, other) in self.participants.iter().enumerate().filter(|(peer, _)| *peer != me) {
             if heard.is_none() && other.forwarded.contains(&me) {
-                enabled.add(Action::PreDecideOnForward { at: me, from: it }, receive(other.heard));
+                enabled
+                    .add(Action::PreDecideOnForward { at: me, from: peer }, receive(other.heard));
             }
             // It forwards what it has heard to one after the other.
-            if heard.is_some() && !forwarded.contains(&it) {
-                enabled.add(Action::Forward { from: me, to: it }, |state| {
-                    state.participants[me].forwarded.insert(it);
+            if heard.is_some() && !forwarded.contains(&peer) {
+                enabled.add(Action::Forward { from: me, to: peer }, |state| {
+                    state.participants[me].forwarded.insert(peer);
                 });
             }
         }
@@ -182,11 +183,11 @@ impl State {
         }
         // It aborts if the coordinator has crashed, and no crashed process has sent the decision to
         // a live one.
-        let dead = self.participants.iter().filter(|it| it.dead);
-        let mut recipients = dead.flat_map(|it| &it.forwarded).chain(&self.coordinator.told);
+        let dead = self.participants.iter().filter(|participant| participant.dead);
+        let mut recipients = dead.flat_map(|peer| &peer.forwarded).chain(&self.coordinator.told);
         if decision.is_none()
             && self.coordinator.dead
-            && recipients.all(|&it| self.participants[it].dead)
+            && recipients.all(|&id| self.participants[id].dead)
         {
             enabled.add(Action::AbortOnTimeout(me), decide(me, ABORT));
         }
@@ -208,29 +209,31 @@ impl State {
 /// Returns the scenario with the invariants that both modules satisfy.
 pub fn safe(commit: AtomicCommit) -> Scenario<AtomicCommit> {
     Scenario::of("atomic-commit", commit)
-        .always("ac1", "All who decide, decide the same.", |_, it| {
-            !(it.has(COMMIT) && it.has(ABORT))
+        .always("ac1", "All who decide, decide the same.", |_, state| {
+            !(state.has(COMMIT) && state.has(ABORT))
         })
-        .always("ac2", "A commit needs all votes.", |_, it| !it.has(COMMIT) || it.all_vote_yes())
-        .always("ac3", "An abort needs a no, or a death.", |commit, it| {
-            let all_live = !it.coordinator.dead && it.alive().count() == commit.participants;
-            !(it.has(ABORT) && it.all_vote_yes() && all_live)
+        .always("ac2", "A commit needs all votes.", |_, state| {
+            !state.has(COMMIT) || state.all_vote_yes()
         })
-        .always("ac4", "Nobody decides twice.", |commit, it| {
-            let decided = |me: usize| it.participants[me].decision.is_some();
+        .always("ac3", "An abort needs a no, or a death.", |commit, state| {
+            let all_live = !state.coordinator.dead && state.alive().count() == commit.participants;
+            !(state.has(ABORT) && state.all_vote_yes() && all_live)
+        })
+        .always("ac4", "Nobody decides twice.", |commit, state| {
+            let decided = |me: usize| state.participants[me].decision.is_some();
             !commit
-                .enabled(it)
+                .enabled(state)
                 .iter()
                 .any(|action| matches!(action, Action::Decide(me) if decided(*me)))
         })
-        .sometimes("commits", "A participant commits.", |_, it| it.has(COMMIT))
+        .sometimes("commits", "A participant commits.", |_, state| state.has(COMMIT))
 }
 
 /// Returns the scenario that adds `AC5`, which only ACP_NB satisfies.
 pub fn scenario(commit: AtomicCommit) -> Scenario<AtomicCommit> {
     safe(commit).always("ac5", "In the end all who live have decided.", |commit, state| {
         let is_crash = |action: &Action| matches!(action, Action::CoordDie | Action::ParDie(_));
-        state.alive().all(|(_, it)| it.decision.is_some())
+        state.alive().all(|(_, participant)| participant.decision.is_some())
             || !commit.enabled(state).iter().all(is_crash)
     })
 }

@@ -119,10 +119,10 @@ impl PaxosCommit {
         }
         // It learns the outcome from a leader.
         if state.messages.contains(&Message::Commit) {
-            enabled.add(Action::LearnCommit(of), |it| it.managers[me] = Manager::Committed);
+            enabled.add(Action::LearnCommit(of), |next| next.managers[me] = Manager::Committed);
         }
         if state.messages.contains(&Message::Abort) {
-            enabled.add(Action::LearnAbort(of), |it| it.managers[me] = Manager::Aborted);
+            enabled.add(Action::LearnAbort(of), |next| next.managers[me] = Manager::Aborted);
         }
     }
 

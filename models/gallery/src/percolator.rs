@@ -136,7 +136,9 @@ impl Transitions for Percolator {
     }
 
     fn next(&self, state: &State, enabled: &mut Enabled<'_, Self>) {
-        for (me, client) in state.clients.iter().enumerate().filter(|(_, it)| it.waits.is_empty()) {
+        for (me, client) in
+            state.clients.iter().enumerate().filter(|(_, client)| client.waits.is_empty())
+        {
             match client.stage {
                 // A client takes a timestamp, and reads or locks all keys.
                 Stage::Init => enabled.add(Action::Begin(me), |state| {
@@ -195,8 +197,10 @@ impl Transitions for Percolator {
 impl Request {
     fn is_for(self, key: usize) -> bool {
         match self {
-            Request::Read(it) | Request::LockKey { key: it, .. } => it == key,
-            Request::PrewriteOptimistic(it) | Request::PrewritePessimistic(it) => it == key,
+            Request::Read(target) | Request::LockKey { key: target, .. } => target == key,
+            Request::PrewriteOptimistic(target) | Request::PrewritePessimistic(target) => {
+                target == key
+            }
             Request::Commit(_) | Request::CheckTxnStatus { .. } => key == PRIMARY,
             Request::ResolveCommitted(_) | Request::ResolveRollbacked => true,
         }
@@ -219,7 +223,7 @@ impl State {
 
     /// What a client does with an answer.
     fn on_response(&mut self, start: Ts, key: usize, response: Response) {
-        let waits = |it: &&mut Client| it.start == start && it.waits.contains(&key);
+        let waits = |client: &&mut Client| client.start == start && client.waits.contains(&key);
         let Some(client) = self.clients.iter_mut().find(waits) else { return };
         match (client.stage, response) {
             // It notes the version that it has read or locked.
@@ -250,7 +254,8 @@ impl State {
     /// What the server of a key does with a request of a transaction.
     fn serve(&mut self, start: Ts, request: Request, key_id: usize) -> Option<Response> {
         let key = &mut self.keys[key_id];
-        let (own_lock, commit) = (key.lock_of(start), key.commit_of(start));
+        let own_lock = key.lock_of(start);
+        let commit = key.commit_of(start);
         let has_newer_write = key.writes.iter().any(|&(ts, ..)| ts >= start);
         let is_key_lock = |lock: Lock| lock.kind == LockKind::LockKey;
         let mut report = |outcome| _ = self.outcomes.insert((start, outcome));
@@ -321,7 +326,7 @@ impl State {
     }
 
     fn with_outcome(&self, outcome: Outcome) -> impl Iterator<Item = Ts> {
-        self.outcomes.iter().filter(move |it| it.1 == outcome).map(|it| it.0)
+        self.outcomes.iter().filter(move |(_, other)| *other == outcome).map(|&(start, _)| start)
     }
 }
 
@@ -337,17 +342,23 @@ impl Key {
         self.lock.filter(|lock| lock.start == start)
     }
 
+    /// Returns the end and start timestamps of each commit, in order.
+    fn commits(&self) -> impl DoubleEndedIterator<Item = (Ts, Ts)> {
+        let commits = self.writes.iter().filter(|(.., write)| *write == Write::Commit);
+        commits.map(|&(end, start, _)| (end, start))
+    }
+
     fn commit_of(&self, start: Ts) -> Option<Ts> {
-        self.writes.iter().find(|it| (it.1, it.2) == (start, Write::Commit)).map(|it| it.0)
+        self.commits().find_map(|(end, txn)| (txn == start).then_some(end))
     }
 
     fn has_rolled_back(&self, start: Ts) -> bool {
-        self.writes.iter().any(|it| it.1 == start && it.2 != Write::Commit)
+        self.writes.iter().any(|&(_, txn, write)| txn == start && write != Write::Commit)
     }
 
     /// `find_readable_commit`.
     fn version_at(&self, ts: Ts) -> Ts {
-        self.writes.iter().rfind(|it| it.0 <= ts && it.2 == Write::Commit).map_or(0, |it| it.0)
+        self.commits().map(|(end, _)| end).rfind(|&end| end <= ts).unwrap_or(0)
     }
 
     fn prewrite(&mut self, start: Ts, kind: LockKind) -> Response {
@@ -365,11 +376,13 @@ impl Key {
     /// key.
     fn roll_back(&mut self, start: Ts, key_id: usize) {
         let own_lock = self.lock.take_if(|lock| lock.start == start);
-        let protected =
-            key_id == PRIMARY && own_lock.is_some_and(|it| it.kind != LockKind::PrewriteOptimistic);
+        let protected = key_id == PRIMARY
+            && own_lock.is_some_and(|lock| lock.kind != LockKind::PrewriteOptimistic);
         self.data.remove(&start);
-        if self.writes.iter().all(|it| it.0 != start) {
-            self.writes.retain(|it| it.0 > start || it.2 != Write::Rollback { protected: false });
+        if self.writes.iter().all(|&(end, ..)| end != start) {
+            self.writes.retain(|&(end, _, write)| {
+                end > start || write != Write::Rollback { protected: false }
+            });
             self.writes.insert((start, start, Write::Rollback { protected }));
         }
     }
@@ -380,50 +393,55 @@ pub fn scenario(percolator: Percolator) -> Scenario<Percolator> {
         .always(
             "commit-consistency",
             "Each key of a commit is committed or still locked.",
-            |_, it| {
-                it.with_outcome(Outcome::Committed).all(|start| {
+            |_, state| {
+                state.with_outcome(Outcome::Committed).all(|start| {
                     let is_consistent =
                         |key: &Key| key.commit_of(start).is_some() != key.lock_of(start).is_some();
-                    it.keys[PRIMARY].commit_of(start).is_some() && it.keys.iter().all(is_consistent)
+                    state.keys[PRIMARY].commit_of(start).is_some()
+                        && state.keys.iter().all(is_consistent)
                 })
             },
         )
-        .always("abort-consistency", "The primary key of an abort is not committed.", |_, it| {
-            it.with_outcome(Outcome::CommitAborted)
-                .all(|start| it.keys[PRIMARY].commit_of(start).is_none())
+        .always("abort-consistency", "The primary key of an abort is not committed.", |_, state| {
+            state
+                .with_outcome(Outcome::CommitAborted)
+                .all(|start| state.keys[PRIMARY].commit_of(start).is_none())
         })
         .always(
             "write-consistency",
             "A commit has its data, and comes after its start.",
-            |_, it| {
-                it.keys.iter().all(|key| {
-                    let mut commits = key.writes.iter().filter(|it| it.2 == Write::Commit);
-                    commits.all(|(ts, start, _)| ts > start && key.data.contains(start))
+            |_, state| {
+                state.keys.iter().all(|key| {
+                    key.commits().all(|(end, start)| end > start && key.data.contains(&start))
                 })
             },
         )
         .always(
             "unique-lock-or-write",
             "A key has one lock or record of a transaction.",
-            |_, it| {
-                it.keys.iter().all(|key| {
-                    let starts =
-                        || key.writes.iter().map(|it| it.1).chain(key.lock.map(|it| it.start));
+            |_, state| {
+                state.keys.iter().all(|key| {
+                    let starts = || {
+                        key.writes
+                            .iter()
+                            .map(|&(_, start, _)| start)
+                            .chain(key.lock.map(|lock| lock.start))
+                    };
                     starts().count() == starts().collect::<SmallSet<_>>().len()
                 })
             },
         )
-        .always("snapshot-isolation", "Clients read the versions of one timestamp.", |_, it| {
-            it.clients.iter().all(|Client { start, for_update, read, .. }| {
+        .always("snapshot-isolation", "Clients read the versions of one timestamp.", |_, state| {
+            state.clients.iter().all(|Client { start, for_update, read, .. }| {
                 // What a pessimistic client has read counts only once it has committed.
                 let applies =
-                    *for_update == 0 || it.outcomes.contains(&(*start, Outcome::Committed));
+                    *for_update == 0 || state.outcomes.contains(&(*start, Outcome::Committed));
                 let ts = *start.max(for_update);
                 !applies
-                    || read.iter().all(|&(key, version)| it.keys[key].version_at(ts) == version)
+                    || read.iter().all(|&(key, version)| state.keys[key].version_at(ts) == version)
             })
         })
-        .sometimes("commits", "A transaction commits.", |_, it| {
-            it.with_outcome(Outcome::Committed).count() > 0
+        .sometimes("commits", "A transaction commits.", |_, state| {
+            state.with_outcome(Outcome::Committed).count() > 0
         })
 }

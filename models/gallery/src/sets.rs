@@ -18,7 +18,7 @@ pub(crate) fn permutations(n: usize) -> Vec<Vec<usize>> {
     let Some(last) = n.checked_sub(1) else { return vec![Vec::new()] };
     let shorter = permutations(last);
     let insert_at =
-        |index| shorter.iter().map(move |it| [&it[..index], &[last], &it[index..]].concat());
+        |index| shorter.iter().map(move |rest| [&rest[..index], &[last], &rest[index..]].concat());
     (0..n).rev().flat_map(insert_at).collect()
 }
 

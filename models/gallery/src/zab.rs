@@ -174,7 +174,8 @@ impl Transitions for Zab {
             });
         };
         let may_time_out = state.timeouts < self.timeouts;
-        let may_begin_epoch = state.servers.iter().all(|it| it.accepted_epoch < self.epochs);
+        let may_begin_epoch =
+            state.servers.iter().all(|server| server.accepted_epoch < self.epochs);
         for (i, server) in state.servers.iter().enumerate() {
             // The oracle names a server that is looking, and that one begins to lead.
             if server.role == Role::Looking && state.oracle != Some(i) {
@@ -186,8 +187,11 @@ impl Transitions for Zab {
             // A server that is looking does what the oracle says.
             if let (Role::Looking, Some(nominee)) = (server.role, state.oracle) {
                 add(Name::FollowLeader, i, i, &|state| match &mut state.servers[i] {
-                    it if nominee == i => it.become_leader(i),
-                    it => (it.role, it.phase) = (Role::Following, Phase::Discovery),
+                    me if nominee == i => me.become_leader(i),
+                    me => {
+                        me.role = Role::Following;
+                        me.phase = Phase::Discovery;
+                    }
                 });
             }
             if may_time_out && state.restarts < self.restarts {
@@ -221,7 +225,7 @@ impl Transitions for Zab {
                 }
                 // A server takes the first message on a link.
                 if let Some(name) =
-                    server.expects(j).filter(|it| *it != Name::CEpoch || may_begin_epoch)
+                    server.expects(j).filter(|name| *name != Name::CEpoch || may_begin_epoch)
                 {
                     add(name, i, j, &|state| state.receive(i, j));
                 }
@@ -245,7 +249,7 @@ impl State {
                 if completes {
                     self.surprised |= me.phase != Phase::Discovery;
                     me.accepted_epoch =
-                        1 + me.peers.iter().fold(0, |max, it| max.max(it.accepted_epoch));
+                        1 + me.peers.iter().fold(0, |max, peer| max.max(peer.accepted_epoch));
                 }
                 let message = Message::NewEpoch(me.accepted_epoch);
                 self.send_all(i, to, &message);
@@ -255,25 +259,31 @@ impl State {
             Message::NewEpoch(epoch) if epoch < me.accepted_epoch => self.disconnect(j, i),
             Message::NewEpoch(epoch) => {
                 self.surprised |= me.phase != Phase::Discovery;
-                (me.accepted_epoch, me.phase) = (epoch, Phase::Synchronization);
+                me.accepted_epoch = epoch;
+                me.phase = Phase::Synchronization;
                 let message = Message::AckEpoch(me.current_epoch, me.history.clone());
                 self.send(i, j, message);
             }
             // With the histories of a quorum, the leader takes the newest and sends it out.
             Message::AckEpoch(epoch, history) => {
-                (me.peers[j].current_epoch, me.peers[j].history) = (epoch, history);
+                me.peers[j].current_epoch = epoch;
+                me.peers[j].history = history;
                 let (completes, to) = me.record_reply(ACKEPOCH, j);
                 if completes {
                     self.surprised |= me.phase != Phase::Discovery;
-                    let newest =
-                        me.peers.iter().max_by_key(|it| (it.current_epoch, last(&it.history)));
+                    let newest = me
+                        .peers
+                        .iter()
+                        .max_by_key(|peer| (peer.current_epoch, last(&peer.history)));
                     me.history = newest.expect("a quorum").history.clone();
-                    me.history.iter_mut().for_each(|it| it.acks = [i].into());
-                    (me.current_epoch, me.phase) = (me.accepted_epoch, Phase::Synchronization);
+                    me.history.iter_mut().for_each(|entry| entry.acks = [i].into());
+                    me.current_epoch = me.accepted_epoch;
+                    me.phase = Phase::Synchronization;
                     self.leaders.insert((me.current_epoch, i));
                 }
                 let sent = me.history.iter().filter(|_| !to.is_empty());
-                self.proposals.extend(sent.map(|it| (i, me.accepted_epoch, it.zxid, it.value)));
+                self.proposals
+                    .extend(sent.map(|entry| (i, me.accepted_epoch, entry.zxid, entry.value)));
                 let message = Message::NewLeader(me.accepted_epoch, me.history.clone());
                 self.send_all(i, to, &message);
             }
@@ -282,20 +292,21 @@ impl State {
             Message::NewLeader(epoch, history) => {
                 self.surprised |= me.phase != Phase::Synchronization;
                 let message = Message::AckLd(last(&history));
-                (me.current_epoch, me.history) = (epoch, history);
+                me.current_epoch = epoch;
+                me.history = history;
                 self.send(i, j, message);
             }
             // When a quorum has that history, the leader commits all of it.
             Message::AckLd(zxid) => {
-                let acked = me.history.iter_mut().take_while(|it| it.zxid <= zxid);
-                acked.for_each(|it| _ = it.acks.insert(j));
+                let acked = me.history.iter_mut().take_while(|entry| entry.zxid <= zxid);
+                acked.for_each(|entry| _ = entry.acks.insert(j));
                 let (completes, to) = me.record_reply(ACKLD, j);
                 let broadcasts = !completes && !to.is_empty();
                 self.surprised |=
                     me.phase != if broadcasts { Phase::Broadcast } else { Phase::Synchronization };
                 if completes {
-                    (me.committed, me.phase) =
-                        ((me.history.len(), last(&me.history)), Phase::Broadcast);
+                    me.committed = (me.history.len(), last(&me.history));
+                    me.phase = Phase::Broadcast;
                 }
                 let message = Message::CommitLd(me.committed.1);
                 self.send_all(i, to, &message);
@@ -304,11 +315,12 @@ impl State {
             Message::CommitLd(zxid) => {
                 let count = me.position(zxid).map_or(0, |index| index + 1);
                 self.surprised |= count == 0 && zxid != (0, 0);
-                (me.committed, me.phase) = ((count, zxid), Phase::Broadcast);
+                me.committed = (count, zxid);
+                me.phase = Phase::Broadcast;
             }
             // A follower appends the next transaction. It may have an older one from its
             // synchronization.
-            Message::Propose(zxid, value) if zxid == next_zxid(last(&me.history), zxid.0) => {
+            Message::Propose(zxid, value) if zxid == next_zxid(&me.history, zxid.0) => {
                 me.history.push(Transaction { zxid, value, acks: SmallSet::new() });
                 self.send(i, j, Message::Ack(zxid));
             }
@@ -325,10 +337,11 @@ impl State {
     /// A leader appends a client's request to its history. Each has a value of its own.
     fn request(&mut self, i: usize) {
         let Server { history, current_epoch, .. } = &mut self.servers[i];
-        let zxid = next_zxid(last(history), *current_epoch);
+        let zxid = next_zxid(history, *current_epoch);
         history.push(Transaction { zxid, value: self.requests, acks: [i].into() });
         self.requests += 1;
-        self.longest_history = self.servers.iter().fold(0, |max, it| max.max(it.history.len()));
+        self.longest_history =
+            self.servers.iter().fold(0, |max, server| max.max(server.history.len()));
     }
 
     /// It proposes its transactions in order, to all whom it has sent its history.
@@ -343,9 +356,9 @@ impl State {
     /// It commits the next transaction when a quorum has acknowledged that.
     fn on_ack(&mut self, i: usize, j: usize, zxid: Zxid) {
         let me = &mut self.servers[i];
-        let before = me.history.iter().rposition(|it| it.acks.contains(&j));
+        let before = me.history.iter().rposition(|entry| entry.acks.contains(&j));
         let Some(index) =
-            me.position(zxid).filter(|index| before.is_none_or(|it| it + 1 == *index))
+            me.position(zxid).filter(|index| before.is_none_or(|last| last + 1 == *index))
         else {
             self.surprised = true;
             return;
@@ -375,7 +388,8 @@ impl State {
     /// A leader loses a follower, and gives up unless a quorum remains.
     fn lose_follower(&mut self, leader: usize, follower: usize) {
         let me = &self.servers[leader];
-        let remaining = me.peers.iter().enumerate().filter(|(j, it)| it.learner && *j != follower);
+        let remaining =
+            me.peers.iter().enumerate().filter(|(j, peer)| peer.learner && *j != follower);
         if me.is_quorum(remaining.count()) {
             self.disconnect(leader, follower)
         } else {
@@ -412,9 +426,9 @@ impl State {
 
     fn permuted(&self, permutation: &[usize]) -> State {
         let rename = |history: &mut Vec<Transaction>| {
-            history
-                .iter_mut()
-                .for_each(|it| it.acks = it.acks.iter().map(|&j| permutation[j]).collect());
+            history.iter_mut().for_each(|entry| {
+                entry.acks = entry.acks.iter().map(|&j| permutation[j]).collect()
+            });
         };
         let mut state = self.clone();
         permute(&mut state.servers, permutation);
@@ -434,8 +448,11 @@ impl State {
         }
         state.oracle = self.oracle.map(|j| permutation[j]);
         state.leaders = self.leaders.iter().map(|&(epoch, j)| (epoch, permutation[j])).collect();
-        state.proposals =
-            self.proposals.iter().map(|it| (permutation[it.0], it.1, it.2, it.3)).collect();
+        state.proposals = self
+            .proposals
+            .iter()
+            .map(|&(leader, epoch, zxid, value)| (permutation[leader], epoch, zxid, value))
+            .collect();
         state.last =
             self.last.map(|Action(name, i, j)| Action(name, permutation[i], permutation[j]));
         state
@@ -445,17 +462,24 @@ impl State {
 impl Server {
     /// `SwitchToLeader`: it has heard all three answers from itself, and none from others.
     fn become_leader(&mut self, i: usize) {
-        (self.role, self.phase, self.proposed) = (Role::Leading, Phase::Discovery, 0);
+        self.role = Role::Leading;
+        self.phase = Phase::Discovery;
+        self.proposed = 0;
         for peer in &mut self.peers {
             *peer = Peer { inbox: std::mem::take(&mut peer.inbox), ..Peer::default() };
         }
         let own = &mut self.peers[i];
-        (own.learner, own.heard, own.history) = (true, [Some(true); 3], self.history.clone());
-        (own.accepted_epoch, own.current_epoch) = (self.accepted_epoch, self.current_epoch);
+        own.learner = true;
+        own.heard = [Some(true); 3];
+        own.history = self.history.clone();
+        own.accepted_epoch = self.accepted_epoch;
+        own.current_epoch = self.current_epoch;
     }
 
     fn start_looking(&mut self) {
-        (self.role, self.phase, self.leader) = (Role::Looking, Phase::Election, None);
+        self.role = Role::Looking;
+        self.phase = Phase::Election;
+        self.leader = None;
     }
 
     fn shut_down(&mut self) {
@@ -467,7 +491,7 @@ impl Server {
     /// message: no one before a quorum, then all that have replied, and after that only the sender.
     fn record_reply(&mut self, kind: usize, j: usize) -> (bool, Vec<usize>) {
         let has_quorum =
-            |me: &Server| me.is_quorum(me.peers.iter().flat_map(|it| it.heard[kind]).count());
+            |me: &Server| me.is_quorum(me.peers.iter().flat_map(|peer| peer.heard[kind]).count());
         let had_quorum = has_quorum(self);
         self.peers[j].heard[kind] = Some(true);
         match (had_quorum, has_quorum(self)) {
@@ -504,20 +528,21 @@ impl Server {
     }
 
     fn position(&self, zxid: Zxid) -> Option<usize> {
-        self.history.iter().position(|it| it.zxid == zxid)
+        self.history.iter().position(|entry| entry.zxid == zxid)
     }
 
     fn delivered(&self) -> impl Iterator<Item = (Zxid, u8)> {
-        self.history[..self.committed.0].iter().map(|it| (it.zxid, it.value))
+        self.history[..self.committed.0].iter().map(|entry| (entry.zxid, entry.value))
     }
 }
 
 fn last(history: &[Transaction]) -> Zxid {
-    history.last().map_or((0, 0), |it| it.zxid)
+    history.last().map_or((0, 0), |entry| entry.zxid)
 }
 
 /// `IncZxid`. In an older epoch nothing comes next.
-fn next_zxid((last_epoch, count): Zxid, epoch: u8) -> Zxid {
+fn next_zxid(history: &[Transaction], epoch: u8) -> Zxid {
+    let (last_epoch, count) = last(history);
     if epoch > last_epoch { (epoch, 1) } else { (last_epoch, count + 1) }
 }
 
@@ -532,32 +557,44 @@ pub fn scenario(zab: Zab) -> Scenario<Zab> {
         .always("leadership", "An epoch has one leader.", |_, state| {
             state.leaders.windows(2).all(|pair| pair[0].0 != pair[1].0)
         })
-        .always("prefix-consistency", "Servers commit the same, in the same order.", |_, it| {
+        .always("prefix-consistency", "Servers commit the same, in the same order.", |_, state| {
             let agree =
                 |a: &Server, b: &Server| a.delivered().zip(b.delivered()).all(|(a, b)| a == b);
-            it.servers.iter().all(|a| it.servers.iter().all(|b| agree(a, b)))
+            state.servers.iter().all(|a| state.servers.iter().all(|b| agree(a, b)))
         })
         .always("integrity", "A follower commits only what a leader has sent.", |_, state| {
-            let followers = state.servers.iter().filter(|it| it.role == Role::Following);
+            let followers = state.servers.iter().filter(|server| server.role == Role::Following);
             let mut committed = followers.flat_map(Server::delivered);
-            committed.all(|entry| state.proposals.iter().any(|it| (it.2, it.3) == entry))
+            committed.all(|entry| {
+                state.proposals.iter().any(|&(_, _, zxid, value)| (zxid, value) == entry)
+            })
         })
         .always("primary-order", "Servers commit in the order of epochs and counts.", |_, state| {
             state.servers.iter().all(|server| server.delivered().is_sorted())
         })
-        .always("primary-integrity", "A leader broadcasts after all earlier commits.", |_, it| {
-            let broadcasts = |server: &&Server| server.phase == Phase::Broadcast;
-            it.servers.iter().filter(broadcasts).all(|follower| {
-                follower.leader.map(|index| &it.servers[index]).filter(broadcasts).is_none_or(
-                    |leader| {
-                        let mut earlier =
-                            follower.delivered().filter(|it| it.0.0 < leader.current_epoch);
-                        earlier.all(|entry| leader.delivered().any(|own| own == entry))
-                    },
-                )
-            })
-        })
+        .always(
+            "primary-integrity",
+            "A leader broadcasts after all earlier commits.",
+            |_, state| {
+                let broadcasts = |server: &&Server| server.phase == Phase::Broadcast;
+                state.servers.iter().filter(broadcasts).all(|follower| {
+                    follower
+                        .leader
+                        .map(|index| &state.servers[index])
+                        .filter(broadcasts)
+                        .is_none_or(|leader| {
+                            let mut earlier = follower
+                                .delivered()
+                                .filter(|&((epoch, _), _)| epoch < leader.current_epoch);
+                            earlier.all(|entry| leader.delivered().any(|own| own == entry))
+                        })
+                })
+            },
+        )
         .sometimes("commits", "A follower commits a transaction.", |_, state| {
-            state.servers.iter().any(|it| it.role == Role::Following && it.committed.0 > 0)
+            state
+                .servers
+                .iter()
+                .any(|server| server.role == Role::Following && server.committed.0 > 0)
         })
 }

@@ -198,7 +198,8 @@ pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
                     continue;
                 }
                 if !is_durable(nodes, &node.state) {
-                    let (id, commit) = (NodeId::at(index), node.state.commit);
+                    let id = NodeId::at(index);
+                    let commit = node.state.commit;
                     let holders = holders(nodes, &node.state);
                     return violated(format!(
                         "{id} knows entries up to {commit} to be committed, but only {holders:?} \
@@ -254,7 +255,8 @@ pub(super) fn holders<S: StateMachine>(nodes: &Nodes<Raft<S>>, server: &State<S>
 /// is checked separately, it is enough to compare the last entry, or its term if it is in a
 /// snapshot.
 fn has_committed_prefix<S: StateMachine>(holder: &State<S>, server: &State<S>) -> bool {
-    let (commit, log) = (server.commit, &holder.log);
+    let commit = server.commit;
+    let log = &holder.log;
     match (log.at(commit), server.log.at(commit)) {
         (Some(stored), Some(committed)) => stored == committed,
         (_, committed) => {

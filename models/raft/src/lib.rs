@@ -418,7 +418,8 @@ impl<S: StateMachine> Protocol for Raft<S> {
 impl<S: StateMachine> Raft<S> {
     /// Handles a client's command, which may be a retry (§8).
     fn on_command(&self, state: &mut State<S>, request: Request<S::Operation>, out: &mut Out<S>) {
-        let (client, serial) = (request.client, request.serial);
+        let client = request.client;
+        let serial = request.serial;
         match state.applied.seen(client, serial) {
             // The first answer was lost, so repeat it.
             Seen::Again(output) => out.emit(Event::Replied { client, serial, output }),

@@ -44,7 +44,8 @@ impl Transitions for CommandLog {
     }
 
     fn next(&self, log: &Self::State, enabled: &mut Enabled<'_, Self>) {
-        let (mut total, mut latest) = (0, BTreeMap::new());
+        let mut total = 0;
+        let mut latest = BTreeMap::new();
         for (index, command) in (1..).zip(log) {
             enabled.add(LogAction::Apply { index, command: command.clone() }, |_| {});
             // A command that is in the log twice takes effect once (§8).

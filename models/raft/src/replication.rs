@@ -26,7 +26,8 @@ pub(super) fn send_heartbeats<S: StateMachine>(state: &State<S>, out: &mut Out<S
             continue;
         }
         let (prev_index, prev_term) = prev_log_for(state, peer);
-        let (term, commit) = (state.term, state.commit);
+        let term = state.term;
+        let commit = state.commit;
         let entries = Segments::new();
         out.send(peer, Message::Append { term, prev_index, prev_term, entries, commit });
     }
@@ -39,7 +40,8 @@ pub(super) fn send_entries<S: StateMachine>(state: &State<S>, to: NodeId, out: &
     }
     let (prev_index, prev_term) = prev_log_for(state, to);
     let entries = state.log.suffix(prev_index);
-    let (term, commit) = (state.term, state.commit);
+    let term = state.term;
+    let commit = state.commit;
     out.send(to, Message::Append { term, prev_index, prev_term, entries, commit });
 }
 
@@ -213,7 +215,8 @@ impl<S: StateMachine> Raft<S> {
         let Role::Leader(leader) = &state.role else {
             unreachable!("only leaders decide what is committed");
         };
-        let (me, last) = (out.me(), state.log.last());
+        let me = out.me();
+        let last = state.log.last();
         let matched = |node: NodeId| {
             if node == me { last } else { leader.followers[node.index()].matched }
         };

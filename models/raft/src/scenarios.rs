@@ -145,7 +145,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
 
 /// Returns the steps that precede a scenario, with their description.
 fn prefix(prefix: Prefix) -> (&'static str, Vec<Step<Counter>>) {
-    let (n0, n1, n2) = (NodeId(0), NodeId(1), NodeId(2));
+    let [n0, n1, n2] = [0, 1, 2].map(NodeId);
     let first = election_steps(n0, n1, Term(1), Index(0), Term(0));
     let second = election_steps(n1, n2, Term(2), Index(0), Term(0));
     let rivals = [first, vec![command_step(0, n0)], second, vec![command_step(1, n1)]].concat();

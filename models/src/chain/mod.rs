@@ -278,7 +278,8 @@ impl Chain {
         if let Some(successor) = server.layout.successor(out.me()) {
             for number in (last + 1 - new as u32)..=last {
                 let update = server.history.taken()[number as usize - 1];
-                let (layout, sequence) = (server.layout.clone(), Sequence(number));
+                let layout = server.layout.clone();
+                let sequence = Sequence(number);
                 out.send(successor, Message::Forward { layout, sequence, update });
             }
             if new > 0 && out.triggers(self.bug, Bug::CleanWhenSent, Bug::name) {
@@ -347,7 +348,8 @@ impl Chain {
 /// Acknowledges the tail's progress to the predecessor.
 fn acknowledge(server: &Server, out: &mut Outbox<Chain>) {
     if let Some(predecessor) = server.layout.predecessor(out.me()) {
-        let (layout, clean) = (server.layout.clone(), server.clean);
+        let layout = server.layout.clone();
+        let clean = server.clean;
         out.send(predecessor, Message::Acknowledge { layout, clean });
     }
 }

@@ -73,7 +73,8 @@ impl Chain {
         out: &mut Outbox<Self>,
     ) {
         let layout = message.layout().expect("messages between servers carry a layout");
-        let (current, status) = (*layout == server.layout, server.standing);
+        let current = *layout == server.layout;
+        let status = server.standing;
         match (status, message) {
             (_, Message::Resend { layout, updates, .. })
                 if self.includes_self(layout.joining.as_slice(), server, out.me()) =>

@@ -176,7 +176,8 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Chain>> {
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Chain>> {
     let simulated = is_simulation(request);
-    let (members, spares) = (request.get("members"), request.get("spares"));
+    let members = request.get("members");
+    let spares = request.get("spares");
     let nonzero = |parameter| request.get(parameter) > 0;
     let updates = nonzero("updates") || simulated;
     let queries = nonzero("queries") || simulated;

@@ -181,7 +181,8 @@ impl Clocks {
                 Stamp::Vector(self.finish_vector_tick(clock))
             }
             Clock::Hybrid(clock) => {
-                let (now, before) = (out.now(), clock.stamp());
+                let now = out.now();
+                let before = clock.stamp();
                 let mut stamp = clock.tick(now);
                 if self.bug == Some(Bug::EqualNoBump) && stamp.physical == before.physical {
                     out.mark(Bug::EqualNoBump.name());
@@ -261,7 +262,8 @@ impl Clocks {
         sent: HybridStamp,
         out: &mut Outbox<Self>,
     ) -> Option<HybridStamp> {
-        let (now, before) = (out.now(), clock.stamp());
+        let now = out.now();
+        let before = clock.stamp();
         if self.bug == Some(Bug::Unwired) && sent.physical >= before.physical.max(now) {
             out.mark(Bug::Unwired.name());
             return Some(clock.tick(now));
@@ -302,7 +304,8 @@ impl Clocks {
         for _ in 1..self.increment {
             clock.tick();
         }
-        let (time, mut node) = (clock.time(), out.me());
+        let time = clock.time();
+        let mut node = out.me();
         if out.triggers(self.bug, Bug::NoTieBreak, Bug::name) {
             node = NodeId(0);
         }

@@ -72,7 +72,8 @@ impl Replication {
     /// Discards all deltas, as if every peer had acknowledged them.
     pub(super) fn forget_deltas(&self, state: &mut State, out: &mut Outbox<Self>) {
         out.mark(Bug::DeltaResetOnMerge.name());
-        let (peers, end): (Vec<_>, _) = (out.peers().collect(), state.deltas.end());
+        let peers: Vec<_> = out.peers().collect();
+        let end = state.deltas.end();
         peers.iter().for_each(|peer| state.deltas.acknowledge(*peer, end, &peers));
     }
 }

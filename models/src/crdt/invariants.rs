@@ -260,7 +260,8 @@ pub(super) fn interleaved() -> Goal<Replication> {
                 updates.all(|(dot, update)| update.saw.dots().all(|seen| seen.by == dot.by));
             let Reading::Text(text) = copy.value.value() else { return false };
             let writer = |ch| {
-                let inserts = |change| matches!(change, Change::Insert(_, it) if it == ch);
+                let inserts =
+                    |change| matches!(change, Change::Insert(_, inserted) if inserted == ch);
                 let mut updates = copy.past.updates();
                 updates.find(|(_, update)| inserts(update.change)).map(|(dot, _)| dot.by)
             };

@@ -57,7 +57,8 @@ impl<T> Looked<T> {
         part: impl Fn(&Arc<Entry>) -> &Arc<T>,
         mut check: impl FnMut(Key, Option<&T>, &Arc<T>) -> bool,
     ) -> bool {
-        let (mut ok, mut index) = (true, 0);
+        let mut ok = true;
+        let mut index = 0;
         for (key, entry) in entries {
             let current = part(entry);
             while self.0.get(index).is_some_and(|(other, _)| other < key) {

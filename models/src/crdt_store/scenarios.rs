@@ -170,7 +170,8 @@ fn client_request(protocol: &Replica, client: ClientId, k: u32) -> Option<(To, U
 /// Like `simulation`, with varied clients that favor some keys, use them in any order, and do not wait.
 fn busy_simulation(replicas: u8, keys: u32) -> SimulationConfig<Replica> {
     simulation(replicas).operations(replicas, &["first", "second"], keys, |store, op| {
-        let (client, number) = (op.client.0, op.number as u8);
+        let client = op.client.0;
+        let number = op.number as u8;
         let first = op.operation == "first";
         let kind = store.kinds[op.key as usize];
         let change = || operation(kind, first, client, 1 + client + 5 * number);

@@ -195,7 +195,8 @@ impl Member {
     /// Becomes a participant and sends its own id.
     fn send_own_id(&mut self, protocol: &Election, out: &mut Out) {
         self.participant = true;
-        let (epoch, candidate) = (self.epoch, out.me());
+        let epoch = self.epoch;
+        let candidate = out.me();
         self.send_next(protocol, Message::Election { epoch, candidate }, out);
     }
 

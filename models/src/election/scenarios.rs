@@ -184,7 +184,8 @@ fn subject(input: &Input) -> NodeId {
 
 /// Returns the nodes that may crash.
 fn crashable(request: &ScenarioRequest<'_>) -> Vec<NodeId> {
-    let (nodes, crashable) = (request.get("nodes"), request.get("mortal"));
+    let nodes = request.get("nodes");
+    let crashable = request.get("mortal");
     (nodes.saturating_sub(crashable)..nodes).map(|node| NodeId(node as u8)).collect()
 }
 

@@ -170,7 +170,8 @@ fn phases(request: &ScenarioRequest<'_>) -> Result<Phases, String> {
     let system = |phase: &str| -> Result<QuorumSystem, String> {
         match request.get("system") {
             0 => {
-                let (of, least) = (request.count("nodes") as u8, least(phase) as u8);
+                let of = request.count("nodes") as u8;
+                let least = least(phase) as u8;
                 Ok(QuorumSystem::Count { of, least })
             }
             GRID => {

@@ -269,7 +269,8 @@ impl Lock {
         }
         service.waiting.remove(0);
         service.issued = service.issued.next();
-        let (token, until) = (service.issued, now + self.lease);
+        let token = service.issued;
+        let until = now + self.lease;
         service.lease = Some(Lease { holder, token, until });
         out.send(holder, Message::Granted { token, until });
         out.emit(Event::Issued { token, holder, waited: requester != Some(holder) });

@@ -100,7 +100,8 @@ enum MayCrash {
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
-    let (lease, skew) = (request.get("lease"), request.get("skew"));
+    let lease = request.get("lease");
+    let skew = request.get("skew");
     if lease <= skew {
         return Err(format!(
             "a lease of {lease} ticks expires at once if clocks may be {skew} apart: make `lease` \

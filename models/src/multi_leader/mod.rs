@@ -140,7 +140,8 @@ impl Protocol for MultiLeader {
         match input {
             Input::Open { editor, key } => {
                 let versions = &leader.values[usize::from(key)];
-                let (shown, items) = (shown(versions), self.initial_items(versions));
+                let shown = shown(versions);
+                let items = self.initial_items(versions);
                 let draft = Draft { editor, context: leader.seen.clone(), items };
                 leader.drafts.retain(|other| other.editor != editor);
                 leader.drafts.push(draft);

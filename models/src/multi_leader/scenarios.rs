@@ -117,7 +117,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<MultiLeader>, String>
 /// users start with a different key.
 fn scripts(request: &ScenarioRequest<'_>) -> Vec<Vec<(To, Input)>> {
     let writers = request.get("writers").min(request.get("leaders")) as u8;
-    let (editors, keys) = (request.get("editors") as u8, request.get("keys"));
+    let editors = request.get("editors") as u8;
+    let keys = request.get("keys");
     let users = (0..writers).flat_map(|leader| (0..editors).map(move |editor| (leader, editor)));
     let script = |(leader, editor): (u8, u8)| {
         let saves = (0..request.get("saves")).flat_map(move |save| {
@@ -137,7 +138,8 @@ fn client_request(protocol: &MultiLeader, client: ClientId, k: u32) -> Option<(T
         return None;
     }
     let leader = ((u32::from(client.0) + save / 2) % SIMULATED_NODES as u32) as u8;
-    let (editor, key) = (client.0, (save % u32::from(protocol.keys)) as u8);
+    let editor = client.0;
+    let key = (save % u32::from(protocol.keys)) as u8;
     let input = match k % 2 {
         0 => Input::Open { editor, key },
         _ => Input::Save { editor, key },

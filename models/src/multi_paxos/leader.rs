@@ -47,7 +47,8 @@ impl<S: StateMachine> MultiPaxos<S> {
             }
             reported.set(slot, proposal);
         }
-        let (promises, reported) = (promises.clone(), reported.clone());
+        let promises = promises.clone();
+        let reported = reported.clone();
         if self.is_prepared(&promises, out) {
             self.become_leader(state, reported, out);
         }
@@ -91,7 +92,8 @@ impl<S: StateMachine> MultiPaxos<S> {
         request: Request<S::Operation>,
         out: &mut Out<S>,
     ) {
-        let (client, serial) = (request.client, request.serial);
+        let client = request.client;
+        let serial = request.serial;
         match state.applied.seen(client, serial) {
             // The first answer was lost, so repeat it.
             Seen::Again(output) => out.emit(Event::Replied { client, serial, output }),

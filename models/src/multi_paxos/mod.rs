@@ -204,7 +204,8 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
                 self.start_election(state, out);
             }
             (Role::Leader { pending }, Timer::Heartbeat) => {
-                let (ballot, executed) = (state.promised, state.executed);
+                let ballot = state.promised;
+                let executed = state.executed;
                 out.broadcast(Message::Heartbeat { ballot, executed });
                 for (slot, Pending { value, accepted_by }) in pending.iter() {
                     if out.triggers(self.bug, Bug::AcceptSentOnce, Bug::name) {

@@ -159,7 +159,7 @@ pub(crate) fn base_scenario(
 
 /// Returns the steps that precede a scenario, with their description.
 fn prefix(prefix: Prefix) -> (&'static str, Vec<Step<Counter>>) {
-    let (n0, n1, n2) = (NodeId(0), NodeId(1), NodeId(2));
+    let [n0, n1, n2] = [0, 1, 2].map(NodeId);
     let (first, second) = (Ballot::first_of(n0), Ballot::first_of(n1));
     let elected =
         |ballot| [vec![timeout_step(ballot)], promise_steps(ballot, n2, Slots::new())].concat();

@@ -70,7 +70,6 @@ mod curve;
 use splitbrain::data;
 use std::fmt;
 
-use curve::level;
 pub use curve::phi_of;
 
 /// A level of suspicion, in millionths.
@@ -144,9 +143,9 @@ impl Settings {
     }
 
     fn first_suspected(&self, mean: u64, deviation: u64) -> u64 {
-        let lateness =
-            |silence: u64| (silence.saturating_sub(mean + self.acceptable_pause), deviation);
-        let suspected = |silence: &u64| level(lateness(*silence)) >= self.threshold;
+        let lateness = |silence: u64| silence.saturating_sub(mean + self.acceptable_pause).into();
+        let suspected =
+            |silence: &u64| phi_of(lateness(*silence), deviation.into()) >= self.threshold;
         // The level is monotone in the silence, so use binary search.
         let (mut low, mut high) = (0, 1);
         while !suspected(&high) {

@@ -182,7 +182,7 @@ fn rivals(acceptors: u8, proposers: u8) -> Result<Vec<Step<Paxos>>, String> {
         [vec![Step::new(proposer, Act::Input { client, input })], prepares.into(), promises.into()]
             .concat()
     };
-    let (a1, a2, a3) = (NodeId(0), NodeId(1), NodeId(2));
+    let [a1, a2, a3] = [0, 1, 2].map(NodeId);
     Ok([propose_steps(0, p1, [a1, a2]), propose_steps(1, p2, [a2, a3])].concat())
 }
 

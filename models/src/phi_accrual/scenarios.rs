@@ -108,7 +108,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Detection>, String> {
 }
 
 fn settings(request: &ScenarioRequest<'_>) -> Result<Settings, String> {
-    let (estimate, longest) = (request.get("estimate"), request.get("longest"));
+    let estimate = request.get("estimate");
+    let longest = request.get("longest");
     if estimate + estimate / 4 > longest {
         return Err(format!(
             "a first estimate of {estimate} ticks, plus a quarter, exceeds the longest sample: \

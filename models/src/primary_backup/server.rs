@@ -172,7 +172,8 @@ impl PrimaryBackup {
     /// Sends the history to the backups that may lack it. If all have it, acknowledges the view.
     fn transfer(&self, server: &Server, out: &mut Outbox<Self>) {
         for backup in server.view.backups.iter().filter(|id| server.acked_by(**id).is_none()) {
-            let (view, history) = (server.view.clone(), server.history.taken().to_vec());
+            let view = server.view.clone();
+            let history = server.history.taken().to_vec();
             out.send(*backup, Message::Transfer { view, history });
         }
         if server.has_transferred() {
@@ -212,7 +213,8 @@ impl PrimaryBackup {
             server.ready = true;
             out.emit(Event::Transferred);
         }
-        let (view, last) = (server.view.number, server.history.last());
+        let view = server.view.number;
+        let last = server.history.last();
         out.send(from, Message::Acknowledge { view, last });
     }
 
@@ -241,7 +243,8 @@ impl PrimaryBackup {
     pub(super) fn retransmit(&self, server: &mut Server, out: &mut Outbox<Self>) {
         if !server.leads(out.me()) {
             if server.ready && out.triggers(self.bug, Bug::SplitBrain, Bug::name) {
-                let (number, primary) = (server.view.number + 1, out.me());
+                let number = server.view.number + 1;
+                let primary = out.me();
                 let backups = server.view.backups.iter().copied();
                 let backups = backups.filter(|backup| *backup != primary).collect();
                 return self.adopt_view(server, &View { number, primary, backups }, out);

@@ -206,7 +206,8 @@ impl Protocol for RaftTextbook {
 
     fn start(&self, out: &mut Out) -> Server {
         reset_election_timer(out);
-        let (term, commit) = (Term(0), Index(0));
+        let term = Term(0);
+        let commit = Index(0);
         Server { term, voted_for: None, log: Segments::new(), commit, role: Role::Follower }
     }
 
@@ -227,7 +228,8 @@ impl Protocol for RaftTextbook {
             server.role = Role::Follower;
             return;
         }
-        (server.term, server.voted_for) = (server.term.next(), Some(out.me()));
+        server.term = server.term.next();
+        server.voted_for = Some(out.me());
         server.role = Role::Candidate { votes: BTreeSet::from([out.me()]) };
         let (last_term, last_index) = server.last_log();
         out.broadcast(Message::RequestVote { term: server.term, last_index, last_term });
@@ -258,9 +260,12 @@ impl Protocol for RaftTextbook {
             if server.leads() {
                 reset_election_timer(out);
             }
-            (server.term, server.voted_for, server.role) = (term, None, Role::Follower);
+            server.term = term;
+            server.voted_for = None;
+            server.role = Role::Follower;
         }
-        let (is_stale, term) = (term < server.term, server.term);
+        let is_stale = term < server.term;
+        let term = server.term;
         match message {
             Message::RequestVote { last_index, last_term, .. } => {
                 let granted =

@@ -90,7 +90,8 @@ impl Specification for LockMachine {
             Command::Acquire(_) if self.lease.is_some() => Answer::Busy,
             Command::Acquire(holder) => {
                 self.issued = self.issued.next();
-                let (token, stretch) = (self.issued, self.start_period());
+                let token = self.issued;
+                let stretch = self.start_period();
                 self.lease = Some(Lease { holder, token, stretch });
                 Answer::Granted(token)
             }

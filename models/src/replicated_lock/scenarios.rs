@@ -117,7 +117,8 @@ const LEADER: NodeId = NodeId(0);
 const FOLLOWER: NodeId = NodeId(1);
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, String> {
-    let (lease, skew) = (request.get("lease"), request.get("skew"));
+    let lease = request.get("lease");
+    let skew = request.get("skew");
     if lease <= 2 * skew {
         return Err(format!(
             "a lease of {lease} ticks expires at once if clocks may be {skew} apart: make `lease` \
@@ -195,7 +196,8 @@ fn path_to_waypoint(
     waypoints: usize,
 ) -> Result<Vec<Step<ReplicatedLock>>, String> {
     let mut search = scenario.clone();
-    (search.protocol.bug, search.clocks.until) = (None, 0);
+    search.protocol.bug = None;
+    search.clocks.until = 0;
     search.invariants.clear();
     search.goals.clear();
     search.timers.iter_mut().filter(|rule| rule.name == "retries").for_each(|rule| {

@@ -76,7 +76,8 @@ impl ReplicatedLock {
         {
             let stretch = self.period_to_expire(server, count, out);
             // The service acts as its own client, and requests each period's expiry once.
-            let (client, serial) = (SERVICE, Serial(stretch.0));
+            let client = SERVICE;
+            let serial = Serial(stretch.0);
             let command = Command::Expire(stretch);
             self.propose(server, Request { client, serial, command }, out);
         }
@@ -109,7 +110,8 @@ impl ReplicatedLock {
         if server.has_proposed(&request) {
             return;
         }
-        let (client, serial) = (request.client, request.serial);
+        let client = request.client;
+        let serial = request.serial;
         if client == SERVICE {
             out.emit(Event::Asks(request.clone()));
         }

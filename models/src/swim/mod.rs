@@ -210,7 +210,8 @@ impl Protocol for Swim {
                         out,
                     );
                 }
-                let (me, cluster) = (out.me(), out.cluster());
+                let me = out.me();
+                let cluster = out.cluster();
                 let incarnation = state.incarnation;
                 *state = State::new(Standing::Outside, vec![None; cluster], me);
                 state.incarnation = incarnation;

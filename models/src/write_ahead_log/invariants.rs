@@ -142,7 +142,8 @@ pub(super) fn eventually_written() -> Invariant<WriteAheadLog> {
          client waiting.",
         RecoveryConfig::default(),
         |_, nodes| {
-            let (up, server) = (nodes[0].up, &nodes[0].state);
+            let up = nodes[0].up;
+            let server = &nodes[0].state;
             match server.waiting.first() {
                 _ if !up => violated("the server is down"),
                 Some(Waiting { client, lsn }) => violated(format!("{client} waits for {lsn:?}")),

@@ -176,7 +176,8 @@ impl Protocol for WriteAheadLog {
 impl WriteAheadLog {
     /// Completes the sync that began when `covered` was the last record.
     fn end_sync(&self, server: &mut Server, covered: Lsn, out: &mut Outbox<Self>) {
-        let (before, count) = (server.log.synced(), server.records_to(covered));
+        let before = server.log.synced();
+        let count = server.records_to(covered);
         out.sync_to(&mut server.log, count);
         out.emit(Event::Synced { records: server.log.synced() - before });
         if covered < server.last && out.triggers(self.bug, Bug::SyncAnswersLaterWrites, Bug::name) {

@@ -41,7 +41,8 @@ pub(super) fn outcome_known<P: AtomicCommit>() -> Invariant<P> {
         "Without further faults every site that is up comes to know the outcome, even if the \
          coordinator stays down.",
         RecoveryConfig::default(),
-        |_, nodes| match nodes.iter().position(|it| it.up && !is_decided(P::phase(&it.state))) {
+        |_, nodes| match nodes.iter().position(|node| node.up && !is_decided(P::phase(&node.state)))
+        {
             Some(index) => violated(format!("{} does not know the outcome", NodeId::at(index))),
             None => Ok(()),
         },

@@ -69,7 +69,8 @@ pub(super) fn validity() -> Invariant<System> {
         RECOVERY,
         |_, nodes| {
             let sender = nodes[SENDER.index()].state.honest();
-            match first_undelivered(nodes).filter(|_| sender.is_some_and(|it| it.echoed.is_some()))
+            match first_undelivered(nodes)
+                .filter(|_| sender.is_some_and(|process| process.echoed.is_some()))
             {
                 Some(node) => {
                     violated(format!("the sender has broadcast, and {node} does not deliver"))
@@ -120,7 +121,8 @@ pub(super) fn outvoted() -> Goal<System> {
         "outvoted",
         "A node delivers another value than the sender has told it.",
         |_, nodes| {
-            let mut pairs = honest(nodes).filter_map(|(_, it)| it.delivered.zip(it.echoed));
+            let mut pairs =
+                honest(nodes).filter_map(|(_, process)| process.delivered.zip(process.echoed));
             pairs.any(|(delivered, echoed)| delivered != echoed)
         },
     )

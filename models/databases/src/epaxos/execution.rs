@@ -38,7 +38,8 @@ impl Replica {
     /// Returns the number of pending instances reachable from `start`, including itself, or `None`
     /// if one of them is not committed.
     fn reachable_count(&self, start: Instance, pending: &[(Instance, &Record)]) -> Option<usize> {
-        let (mut deps, mut reached) = (VersionVector::new(), 0);
+        let mut deps = VersionVector::new();
+        let mut reached = 0;
         loop {
             let before = std::mem::take(&mut reached);
             for (instance, record) in pending {

@@ -158,7 +158,7 @@ impl Protocol for EPaxos {
     /// command is then executed in the first of its instances.
     fn accepts(&self, me: NodeId, replica: &Replica, command: &Command) -> bool {
         let own = replica.pending().filter(|(instance, _)| instance.leader == me);
-        own.filter_map(|(_, record)| record.proposal()).all(|it| it.command != Some(*command))
+        own.filter_map(|(_, record)| record.proposal()).all(|own| own.command != Some(*command))
     }
 
     /// A stale message stays stale, as long as votes survive a crash.
@@ -203,7 +203,9 @@ impl Replica {
         let voted = open.vote.as_ref().map(|vote| (vote.ballot, vote.stage));
         let (ballot, is_done) = match message {
             Message::Commit { .. } | Message::Prepare { .. } => return false,
-            Message::PreAccept { ballot, .. } => (ballot, voted.is_some_and(|it| it.0 == *ballot)),
+            Message::PreAccept { ballot, .. } => {
+                (ballot, voted.is_some_and(|vote| vote.0 == *ballot))
+            }
             Message::Accept { ballot, .. } => (ballot, voted == Some((*ballot, Stage::Accepted))),
             Message::PrepareOk { ballot, .. } => {
                 (ballot, !matches!(open.round, Some(Round::Preparing(_))))
@@ -238,7 +240,8 @@ impl Replica {
     fn raise_ballot(&mut self, instance: Instance, ballot: Ballot, out: &mut Out) {
         let open = self.open(instance);
         if ballot > open.promised {
-            (open.promised, open.round) = (ballot, None);
+            open.promised = ballot;
+            open.round = None;
             set_recovery_timer(instance, out);
         }
     }

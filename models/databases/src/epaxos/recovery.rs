@@ -77,7 +77,8 @@ impl EPaxos {
             Some(Bug::AnyPreAccept) => vote.ballot.round == 0,
             _ => vote.stage == Stage::Unchanged,
         };
-        let is_shared = |vote: &&Vote| votes.iter().filter(|it| *it == vote).count() >= self.f;
+        let is_shared =
+            |vote: &&Vote| votes.iter().filter(|other| *other == vote).count() >= self.f;
         let vote = votes.iter().copied().filter(is_candidate).find(is_shared)?;
         if vote.stage != Stage::Unchanged {
             out.mark(Bug::AnyPreAccept.name());

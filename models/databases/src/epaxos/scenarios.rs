@@ -134,7 +134,7 @@ fn first_request(client: u8) -> Request {
 
 /// Returns the steps that put n2 on the slow path, because n0 has a conflicting update.
 fn slow_path() -> Vec<Step<EPaxos>> {
-    let (n0, n2) = (NodeId(0), NodeId(2));
+    let [n0, n2] = [0, 2].map(NodeId);
     let update = |client| Command::Update(first_request(client));
     let input = |client| Act::Input { client: ClientId(client), input: update(client) };
     let instance = Instance { leader: n2, number: 1 };

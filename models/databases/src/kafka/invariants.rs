@@ -62,7 +62,8 @@ pub(super) fn leader_completeness() -> Invariant<Kafka> {
             let Observed::Event { node, event, state: State::Broker(broker) } = observed else {
                 return Ok(());
             };
-            let (log, epoch) = (&broker.log.0, &broker.partition.epoch);
+            let log = &broker.log.0;
+            let epoch = &broker.partition.epoch;
             match event {
                 Event::Committed { offset } => {
                     committed.commit(offset, &log[*offset], epoch);

@@ -75,7 +75,8 @@ impl Broker {
 
     /// Appends a record, and answers the fetches that wait for one.
     pub(super) fn produce(&mut self, out: &mut Out) {
-        let (epoch, offset) = (self.partition.epoch, self.log.end());
+        let epoch = self.partition.epoch;
+        let offset = self.log.end();
         self.log.0.push(epoch);
         if self.high_watermark == offset {
             self.reset_lag_timer(out);

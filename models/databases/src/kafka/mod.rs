@@ -100,7 +100,8 @@ impl Protocol for Kafka {
 
     fn start(&self, out: &mut Out) -> State {
         schedule_retransmit(out);
-        let (leader, isr) = (NodeId(1), out.nodes().skip(1).collect());
+        let leader = NodeId(1);
+        let isr = out.nodes().skip(1).collect();
         let partition = Partition { epoch: Epoch(1), leader, isr, version: Version(1) };
         let role = match out.me() {
             CONTROLLER => return State::Controller(partition),
@@ -264,7 +265,8 @@ impl Broker {
     /// Sends the pending request of the broker's role.
     fn send_request(&self, out: &mut Out) {
         let Partition { epoch, leader, version, .. } = self.partition;
-        let (offset, last) = (self.log.end(), self.log.last_epoch());
+        let offset = self.log.end();
+        let last = self.log.last_epoch();
         match &self.role {
             Role::Leader { proposed: Some(isr), .. } => {
                 out.send(CONTROLLER, Message::AlterIsr { version, isr: isr.clone() });

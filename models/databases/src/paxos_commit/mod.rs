@@ -264,7 +264,8 @@ impl Site {
     /// Joins `ballot` if it is higher, and returns whether it is now the site's ballot.
     fn join_ballot(&mut self, ballot: Ballot) -> bool {
         if ballot > self.ballot {
-            (self.ballot, self.role) = (ballot, Role::Follower);
+            self.ballot = ballot;
+            self.role = Role::Follower;
         }
         ballot == self.ballot
     }

@@ -93,7 +93,8 @@ impl Percolator {
     /// Sends the request of its phase, for the first time or again.
     pub(super) fn send_request(&self, client: &Client, out: &mut Out) {
         let txn = client.work.as_ref().expect("who asks has a transaction");
-        let (start, (rows, written)) = (txn.start, txn.program.rows());
+        let start = txn.start;
+        let (rows, written) = txn.program.rows();
         let (to, request) = match client.phase {
             Phase::Starting | Phase::Prewritten => {
                 (ORACLE, Message::GetTimestamp { after: client.last })
@@ -128,11 +129,13 @@ impl Percolator {
     ) {
         // Its transaction is over, or was lost in a crash.
         let Some(txn) = &mut client.work else { return };
-        let (own_start, locked) = (txn.start, self.locked_rows(txn.program));
+        let own_start = txn.start;
+        let locked = self.locked_rows(txn.program);
         let is_from = |key: Key, start| from == key.node() && start == own_start;
         match (client.phase, reply) {
             (Phase::Starting, Message::Timestamp { after, now }) if after == client.last => {
-                (txn.start, client.last) = (now, now);
+                txn.start = now;
+                client.last = now;
                 self.read_next(client, out);
             }
             (Phase::Reading(key), Message::Value { start, value }) if is_from(key, start) => {

@@ -127,7 +127,7 @@ pub(super) fn write_skew() -> Goal<Percolator> {
         |_, nodes| {
             let first = |key: Key| match &nodes[key.node().index()].state {
                 State::Row(row) => {
-                    row.versions.first_key_value().map(|(commit, it)| (it.start, *commit))
+                    row.versions.first_key_value().map(|(commit, version)| (version.start, *commit))
                 }
                 State::Oracle(_) | State::Client(_) => None,
             };

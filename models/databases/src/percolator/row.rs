@@ -104,7 +104,10 @@ impl Row {
 
     /// Returns the commit timestamp of a transaction in this row, if any.
     fn commit_of(&self, start: Timestamp) -> Option<Timestamp> {
-        self.versions.range(start..).find(|(_, it)| it.start == start).map(|(commit, _)| *commit)
+        self.versions
+            .range(start..)
+            .find(|(_, version)| version.start == start)
+            .map(|(commit, _)| *commit)
     }
 
     /// Commits the lock of a transaction or rolls it back, if it is there.

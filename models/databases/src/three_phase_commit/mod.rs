@@ -245,7 +245,8 @@ fn latest(states: &BTreeMap<NodeId, Option<Attempt>>) -> Option<Towards> {
 /// Skeen's rule of 1982: an attempt needs a majority of sites that hold none towards the other
 /// outcome, and one towards a commit needs a pre-commit, too.
 fn unopposed(states: &BTreeMap<NodeId, Option<Attempt>>, out: &Out) -> Option<Towards> {
-    let count = |towards| states.values().flatten().filter(|it| it.towards == towards).count();
+    let count =
+        |towards| states.values().flatten().filter(|attempt| attempt.towards == towards).count();
     let (commits, aborts) = (count(Towards::Commit), count(Towards::Abort));
     if commits > 0 && is_majority(states.len() - aborts, out) {
         return Some(Towards::Commit);
@@ -285,7 +286,8 @@ impl Site {
     /// Joins `ballot` if it is higher, and returns whether it is now the site's ballot.
     fn join_ballot(&mut self, ballot: Ballot) -> bool {
         if ballot > self.ballot {
-            (self.ballot, self.role) = (ballot, Role::Participant);
+            self.ballot = ballot;
+            self.role = Role::Participant;
         }
         ballot == self.ballot
     }

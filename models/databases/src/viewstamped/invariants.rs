@@ -114,7 +114,8 @@ fn have_caught_up(group: &Viewstamped, nodes: &Nodes<Viewstamped>) -> InvariantR
         return violated("there is no primary");
     };
     for (index, node) in nodes.iter().enumerate() {
-        let (id, replica) = (NodeId::at(index), &node.state);
+        let id = NodeId::at(index);
+        let replica = &node.state;
         if !node.up || !replica.is_normal() || replica.view != primary.view {
             return violated(format!("{id} does not work in view {}", primary.view));
         }

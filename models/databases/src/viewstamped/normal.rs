@@ -74,7 +74,8 @@ impl Viewstamped {
         commit: usize,
         out: &mut Out,
     ) {
-        let (view, after) = (replica.view, replica.log.len());
+        let view = replica.view;
+        let after = replica.log.len();
         if op > after {
             out.send(self.primary(view), Message::GetState { view, after });
         }
@@ -119,7 +120,8 @@ impl Viewstamped {
     /// acknowledges the rest.
     pub(super) fn acknowledge(&self, replica: &mut Replica, commit: usize, out: &mut Out) {
         execute(replica, commit, out);
-        let (view, op) = (replica.view, replica.log.len());
+        let view = replica.view;
+        let op = replica.log.len();
         if op > replica.commit {
             out.send(self.primary(view), Message::PrepareOk { view, op });
         }

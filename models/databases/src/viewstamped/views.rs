@@ -42,7 +42,8 @@ impl Viewstamped {
         let Status::ViewChange { agreed, .. } = &mut replica.status else {
             unreachable!("the message has begun a view change, or is stale");
         };
-        let (view, primary) = (replica.view, self.primary(replica.view));
+        let view = replica.view;
+        let primary = self.primary(replica.view);
         let is_needed = primary != out.me() && agreed.len() < self.f;
         if is_needed && agreed.insert(from) && agreed.len() == self.f {
             out.send(primary, Message::DoViewChange { view, offer: replica.offer() });
@@ -86,7 +87,8 @@ impl Viewstamped {
         source: Source,
         out: &mut Out,
     ) {
-        (replica.view, replica.last_normal) = (view, view);
+        replica.view = view;
+        replica.last_normal = view;
         replica.status = Status::Backup;
         replica.log = log.entries;
         out.emit(Event::Joins(view, source));

@@ -32,7 +32,8 @@ impl<S: StateMachine> Raft<S> {
         }
         state.role = Role::PreCandidate { votes: Vec::new() };
         self.reset_election_timer(state, out);
-        let (last_index, last_term) = (state.log.last(), state.log.last_term());
+        let last_index = state.log.last();
+        let last_term = state.log.last_term();
         let request = Message::RequestPreVote { term: state.term, last_index, last_term };
         self.send_to_voters(state, &request, out);
         self.count_pre_vote(state, out.me(), out);

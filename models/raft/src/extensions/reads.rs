@@ -231,7 +231,8 @@ impl<S: StateMachine> Raft<S> {
             unreachable!("the server is still the leader");
         };
         for Pending { request, .. } in leader.reads.drain(..count) {
-            let (client, serial) = (request.client, request.serial);
+            let client = request.client;
+            let serial = request.serial;
             let output = state.applied.machine.clone().apply(&request.command);
             out.emit(Event::Read { client, serial, output, after });
         }

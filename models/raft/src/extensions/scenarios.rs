@@ -272,14 +272,15 @@ fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
 
 /// Returns the steps that precede a scenario, with their description.
 fn prefix(prefix: Prefix, request: &ScenarioRequest<'_>) -> (&'static str, Vec<Step<Counter>>) {
-    let (n0, n1) = (NodeId(0), NodeId(1));
+    let [n0, n1] = [0, 1].map(NodeId);
     let election = election_steps(n0, n1, Term(1), Index(0), Term(0));
     let noop = replicate_steps(n0, n1, Index(0), Payload::Noop, Index(0));
     let setup = [election, noop].concat();
     match prefix {
         Prefix::Leader => ("n0 leads term 1, and its empty entry is committed", setup),
         Prefix::Lease => {
-            let (term, round) = (Term(1), Round(0));
+            let term = Term(1);
+            let round = Round(0);
             let reader = ClientId(request.get("commands") as u8);
             let lease_steps = vec![
                 Step::new(n0, Act::Input { client: reader, input: read(reader, 0) }),

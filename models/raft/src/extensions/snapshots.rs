@@ -22,9 +22,11 @@ pub(in super::super) fn send_snapshot<S: StateMachine>(
     to: NodeId,
     out: &mut Out<S>,
 ) {
-    let (term, base) = (state.term, state.log.base().clone());
+    let term = state.term;
+    let base = state.log.base().clone();
     let entries = state.log.entries().clone();
-    let (prev_index, prev_term) = (base.index, base.term);
+    let prev_index = base.index;
+    let prev_term = base.term;
     let applied = state.snapshot.clone().expect("discarded entries are in a snapshot");
     out.send(to, Message::InstallSnapshot { term, base, applied });
     if !entries.is_empty() {

@@ -33,7 +33,8 @@ pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
         "Every quorum includes a server that has all committed entries.",
         |protocol, nodes| {
             for (index, node) in nodes.iter().enumerate() {
-                let (log, commit) = (&node.state.log, node.state.commit);
+                let log = &node.state.log;
+                let commit = node.state.commit;
                 let logged = log.members_at(commit).cloned();
                 let members = logged.unwrap_or_else(|| protocol.initial_members(nodes.len()));
                 let holders = holders(nodes, &node.state);

@@ -245,7 +245,8 @@ fn client_request(
 /// Removes five servers and adds them back as voters or learners, at rates that produce many
 /// configurations.
 fn change_of_five(number: u32) -> Change {
-    let (round, server) = (number / 3, |step: u32| NodeId((step % 5) as u8));
+    let round = number / 3;
+    let server = |step: u32| NodeId((step % 5) as u8);
     match number % 3 {
         0 => Change::Remove(server(2 * round)),
         1 => Change::Voter(server(3 * round + 3)),

@@ -143,7 +143,8 @@ impl<T: Clone> Segments<T> {
         let index = count.min(self.len()) + self.skipped;
         match self.full().get(index / SEGMENT_LEN..) {
             Some(full) if !full.is_empty() => {
-                let (full, skipped) = (Some(Arc::new(full.to_vec())), index % SEGMENT_LEN);
+                let full = Some(Arc::new(full.to_vec()));
+                let skipped = index % SEGMENT_LEN;
                 Segments { full, skipped, tail: self.tail.clone() }
             }
             _ => {
@@ -186,7 +187,8 @@ impl<T> FromIterator<T> for Segments<T> {
 
 impl<T: PartialEq> PartialEq for Segments<T> {
     fn eq(&self, other: &Self) -> bool {
-        let (shared, end) = (self.shared_with(other), self.len());
+        let shared = self.shared_with(other);
+        let end = self.len();
         end == other.len()
             && if shared + self.tail.len() == end && self.tail.len() == other.tail.len() {
                 self.tail == other.tail

@@ -17,11 +17,6 @@ const TABLE: [u64; 65] = [
     6, 4, 3, 3, 2, 2, 1, 1, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
 ];
 
-/// Returns the level for a lateness and a deviation in whole units.
-pub(super) fn level((lateness, deviation): (u64, u64)) -> Phi {
-    phi_of(i128::from(lateness), i128::from(deviation))
-}
-
 /// Returns the level for a lateness and a deviation. With a deviation of 0, any delay gives an
 /// infinite level, as the formula does.
 pub fn phi_of(lateness: i128, deviation: i128) -> Phi {
