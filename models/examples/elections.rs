@@ -66,7 +66,8 @@ fn chapter(title: &str, trace: &RenderedTrace, notes: &str) {
     println!("\n{}\n{notes}", trace.to_text());
 }
 
-/// Returns a shortest trace through the waypoints that `add_waypoints` adds to a scenario of the catalog.
+/// Returns a shortest trace through the waypoints that `add_waypoints` adds to a scenario of the
+/// catalog.
 fn shortest(
     name: &str,
     settings: &[(&str, u64)],

@@ -36,8 +36,8 @@ In the model, the monitor may query its detector at any tick, and heartbeats may
 any time. This is a shortest trace with a false suspicion: the first heartbeat is late.
 ";
 
-const CONCLUSION: &str = "This is unavoidable: with unbounded delays, no detector is both complete and \
-                    accurate.";
+const CONCLUSION: &str =
+    "This is unavoidable: with unbounded delays, no detector is both complete and accurate.";
 
 fn main() -> Result<(), String> {
     println!("{INTRO}");

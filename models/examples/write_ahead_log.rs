@@ -75,7 +75,8 @@ fn main() -> Result<(), String> {
 fn after_crash(choice: u32) -> Result<Server, String> {
     let server = NodeId(0);
     let put = |client| {
-        let (client, key) = (ClientId(client), Key(client));
+        let key = Key(client);
+        let client = ClientId(client);
         Act::Input { client, input: Input::Put(client, key, Value(10 + u32::from(key.0))) }
     };
     let mut steps: Vec<Step<WriteAheadLog>> =

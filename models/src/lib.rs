@@ -23,6 +23,9 @@
 
 #![warn(missing_docs)]
 
+#[macro_use]
+mod formatting;
+
 pub mod chain;
 pub mod clocks;
 pub mod crdt;

@@ -2,7 +2,8 @@
 
 use crate::catalog::{ScenarioRequest, digits};
 use crate::protocol::{NodeId, Protocol, Step};
-use crate::scenario::{Faults, Goal, Invariant, Scenario, TimerBound, To};
+use crate::scenario::goal::Goal;
+use crate::scenario::{Faults, Invariant, Scenario, TimerBound, To};
 
 #[doc(hidden)]
 impl ScenarioRequest<'_> {

@@ -122,8 +122,7 @@ impl Published for ChangRoberts {
         parameters: &[constant("nodes", 3, 1..=8, "N: the nodes of the ring.")],
         scenarios: &entries(&CHANG_ROBERTS),
         ..ModelInfo::new(|request| {
-            let election = Self { nodes: get(request, "nodes") };
-            Ok(variant(&CHANG_ROBERTS, request)(election))
+            Ok(variant(&CHANG_ROBERTS, request)(Self { nodes: get(request, "nodes") }))
         })
     };
 }
@@ -145,8 +144,7 @@ impl Published for Ewd840 {
         parameters: &[constant("nodes", 3, 1..=4, "N: the nodes of the ring.")],
         scenarios: &entries(&EWD840),
         ..ModelInfo::new(|request| {
-            let ring = Self { nodes: get(request, "nodes") };
-            Ok(variant(&EWD840, request)(ring))
+            Ok(variant(&EWD840, request)(Self { nodes: get(request, "nodes") }))
         })
     };
 }
@@ -169,10 +167,7 @@ impl Published for Ring {
         prose: include_str!("ewd998.rs"),
         parameters: &[constant("nodes", 2, 1..=4, "N: the machines of the ring.")],
         scenarios: &entries(&EWD998),
-        ..ModelInfo::new(|request| {
-            let machines = get(request, "nodes");
-            Ok(variant(&EWD998, request)(machines))
-        })
+        ..ModelInfo::new(|request| Ok(variant(&EWD998, request)(get(request, "nodes"))))
     };
 }
 
@@ -474,11 +469,8 @@ impl Published for EPaxos {
         ..ModelInfo::new(|request| {
             let replicas = get(request, "replicas");
             let commands = get(request, "commands");
-            Ok(epaxos::scenario(Self {
-                replicas,
-                commands,
-                max_ballot: get(request, "max-ballot"),
-            }))
+            let max_ballot = get(request, "max-ballot");
+            Ok(epaxos::scenario(Self { replicas, commands, max_ballot }))
         })
     };
 }

@@ -97,8 +97,8 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// Grants the vote if this server has not voted for another candidate in this term and the
-    /// candidate's log is up-to-date (§5.2, §5.4.1). `last_log` is the term and index of the candidate's
-    /// last entry.
+    /// candidate's log is up-to-date (§5.2, §5.4.1). `last_log` is the term and index of the
+    /// candidate's last entry.
     pub(super) fn on_request_vote(
         &self,
         state: &mut State<S>,
@@ -106,10 +106,8 @@ impl<S: StateMachine> Raft<S> {
         last_log: (Term, Index),
         out: &mut Out<S>,
     ) {
-        let mut can_vote = state.voted_for.is_none_or(|other| other == candidate);
-        if !can_vote && out.triggers(self.bug, Bug::DoubleVote, Bug::name) {
-            can_vote = true;
-        }
+        let can_vote = state.voted_for.is_none_or(|other| other == candidate)
+            || out.triggers(self.bug, Bug::DoubleVote, Bug::name);
         if can_vote && self.is_up_to_date(state, last_log, out) {
             state.voted_for = Some(candidate);
             self.reset_election_timer(state, out);
@@ -117,8 +115,8 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Returns whether a log that ends at `last_log` is at least as up-to-date as this server's: its
-    /// last term is later, or equal with at least the same index (§5.4.1).
+    /// Returns whether a log that ends at `last_log` is at least as up-to-date as this server's:
+    /// its last term is later, or equal with at least the same index (§5.4.1).
     pub(super) fn is_up_to_date(
         &self,
         state: &State<S>,

@@ -305,8 +305,7 @@ pub(super) fn joined() -> Goal<Chain> {
 pub(super) fn resumed() -> Goal<Chain> {
     Goal::event(
         "resumed",
-        "The last remaining server crashes, restarts, and forms the chain \
-                            alone.",
+        "The last remaining server crashes, restarts, and forms the chain alone.",
         |event| matches!(event, Event::Adopted { resumes: true }),
     )
 }

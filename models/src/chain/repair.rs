@@ -137,10 +137,8 @@ impl Chain {
         let numbered = (after.0 + 1..).map(Sequence).zip(updates);
         let new =
             numbered.map(|(number, update)| server.history.offer(number, update)).sum::<usize>();
-        if new == 0 && server.clean > after {
-            if !out.triggers(self.bug, Bug::NoReclean, Bug::name) {
-                acknowledge(server, out)
-            }
+        if new == 0 && server.clean > after && !out.triggers(self.bug, Bug::NoReclean, Bug::name) {
+            acknowledge(server, out);
         }
         self.forward(server, new, out);
     }

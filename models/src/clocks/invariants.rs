@@ -325,15 +325,12 @@ pub(super) fn maximally_ahead() -> Goal<Clocks> {
 
 /// Physical time catches up with a clock whose counter was running.
 pub(super) fn caught_up() -> Goal<Clocks> {
-    Goal::seen(
+    Goal::event(
         "caught-up",
         "A process has an event at a later physical time, and its counter resets.",
-        |_, observed| match observed {
-            Observed::Event { event: Event::Happens { event, stamp, .. }, .. } => match stamp {
-                Stamp::Hybrid(stamp) => event.number > 1 && stamp.counter == 0,
-                Stamp::Lamport(_) | Stamp::Vector(_) => false,
-            },
-            _ => false,
+        |event| {
+            matches!(event, Event::Happens { event, stamp: Stamp::Hybrid(stamp), .. }
+                if event.number > 1 && stamp.counter == 0)
         },
     )
 }

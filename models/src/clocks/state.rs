@@ -28,12 +28,7 @@ impl fmt::Display for EventId {
     }
 }
 
-/// Formats like `Display`, to keep traces short.
-impl fmt::Debug for EventId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(EventId);
 
 /// The state of one node.
 #[data]

@@ -176,8 +176,8 @@ pub(super) fn deltas_retained() -> Invariant<Replication> {
 /// always gossip to the same peer.
 pub(super) fn eventually_converges(replicas: u8) -> Invariant<Replication> {
     let name = "heals";
-    let description = "Without further faults, all live replicas eventually have all updates of all of them, and \
-         are equal.";
+    let description = "Without further faults, all live replicas eventually have all updates of \
+                       all of them, and are equal.";
     match replicas {
         2 => Invariant::recovers_despite_loss(
             name,

@@ -258,7 +258,7 @@ pub(super) fn relayed() -> Goal<Replica> {
 }
 
 /// A replica continues under a new id.
-pub(super) fn reborn() -> Goal<Replica> {
+pub(super) fn restarted_with_new_id() -> Goal<Replica> {
     Goal::nodes(
         "reborn",
         "A replica that lost its state has an update from before the loss again, and one from \

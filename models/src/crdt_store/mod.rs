@@ -187,7 +187,7 @@ impl Protocol for Replica {
     fn on_timeout(&self, store: &mut Store, timer: Timer, out: &mut Outbox<Self>) {
         let Timer::AntiEntropy = timer;
         if !out.triggers(self.bug, Bug::GossipsOnce, Bug::name) {
-            set_timer(out)
+            set_timer(out);
         }
         let peers: Vec<NodeId> = out.peers().collect();
         let to = out.pick(&peers);

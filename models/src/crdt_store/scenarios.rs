@@ -167,7 +167,8 @@ fn client_request(protocol: &Replica, client: ClientId, k: u32) -> Option<(To, U
     (k < limit).then(|| (To::Any, update(protocol, client.0, k)))
 }
 
-/// Like `simulation`, with varied clients that favor some keys, use them in any order, and do not wait.
+/// Like `simulation`, with varied clients that favor some keys, use them in any order, and do not
+/// wait.
 fn busy_simulation(replicas: u8, keys: u32) -> SimulationConfig<Replica> {
     simulation(replicas).operations(replicas, &["first", "second"], keys, |store, op| {
         let client = op.client.0;
@@ -197,6 +198,6 @@ fn goals(request: &ScenarioRequest<'_>, protocol: &Replica) -> Vec<Goal<Replica>
         (simulated || request.get("updates") >= request.get("keys"), invariants::in_step()),
         (request.get("replicas") > 2, invariants::relayed()),
         (gaps, invariants::gap()),
-        (!protocol.durable && crashes && several, invariants::reborn()),
+        (!protocol.durable && crashes && several, invariants::restarted_with_new_id()),
     ])
 }

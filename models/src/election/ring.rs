@@ -147,10 +147,8 @@ impl Member {
     /// Handles a candidate's id in the current election.
     fn on_election(&mut self, protocol: &Election, from: NodeId, candidate: NodeId, out: &mut Out) {
         let me = out.me();
-        let mut orphaned = self.skips(protocol, candidate, out);
-        if orphaned && out.triggers(protocol.bug, Bug::RingInitiatorCrash, Bug::name) {
-            orphaned = false;
-        }
+        let orphaned = self.skips(protocol, candidate, out)
+            && !out.triggers(protocol.bug, Bug::RingInitiatorCrash, Bug::name);
         if candidate > me && !orphaned {
             self.participant = true;
             self.forward(protocol, candidate, out);
@@ -161,9 +159,8 @@ impl Member {
             self.send_next(protocol, Message::Elected { epoch: self.epoch, leader: me }, out);
         } else if orphaned && self.is_awaited_above(candidate, out) {
             self.elect(protocol, self.epoch.next(), out);
-        } else if !self.participant {
-            self.send_own_id(protocol, out);
-        } else if out.triggers(protocol.bug, Bug::RingNoParticipant, Bug::name) {
+        } else if !self.participant || out.triggers(protocol.bug, Bug::RingNoParticipant, Bug::name)
+        {
             self.send_own_id(protocol, out);
         } else if !orphaned && out.triggers(protocol.bug, Bug::RingPassesLower, Bug::name) {
             self.forward(protocol, candidate, out);

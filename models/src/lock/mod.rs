@@ -216,10 +216,9 @@ impl Protocol for Lock {
                 if issued > Token::default() && out.triggers(self.bug, Bug::TokenReset, Bug::name) {
                     issued = Token::default();
                 }
-                let mut lease = service.lease;
-                if lease.is_some() && out.triggers(self.bug, Bug::LeaseForgotten, Bug::name) {
-                    lease = None;
-                }
+                let lease = service
+                    .lease
+                    .filter(|_| !out.triggers(self.bug, Bug::LeaseForgotten, Bug::name));
                 State::Service(Service { issued, lease, waiting: Vec::new() })
             }
             State::Client(client) => {
@@ -252,17 +251,13 @@ impl store::UsesStore for Lock {
 
 /// The service.
 impl Lock {
-    /// Grants the lock to the first waiting client, if it is free or its lease has expired. `requester`
-    /// is the client whose request is being handled.
+    /// Grants the lock to the first waiting client, if it is free or its lease has expired.
+    /// `requester` is the client whose request is being handled.
     fn grant_next(&self, service: &mut Service, requester: Option<NodeId>, out: &mut Outbox<Self>) {
         let Some(&holder) = service.waiting.first() else { return };
         let now = out.now();
         if let Some(lease) = service.lease {
-            let expired = !lease.lasts(now);
-            if expired && self.bug == Some(Bug::NeverExpires) {
-                out.mark(Bug::NeverExpires.name());
-            }
-            if !expired || self.bug == Some(Bug::NeverExpires) {
+            if lease.lasts(now) || out.triggers(self.bug, Bug::NeverExpires, Bug::name) {
                 return out.set_timer(Timer::Expire, 100.ms()..200.ms());
             }
             out.emit(Event::Expired(lease.token));
@@ -291,8 +286,7 @@ impl Lock {
                 lease.until = until;
                 out.send(from, Message::Renewed { token, until });
             }
-            Some(_) | None if self.bug == Some(Bug::RenewAfterExpiry) => {
-                out.mark(Bug::RenewAfterExpiry.name());
+            _ if out.triggers(self.bug, Bug::RenewAfterExpiry, Bug::name) => {
                 out.send(from, Message::Renewed { token, until });
             }
             Some(_) | None => {}

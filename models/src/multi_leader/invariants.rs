@@ -224,23 +224,18 @@ pub(super) fn conflict() -> Goal<MultiLeader> {
 
 /// A user sees a conflict.
 pub(super) fn conflict_shown() -> Goal<MultiLeader> {
-    Goal::seen("conflict-shown", "A user is shown two writes that conflict.", |_, observed| {
-        match observed {
-            Observed::Event { event: Event::Opens { shown, .. }, .. } => shown.len() > 1,
-            _ => false,
-        }
-    })
+    Goal::event(
+        "conflict-shown",
+        "A user is shown two writes that conflict.",
+        |event| matches!(event, Event::Opens { shown, .. } if shown.len() > 1),
+    )
 }
 
 /// A user builds on another's write.
 pub(super) fn builds_on_remote_write() -> Goal<MultiLeader> {
-    Goal::seen("goes-on", "A user builds on a write made at another leader.", |_, observed| {
-        match observed {
-            Observed::Event { event: Event::Writes { dot, kept, .. }, .. } => {
-                kept.iter().any(|write| write.by != dot.by)
-            }
-            _ => false,
-        }
+    Goal::event("goes-on", "A user builds on a write made at another leader.", |event| {
+        matches!(event, Event::Writes { dot, kept, .. }
+            if kept.iter().any(|write| write.by != dot.by))
     })
 }
 

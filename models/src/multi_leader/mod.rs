@@ -132,7 +132,7 @@ impl Protocol for MultiLeader {
         let peer = out.pick(&peers);
         out.send(peer, Message::Digest(leader.seen.clone()));
         if !out.triggers(self.bug, Bug::ExchangesOnce, Bug::name) {
-            out.set_timer(Timer::Exchange, 200.ms()..400.ms())
+            out.set_timer(Timer::Exchange, 200.ms()..400.ms());
         }
     }
 
@@ -278,7 +278,7 @@ impl MultiLeader {
         let Some(winner) = winner.cloned() else { return };
         let lost = versions.iter().filter(|version| **version != winner).map(|version| version.dot);
         if !out.triggers(self.bug, Bug::LwwLostUpdate, Bug::name) {
-            lost.for_each(|dot| out.emit(Event::Loses(dot)))
+            lost.for_each(|dot| out.emit(Event::Loses(dot)));
         }
         *versions = vec![winner];
     }

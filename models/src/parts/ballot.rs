@@ -43,9 +43,4 @@ impl fmt::Display for Ballot {
     }
 }
 
-/// Same as `Display`, for brevity: ballots are everywhere in states and messages.
-impl fmt::Debug for Ballot {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(Ballot);

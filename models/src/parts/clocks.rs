@@ -88,12 +88,7 @@ impl fmt::Display for LamportStamp {
     }
 }
 
-/// Same as `Display`, for brevity: timestamps are everywhere in states and messages.
-impl fmt::Debug for LamportStamp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(LamportStamp);
 
 /// A vector clock: the number of known events of each node (Fidge 1988; Mattern 1989).
 ///
@@ -176,12 +171,7 @@ impl fmt::Display for HybridStamp {
     }
 }
 
-/// Same as `Display`, for brevity: timestamps are everywhere in states and messages.
-impl fmt::Debug for HybridStamp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(HybridStamp);
 
 /// A hybrid logical clock: a Lamport clock that stays within the clock skew of physical time
 /// (Kulkarni, Demirbas, Madappa, Avva & Leone, *Logical Physical Clocks*, OPODIS 2014).

@@ -131,17 +131,9 @@ impl FromStr for Dot {
     }
 }
 
-impl fmt::Debug for ReplicaId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(ReplicaId);
 
-impl fmt::Debug for Dot {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(Dot);
 
 /// Serializes as a string, so that maps keyed by replica or dot are JSON objects.
 impl Serialize for ReplicaId {

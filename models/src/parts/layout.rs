@@ -111,7 +111,8 @@ impl Layout {
         self.position(server).is_some()
     }
 
-    /// Returns the server that `server` forwards updates to: the next member, or the joining server.
+    /// Returns the server that `server` forwards updates to: the next member, or the joining
+    /// server.
     pub fn successor(&self, server: NodeId) -> Option<NodeId> {
         let next = self.position(server)? + 1;
         self.chain.get(next).or(self.joining.as_ref()).map(|next| next.server)

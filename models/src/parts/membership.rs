@@ -116,11 +116,7 @@ impl fmt::Display for Record {
     }
 }
 
-impl fmt::Debug for Record {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(Record);
 
 // Former names.
 #[doc(hidden)]

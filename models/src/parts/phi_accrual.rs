@@ -227,7 +227,8 @@ impl History {
         self.sum_and_deviation().1 == 0
     }
 
-    /// Returns the sum of the samples, and their deviation times their count, in [`DEVIATION_SCALE`] parts.
+    /// Returns the sum of the samples, and their deviation times their count, in
+    /// [`DEVIATION_SCALE`] parts.
     fn sum_and_deviation(&self) -> (u128, u128) {
         let count = self.intervals.len() as u128;
         let intervals = || self.intervals.iter().map(|&interval| u128::from(interval));

@@ -147,9 +147,4 @@ impl fmt::Display for VersionVector {
     }
 }
 
-/// Same as `Display`, for brevity: vectors are everywhere in states and messages.
-impl fmt::Debug for VersionVector {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(VersionVector);

@@ -31,8 +31,8 @@ impl View {
     }
 
     /// Returns the next view, given the live servers. The primary stays, or the first live server
-    /// of `successors` replaces it; all other live servers are backups, existing ones first. Returns
-    /// `None` if nothing changes or no server can replace the primary.
+    /// of `successors` replaces it; all other live servers are backups, existing ones first.
+    /// Returns `None` if nothing changes or no server can replace the primary.
     pub fn next(&self, alive: &[NodeId], successors: &[NodeId]) -> Option<View> {
         let is_alive = |server: &&NodeId| alive.contains(server);
         let mut candidates = [&self.primary].into_iter().chain(successors).filter(is_alive);

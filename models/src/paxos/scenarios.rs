@@ -171,7 +171,8 @@ fn rivals(acceptors: u8, proposers: u8) -> Result<Vec<Step<Paxos>>, String> {
     }
     let (p1, p2) = (NodeId(acceptors), NodeId(acceptors + 1));
     let propose_steps = |client: u8, proposer: NodeId, quorum: [NodeId; 2]| {
-        let (client, input) = (ClientId(client), Propose(Value(client + 1)));
+        let input = Propose(Value(client + 1));
+        let client = ClientId(client);
         let ballot = Ballot::first_of(proposer);
         let prepare = Message::Prepare { ballot };
         let promise = Message::Promise { ballot, accepted: None };

@@ -27,12 +27,7 @@ impl fmt::Display for Value {
     }
 }
 
-/// Same as `Display`, for brevity: values are everywhere in states and messages.
-impl fmt::Debug for Value {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(Value);
 
 /// A proposal that an acceptor has accepted (§2.2). Proposals are ordered by ballot.
 #[data(Copy, Saved)]

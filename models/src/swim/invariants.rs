@@ -212,14 +212,12 @@ pub(super) fn crash_confirmed() -> Goal<Swim> {
 
 /// A suspicion is refuted.
 pub(super) fn refutation_received() -> Goal<Swim> {
-    Goal::seen(
+    Goal::event(
         "refutation-heard",
         "A suspected member refutes the suspicion, and the refutation is received.",
-        |_, observed| match observed {
-            Observed::Event { event: Event::News(_, record), .. } => {
-                record.status == Status::Alive && record.incarnation > Incarnation(1)
-            }
-            _ => false,
+        |event| {
+            matches!(event, Event::News(_, record)
+                if record.status == Status::Alive && record.incarnation > Incarnation(1))
         },
     )
 }

@@ -162,7 +162,7 @@ impl TokenRing {
         let next = (out.me().index() + 1) % out.cluster();
         out.send(NodeId::at(next), Token(member.token + 1));
         if !out.triggers(self.bug, Bug::PassesOnce, Bug::name) {
-            out.set_timer(Timer::SayAgain, 100.ms()..200.ms())
+            out.set_timer(Timer::SayAgain, 100.ms()..200.ms());
         }
     }
 }

@@ -238,10 +238,8 @@ impl PaxosCommit {
 
     fn is_majority(&self, acceptors: usize, out: &mut Out) -> bool {
         let half = usize::from(self.acceptors / 2);
-        if acceptors == half && out.triggers(self.bug, Bug::SmallMajority, Bug::name) {
-            return true;
-        }
         acceptors > half
+            || acceptors == half && out.triggers(self.bug, Bug::SmallMajority, Bug::name)
     }
 
     /// Sends to all acceptors. The site's own comes last, because its reply may end the ballot.

@@ -241,11 +241,8 @@ impl<S: StateMachine> Raft<S> {
     /// Returns whether the leader has committed an entry of its own term, and so knows everything
     /// committed before (§8).
     fn committed_in_term(&self, state: &State<S>, out: &mut Out<S>) -> bool {
-        let committed = state.log.term_at(state.commit) == Some(state.term);
-        if !committed && out.triggers(self.bug, Bug::ReadindexNoNoop, Bug::name) {
-            return true;
-        }
-        committed
+        state.log.term_at(state.commit) == Some(state.term)
+            || out.triggers(self.bug, Bug::ReadindexNoNoop, Bug::name)
     }
 
     /// Returns whether the lease is valid by the leader's clock. The servers that confirmed a round

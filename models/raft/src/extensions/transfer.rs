@@ -65,8 +65,8 @@ impl<S: StateMachine> Raft<S> {
         self.start_election(state, make_request, out);
     }
 
-    /// Handles a transfer target's vote request like any other, but ignores lease promises. `last_log`
-    /// is the term and index of the target's last entry.
+    /// Handles a transfer target's vote request like any other, but ignores lease promises.
+    /// `last_log` is the term and index of the target's last entry.
     pub(super) fn on_transfer_vote(
         &self,
         state: &mut State<S>,

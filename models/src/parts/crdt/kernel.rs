@@ -28,8 +28,8 @@ impl<V: Clone> DotKernel<V> {
         DotKernel { me, ..self.clone() }
     }
 
-    /// Removes the entries that match `should_remove` and inserts the new one, if any. Returns the delta:
-    /// the new entry, with a context of its dot and the removed dots.
+    /// Removes the entries that match `should_remove` and inserts the new one, if any. Returns the
+    /// delta: the new entry, with a context of its dot and the removed dots.
     pub(crate) fn replace(&mut self, should_remove: impl Fn(&V) -> bool, new: Option<V>) -> Self {
         let mut delta = DotKernel::new(self.me);
         self.entries.retain(|dot, entry| {

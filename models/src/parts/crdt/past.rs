@@ -285,7 +285,8 @@ impl Past {
         all
     }
 
-    /// Returns the updates that were not seen by any update that cancels them, as `cancels` decides.
+    /// Returns the updates that were not seen by any update that cancels them, as `cancels`
+    /// decides.
     fn uncancelled(
         &self,
         cancels: impl Fn(&Update, &Update) -> bool,
