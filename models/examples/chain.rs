@@ -103,12 +103,8 @@ fn plan(clients: u8, duration: Span) -> Plan {
 /// servers. The same seed gives the same run, which ends at its goal.
 fn latency_to(servers: u64, until: Goal<Chain>) -> Result<u64, String> {
     let time_to = |goal: Goal<Chain>| -> Result<u64, String> {
-        let mut fault_free = build(
-            &ChainModel,
-            "small",
-            None,
-            &[("members", servers), ("updates", 1), ("queries", 0)],
-        )?;
+        let settings = [("members", servers), ("updates", 1), ("queries", 0)];
+        let mut fault_free = build(&ChainModel, "small", None, &settings)?;
         fault_free.storm = SimulationConfig::default().lasts(Span::ZERO, 60.s()).progress(goal);
         Ok(run(&fault_free, &plan(1, Span::ZERO), 1).lasted.as_micros() / 1_000)
     };

@@ -16,7 +16,7 @@ type Settings<'a> = &'a [(&'a str, u64)];
 /// Returns a scenario with four replicas, in which n0 leads and receives one command.
 fn scenario(name: &str, quorums: Settings<'_>) -> Result<Scenario<MultiPaxos<Total>>, String> {
     let defaults = [("turns", 1), ("commands", 1), ("at", 1)];
-    build(&FlexiblePaxosModel, name, None, &[&defaults, quorums].concat())
+    build(&FlexiblePaxosModel, name, None, &[&defaults[..], quorums].concat())
 }
 
 /// Each quorum system's title, scenario, parameters and commentary.

@@ -2,7 +2,7 @@
 
 use crate::catalog::{ScenarioRequest, digits};
 use crate::protocol::{NodeId, Protocol, Step};
-use crate::scenario::goal::Goal;
+use crate::scenario::invariant::Goal;
 use crate::scenario::{Faults, Invariant, Scenario, TimerBound, To};
 
 #[doc(hidden)]

@@ -111,9 +111,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replica>, String> {
         // Merging tolerates any loss, duplication and reordering.
         .links(Links::Set)
         .timer("anti-entropy", |Timer::AntiEntropy| true, request.times("gossips"))
-        .faults(request.faults());
-    let invariants = invariants::for_replicas(replicas, protocol.durable);
-    scenario = scenario.with_invariants(invariants);
+        .faults(request.faults())
+        .with_invariants(invariants::for_replicas(replicas, protocol.durable));
     for client in 0..replicas {
         let updates = 0..request.get("updates") as u32;
         let script = updates.map(|k| (To::Node(NodeId(client)), update(&protocol, client, k)));
