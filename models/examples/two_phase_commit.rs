@@ -30,7 +30,10 @@ flight, and the coordinator counts it:
 fn main() -> Result<(), String> {
     let stays_down = build(&TwoPhaseCommitModel, "crash", None, &[("restarts", 0)])?.explore();
     println!("{DOWN}\n{}", stays_down.render().ok_or("no participant is blocked")?.to_text());
-    println!("{RESTARTED}\n  {}\n", scenario("crash", None, &[])?.explore().verdict);
+    println!(
+        "{RESTARTED}\n  {}\n",
+        build(&TwoPhaseCommitModel, "crash", None, &[])?.explore().verdict
+    );
     let unilateral = build(&TwoPhaseCommitModel, "votes", Some("aborts-in-doubt"), &[])?.explore();
     println!("{UNILATERAL}\n{}", unilateral.render().ok_or("all agree")?.to_text());
     Ok(())
