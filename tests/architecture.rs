@@ -3,27 +3,17 @@
 use std::path::{Path, PathBuf};
 
 use super::REPOSITORY;
+use crate::files::{files_below, read_text};
 
 const ARCHITECTURE: &str = include_str!("../ARCHITECTURE.md");
 
 /// Returns the path and code of each Rust file under `folder`, sorted by path, without comments and
 /// unit tests.
 fn sources(folder: &str) -> Vec<(String, String)> {
-    let mut folders = vec![Path::new(REPOSITORY).join(folder)];
-    let mut files = Vec::new();
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(&folder).expect("a folder") {
-            let path = entry.expect("an entry").path();
-            if path.is_dir() {
-                folders.push(path);
-            } else if path.extension().is_some_and(|extension| extension == "rs") {
-                files.push(path);
-            }
-        }
-    }
-    files.sort();
+    let mut files = files_below(&Path::new(REPOSITORY).join(folder));
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "rs"));
     let code = |path: PathBuf| {
-        let text = std::fs::read_to_string(&path).expect("a source file");
+        let text = read_text(&path);
         let text = text.split("#[cfg(test)]\nmod tests").next().unwrap_or(&text);
         let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         let name = path.strip_prefix(REPOSITORY).expect("a file of the repository");
@@ -83,7 +73,7 @@ fn architecture_md_lists_the_engine_folders_in_order() {
 fn no_folder_of_the_engine_uses_a_later_one() {
     for (index, folder) in FOLDERS.iter().enumerate() {
         let later: Vec<String> =
-            FOLDERS[index + 1..].iter().map(|it| format!("crate::{it}")).collect();
+            FOLDERS[index + 1..].iter().map(|later| format!("crate::{later}")).collect();
         let later: Vec<&str> = later.iter().map(String::as_str).collect();
         assert_eq!(with_parts(&sources(&format!("src/{folder}")), &later), [""; 0], "{folder}");
     }
@@ -175,7 +165,7 @@ fn the_engine_uses_no_source_of_nondeterminism() {
 }
 
 #[test]
-fn dependencies_point_one_path() {
+fn dependencies_point_one_way() {
     let names = ["splitbrain-invariants", "splitbrain", "splitbrain-models", "splitbrain-cli"];
     // Each manifest, with the number of leading `names` that it may depend on.
     let manifests = [
@@ -195,8 +185,7 @@ fn dependencies_point_one_path() {
         ("cli/Cargo.toml", 3),
     ];
     for (manifest, below) in manifests {
-        let text =
-            std::fs::read_to_string(Path::new(REPOSITORY).join(manifest)).expect("a manifest");
+        let text = read_text(Path::new(REPOSITORY).join(manifest));
         let normal = text.split("\n[dependencies]\n").nth(1).unwrap_or("");
         let normal = normal.split("\n[").next().expect("the end of the section");
         for line in normal.lines() {

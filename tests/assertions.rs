@@ -3,19 +3,18 @@
 #[path = "../examples/election.rs"]
 mod election;
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
 use election::scenario;
-use serde::{Deserialize, Serialize};
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::testing::{assert_fixed, assert_reproduces};
-use splitbrain::{Act, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units};
+use splitbrain::{Act, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, data};
 
-use crate::golden::{pin, pin_panic};
+use crate::files::read_text;
+use crate::golden::{panic_message, pin, pin_panic};
 
 #[test]
 fn three_votes_of_four_elect_one_leader() {
@@ -46,12 +45,6 @@ fn folder(name: &str) -> PathBuf {
     folder
 }
 
-/// Returns the message with which `work` panics.
-fn panic_message(work: impl FnOnce()) -> String {
-    let panic = catch_unwind(AssertUnwindSafe(work)).expect_err("it should panic");
-    *panic.downcast::<String>().expect("a panic with a sentence")
-}
-
 /// Returns the first absolute path in `message` that has this extension.
 fn path_in<'a>(message: &'a str, extension: &str) -> &'a str {
     let mut paths = message
@@ -68,8 +61,8 @@ fn a_failing_assertion_prints_the_trace_and_saves_it() {
     let file = Counterexample::<election::Election>::load(Path::new(saved)).expect("a valid file");
     assert_eq!(file.invariant, "one-leader");
     let diagram = path_in(&message, ".svg");
-    assert!(std::fs::read_to_string(diagram).expect("a picture").starts_with("<svg"));
-    let page = std::fs::read_to_string(path_in(&message, ".html")).expect("a page");
+    assert!(read_text(diagram).starts_with("<svg"));
+    let page = read_text(path_in(&message, ".html"));
     assert!(page.contains("id=\"recording\">{\"model\":\"") && page.contains("timeout ()"));
 }
 
@@ -94,7 +87,7 @@ fn an_unknown_invariant_name_does_not_pass() {
 }
 
 /// A protocol that sets a timer but has no timeout handler.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Forgetful;
 
 impl Protocol for Forgetful {
@@ -108,9 +101,7 @@ impl Protocol for Forgetful {
         out.set_timer(7, 1.s());
     }
 
-    fn on_message(&self, (): &mut (), _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, (): &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 }
 
 #[test]

@@ -20,6 +20,7 @@ use splitbrain::simulate::Campaign;
 
 use super::each::with_each;
 use super::{BUGS as PAGE, catalog, deep, thorough};
+use crate::support::{explore_model, request};
 
 /// If a bug is found within this many runs, the earlier runs are repeated too.
 fn max_repeated_runs() -> u64 {
@@ -92,11 +93,6 @@ fn page() -> BTreeMap<(String, String), Row> {
     rows
 }
 
-fn request(scenario: &str, bug: Option<&str>) -> Request {
-    let (scenario, bug) = (scenario.to_string(), bug.map(str::to_string));
-    Request { scenario, bug, ..Request::default() }
-}
-
 /// Calls `check` with each bug in the catalog and its row. The quick suite takes only the bug of
 /// each model that has the lowest `cost`.
 fn with_each_bug(cost: fn(&Row) -> usize, check: impl Fn(&dyn AnyModel, &BugInfo, &Row) + Sync) {
@@ -121,13 +117,12 @@ fn with_each_bug(cost: fn(&Row) -> usize, check: impl Fn(&dyn AnyModel, &BugInfo
 /// Asserts that exploration executes the buggy line and finds a trace of the listed length.
 fn exploration_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
-    let report = model
-        .explore(&request(bug.explored.0, Some(bug.name)), &limits, &mut NoObserver)
-        .expect("it is listed");
+    let report = explore_model(model, &request(bug.explored.0, Some(bug.name)), &limits);
     let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
     let found = found.unwrap_or_else(|| panic!("{}: {}", bug.name, report.verdict));
     let actual = (&found.invariant[..], found.steps, found.minimality.in_words(), report.states);
-    let (shortest, minimality) = (row.shortest, &row.minimality[..]);
+    let shortest = row.shortest;
+    let minimality = &row.minimality[..];
     assert_eq!(actual, (&row.invariant[..], shortest, minimality, row.states), "{}", bug.name);
     assert!(report.marks.contains_key(bug.name), "{}: the buggy line did not run", bug.name);
 }
@@ -177,20 +172,21 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
 #[test]
 fn equivalent_deviations_make_no_difference() {
     for model in catalog().models() {
-        for it in model.equivalents() {
+        for equivalent in model.equivalents() {
             let counts = |settings: &[(&'static str, u64)]| {
                 let given = settings.iter().map(|(name, value)| ((*name).to_string(), *value));
-                let request = Request { parameters: given.collect(), ..request(it.scenario, None) };
+                let request =
+                    Request { parameters: given.collect(), ..request(equivalent.scenario, None) };
                 let limits = Limits::default();
-                let explored = model.explore(&request, &limits, &mut NoObserver).expect("listed");
-                assert!(explored.verdict.holds(), "{}: {}", it.name, explored.verdict);
+                let explored = explore_model(model, &request, &limits);
+                assert!(explored.verdict.holds(), "{}: {}", equivalent.name, explored.verdict);
                 (explored.states, explored.transitions)
             };
-            assert_eq!(counts(it.settings), counts(&[]), "{}", it.name);
+            assert_eq!(counts(equivalent.settings), counts(&[]), "{}", equivalent.name);
             assert!(
-                PAGE.contains(it.name) && PAGE.contains(it.why),
+                PAGE.contains(equivalent.name) && PAGE.contains(equivalent.why),
                 "{}: docs/bugs.md does not list it with this reason",
-                it.name
+                equivalent.name
             );
         }
     }
@@ -215,6 +211,6 @@ fn exploration_finds_every_bug() {
 
 #[test]
 fn simulation_finds_and_shrinks_every_bug_listed_for_it() {
-    let steps = |row: &Row| row.simulated.as_ref().map_or(usize::MAX, |it| it.found);
+    let steps = |row: &Row| row.simulated.as_ref().map_or(usize::MAX, |run| run.found);
     with_each_bug(steps, simulation_finds);
 }

@@ -68,7 +68,7 @@ fn a_monitor_without_request_numbers_misjudges_retries() {
 fn the_page_quotes_the_example_and_its_output() {
     assert!(SOURCE.lines().count() < 250);
     let blocks =
-        |kind: &'static str| PAGE.split(kind).skip(1).filter_map(|it| it.split("```").next());
+        |kind: &'static str| PAGE.split(kind).skip(1).filter_map(|rest| rest.split("```").next());
     assert_eq!(blocks("```rust\n").count(), 3);
     for code in blocks("```rust\n") {
         assert!(SOURCE.contains(code), "not in the example:\n{code}");

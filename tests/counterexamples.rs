@@ -10,14 +10,11 @@ use splitbrain::report::ReplayOutcome;
 use splitbrain::shrink::FixStatus;
 
 use super::{COUNTEREXAMPLES as FOLDER, catalog, thorough};
+use crate::files::entries;
 
 fn files() -> Vec<(PathBuf, String)> {
-    let entries = std::fs::read_dir(FOLDER).expect("the folder");
-    let mut paths: Vec<PathBuf> =
-        entries.map(|entry| entry.expect("an entry of the folder").path()).collect();
-    paths.retain(|path| path.is_file());
-    paths.sort();
-    paths.into_iter().map(|path| (path.clone(), read(&path).expect("a file"))).collect()
+    let paths = entries(FOLDER).into_iter().filter(|path| path.is_file());
+    paths.map(|path| (path.clone(), read(&path).expect("a file"))).collect()
 }
 
 fn names(catalog: &Catalog) -> BTreeSet<String> {

@@ -6,10 +6,7 @@ use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, Sampler};
 
-fn request(scenario: &str, bug: Option<&str>) -> Request {
-    let (scenario, bug) = (scenario.to_string(), bug.map(str::to_string));
-    Request { scenario, bug, ..Request::default() }
-}
+use crate::support::{explore_model, request};
 
 /// Returns the full report of a simulation as JSON.
 fn simulated(model: &dyn AnyModel, request: &Request, campaign: &Campaign) -> serde_json::Value {
@@ -51,7 +48,8 @@ fn simulation_digests_never_change() {
     let mut found = Vec::new();
     for (name, scenario, sampler, ..) in GOLDEN {
         let model = catalog.model(name).expect("it is in the catalog");
-        let (request, campaign) = (request(scenario, None), Campaign::new(20, 1));
+        let request = request(scenario, None);
+        let campaign = Campaign::new(20, 1);
         let (report, ..) = model
             .simulate_with(&request, &campaign, sampler, None, &mut NoObserver)
             .expect("it is listed");
@@ -90,8 +88,7 @@ fn exploration_finds_the_same_counterexample_byte_for_byte() {
         let info = model.bugs().iter().find(|info| info.name == bug).expect("it is listed");
         let request = request(info.explored.0, Some(bug));
         let explored = || {
-            let report = model.explore(&request, &Limits::default(), &mut NoObserver);
-            let report = report.expect("it is listed");
+            let report = explore_model(model, &request, &Limits::default());
             assert!(!report.counterexamples.is_empty(), "{name} {bug}");
             serde_json::to_string(&report).expect("serializable")
         };

@@ -13,7 +13,8 @@ use splitbrain::simulate::{self, PlanStrategy};
 use splitbrain::{NodeId, RawNode, Scenario, testing};
 
 use super::REPOSITORY;
-use crate::golden::{line_with, pin};
+use crate::files::read_text;
+use crate::golden::{line_with, pin, pin_lines};
 
 const SAVED: &str = "examples/counterexamples";
 
@@ -105,21 +106,14 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
     for (description, part) in expected {
         assert!(text.contains(part), "{description} is missing (`{part}`) in:\n{text}");
     }
-    // The bounds, the reason, how it was found, and both steps.
-    for part in [
-        "primary-backup: ",
-        "`confirmed-orders-survive`",
-        "(shortest",
-        "primary: input",
-        "backup: timeout",
-    ] {
-        pin(line_with(&text, part));
-    }
+    // The message lies between the location of the panic and the first saved file.
+    let lines = text.lines().skip_while(|line| !line.contains("tests/example.rs:")).skip(1);
+    pin_lines(&Vec::from_iter(lines.take_while(|line| !line.contains(&written_path))));
+    pin(line_with(&text, "primary-backup: "));
 
     testing::assert_reproduces(folder.path(), &[scenario(true)]);
     let committed =
         Path::new(REPOSITORY).join(SAVED).join("primary-backup-confirmed-orders-survive.json");
-    let [written, committed] =
-        [&written, &committed].map(|path| std::fs::read_to_string(path).expect("a file"));
+    let [written, committed] = [&written, &committed].map(|path| read_text(path));
     assert_eq!(written, committed, "the file that is kept with the example");
 }

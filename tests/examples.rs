@@ -6,18 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::REPOSITORY;
-use super::golden::golden;
-
-/// Returns the source files of the models' examples.
-fn sources() -> Vec<PathBuf> {
-    let folder = Path::new(REPOSITORY).join("models/examples");
-    let entries = std::fs::read_dir(&folder).expect("models/examples");
-    let paths = entries.map(|entry| entry.expect("a file").path());
-    let mut sources: Vec<PathBuf> =
-        paths.filter(|path| path.extension().is_some_and(|kind| kind == "rs")).collect();
-    sources.sort();
-    sources
-}
+use super::golden::{golden, pin_case};
+use crate::files::with_extension;
 
 /// Returns the path of an example's binary, which is next to the folder of this test's binary.
 fn program(name: &str) -> PathBuf {
@@ -38,7 +28,7 @@ fn output_of(name: &str) -> String {
 
 #[test]
 fn model_examples_print_their_golden_output() {
-    let sources = sources();
+    let sources = with_extension(Path::new(REPOSITORY).join("models/examples"), "rs");
     assert!(!sources.is_empty(), "there are examples");
     for source in sources {
         let name = source.file_stem().expect("a name").to_string_lossy();
@@ -49,15 +39,7 @@ fn model_examples_print_their_golden_output() {
 /// These cover transition systems and recovery in the quick suite. Their modules check the details.
 #[test]
 fn protocol_examples_print_their_verdicts() {
-    let holds = "holds exhaustively";
-    for (name, expected) in [
-        ("die_hard", &["big: 5 → 4"][..]),
-        ("one_value", &[holds]),
-        ("unfair_lock", &[holds, "the last client waits"]),
-    ] {
-        let output = output_of(name);
-        for text in expected {
-            assert!(output.contains(text), "{name} does not print `{text}`:\n{output}");
-        }
+    for name in ["die_hard", "one_value", "unfair_lock"] {
+        pin_case(name, &output_of(name));
     }
 }

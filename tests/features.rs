@@ -3,21 +3,18 @@
 
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::conformance::Log;
-use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::engine::{NoObserver, Observer};
 use splitbrain::explore::{Fingerprint, Limits, SearchStats, Symmetry};
 use splitbrain::report::{ExploreReport, ReplayOutcome, SimulateReport};
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::{Campaign, CampaignState, Guidance, Plans, Preset};
+use splitbrain::simulate::{Campaign, Guidance, Plans, Preset};
 
 use super::catalog;
 use super::large::assert_same_in_every_mode;
+use crate::support::{Saver, request};
 
 fn with_model<T>(name: &str, work: impl FnOnce(&dyn AnyModel) -> T) -> T {
     work(catalog().model(name).expect("it is in the catalog"))
-}
-
-fn request(scenario: &str, bug: Option<&str>) -> Request {
-    Request { scenario: scenario.to_string(), bug: bug.map(str::to_string), ..Request::default() }
 }
 
 /// Elections among three symmetric Raft servers: about 2,000 states without obsolete messages.
@@ -43,7 +40,8 @@ fn simulate(bug: Option<&str>, campaign: Campaign, observer: &mut dyn Observer) 
 #[test]
 fn search_options_do_not_change_the_counts() {
     let full = Limits { full: true, ..Limits::default() };
-    let counts = |it: &ExploreReport| (it.states, it.transitions, it.verdict.holds());
+    let counts =
+        |report: &ExploreReport| (report.states, report.transitions, report.verdict.holds());
     let expected = counts(&explore(Limits { plain: true, ..full.clone() }));
     assert!(expected.2);
 
@@ -96,19 +94,6 @@ fn spilling_checkpoints_and_workers_do_not_change_the_report() {
     });
 }
 
-/// Keeps the last state of a campaign.
-struct Saver(Option<CampaignState>);
-
-impl Observer for Saver {
-    fn look(&mut self, _: &Progress<'_>) -> Option<String> {
-        None
-    }
-
-    fn keep(&mut self, state: &dyn Fn() -> CampaignState, _: bool) {
-        self.0 = Some(state());
-    }
-}
-
 #[test]
 fn threads_repetition_and_resuming_do_not_change_the_runs() {
     let digest = |campaign| simulate(None, campaign, &mut NoObserver).digest;
@@ -117,9 +102,9 @@ fn threads_repetition_and_resuming_do_not_change_the_runs() {
     assert_eq!(digest(Campaign { threads: 3, ..campaign.clone() }), expected);
     assert_eq!(digest(Campaign { twice: true, ..campaign.clone() }), expected);
 
-    let mut saver = Saver(None);
+    let mut saver = Saver::default();
     simulate(None, Campaign::new(5, 1), &mut saver);
-    let from = Some(Box::new(saver.0.expect("the campaign was saved")));
+    let from = Some(Box::new(saver.state()));
     assert_eq!(digest(Campaign { from, ..campaign }), expected);
 }
 
@@ -151,7 +136,8 @@ fn a_guided_campaign_keeps_a_corpus_and_measures_its_clients() {
 #[test]
 fn a_simulated_failure_is_shrunk_saved_and_replayed() {
     let report = simulate(Some("no-fencing"), Campaign::new(100, 1), &mut NoObserver);
-    let found = report.failure.and_then(|it| it.counterexample).expect("the bug is found");
+    let found =
+        report.failure.and_then(|failure| failure.counterexample).expect("the bug is found");
     with_model("lock", |lock| {
         let effort = Effort { tries: 100, states: 500, runs: 0 };
         let shrunk = lock.shrink(&found.file, "found", effort, &mut NoObserver).expect("a file");

@@ -44,7 +44,8 @@ pub fn pin(message: &(impl Display + ?Sized)) {
         return record(&path, &source, test).expect("the golden is written");
     }
     let text = fs::read_to_string(&path).unwrap_or_default();
-    let expected = sections(&text).get(test).and_then(|it| it.split("\n>").nth(index + 1));
+    let expected =
+        sections(&text).get(test).and_then(|section| section.split("\n>").nth(index + 1));
     let expected = expected.unwrap_or("(not recorded)");
     // The command line wraps its output before a test replaces a path of any length with `DIR`.
     let words = |text: &str| Vec::from_iter(text.replace("\n|", " ").split_whitespace()).join(" ");
@@ -84,15 +85,21 @@ pub fn line_with<'a>(text: &'a str, part: &str) -> &'a str {
 
 /// Returns `message` up to its first semicolon, for a message whose details vary between runs.
 pub fn first_clause(message: &(impl Display + ?Sized)) -> String {
-    message.to_string().chars().take_while(|it| *it != ';').collect()
+    message.to_string().chars().take_while(|c| *c != ';').collect()
+}
+
+/// Asserts that `action` panics, and returns the panic's message.
+#[track_caller]
+pub fn panic_message<T>(action: impl FnOnce() -> T) -> String {
+    let panic = catch_unwind(AssertUnwindSafe(|| drop(action()))).expect_err("it should panic");
+    let formatted = panic.downcast_ref::<String>().map(String::as_str);
+    formatted.or(panic.downcast_ref::<&str>().copied()).expect("a message").to_string()
 }
 
 /// Asserts that `action` panics, and pins the panic's message.
 #[track_caller]
 pub fn pin_panic<T>(action: impl FnOnce() -> T) {
-    let panic = catch_unwind(AssertUnwindSafe(|| drop(action()))).expect_err("it should panic");
-    let formatted = panic.downcast_ref::<String>().map(String::as_str);
-    pin(formatted.or(panic.downcast_ref::<&str>().copied()).expect("a message"));
+    pin(&panic_message(action));
 }
 
 fn is_writing() -> bool {
@@ -101,13 +108,14 @@ fn is_writing() -> bool {
 
 fn repository() -> PathBuf {
     let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
-    let root = folders.find(|it| it.join("tests/golden.rs").exists());
-    root.and_then(|it| it.canonicalize().ok()).expect("the repository")
+    let root = folders.find(|folder| folder.join("tests/golden.rs").exists());
+    root.and_then(|root| root.canonicalize().ok()).expect("the repository")
 }
 
 /// Replaces temporary paths, ports and line numbers of source files with placeholders.
 fn scrub(message: &str) -> String {
-    let mut text = message.to_string();
+    // macOS and Linux number `EADDRINUSE` differently.
+    let mut text = message.replace("in use (os error 48)", "in use (os error 98)");
     if let Some(folder) = option_env!("CARGO_TARGET_TMPDIR") {
         text = text.replace(folder, "TMP");
     }
@@ -134,10 +142,10 @@ fn mask_numbers(text: &str) -> String {
     const UNITS: [&str; 10] = ["ns", "µs", "ms", "s", "min", "h", "B", "KiB", "MiB", "GiB"];
     let mut masked = String::new();
     let mut after_number = "";
-    for token in text.split_inclusive(|it: char| !it.is_alphanumeric()) {
+    for token in text.split_inclusive(|c: char| !c.is_alphanumeric()) {
         let separator = token.trim_start_matches(char::is_alphanumeric);
         let word = &token[..token.len() - separator.len()];
-        let is_number = word.starts_with(|it: char| it.is_ascii_digit());
+        let is_number = word.starts_with(|c: char| c.is_ascii_digit());
         let is_unit = after_number == " " && UNITS.contains(&word);
         if is_unit || (is_number && matches!(after_number, "," | ".")) {
             masked.pop();

@@ -2,10 +2,10 @@
 
 mod records;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
@@ -19,7 +19,9 @@ use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 
 use super::each::with_each;
 use super::{max_states, thorough};
+use crate::files::{contents, entries, read_text};
 use crate::golden::{first_clause, pin, pin_masked};
+use crate::support::run_search;
 
 /// Threads connected by channels.
 #[derive(Debug)]
@@ -65,7 +67,8 @@ fn with_workers<T>(
         all[pair / workers].to.push(sender);
         all[pair % workers].from.push(Mutex::new(receiver));
     }
-    let mut all = all.into_iter().map(|it| Limits { peers: Some(Arc::new(it)), ..limits.clone() });
+    let mut all =
+        all.into_iter().map(|peers| Limits { peers: Some(Arc::new(peers)), ..limits.clone() });
     thread::scope(|threads| {
         let leader = all.next().unwrap_or_else(|| limits.clone());
         for limits in all {
@@ -108,8 +111,7 @@ impl Observer for Interrupter {
 
 /// Truncates the files, as a kill or a full disk does.
 fn truncate_files(folder: &Path, bytes: u64) {
-    for entry in fs::read_dir(folder).expect("a folder") {
-        let path = entry.expect("an entry").path();
+    for path in entries(folder) {
         if !path.ends_with("search.txt") {
             let file = File::options().write(true).open(path).expect("a file");
             let len = file.metadata().expect("its length").len();
@@ -169,9 +171,11 @@ pub fn assert_same_in_every_mode(
 /// class, and another trace may lead to the same violation.
 fn comparable(report: ExploreReport, limits: &Limits) -> String {
     if limits.by_name == Some(0) && !report.counterexamples.is_empty() {
-        let target =
-            report.counterexamples.iter().find(|it| Some(&it.invariant) == limits.only.as_ref());
-        return format!("{:?}", target.map(|it| it.steps));
+        let target = report
+            .counterexamples
+            .iter()
+            .find(|found| Some(&found.invariant) == limits.only.as_ref());
+        return format!("{:?}", target.map(|found| found.steps));
     }
     format!("{:?}", ExploreReport { searched: SearchStats::default(), ..report })
 }
@@ -269,7 +273,7 @@ fn states_that_outgrow_memory_go_to_disk() {
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
     let search = |spill: Option<&Path>| {
         let limits = Limits { spill: spill.map(Path::to_path_buf), ..limits.clone() };
-        explore(&counting(10), &limits, &mut NoObserver).expect("a valid scenario")
+        run_search(&counting(10), &limits)
     };
     assert!(!search(None).exhausted);
     let Exploration { states, transitions, searched, .. } = search(Some(folder.path()));
@@ -280,12 +284,6 @@ fn states_that_outgrow_memory_go_to_disk() {
     assert_eq!(verdict.exit_code(), 3, "{verdict}");
     let text = verdict.to_string();
     pin(text.split_once(&file.display().to_string()).expect(&text).0.trim_end());
-}
-
-/// The names and contents of the files in a folder.
-fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let paths = fs::read_dir(folder).expect("a folder").map(|it| it.expect("an entry").path());
-    paths.map(|path| (path.clone(), fs::read(path).expect("a file"))).collect()
 }
 
 #[test]
@@ -303,7 +301,7 @@ fn every_damaged_byte_is_refused_and_changes_nothing() {
         bytes[offset] ^= 1 << (offset % 8);
         fs::write(file, bytes).expect("written");
         let before = contents(folder.path());
-        let error = search().map(|it| it.states).expect_err(&format!("byte {offset}"));
+        let error = search().map(|explored| explored.states).expect_err(&format!("byte {offset}"));
         errors.insert(first_clause(&error));
         assert!(contents(folder.path()) == before, "byte {offset}");
         fs::write(file, &intact).expect("written");
@@ -327,14 +325,12 @@ fn a_damaged_archive_says_how_to_resume_from_its_last_good_checkpoint() {
     bytes[middle] ^= 1;
     fs::write(&file, &bytes).expect("written");
     let error = resumed().expect_err("it is damaged");
-    let number_after = |prefix: &str| -> usize {
-        let number = error.split(prefix).nth(1).and_then(|rest| rest.split(' ').next());
-        number.and_then(|it| it.replace(',', "").parse().ok()).expect(&error)
-    };
-    fs::write(&file, &bytes[..number_after("`truncate -s ")]).expect("written");
-    let states = number_after("last good checkpoint (");
+    let size =
+        error.split("truncate -s ").nth(1).and_then(|rest| rest.split(' ').next()?.parse().ok());
+    fs::write(&file, &bytes[..size.expect(&error)]).expect("written");
+    let [states] = resumed().expect("it is repaired")[..] else { panic!("it resumes once") };
     assert!((1_000..3_000).contains(&states), "{error}");
-    assert_eq!(resumed(), Ok(vec![states]));
+    assert!(error.replace(',', "").contains(&format!("{states} ")), "{error}");
 }
 
 #[test]
@@ -343,7 +339,7 @@ fn a_checkpoint_that_does_not_fit_in_memory_is_not_loaded() {
     let search = |bytes| {
         let limits = Limits { bytes, ..checkpoint_in(folder.path()) };
         let limits = Limits { by_name: Some(usize::MAX), ..limits };
-        explore(&counting(8), &limits, &mut NoObserver).expect("a valid scenario")
+        run_search(&counting(8), &limits)
     };
     assert!(search(None).exhausted);
     let before = contents(folder.path());
@@ -358,10 +354,10 @@ fn the_checkpoint_of_another_search_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let limits = checkpoint_in(folder.path());
     let scenario = Scenario::new("counting", Counting { reads_stride: true }, 3);
-    explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    run_search(&scenario, &limits);
     // Bytes that a kill left after the last checkpoint are kept too.
     let archive = File::options().append(true).open(folder.path().join("by-name.states"));
-    archive.and_then(|mut it| io::Write::write_all(&mut it, &[1; 5])).expect("written");
+    archive.and_then(|mut file| io::Write::write_all(&mut file, &[1; 5])).expect("written");
     let refused = |scenario: &Scenario<Counting>, limits: &Limits| {
         let before = contents(folder.path());
         let error = explore(scenario, limits, &mut NoObserver).expect_err("it is refused");
@@ -378,7 +374,7 @@ fn the_checkpoint_of_another_search_is_refused() {
     pin(&refused(&scenario, &limits));
     STRIDE.store(1, Ordering::Relaxed);
     let file = folder.path().join("search.txt");
-    let text = fs::read_to_string(&file).expect("text");
+    let text = read_text(&file);
     for line in ["version: ", "build of the program: "] {
         fs::write(&file, text.replace(line, &format!("{line}9"))).expect("written");
         pin_up_to(&format!("{line}9"), refused(&scenario, &limits));
@@ -401,11 +397,12 @@ fn workers_with_different_searches_are_refused() {
 #[test]
 fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
     if std::env::var_os("UNDER_ULIMIT").is_some() {
-        let verdict = counting(20).explore().verdict;
-        return assert!(
-            verdict.to_string().starts_with("inconclusive: out of memory"),
-            "{verdict}"
-        );
+        use splitbrain::report::StopReason;
+        let checked = counting(20).explore();
+        assert_eq!(checked.verdict.exit_code(), 3, "{}", checked.verdict);
+        let stop = &checked.facts().stop;
+        // `Other` comes from the observer, whose only limit here is the size of the process.
+        return assert!(matches!(stop, Some(StopReason::MemoryLimit(_) | StopReason::Other(_))));
     }
     let name = "large::a_check_in_a_test_is_inconclusive_under_a_resource_limit";
     let mut command = std::process::Command::new("sh");
@@ -413,6 +410,6 @@ fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
     command.args(["-c", &format!(r#"ulimit -d 400000; exec "$0" --exact {name}"#)]);
     command.arg(std::env::current_exe().expect("this program")).env("UNDER_ULIMIT", "1");
     let output = command.output().expect("it runs");
-    let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+    let [out, err] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     assert!(output.status.success() && out.contains("1 passed"), "{out}{err}");
 }

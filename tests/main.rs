@@ -23,6 +23,7 @@ mod engine;
 mod example;
 mod examples;
 mod features;
+mod files;
 mod golden;
 mod large;
 mod models;
@@ -40,6 +41,7 @@ mod readme;
 #[cfg(thorough)]
 mod recovery;
 mod refinement;
+mod support;
 #[cfg(thorough)]
 mod symmetry;
 mod temporal;

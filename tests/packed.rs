@@ -1,7 +1,6 @@
 //! The packed search agrees with the plain search on every scenario and bug in the catalog, and
 //! discards a message only if it is proved obsolete.
 
-use serde::{Deserialize, Serialize};
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{
@@ -9,16 +8,18 @@ use splitbrain::explore::{
 };
 use splitbrain::report::{ExploreReport, StopReason};
 use splitbrain::{
-    Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, Units, Verdict, violated,
+    Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, Units, Verdict, data,
+    violated,
 };
 
 use super::each::with_each;
 use super::max_states;
 use super::threads::explore_on_any_threads;
 use crate::golden::pin;
+use crate::support::{explore_model, request, require, run_search};
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
-    let report = model.explore(request, limits, &mut NoObserver).expect("it is listed");
+    let report = explore_model(model, request, limits);
     ExploreReport { searched: SearchStats::default(), ..report }
 }
 
@@ -62,11 +63,7 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
 fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
     with_each(splitbrain_models::catalog().models(), |model| {
         for bug in model.bugs() {
-            let request = Request {
-                scenario: bug.explored.0.to_string(),
-                bug: Some(bug.name.to_string()),
-                ..Request::default()
-            };
+            let request = request(bug.explored.0, Some(bug.name));
             let only = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
             let full = Limits { full: true, states: Some(max_states()), ..only.clone() };
             let plain = Limits { plain: true, ..only.clone() };
@@ -89,12 +86,12 @@ fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
 }
 
 /// Nodes keep the highest number received, and claim that some messages are obsolete.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Counter {
     claim: Claim,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 enum Claim {
     /// Claims that numbers up to the highest are obsolete. The highest is durable.
     True,
@@ -162,9 +159,8 @@ fn counters(claim: Claim) -> Scenario<Counter> {
 fn a_true_claim_makes_the_space_smaller_and_is_proved() {
     let scenario = counters(Claim::True);
     let full = Limits { full: true, ..Limits::default() };
-    let full = explore(&scenario, &full, &mut NoObserver).expect("a valid scenario");
-    let reduced =
-        explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    let full = run_search(&scenario, &full);
+    let reduced = run_search(&scenario, &Limits::default());
     assert!(full.verdict.holds() && reduced.verdict.holds());
     assert!(reduced.states < full.states, "{} and {}", reduced.states, full.states);
     let ObsoleteMessages::Forgotten { letters: messages, checks } = reduced.searched.dead_mail
@@ -181,8 +177,7 @@ fn a_true_claim_makes_the_space_smaller_and_is_proved() {
 #[test]
 fn a_false_claim_is_refuted_with_its_message_and_state() {
     for claim in [Claim::TooMuch, Claim::NotOverRestarts] {
-        let explored = explore(&counters(claim), &Limits::default(), &mut NoObserver)
-            .expect("a valid scenario");
+        let explored = run_search(&counters(claim), &Limits::default());
         let Verdict::Inconclusive { why: message, .. } = &explored.verdict else {
             panic!("{claim:?}: {}", explored.verdict);
         };
@@ -194,9 +189,9 @@ fn a_false_claim_is_refuted_with_its_message_and_state() {
 #[test]
 fn a_claim_that_a_bug_makes_false_is_dropped_and_the_full_space_searched() {
     let bug = Scenario { bug: Some("forgets".to_string()), ..counters(Claim::NotOverRestarts) };
-    let explored = explore(&bug, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    let explored = run_search(&bug, &Limits::default());
     let full = Limits { full: true, ..Limits::default() };
-    let full = explore(&bug, &full, &mut NoObserver).expect("a valid scenario");
+    let full = run_search(&bug, &full);
     assert!(matches!(explored.searched.dead_mail, ObsoleteMessages::Refuted { .. }));
     assert_eq!((explored.states, &explored.verdict), (full.states, &full.verdict));
 }
@@ -209,15 +204,14 @@ fn obsolete_messages_are_kept_if_something_else_reads_them() {
         counters(Claim::True).constraint("little mail", |_, world| world.mail.len() < 9),
         counters(Claim::True).invariant(quiescent),
     ] {
-        let explored =
-            explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+        let explored = run_search(&scenario, &Limits::default());
         assert!(matches!(explored.searched.dead_mail, ObsoleteMessages::Kept { .. }));
         assert!(explored.verdict.holds(), "{}", explored.verdict);
     }
 }
 
 /// Nodes that count to three independently, optionally sending themselves each number.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Alone {
     sends: bool,
 }
@@ -292,14 +286,13 @@ fn a_wide_state_gets_a_wide_key_and_the_same_result() {
         let key_bits = explored.searched.key_bits;
         assert!(bits.contains(&key_bits), "{nodes} nodes: {key_bits} bits");
         let plain = Limits { plain: true, ..limits };
-        let plain =
-            explore(&many(nodes, sends), &plain, &mut NoObserver).expect("a valid scenario");
+        let plain = run_search(&many(nodes, sends), &plain);
         assert_eq!(describe(&explored), describe(&plain), "{nodes} nodes");
     }
 }
 
 /// Nodes that each choose a number: ten local states each, which take four bits.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Drawing;
 
 impl Protocol for Drawing {
@@ -325,24 +318,24 @@ impl Protocol for Drawing {
 fn a_state_too_wide_for_any_key_falls_back_to_the_plain_search_and_reports_it() {
     let scenario = Scenario::new("many", Drawing, 255);
     let limits = Limits { states: Some(4_000), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let explored = run_search(&scenario, &limits);
     pin(&explored.searched.fallback.clone().expect("the plain search stood in"));
     let plain = Limits { plain: true, ..limits };
-    let plain = explore(&scenario, &plain, &mut NoObserver).expect("a valid scenario");
+    let plain = run_search(&scenario, &plain);
     assert_eq!((explored.states, &explored.verdict), (plain.states, &plain.verdict));
 }
 
 #[test]
 fn fingerprints_find_what_exact_keys_find_and_report_the_odds() {
     let limits = Limits { states: Some(6_000), all_invariants: true, ..Limits::default() };
-    let exact = explore(&many(80, false), &limits, &mut NoObserver).expect("a valid scenario");
+    let exact = run_search(&many(80, false), &limits);
     for fingerprint in [Fingerprint::BITS_64, Fingerprint::BITS_128] {
         let limits = Limits { fingerprint: Some(fingerprint), ..limits.clone() };
-        let hashed = explore(&many(80, false), &limits, &mut NoObserver).expect("a valid scenario");
+        let hashed = run_search(&many(80, false), &limits);
         assert_eq!(hashed.searched.fingerprint, Some(fingerprint.bits()));
         assert_eq!(describe(&hashed), describe(&exact));
         let alone = Scenario::new("many", Alone { sends: false }, 80);
-        let hashed = explore(&alone, &limits, &mut NoObserver).expect("a valid scenario");
+        let hashed = run_search(&alone, &limits);
         pin(&hashed.verdict);
     }
 }
@@ -350,11 +343,11 @@ fn fingerprints_find_what_exact_keys_find_and_report_the_odds() {
 #[test]
 fn narrow_fingerprints_lose_states_and_report_it() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
-    let exact = explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    let exact = run_search(&scenario, &Limits::default());
     assert_eq!(exact.states, 4_usize.pow(5));
     for bits in [8, 40] {
         let limits = Limits { fingerprint: Some(Fingerprint::narrow(bits)), ..Limits::default() };
-        let hashed = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+        let hashed = run_search(&scenario, &limits);
         assert_eq!(hashed.states < exact.states, bits == 8, "{} states", hashed.states);
         let Verdict::Holds { covered } = &hashed.verdict else {
             panic!("{}", hashed.verdict);
@@ -367,7 +360,7 @@ fn narrow_fingerprints_lose_states_and_report_it() {
 fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
     let limits = Limits { fingerprint: Some(Fingerprint::BITS_64), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let explored = run_search(&scenario, &limits);
     assert_eq!(explored.searched.fingerprint, None);
     pin(&explored.verdict);
     let plain = Limits { plain: true, ..limits };
@@ -407,12 +400,12 @@ fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
 fn a_single_node_is_checked_again_once_it_is_quiescent() {
     let scenario = Scenario::new("alone", Alone { sends: true }, 1).invariant(
         Invariant::quiescent("two", "No quiet node has counted to two.", |_, nodes| {
-            if nodes[0].state == 2 { violated("it has") } else { Ok(()) }
+            require(nodes[0].state != 2, "it has")
         }),
     );
-    let packed = explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    let packed = run_search(&scenario, &Limits::default());
     let plain = Limits { plain: true, ..Limits::default() };
-    let plain = explore(&scenario, &plain, &mut NoObserver).expect("a valid scenario");
+    let plain = run_search(&scenario, &plain);
     assert!(matches!(plain.verdict, Verdict::Violated { .. }), "{}", plain.verdict);
     assert_eq!((packed.states, &packed.verdict), (plain.states, &plain.verdict));
 }
@@ -421,7 +414,7 @@ fn a_single_node_is_checked_again_once_it_is_quiescent() {
 fn a_search_ends_at_its_memory_limit() {
     let scenario = Scenario::new("some", Alone { sends: true }, 8);
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let explored = run_search(&scenario, &limits);
     let Verdict::Inconclusive { why: error, .. } = &explored.verdict else {
         panic!("{}", explored.verdict);
     };

@@ -7,13 +7,14 @@ use std::sync::{Barrier, Mutex};
 use std::thread;
 
 use proptest::prelude::*;
-use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::engine::{Observer, Progress};
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Enabled, Fairness, Scenario, StateStorage, Transitions, data};
 
 use super::cases;
 use super::threads::on_any_threads;
+use crate::support::run_search;
 
 /// A pseudorandom graph on the numbers below `size`. Each `Option` is a number with a special role.
 #[data]
@@ -59,22 +60,24 @@ impl<const COMPACT: bool> Scrambled<COMPACT> {
 
     fn scenario(self, has_liveness: bool, depth: Option<u32>) -> Scenario<Self> {
         let mut scenario = Scenario::of("scrambled", self)
-            .node_constraint("inside", |it, _, node| it.mix(node.state.0) % it.outside != 0)
-            .always("first", "Not the first.", |it, state| it.bad[0] != Some(state.0))
-            .always("second", "Not the second.", |it, state| {
-                it.may_panic(PanicIn::Invariant, state.0);
-                if it.panics == Some((PanicIn::Abandons, state.0)) {
+            .node_constraint("inside", |system, _, node| {
+                system.mix(node.state.0) % system.outside != 0
+            })
+            .always("first", "Not the first.", |system, state| system.bad[0] != Some(state.0))
+            .always("second", "Not the second.", |system, state| {
+                system.may_panic(PanicIn::Invariant, state.0);
+                if system.panics == Some((PanicIn::Abandons, state.0)) {
                     abandon("not modelled".to_string());
                 }
-                it.bad[1] != Some(state.0)
+                system.bad[1] != Some(state.0)
             })
-            .sometimes("goal", "It reaches the goal.", |it, state| {
-                it.may_panic(PanicIn::Goal, state.0);
-                state.0 == it.goal
+            .sometimes("goal", "It reaches the goal.", |system, state| {
+                system.may_panic(PanicIn::Goal, state.0);
+                state.0 == system.goal
             });
         if scenario.protocol.bad_target.is_some() {
-            scenario = scenario.always_step("step", "No even step there.", |it, from, to| {
-                it.bad_target != Some(to.0) || from.0 % 2 == 1
+            scenario = scenario.always_step("step", "No even step there.", |system, from, to| {
+                system.bad_target != Some(to.0) || from.0 % 2 == 1
             });
         }
         if has_liveness {
@@ -180,7 +183,9 @@ proptest! {
 
 #[test]
 fn a_large_search_has_the_same_result_with_batches_of_the_usual_size() {
-    let (bad, bad_target, panics) = ([None; 2], None, None);
+    let bad = [None; 2];
+    let bad_target = None;
+    let panics = None;
     let system =
         Scrambled::<true> { seed: 1, size: 70_000, outside: 30, bad, bad_target, goal: 9, panics };
     let scenario = system.scenario(true, None);
@@ -192,7 +197,7 @@ fn a_large_search_has_the_same_result_with_batches_of_the_usual_size() {
 
 /// State 0 leads to the states 1 to `width`. Each of those has one action, whose effect depends on
 /// `kind`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Fan {
     width: u32,
     kind: FanKind,
@@ -243,8 +248,8 @@ fn fan(width: u32, kind: FanKind) -> Scenario<Fan> {
 #[test]
 fn a_small_search_stays_on_the_calling_thread() {
     let limits = Limits { threads: 8, ..Limits::default() };
-    let explored = explore(&fan(5_000, FanKind::Recorded), &limits, &mut NoObserver);
-    assert_eq!(explored.expect("a valid scenario").states, 5_001);
+    let explored = run_search(&fan(5_000, FanKind::Recorded), &limits);
+    assert_eq!(explored.states, 5_001);
     let caller = format!("{:?}", thread::current().id());
     assert_eq!(*EXPANDED_ON.lock().expect("no panic"), BTreeSet::from([caller]));
 }
@@ -253,13 +258,13 @@ fn a_small_search_stays_on_the_calling_thread() {
 #[test]
 fn two_threads_expand_states_at_the_same_time() {
     let limits = Limits { threads: 2, force_parallel: true, ..Limits::default() };
-    let explored = explore(&fan(9, FanKind::Meeting), &limits, &mut NoObserver);
-    assert_eq!(explored.expect("a valid scenario").states, 10);
+    let explored = run_search(&fan(9, FanKind::Meeting), &limits);
+    assert_eq!(explored.states, 10);
 }
 
 #[test]
 fn impurity_that_only_a_batch_sees_is_not_forgotten() {
     let limits = Limits { threads: 2, force_parallel: true, ..Limits::default() };
-    let explored = explore(&fan(9, FanKind::ImpureOnce), &limits, &mut NoObserver);
-    assert!(explored.expect("a valid scenario").searched.packed, "the other search takes over");
+    let explored = run_search(&fan(9, FanKind::ImpureOnce), &limits);
+    assert!(explored.searched.packed, "the other search takes over");
 }

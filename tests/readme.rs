@@ -7,6 +7,7 @@
 use std::path::{Path, PathBuf};
 
 use super::REPOSITORY;
+use crate::files::{file_names, read_text};
 
 const CHAPTERS: [&str; 7] = [
     "docs/guide/1-first-model.md",
@@ -61,8 +62,7 @@ mod election {
     #[test]
     fn chapter_4_shows_the_trace_that_a_failing_test_prints() {
         let fails = || with_crash(Some(Bug::ForgetsVote)).explore().assert_holds();
-        let panic = std::panic::catch_unwind(fails).expect_err("the bug is found");
-        let message = panic.downcast::<String>().expect("a message");
+        let message = crate::golden::panic_message(fails);
         let shown = super::blocks(super::CHAPTERS[3], "text");
         assert_eq!(shown.len(), 1);
         assert!(message.contains(&shown[0]), "chapter 4 should quote from:\n{message}");
@@ -98,13 +98,15 @@ fn read(file: &str) -> String {
 fn blocks(page: &str, language: &str) -> Vec<String> {
     let text = read(page);
     let fenced = text.split("```").skip(1).step_by(2);
-    fenced.filter_map(|it| it.strip_prefix(language)?.strip_prefix('\n')).map(Into::into).collect()
+    fenced
+        .filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n'))
+        .map(Into::into)
+        .collect()
 }
 
 /// Returns the Markdown files of a folder, without those in subfolders.
 fn pages_in(folder: &str) -> Vec<String> {
-    let entries = std::fs::read_dir(path(folder)).expect("a folder");
-    let names = entries.map(|entry| entry.expect("a file").file_name().display().to_string());
+    let names = file_names(path(folder)).into_iter();
     names.filter(|name| name.ends_with(".md")).map(|name| format!("{folder}/{name}")).collect()
 }
 
@@ -128,7 +130,8 @@ fn the_code_of_the_pages_is_the_code_that_is_tested() {
     ];
     for (pages, file) in files {
         let shown: Vec<String> = pages.iter().flat_map(|page| blocks(page, "rust")).collect();
-        let (shown, tested) = (shown.join("\n"), read(&format!("{CODE}/{file}")));
+        let shown = shown.join("\n");
+        let tested = read(&format!("{CODE}/{file}"));
         let difference = shown.lines().zip(tested.lines()).find(|(a, b)| a != b);
         assert!(shown == tested, "{pages:?} and {CODE}/{file} differ: {difference:?}");
     }
@@ -145,7 +148,7 @@ fn the_tests_that_save_a_counterexample_write_the_committed_files() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
     for file in ["counterexamples/election/forgets-vote.json", "counterexamples/jobs/forgets.json"]
     {
-        let saved = std::fs::read_to_string(folder.path().join(file)).expect("a saved file");
+        let saved = read_text(folder.path().join(file));
         assert_eq!(saved, read(&format!("{CODE}/{file}")), "{file}");
     }
 }

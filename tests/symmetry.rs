@@ -17,6 +17,7 @@ use splitbrain::{
 use super::deep;
 use super::each::with_each;
 use crate::golden::{pin, pin_case};
+use crate::support::{StateLimit, explore_model, require, run_search};
 
 /// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
 fn max_states() -> usize {
@@ -28,38 +29,11 @@ fn with_symmetry() -> Limits {
     Limits { by_name: Some(0), ..Limits::default() }
 }
 
-fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
-    model.explore(request, limits, &mut NoObserver).expect("it is listed")
-}
-
 /// Returns all counts of a report.
 fn counts(report: &ExploreReport) -> String {
-    let ExploreReport {
-        states,
-        transitions,
-        levels,
-        cut,
-        goals,
-        marks,
-        quiet,
-        untested,
-        recovers,
-        ..
-    } = report;
-    let exit = report.verdict.exit_code();
-    format!(
-        "{exit} {states} {transitions} {levels:?} {cut:?} {goals:?} {marks:?} {quiet} {untested:?} {recovers:?}"
-    )
-}
-
-/// Ends a search at the given number of states. [`Limits::states`] would turn symmetry off.
-struct StateLimit(usize);
-
-impl Observer for StateLimit {
-    fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        let is_over = matches!(progress, Progress::Exploring { states, .. } if *states >= self.0);
-        is_over.then(|| "too large".to_string())
-    }
+    let size = (report.states, report.transitions, &report.levels, report.quiet);
+    let findings = (&report.cut, &report.goals, &report.marks, &report.untested, &report.recovers);
+    format!("{} {size:?} {findings:?}", report.verdict.exit_code())
 }
 
 /// Searches with and without symmetry reduction, or returns why the scenario is skipped.
@@ -74,7 +48,7 @@ fn both_searches(
     let up_to =
         |states| model.explore(request, &limits, &mut StateLimit(states)).expect("it is listed");
     let limited = Limits { states: Some(max_states()), full, ..Limits::default() };
-    let unreduced = || if_exhausted(report(model, request, &limited));
+    let unreduced = || if_exhausted(explore_model(model, request, &limited));
     // Run first the search that reaches its limit sooner: the one without symmetry if the limit is
     // small.
     if !deep() {
@@ -129,7 +103,8 @@ fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
             let request = Request { scenario, bug: name, ..Request::default() };
             let only = Some(bug.invariant.to_string());
             let found = |limits: Limits| {
-                let report = report(model, &request, &Limits { only: only.clone(), ..limits });
+                let report =
+                    explore_model(model, &request, &Limits { only: only.clone(), ..limits });
                 let found = report.counterexamples.into_iter();
                 let found = found.filter(|one| one.invariant == bug.invariant);
                 found.map(|one| one.steps).next()
@@ -191,9 +166,10 @@ fn bugs_have_equally_short_traces_if_any_server_may_act() {
             let limits = Limits { only: Some(bug.invariant.to_string()), ..with_symmetry() };
             let search = |scenario: &str, settings: &[(&str, u64)]| {
                 let parameters =
-                    settings.iter().map(|(name, it)| (name.to_string(), *it)).collect();
-                let (scenario, bug) = (scenario.to_string(), Some(name.to_string()));
-                report(model, &Request { scenario, bug, parameters, depth: None }, &limits)
+                    settings.iter().map(|(name, value)| (name.to_string(), *value)).collect();
+                let scenario = scenario.to_string();
+                let bug = Some(name.to_string());
+                explore_model(model, &Request { scenario, bug, parameters, depth: None }, &limits)
             };
             let symmetric = search(scenario, settings);
             let own = search(bug.explored.0, &[]);
@@ -338,7 +314,7 @@ fn fewer_calls(mut scenario: Scenario<Calls>) -> Scenario<Calls> {
 
 /// Asserts that symmetry reduction does not change the result, and returns the reduced search.
 fn explore_and_compare(name: &str, scenario: &Scenario<Calls>) -> Exploration<Calls> {
-    let explored = |limits| explore(scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let explored = |limits| run_search(scenario, &limits);
     let unreduced = explored(Limits { by_name: Some(usize::MAX), ..Limits::default() });
     let found = explored(with_symmetry());
     let report = |explored: &Exploration<Calls>| {
@@ -348,7 +324,9 @@ fn explore_and_compare(name: &str, scenario: &Scenario<Calls>) -> Exploration<Ca
     };
     assert_eq!(report(&found), report(&unreduced), "{name}");
     if unreduced.found.is_empty() {
-        let counts = |it: &Exploration<Calls>| (it.states, it.transitions, it.levels.clone());
+        let counts = |explored: &Exploration<Calls>| {
+            (explored.states, explored.transitions, explored.levels.clone())
+        };
         assert_eq!(counts(&found), counts(&unreduced), "{name}");
     }
     found
@@ -363,9 +341,9 @@ fn asymmetry_is_detected() {
     };
     assert_eq!(*nodes, [["n0", "n1", "n2"]]);
     let declared = Limits { alike: all_three(), ..Limits::default() };
-    assert!(explore(&plain, &declared, &mut NoObserver).expect("a valid scenario").verdict.holds());
+    assert!(run_search(&plain, &declared).verdict.holds());
     let unchecked = Limits { plain: true, ..declared };
-    let unchecked = explore(&plain, &unchecked, &mut NoObserver).expect("a valid scenario").verdict;
+    let unchecked = run_search(&plain, &unchecked).verdict;
     assert_eq!(unchecked.exit_code(), 3, "{unchecked}");
     for names in [&["n0", "n7"][..], &["n1"]] {
         let declared = names.iter().map(|name| name.to_string()).collect();
@@ -383,11 +361,10 @@ fn asymmetry_is_detected() {
     );
 
     let in_order = |_: &Calls, nodes: &Nodes<Calls>| {
-        if nodes.iter().filter_map(|it| it.state.follows).is_sorted() {
-            Ok(())
-        } else {
-            violated("a higher node follows a lower one")
-        }
+        require(
+            nodes.iter().filter_map(|node| node.state.follows).is_sorted(),
+            "a higher node follows a lower one",
+        )
     };
     let in_order = Invariant::nodes("in-order", "Higher nodes follow higher ones.", in_order);
     let follows_lower = Goal::seen(
@@ -413,7 +390,8 @@ fn asymmetry_is_detected() {
             }
             Ok(())
         });
-    let names_n0 = Goal::event("n0-is-followed", "Somebody follows n0.", |it| *it == NodeId(0));
+    let names_n0 =
+        Goal::event("n0-is-followed", "Somebody follows n0.", |leader| *leader == NodeId(0));
     let few_calls = |_: &Calls, me: NodeId, node: &Node<Calls>| me.0 > 0 || node.state.heard < 2;
     let n0_follows = |_: &Calls, nodes: &Nodes<Calls>| match nodes[0].state.follows {
         None => violated("n0 follows nobody"),
@@ -447,7 +425,7 @@ fn asymmetry_is_detected() {
     ] {
         let explored = explore_and_compare(name, &scenario);
         let limits = Limits { alike: all_three(), ..Limits::default() };
-        let declared = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+        let declared = run_search(&scenario, &limits);
         // Unless the nodes differ, the scenario or `ignores` names a node.
         match declared.verdict {
             Verdict::Violated { invariant, reason } if invariant == "interchangeable" => {
@@ -487,7 +465,7 @@ impl Observer for StopsSecondSearch {
 #[test]
 fn a_violation_found_with_symmetry_is_kept_if_there_is_no_time_to_search_without_it() {
     let all_follow = |_: &Calls, nodes: &Nodes<Calls>| {
-        if nodes.iter().all(|it| it.state.follows.is_some()) {
+        if nodes.iter().all(|node| node.state.follows.is_some()) {
             violated("nobody is left")
         } else {
             Ok(())

@@ -42,20 +42,14 @@ use splitbrain::settings::TimerBound;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{
     Compact, Enabled, NodeId, Protocol, Scenario, SmallSet, StateStorage, Transitions, data,
-    violated,
 };
 
 use super::threads::explore_on_any_threads;
 use crate::golden::pin_lines;
+use crate::support::{explore_all, require, run_search};
 
 const ONE_MANAGER: paxos_commit::PaxosCommit =
     paxos_commit::PaxosCommit { managers: 1, ballots: 2 };
-
-/// Explores the whole space, even after a violation.
-fn explore_all<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
-    let limits = Limits { all_invariants: true, ..Limits::default() };
-    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
-}
 
 #[test]
 fn the_jugs_have_16_states_and_4_gallons_take_6_steps() {
@@ -106,9 +100,7 @@ impl Transitions for Paths {
 
 #[test]
 fn a_state_invariant_can_report_a_reason() {
-    let below = |_: &Paths, state: &u8| {
-        if *state < 3 { Ok(()) } else { violated(format!("it came to {state}")) }
-    };
+    let below = |_: &Paths, state: &u8| require(*state < 3, format_args!("it came to {state}"));
     let scenario = Scenario::of("ways", Paths).always_ok("below-3", "It stays below three.", below);
     assert_eq!(scenario.explore().assert_violates("below-3").reason, "it came to 3");
 }
@@ -175,7 +167,7 @@ fn smaller_rings_and_commits_hold_and_stateright_counts_the_same() {
 }
 
 /// Counts down by one or two from one of its initial numbers. It stays at 9.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Countdown(Vec<u8>);
 
 impl Transitions for Countdown {
@@ -236,7 +228,7 @@ fn a_state_whose_actions_all_lead_back_is_one_state() {
 }
 
 /// Counts down without checking for zero.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Careless {
     looks: bool,
 }
@@ -267,7 +259,7 @@ fn assert_searches_agree<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> 
         Limits { states: Some(5), plain: true, ..all },
     ];
     let report = searches.map(|limits| {
-        let explored = explore(scenario, &limits, &mut NoObserver).expect("a valid scenario");
+        let explored = run_search(scenario, &limits);
         let explored = Exploration { searched: SearchStats::default(), coverage: None, ..explored };
         format!("{explored:#?}")
     });
@@ -286,10 +278,10 @@ fn the_search_for_transition_systems_agrees_with_the_others() {
         assert_searches_agree(&paxos_commit::scenario(ONE_MANAGER).depth(6)).searched,
         assert_searches_agree(&countdown()).searched,
         assert_searches_agree(&countdown().depth(2)).searched,
-        assert_searches_agree(&countdown().node_constraint("above 4", |_, _, it| it.state > 4))
+        assert_searches_agree(&countdown().node_constraint("above 4", |_, _, node| node.state > 4))
             .searched,
     ];
-    assert!(explored.iter().all(|it| !it.packed && it.fallback.is_none()), "{explored:?}");
+    assert!(explored.iter().all(|stats| !stats.packed && stats.fallback.is_none()), "{explored:?}");
     let fires_once = countdown().timer("down", |_| true, TimerBound::Times(1));
     assert!(explore_all(&fires_once).searched.packed, "it has to count");
 }
@@ -316,7 +308,7 @@ fn both_formulations_of_commit_have_the_same_states() {
 }
 
 /// A system given by a table of initial states, and of each state's actions and successors.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Drawn<const COMPACT: bool> {
     first: Vec<u8>,
     next: Vec<Vec<(u8, u8)>>,
@@ -345,12 +337,14 @@ impl<const COMPACT: bool> Drawn<COMPACT> {
     fn compare_searches(self) {
         let scenario = Scenario::of("drawn", self)
             .never_deadlocks()
-            .goal(splitbrain::Goal::node("two", "Two actions are enabled.", |it| {
-                it.timers.len() == 2
+            .goal(splitbrain::Goal::node("two", "Two actions are enabled.", |node| {
+                node.timers.len() == 2
             }))
             .always("good", "It is never in the bad state.", |system, state| *state != system.bad)
             .sometimes("far", "It comes far.", |_, state| *state > 9)
-            .node_constraint("no further than the last", |system, _, it| it.state <= system.last);
+            .node_constraint("no further than the last", |system, _, node| {
+                node.state <= system.last
+            });
         assert!(!assert_searches_agree(&scenario).searched.packed);
     }
 }
@@ -370,7 +364,7 @@ proptest! {
 
     #[test]
     fn compact_storage_keeps_every_kind_of_value(numbers in vec((any::<i64>(), 0..64), 1..6)) {
-        let values = numbers.iter().map(|(number, shift)| Mixed::of(number >> shift));
+        let values = numbers.iter().map(|(number, shift)| Mixed::new(number >> shift));
         let values: BTreeSet<_> = values.collect();
         let scenario = Scenario::of("jumps", Jumps(values.clone()));
         let explored = explore_all(&scenario);
@@ -445,7 +439,7 @@ struct Unit;
 struct Row<T: Into<T>, const N: usize = 2>(pub(crate) [T; N], Unit);
 
 impl Mixed {
-    fn of(number: i64) -> Mixed {
+    fn new(number: i64) -> Mixed {
         let bytes = || number.to_le_bytes().into_iter().filter(|byte| *byte > 0);
         let list = |byte: u8| vec![byte; usize::from(byte % 9)];
         match number.rem_euclid(4) {
@@ -453,7 +447,8 @@ impl Mixed {
             1 => {
                 let small = (NodeId(number as u8), char::from(number as u8), number < 0, ());
                 let level = if number < 9 { Level::Low } else { Level::High };
-                let (edges, wide) = ([i64::MIN, number, i64::MAX], i128::from(number) << 40);
+                let edges = [i64::MIN, number, i64::MAX];
+                let wide = i128::from(number) << 40;
                 Mixed::Numbers(number as i8, edges, number as u64, wide, small, level)
             }
             2 => Mixed::Lists {
@@ -463,7 +458,7 @@ impl Mixed {
             },
             _ => {
                 let map = bytes().map(|byte| (byte % 2, list(byte))).collect();
-                Mixed::Nested(map, Row([Box::new(Mixed::of(number / 4))], Unit), None)
+                Mixed::Nested(map, Row([Box::new(Mixed::new(number / 4))], Unit), None)
             }
         }
     }
@@ -530,8 +525,8 @@ fn an_impure_system_is_detected_early_and_late() {
         let scenario = Scenario::of("doubling", Doubling { impure_from }).depth(14);
         for threads in [1, 2, 3, 8] {
             let limits = Limits { threads, force_parallel: true, ..Limits::default() };
-            let explored = explore(&scenario, &limits, &mut NoObserver);
-            assert_eq!(explored.expect("a valid scenario").found[0].invariant, "deterministic");
+            let explored = run_search(&scenario, &limits);
+            assert_eq!(explored.found[0].invariant, "deterministic");
         }
     }
 }

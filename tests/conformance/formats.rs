@@ -74,7 +74,8 @@ fn a_clock_that_steps_back_does_not_reorder_a_file() {
 
 #[test]
 fn files_in_an_ambiguous_order_are_an_error_and_not_a_violation() {
-    let (plain, lines) = (lines_of(ELECTION), timed(|index| json!(index)));
+    let plain = lines_of(ELECTION);
+    let lines = timed(|index| json!(index));
     assert_error(files(&[&plain[5..], &plain[..5]]));
     assert_error(files(&[&[&lines[5..], &lines[..5]].concat()]));
     assert_error(files(&[&lines, &lines]));

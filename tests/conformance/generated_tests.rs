@@ -8,9 +8,8 @@ use splitbrain::catalog::build;
 use splitbrain::conformance::{
     GeneratedTests, Handlers, Response, Stimulus, Suite, System, TestStep, generate_tests,
 };
-use splitbrain::engine::NoObserver;
+use splitbrain::explore::Limits;
 use splitbrain::explore::coverage::Category;
-use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Links, Scenario};
@@ -18,6 +17,7 @@ use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
 
 use super::raft;
 use crate::golden::{pin, pin_lines, pin_panic};
+use crate::support::run_search;
 
 const SCENARIOS: [&str; 2] = ["election", "rivals"];
 
@@ -42,7 +42,7 @@ fn generated_tests_cover_every_arm_and_goal_of_an_exhaustive_search() {
     let arms: BTreeSet<(String, String)> = arms.collect();
     for name in SCENARIOS {
         let limits = Limits { coverage: true, full: true, ..Limits::default() };
-        let explored = explore(&raft(name, None), &limits, &mut NoObserver).expect("a search");
+        let explored = run_search(&raft(name, None), &limits);
         let coverage = explored.coverage.expect("it was asked for");
         for kind in coverage.kinds.iter().filter(|kind| kind.sort == Category::Message) {
             for (role, _) in
@@ -137,8 +137,8 @@ fn delivers(suite: &Suite, wanted: fn(&TestStep, &Value, &Value, &[&TestStep]) -
     suite.tests.iter().any(|test| {
         test.steps.iter().enumerate().any(|(index, step)| {
             let earlier: Vec<_> =
-                test.steps[..index].iter().filter(|it| it.node == step.node).collect();
-            let state = earlier.last().and_then(|it| it.expect.state.as_ref());
+                test.steps[..index].iter().filter(|other| other.node == step.node).collect();
+            let state = earlier.last().and_then(|other| other.expect.state.as_ref());
             match (&step.feed, state) {
                 (Stimulus::Receive { message, .. }, Some(state)) => {
                     wanted(step, message, state, &earlier)
@@ -163,8 +163,8 @@ fn each_kind_of_message_arrives_stale_duplicated_and_again_after_a_restart() {
         state["role"] == "leader" && term.is_some() && term < state["term"].as_u64()
     }));
     assert!(delivers(&generated.suite, |step, _, _, earlier| {
-        let mut since = earlier.iter().skip_while(|it| it.feed != step.feed);
-        since.any(|it| it.feed == Stimulus::Restart)
+        let mut since = earlier.iter().skip_while(|other| other.feed != step.feed);
+        since.any(|other| other.feed == Stimulus::Restart)
     }));
 }
 
@@ -175,7 +175,7 @@ fn a_candidate_that_needs_one_more_vote_gets_the_same_vote_again() {
     assert!(delivers(&generated.suite, |step, message, state, earlier| {
         let vote = &message["vote"];
         (state["role"] == "candidate" && vote["granted"] == true && vote["term"] == state["term"])
-            && earlier.iter().any(|it| it.feed == step.feed)
+            && earlier.iter().any(|other| other.feed == step.feed)
     }));
     let error =
         generate_tests(&[textbook("election", 5), textbook("rivals", 5)], 10, &mut |_, _| None);
@@ -192,7 +192,7 @@ fn no_test_has_a_fault_that_the_scenario_rules_out() {
     assert!({ steps }.all(|step| step.feed != Stimulus::Crash));
     // A candidate sends each request once.
     assert!(!delivers(&generated.suite, |step, message, _, earlier| {
-        message.get("request_vote").is_some() && earlier.iter().any(|it| it.feed == step.feed)
+        message.get("request_vote").is_some() && earlier.iter().any(|other| other.feed == step.feed)
     }));
 }
 
@@ -237,7 +237,7 @@ fn saved_tests_replay_and_replace_only_earlier_tests() {
         std::fs::write(&other, "mine").expect("it can be written");
         assert!(
             loaded.save(&folder).is_err()
-                && std::fs::read_to_string(&other).is_ok_and(|it| it == "mine")
+                && std::fs::read_to_string(&other).is_ok_and(|text| text == "mine")
         );
         std::fs::remove_file(other).expect("it is there");
     }

@@ -140,7 +140,7 @@ fn a_short_log_gets_a_hint_about_assuming_that_every_cause_is_logged() {
     let found = found.expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
     pin(&found.advice[0]);
-    assert_eq!(found.mismatch.map(|it| it.line), Some(16));
+    assert_eq!(found.mismatch.map(|mismatch| mismatch.line), Some(16));
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn an_interrupted_search_reports_where_it_was_stuck() {
         matches!(&found.verdict, Verdict::Inconclusive { why: expected, .. } if expected == "enough"),
         "{found}"
     );
-    assert_eq!(found.mismatch.map(|it| it.line), Some(8));
+    assert_eq!(found.mismatch.map(|mismatch| mismatch.line), Some(8));
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn a_kind_without_lines_is_compared_only_on_request() {
     let continued = format!("{ELECTED}{{\"node\":\"n0\",\"timeout\":\"heartbeat\"}}\n");
     validate(Log::new("log", &continued)).expect("a log").assert_conforms();
     let found = validate(Log::new("log", continued).always("all")).expect("a log");
-    assert!(found.assert_does_not_conform().could[0].why.contains("sends Append"), "{found}");
+    pin(&found.assert_does_not_conform().could[0].why);
 }
 
 #[test]

@@ -35,8 +35,8 @@ fn walks(steps: impl Strategy<Value = usize>) -> impl Strategy<Value = RandomRun
         let run = walk(&scenario, (seed, 0), steps);
         RandomRun { log: log_of(&scenario, &run).expect("a run"), scenario, run }
     });
-    sample.prop_filter("a step after the starts", |it| {
-        it.log.contains(r#""timeout""#) || it.log.contains(r#""input""#)
+    sample.prop_filter("a step after the starts", |sample| {
+        sample.log.contains(r#""timeout""#) || sample.log.contains(r#""input""#)
     })
 }
 
@@ -52,12 +52,13 @@ fn with_crash_losses(mut lines: Vec<Value>) -> Vec<Value> {
     for index in (0..lines.len()).rev() {
         let (line, later) = (&lines[index], &lines[index + 1..]);
         let Some(message) = line.get("send") else { continue };
-        let is_received = later.iter().any(|it| {
-            (&it["node"], &it["from"], &it["receive"]) == (&line["to"], &line["node"], message)
+        let is_received = later.iter().any(|other| {
+            (&other["node"], &other["from"], &other["receive"])
+                == (&line["to"], &line["node"], message)
         });
-        let mut own = later.iter().filter(|it| it["node"] == line["node"]);
-        let next = own.find(|it| it.get("send").or(it.get("event")).is_none());
-        if !is_received && next.is_none_or(|it| it.get("life").is_some()) {
+        let mut own = later.iter().filter(|other| other["node"] == line["node"]);
+        let next = own.find(|other| other.get("send").or(other.get("event")).is_none());
+        if !is_received && next.is_none_or(|other| other.get("life").is_some()) {
             lines.remove(index);
         }
     }
@@ -65,7 +66,8 @@ fn with_crash_losses(mut lines: Vec<Value>) -> Vec<Value> {
 }
 
 fn config(cases: u32) -> ProptestConfig {
-    let (cases, defaults) = (crate::cases(cases), ProptestConfig::default());
+    let cases = crate::cases(cases);
+    let defaults = ProptestConfig::default();
     ProptestConfig {
         cases,
         max_global_rejects: cases * 100,
@@ -181,7 +183,10 @@ fn complete_logs_are_decided(walks: impl Strategy<Value = RandomRun>) {
         }
         // Even a complete log does not say when a message was lost, which two of the invariants can
         // see.
-        sample.scenario.invariants.retain(|it| !["world", "quiet"].contains(&it.name));
+        sample
+            .scenario
+            .invariants
+            .retain(|invariant| !["world", "quiet"].contains(&invariant.name));
         let checked = check_full_log(&sample, &lines)?;
         assert_sound(&sample, &checked)?;
         Ok(checked)
@@ -222,10 +227,10 @@ proptest! {
     ) {
         let lines = reduced(&walked.log, &kept);
         let lines = if apart { by_node(lines) } else { lines };
-        let followed = checked(&walked.scenario, &lines);
-        assert_sound(&walked, &followed)?;
-        if followed.verdict.holds() {
-            assert_run_writes(&walked.scenario, &followed, &lines, &kept)?;
+        let report = checked(&walked.scenario, &lines);
+        assert_sound(&walked, &report)?;
+        if report.verdict.holds() {
+            assert_run_writes(&walked.scenario, &report, &lines, &kept)?;
         }
     }
 
@@ -243,23 +248,26 @@ proptest! {
                 line.get_mut(verb).into_iter().for_each(|value| *value = Value::Bool(true));
             }
         }
-        let followed = checked(&walked.scenario, &lines);
+        let report = checked(&walked.scenario, &lines);
         // A message that never left its node is in no mailbox, unlike in the walk.
-        let reads_messages = ["breaks world", "breaks quiet"].iter().any(|it| followed.headline().ends_with(it));
+        let reads_messages = matches!(
+            &report.verdict,
+            Verdict::Violated { invariant, .. } if invariant == "world" || invariant == "quiet"
+        );
         if !(dies && reads_messages) {
-            assert_sound(&walked, &followed)?;
+            assert_sound(&walked, &report)?;
         }
     }
 
     #[test]
     fn a_changed_log_conforms_only_to_a_run_that_writes_it(
-        walked in any_walks(), kept in subsequence(&ALL[..], 3..=7), place: Index,
+        walked in any_walks(), kept in subsequence(&ALL[..], 3..=7), index: Index,
     ) {
         let mut lines = reduced(&walked.log, &kept);
-        change(&mut lines, place)?;
-        let followed = checked(&walked.scenario, &lines);
-        if followed.verdict.holds() {
-            assert_run_writes(&walked.scenario, &followed, &lines, &kept)?;
+        change(&mut lines, index)?;
+        let report = checked(&walked.scenario, &lines);
+        if report.verdict.holds() {
+            assert_run_writes(&walked.scenario, &report, &lines, &kept)?;
         }
     }
 }

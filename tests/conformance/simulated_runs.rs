@@ -5,13 +5,14 @@ use splitbrain::catalog::{Engine, Request};
 use splitbrain::conformance::{Log, LogReport, log_of};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
-use splitbrain::simulate::{Campaign, simulate};
+use splitbrain::simulate::Campaign;
 use splitbrain::{Invariant, Verdict, violated};
 
 use super::{by_node, lines_of, raft, reduced, text_of};
 use crate::catalog;
 use crate::each::with_each;
 use crate::golden::{pin, pin_lines};
+use crate::support::run_campaign;
 
 /// Returns the log of a simulated run, up to the first `events` events and inputs.
 fn simulated_log(seed: u64, events: u32) -> String {
@@ -20,8 +21,8 @@ fn simulated_log(seed: u64, events: u32) -> String {
         *left = left.saturating_sub(1);
         if *left == 0 { violated("enough") } else { Ok(()) }
     })];
-    let simulated = simulate(&scenario, &Campaign::new(100, seed), &mut NoObserver);
-    let run = simulated.expect("a valid scenario").failure.expect("a long run").trace;
+    let simulated = run_campaign(&scenario, &Campaign::new(100, seed));
+    let run = simulated.failure.expect("a long run").trace;
     log_of(&scenario, &run).expect("a run")
 }
 
@@ -85,7 +86,9 @@ fn one_wrong_field_in_a_long_log_is_reported_with_its_line() {
     for line in &mut lines {
         for verb in ["send", "receive"] {
             let entries = line.pointer_mut(&format!("/{verb}/append/entries"));
-            entries.into_iter().for_each(|it| *it = json!(it.as_array().expect("a list").len()));
+            entries
+                .into_iter()
+                .for_each(|list| *list = json!(list.as_array().expect("a list").len()));
         }
     }
     let is_late = |(index, line): &(usize, &Value)| {
@@ -111,7 +114,10 @@ fn a_log_with_too_little_detail_gets_a_hint() {
     ];
     let found = validate(&lines);
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
-    assert_eq!((found.explained, found.mismatch.as_ref().map(|it| it.line)), (2, Some(2)));
+    assert_eq!(
+        (found.explained, found.mismatch.as_ref().map(|mismatch| mismatch.line)),
+        (2, Some(2))
+    );
     pin_lines(&found.advice);
 
     // A bound on unlogged steps makes the search finish.

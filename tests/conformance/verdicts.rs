@@ -16,6 +16,7 @@ use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
 
 use super::text_of;
 use crate::golden::{line_with, pin, pin_lines};
+use crate::support::require;
 
 fn textbook() -> Scenario<RaftTextbook> {
     build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed")
@@ -132,7 +133,7 @@ impl Protocol for Door {
 
 fn doors() -> Scenario<Door> {
     let exclusion = Invariant::<Door>::nodes("exclusion", "One node is inside.", |_, nodes| {
-        if nodes.iter().all(|node| node.state) { violated("both are inside") } else { Ok(()) }
+        require(!nodes.iter().all(|node| node.state), "both are inside")
     });
     Scenario::new("doors", Door, 2).invariant(exclusion)
 }
@@ -208,9 +209,8 @@ fn invariants_are_checked_after_the_run_contradicts_an_assumption() {
 
 #[test]
 fn invariants_of_quiescent_states_are_checked_and_liveness_is_listed() {
-    let is_out = |_: &Door, nodes: &splitbrain::Nodes<Door>| {
-        if nodes[0].state { violated("n0 is inside") } else { Ok(()) }
-    };
+    let is_out =
+        |_: &Door, nodes: &splitbrain::Nodes<Door>| require(!nodes[0].state, "n0 is inside");
     let log = complete(&[input(0, "Enter"), input(1, "Knock")]);
     let found =
         doors().invariant(Invariant::quiescent("out", "n0 is out.", is_out)).check_log(&log);

@@ -1,36 +1,30 @@
 //! Bracha's broadcast tolerates exactly as many Byzantine nodes as it claims.
 
 use super::common;
+use crate::golden::pin;
+use crate::support::run_search;
 use splitbrain::explore::Limits;
 use splitbrain_databases::byzantine_broadcast::ByzantineBroadcastModel as Bracha;
 
-/// Returns the invariant, length and reason of the shortest counterexample.
+/// Returns the length and the invariant of the first violation, and pins its reason.
 fn first_found(name: &str, bug: Option<&str>, settings: common::Settings<'_>) -> (usize, String) {
     let scenario = common::scenario(&Bracha, name, bug, settings);
-    let found = common::explored(&scenario, &common::up_to(100_000)).found.remove(0);
-    (found.trace.len(), format!("{}: {}", found.invariant, found.reason))
+    let found = run_search(&scenario, &common::up_to(100_000)).found.remove(0);
+    pin(&found.reason);
+    (found.trace.len(), found.invariant)
 }
 
 /// Two `Ready` messages make a node ready, and its own is the third.
 #[test]
 fn one_byzantine_node_too_many_breaks_agreement_and_integrity() {
-    for (name, steps, reason) in [
-        ("lying-sender", 4, "agreement: n1 has delivered A, and n2 B"),
-        ("lying-other", 2, "integrity: n0 delivers A, which was not broadcast"),
-    ] {
-        assert_eq!(first_found(name, None, &[("surplus", 1)]), (steps, reason.to_string()));
-    }
+    assert_eq!(first_found("lying-sender", None, &[("surplus", 1)]), (4, "agreement".into()));
+    assert_eq!(first_found("lying-other", None, &[("surplus", 1)]), (2, "integrity".into()));
 }
 
 #[test]
 fn a_byzantine_sender_among_three_nodes_breaks_totality() {
-    let (steps, reason) = first_found("withholding", Some("too-many-liars"), &[("nodes", 3)]);
-    assert!(
-        reason
-            .starts_with("totality: after faults stop with 2 messages lost, a run loops for ever"),
-        "{reason}"
-    );
-    assert_eq!(steps, 6);
+    let found = first_found("withholding", Some("too-many-liars"), &[("nodes", 3)]);
+    assert_eq!(found, (6, "totality".into()));
 }
 
 /// If n = 3f + 1 the two quorums are equal, which hides the bug from tests with four nodes.

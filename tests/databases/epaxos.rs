@@ -1,6 +1,8 @@
 //! EPaxos: all replicas commit the same commands and execute them in the same order.
 
 use super::common;
+use crate::golden::pin;
+use crate::support::run_search;
 use splitbrain_databases::epaxos::EPaxosModel;
 
 const MAX_STATES: usize = 1_000_000;
@@ -20,11 +22,11 @@ fn one_ballot_fails_at_the_second_recovery() {
     let found = |turns| {
         let buggy =
             common::scenario(&EPaxosModel, "ballots", Some("one-ballot"), &[("turns", turns)]);
-        let found = common::explored(&buggy, &common::up_to(MAX_STATES)).found;
-        found.first().map(|it| (it.trace.len(), it.reason.clone()))
+        let found = run_search(&buggy, &common::up_to(MAX_STATES)).found;
+        found.first().map(|found| (found.trace.len(), found.reason.clone()))
     };
     assert_eq!(found(2), None);
-    let reason = "n2 commits the command of c1 with the dependencies [n0:1] in n2.1, which had the \
-                  command of c1 without dependencies";
-    assert_eq!(found(23), Some((16, reason.to_string())), "the model's prose has this number");
+    let (steps, reason) = found(23).expect("a violation");
+    assert_eq!(steps, 16, "the model's prose has this number");
+    pin(&reason);
 }

@@ -13,10 +13,16 @@ mod counterexamples;
 mod each;
 #[path = "../effort.rs"]
 mod effort;
+#[path = "../files.rs"]
+#[expect(dead_code, reason = "the other program uses the rest")]
+mod files;
 #[path = "../golden.rs"]
 mod golden;
 #[path = "../models/mod.rs"]
 mod models;
+#[path = "../support.rs"]
+#[expect(dead_code, reason = "the other program uses the rest")]
+mod support;
 #[path = "../threads.rs"]
 #[expect(dead_code, reason = "the other program uses the rest")]
 mod threads;

@@ -1,6 +1,8 @@
 //! Paxos Commit: a majority of acceptors decides without the coordinator.
 
 use super::common;
+use crate::golden::pin;
+use crate::support::{run_search, violations};
 use splitbrain_databases::paxos_commit::PaxosCommitModel;
 
 /// The state limit, which includes the states of the recovery search.
@@ -10,12 +12,9 @@ const MAX_STATES: usize = 2_000_000;
 #[test]
 fn with_one_acceptor_it_blocks_until_the_coordinator_is_back() {
     let stays_down = common::scenario(&PaxosCommitModel, "down", None, &[("acceptors", 1)]);
-    let found = common::explored(&stays_down, &common::up_to(MAX_STATES)).found;
-    let violations: Vec<_> =
-        found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
-    let reason =
-        "after faults stop, a run can loop for ever (2 steps): n1 does not know the outcome";
-    assert_eq!(violations, [("outcome-known", 3, reason)]);
+    let found = run_search(&stays_down, &common::up_to(MAX_STATES)).found;
+    assert_eq!(violations(&found), [("outcome-known", 3)]);
+    pin(&found[0].reason);
     let returns = common::scenario(&PaxosCommitModel, "crash", None, &[("acceptors", 1)]);
     common::assert_holds(&returns, &common::up_to(MAX_STATES));
 }

@@ -1,6 +1,7 @@
 //! Percolator: transactions have snapshot isolation.
 
 use super::common;
+use crate::support::run_search;
 use splitbrain::catalog::Model;
 use splitbrain_databases::percolator::{Bug, PercolatorModel};
 
@@ -11,7 +12,7 @@ const STATES: usize = 300_000;
 fn without_reads_for_update_there_are_write_skew_and_the_read_only_anomaly() {
     for (name, transactions) in [("on-call", 2), ("bank", 3)] {
         let plain = common::scenario(&PercolatorModel, name, None, &[("for-update", 0)]);
-        let found = common::explored(&plain, &common::up_to(STATES)).found;
+        let found = run_search(&plain, &common::up_to(STATES)).found;
         let reason = &found[0].reason;
         assert_eq!(found[0].invariant, "serializable", "{name}");
         assert!(reason.contains("G2-item"), "{name}: {reason}");
@@ -29,10 +30,11 @@ fn each_bug_shows_as_the_anomaly_that_it_is_known_for() {
         (Bug::ForgetsRollback, "G-single"),
         (Bug::DirtyRead, "G1a"),
     ] {
-        let info = PercolatorModel.bugs().iter().find(|it| it.name == bug.name()).expect("listed");
+        let info =
+            PercolatorModel.bugs().iter().find(|info| info.name == bug.name()).expect("listed");
         let buggy = common::scenario(&PercolatorModel, info.explored.0, Some(info.name), &[]);
-        let found = common::explored(&buggy, &common::only(info.invariant, STATES)).found;
-        let found = found.iter().find(|it| it.invariant == info.invariant).expect("found");
+        let found = run_search(&buggy, &common::only(info.invariant, STATES)).found;
+        let found = found.iter().find(|found| found.invariant == info.invariant).expect("found");
         assert!(found.reason.contains(anomaly), "{bug:?}: {}", found.reason);
     }
 }
@@ -41,6 +43,6 @@ fn each_bug_shows_as_the_anomaly_that_it_is_known_for() {
 #[test]
 fn the_read_only_anomaly_needs_a_reader() {
     let writers = common::scenario(&PercolatorModel, "on-call", Some("read-only-anomaly"), &[]);
-    let report = common::explored(&writers, &common::up_to(STATES));
+    let report = run_search(&writers, &common::up_to(STATES));
     assert!(report.exhausted && report.found.is_empty(), "{}", report.verdict);
 }

@@ -1,6 +1,8 @@
 //! Three-phase commit: a majority decides without the coordinator.
 
 use super::common;
+use crate::golden::pin;
+use crate::support::{run_search, violations};
 use splitbrain_databases::three_phase_commit::ThreePhaseCommitModel;
 
 /// The state limit, which includes the states of the recovery search.
@@ -9,28 +11,12 @@ const MAX_STATES: usize = 2_000_000;
 /// Both are safe: the search goes to the end, and only the invariant of recovery breaks.
 #[test]
 fn a_minority_blocks_and_so_does_a_majority_that_cannot_order_the_attempts() {
-    let table = [
-        (
-            "down",
-            ("crashes", 2),
-            3,
-            ", a run loops for ever (1 step): n1 does not know the outcome",
-        ),
-        (
-            "down",
-            ("numbered", 0),
-            8,
-            " with 3 messages lost, a run loops for ever (6 steps): n0 does not know the outcome",
-        ),
-    ];
-    for (name, setting, steps, reason) in table {
-        let scenario = common::scenario(&ThreePhaseCommitModel, name, None, &[setting]);
-        let report = common::explored(&scenario, &common::up_to(MAX_STATES));
-        assert!(report.exhausted, "{name} is explored to the end");
-        let violations: Vec<_> =
-            report.found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
-        let reason = format!("after faults stop{reason}");
-        assert_eq!(violations, [("outcome-known", steps, &*reason)]);
+    for (setting, steps) in [(("crashes", 2), 3), (("numbered", 0), 8)] {
+        let scenario = common::scenario(&ThreePhaseCommitModel, "down", None, &[setting]);
+        let report = run_search(&scenario, &common::up_to(MAX_STATES));
+        assert!(report.exhausted, "{setting:?} is explored to the end");
+        assert_eq!(violations(&report.found), [("outcome-known", steps)]);
+        pin(&report.found[0].reason);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Viewstamped Replication: no acknowledged write is lost.
 
 use super::{common, deep};
+use crate::support::run_search;
 use splitbrain::Act;
 use splitbrain_databases::viewstamped::{Message, ViewstampedModel};
 
@@ -24,7 +25,7 @@ fn five_replicas_recover_and_change_the_view() {
 #[test]
 fn a_truncated_log_wins_the_next_view_change() {
     let buggy = common::scenario(&ViewstampedModel, "transfer", Some("transfer-truncates"), &[]);
-    let found = &common::explored(&buggy, &common::up_to(MAX_STATES)).found[0];
+    let found = &run_search(&buggy, &common::up_to(MAX_STATES)).found[0];
     assert_eq!(
         found.reason,
         "n2 starts view 2 without request 0 of c0, which was acknowledged as operation 1 in view 0"

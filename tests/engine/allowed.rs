@@ -1,25 +1,19 @@
 //! Defaults for scenarios that list no fault kinds: runs use the faults that the scenario allows,
 //! and clients repeat their inputs.
 
-use serde::{Deserialize, Serialize};
-use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::engine::NoObserver;
 use splitbrain::settings::Clocks;
-use splitbrain::simulate::{
-    Campaign, CampaignState, FaultKinds, Plans, Preset, Simulation, SimulationConfig, simulate,
-};
+use splitbrain::simulate::{Campaign, FaultKinds, Plans, Preset, SimulationConfig, simulate};
 use splitbrain::{
     Faults, Invariant, InvariantResult, Links, NodeId, Nothing, Observed, Outbox, Protocol,
-    Scenario, To, Units, violated,
+    Scenario, To, Units, data, violated,
 };
 
 use super::beacon::{Beacon, beacons};
 use crate::golden::{pin, pin_panic};
+use crate::support::{Saver, run_campaign, simulate_runs};
 
 const A: NodeId = NodeId(0);
-
-fn simulate_runs<P: Protocol>(scenario: &Scenario<P>, runs: u64) -> Simulation<P> {
-    simulate(scenario, &Campaign::new(runs, 1), &mut NoObserver).expect("a sound scenario")
-}
 
 #[test]
 fn runs_have_the_kinds_of_fault_that_the_scenario_allows() {
@@ -73,19 +67,6 @@ fn without_faults_nothing_is_lost_and_nobody_crashes() {
     pin(&simulate(&beacons(3), &crashes, &mut NoObserver).expect_err("none may crash"));
 }
 
-/// Keeps the last campaign state.
-#[derive(Default)]
-struct Saver(Option<CampaignState>);
-
-impl Observer for Saver {
-    fn look(&mut self, _: &Progress<'_>) -> Option<String> {
-        None
-    }
-    fn keep(&mut self, saved: &dyn Fn() -> CampaignState, _: bool) {
-        self.0 = Some(saved());
-    }
-}
-
 #[test]
 fn a_campaign_that_sampled_every_kind_is_reported_but_not_resumed() {
     let named = beacons(3)
@@ -93,18 +74,18 @@ fn a_campaign_that_sampled_every_kind_is_reported_but_not_resumed() {
     let mut observer = Saver::default();
     let original =
         simulate(&named, &Campaign::new(40, 1), &mut observer).expect("a valid scenario");
-    let saved = observer.0.expect("its saved state");
+    let saved = observer.state();
     let text = serde_json::to_string(&saved).expect("serializable");
     assert!(!text.contains("as_allowed"), "as older ones are: {text}");
 
     let from = |runs| Campaign { from: Some(Box::new(saved.clone())), ..Campaign::new(runs, 1) };
-    let report = simulate(&beacons(3), &from(40), &mut NoObserver).expect("it is all there");
+    let report = run_campaign(&beacons(3), &from(40));
     assert_eq!((report.runs, report.digest), (40, original.digest));
     pin(&simulate(&beacons(3), &from(41), &mut NoObserver).expect_err("new runs would differ"));
 }
 
 /// A till that adds up the coins that it is given or notified of.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Till;
 
 impl Protocol for Till {
@@ -116,9 +97,7 @@ impl Protocol for Till {
 
     fn start(&self, _: &mut Outbox<Self>) {}
 
-    fn on_message(&self, (): &mut (), _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, (): &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_input(&self, (): &mut (), coin: u8, out: &mut Outbox<Self>) {
         out.emit(coin);

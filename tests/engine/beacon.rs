@@ -1,15 +1,14 @@
 //! Beacons: nodes that broadcast a counter at a fixed interval and record the numbers they receive.
 //! Those numbers show the effect of networks, faults and clocks on a run.
 
-use serde::{Deserialize, Serialize};
-use splitbrain::simulate::{Latency, Plan, Workload};
-use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units};
+use splitbrain::simulate::{Plan, Workload};
+use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 
 /// The interval between beats, in milliseconds.
 pub const BEAT: u32 = 10;
 
 /// The beacon protocol.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 pub struct Beacon {
     /// The number of beats that each node sends.
     pub beats: u32,
@@ -18,7 +17,7 @@ pub struct Beacon {
 }
 
 /// The state of a beacon.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 pub struct Memory {
     /// The number of beats so far, which is the last number sent. Survives a crash.
     pub beats: u32,
@@ -31,11 +30,11 @@ pub struct Memory {
 }
 
 /// The timer of a beacon.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 pub struct Beat;
 
 /// A number was received.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 pub struct Heard(pub u32);
 
 /// Returns a scenario in which `nodes` beacons beat for one second.
@@ -45,16 +44,8 @@ pub fn beacons(nodes: usize) -> Scenario<Beacon> {
 
 /// Returns a two-second plan without faults, in which each message takes one millisecond.
 pub fn fault_free() -> Plan {
-    Plan {
-        stormy: 2.s(),
-        latency: Latency::Constant(1.ms()),
-        loss: 0,
-        duplication: 0,
-        network: None,
-        workload: Workload { clients: 1, think: 50.ms(), gives_up: 0, ..Workload::default() },
-        clocks: Vec::new(),
-        faults: Vec::new(),
-    }
+    let workload = Workload { clients: 1, think: 50.ms(), gives_up: 0, ..Workload::default() };
+    Plan { workload, ..Plan::fault_free(2.s()) }
 }
 
 impl Protocol for Beacon {

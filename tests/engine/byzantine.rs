@@ -16,6 +16,7 @@ use splitbrain::{
 };
 
 use crate::golden::{pin, pin_lines, pin_panic};
+use crate::support::{explore_both, require, run_search};
 
 /// A node believes the first number that it receives, and forwards a number that it gets as input.
 #[data(Saved)]
@@ -97,13 +98,7 @@ fn all_believe(_: &System, nodes: &Nodes<System>) -> InvariantResult {
 
 /// Explores with both of our searches, and checks that Stateright counts the same.
 fn explored(scenario: &Scenario<System>) -> Exploration<System> {
-    let search = |plain| {
-        let limits = Limits { plain, full: true, ..Limits::default() };
-        explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
-    };
-    let (plain, packed) = (search(true), search(false));
-    assert!(packed.searched.packed);
-    assert_eq!(packed.verdict, plain.verdict);
+    let (plain, packed) = explore_both(scenario, &Limits { full: true, ..Limits::default() });
     if packed.found.is_empty() {
         let counted = oracle::count(scenario.clone()).expect("a valid scenario");
         assert_eq!(counts(&packed), counts(&plain));
@@ -243,7 +238,7 @@ fn a_file_records_the_byzantine_nodes_and_replays_only_their_allowed_messages() 
 fn play_offers_each_forged_message() {
     let view = Play::new(&with_byzantine(three(false)), &[]).look("");
     let steps = view.menu.next.iter().map(|next| &next.effect.moment);
-    let offered: Vec<_> = steps.map(|it| (it.from, it.node, &it.subject[..])).collect();
+    let offered: Vec<_> = steps.map(|step| (step.from, step.node, &step.subject[..])).collect();
     let from = Some(BYZANTINE.index());
     assert_eq!(offered, [(from, 1, "1"), (from, 1, "2"), (from, 2, "1"), (from, 2, "2")]);
     assert!(view.cards.iter().all(|card| card.timers.is_empty()), "{:?}", view.cards);
@@ -286,7 +281,7 @@ fn honest_nodes_stay_symmetric() {
     let scenario = with_byzantine(three(true)).invariant(recovers);
     let symmetric = |nodes: [&str; 2]| {
         let limits = Limits { alike: nodes.map(String::from).to_vec(), ..Limits::default() };
-        explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario")
+        run_search(&scenario, &limits)
     };
     let honest = symmetric(["n1", "n2"]);
     assert!(honest.verdict.holds(), "{}", honest.verdict);
@@ -303,7 +298,8 @@ fn runs_sample_silence_single_targets_and_repetitions_and_all_replay() {
         let (_, trace) = record(&scenario, &plan_of(&scenario, 1, run), (1, run), None);
         assert!(replay_all(&scenario, &trace).is_ok(), "run {run}");
         assert!(trace.iter().all(|step| step.node != BYZANTINE), "run {run}");
-        let forged: Vec<_> = trace.iter().filter(|it| matches!(it.act, Act::Timeout(_))).collect();
+        let forged: Vec<_> =
+            trace.iter().filter(|step| matches!(step.act, Act::Timeout(_))).collect();
         let receivers: BTreeSet<NodeId> = forged.iter().map(|step| step.node).collect();
         let repeats = BTreeSet::from_iter(&forged).len() < forged.len();
         sampled.insert((receivers.len(), repeats));
@@ -316,13 +312,15 @@ fn runs_sample_silence_single_targets_and_repetitions_and_all_replay() {
 fn earlier_settings_are_kept_and_treat_a_byzantine_node_as_down() {
     fn first_is_down(nodes: &Nodes<Credulous>) -> InvariantResult {
         let up: Vec<bool> = nodes.iter().map(|node| node.up).collect();
-        if up == [false, true, true] { Ok(()) } else { violated(format!("up are {up:?}")) }
+        require(up == [false, true, true], format_args!("up are {up:?}"))
     }
     let scenario = three(true)
         .timer("guesses", |_| true, TimerBound::Times(1))
         .after("n1 has guessed", vec![Step::new(NodeId(1), Act::Timeout(Guess))])
         .invariant(Invariant::nodes("of-nodes", "n0 is down.", |_, nodes| first_is_down(nodes)))
-        .invariant(Invariant::world("of-worlds", "n0 is down.", |_, it| first_is_down(&it.nodes)))
+        .invariant(Invariant::world("of-worlds", "n0 is down.", |_, global| {
+            first_is_down(&global.nodes)
+        }))
         .goal(Goal::event("believed", "Somebody believes 2.", |number| *number == 2));
     let explored = explored(&with_byzantine(scenario));
     assert!(explored.verdict.holds(), "{}", explored.verdict);

@@ -12,13 +12,7 @@ use splitbrain::{Goal, Invariant, Node, NodeId, Observed, Scenario, Units, Verdi
 use super::beacon::{Beacon, Heard, beacons};
 use super::measures::shop;
 use crate::golden::pin;
-
-fn run_campaign<P: splitbrain::Protocol>(
-    scenario: &Scenario<P>,
-    campaign: &Campaign,
-) -> Simulation<P> {
-    simulate(scenario, campaign, &mut NoObserver).expect("a valid scenario")
-}
+use crate::support::{require, run_campaign, without_faults};
 
 #[test]
 fn a_campaign_by_virtual_time_ends_with_the_run_that_reaches_it() {
@@ -98,7 +92,7 @@ fn failing_beacons() -> Scenario<Beacon> {
         });
     let late =
         Invariant::node("late", "It beats fewer than 50 times.", |_, me, node: &Node<Beacon>| {
-            if node.state.beats < 50 { Ok(()) } else { violated(format!("{me} beats on")) }
+            require(node.state.beats < 50, format_args!("{me} beats on"))
         });
     let mut scenario = beacons(3).invariant(late).invariant(early);
     scenario.storm = SimulationConfig::default()
@@ -135,10 +129,7 @@ fn failures_of_one_kind_are_kept_once_and_counted() {
 fn the_campaign_file_of_a_changed_model_is_refused() {
     let beating = |nodes| {
         let mut scenario = beacons(nodes);
-        scenario.storm = SimulationConfig::default()
-            .lasts(5.s(), 0.s())
-            .fault_kinds(FaultKinds::NONE)
-            .repeats(false);
+        scenario.storm = without_faults(5.s(), 0.s());
         scenario
     };
     let mut observer = Stopper::default();
@@ -246,12 +237,9 @@ impl Observer for SaveCounter {
 fn runs_for_shrinking_do_not_update_the_campaign_state() {
     let mut scenario = beacons(5).invariant(Invariant::nodes("few", "Few beats.", |_, nodes| {
         let beats: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
-        if beats < 40 { Ok(()) } else { violated(format!("{beats} beats")) }
+        require(beats < 40, format_args!("{beats} beats"))
     }));
-    scenario.storm = SimulationConfig::default()
-        .lasts(5.s(), 0.s())
-        .fault_kinds(FaultKinds::NONE)
-        .repeats(false);
+    scenario.storm = without_faults(5.s(), 0.s());
     scenario.least_nodes = 1;
     let mut counter = SaveCounter::default();
     let found = simulate(&scenario, &Campaign::new(40, 1), &mut counter).expect("a valid scenario");

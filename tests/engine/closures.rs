@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use splitbrain::catalog::{AnyModel, Request, Scenarios};
-use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, Peers, explore};
-use splitbrain::simulate::{Campaign, CampaignState, simulate};
+use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{
     Enabled, Fairness, Goal, Invariant, InvariantResult, Mapping, NodeId, Nodes, Nothing, Observed,
     Outbox, Protocol, RecoveryConfig, Scenario, Temporal, Transitions, Units, Verdict, data,
     violated,
 };
+
+use crate::support::{Saver, run_search, simulate_runs};
 
 /// Counts to 3 by messages to itself, and emits each count.
 #[data(Saved)]
@@ -120,9 +122,9 @@ fn capturing(n: u8) -> Vec<Scenario<Counter>> {
             |_| true,
         ),
     ];
-    let mut scenarios = Vec::from(invariants.map(|it| counter().invariant(it)));
-    scenarios.extend(goals.map(|it| counter().goal(it)));
-    scenarios.extend(mappings.map(|it| counter().refines(Stairs, it.named("p", ""))));
+    let mut scenarios = Vec::from(invariants.map(|invariant| counter().invariant(invariant)));
+    scenarios.extend(goals.map(|goal| counter().goal(goal)));
+    scenarios.extend(mappings.map(|mapping| counter().refines(Stairs, mapping.named("p", ""))));
     scenarios
 }
 
@@ -134,7 +136,7 @@ fn capturing_systems(n: u8) -> [Scenario<Stairs>; 5] {
         stairs().always_capturing("p", "", move |_, count| count + n <= 6),
         stairs().sometimes_capturing("p", "", move |_, count| *count == n),
         stairs().always_transition("p", "", move |_, _, _, after| after + n <= 6),
-        stairs().refines(Stairs, M::state_capturing(move |_, it| it * n / 3).named("p", "")),
+        stairs().refines(Stairs, M::state_capturing(move |_, state| state * n / 3).named("p", "")),
         stairs().refines(Stairs, M::actions_capturing(action_of, |_| true).named("p", "")),
     ]
 }
@@ -145,27 +147,18 @@ fn stateless() -> [Scenario<Counter>; 4] {
         require(nodes[0].state < N)
     }
     fn wrapping(check: impl Fn(u8) -> bool + Send + Sync + 'static) -> Invariant<Counter> {
-        Invariant::<Counter>::nodes_capturing("p", "", move |_, it| require(check(it[0].state)))
+        Invariant::<Counter>::nodes_capturing("p", "", move |_, nodes| {
+            require(check(nodes[0].state))
+        })
     }
     let [first, second] =
         [below::<4>, below::<5>].map(|pointer| Invariant::nodes("p", "", pointer));
-    [first, second, wrapping(|it| it < 4), wrapping(|it| it < 5)].map(|it| counter().invariant(it))
+    [first, second, wrapping(|value| value < 4), wrapping(|value| value < 5)]
+        .map(|invariant| counter().invariant(invariant))
 }
 
 fn search<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Result<Verdict, String> {
-    explore(scenario, limits, &mut NoObserver).map(|it| it.verdict)
-}
-
-struct Saver(CampaignState);
-
-impl Observer for Saver {
-    fn look(&mut self, _: &Progress<'_>) -> Option<String> {
-        None
-    }
-
-    fn keep(&mut self, state: &dyn Fn() -> CampaignState, _: bool) {
-        self.0 = state();
-    }
+    explore(scenario, limits, &mut NoObserver).map(|explored| explored.verdict)
 }
 
 /// Saves a campaign of two runs of `before`, and resumes it with `after`, up to `runs` runs.
@@ -174,10 +167,10 @@ fn resume<P: Protocol>(
     after: &Scenario<P>,
     runs: u64,
 ) -> Result<Verdict, String> {
-    let mut saver = Saver(CampaignState::default());
+    let mut saver = Saver::default();
     simulate(before, &Campaign::new(2, 1), &mut saver).expect("a valid scenario");
-    let campaign = Campaign { from: Some(Box::new(saver.0)), ..Campaign::new(runs, 1) };
-    simulate(after, &campaign, &mut NoObserver).map(|it| it.verdict)
+    let campaign = Campaign { from: Some(Box::new(saver.state())), ..Campaign::new(runs, 1) };
+    simulate(after, &campaign, &mut NoObserver).map(|simulated| simulated.verdict)
 }
 
 #[track_caller]
@@ -189,8 +182,8 @@ fn assert_refuses_p<T: std::fmt::Debug>(result: Result<T, String>) {
 #[test]
 fn the_captured_value_decides_the_verdict() {
     for n in [3, 4] {
-        let protocols = capturing(n).into_iter().map(|it| it.explore().verdict);
-        let systems = capturing_systems(n).map(|it| it.explore().verdict);
+        let protocols = capturing(n).into_iter().map(|scenario| scenario.explore().verdict);
+        let systems = capturing_systems(n).map(|scenario| scenario.explore().verdict);
         for (index, verdict) in protocols.chain(systems).enumerate() {
             assert_eq!(verdict.holds(), n == 3, "scenario {index}: {verdict}");
         }
@@ -201,10 +194,10 @@ fn the_captured_value_decides_the_verdict() {
 fn a_checkpoint_is_neither_written_nor_read_with_a_captured_value() {
     let folder = tempfile::tempdir().expect("a folder");
     let limits = Limits { checkpoint: Some(folder.path().into()), ..Limits::default() };
-    capturing(3).iter().for_each(|it| assert_refuses_p(search(it, &limits)));
+    capturing(3).iter().for_each(|scenario| assert_refuses_p(search(scenario, &limits)));
     assert_eq!(folder.path().read_dir().expect("a folder").count(), 0);
-    assert!(search(&stateless()[0], &limits).is_ok_and(|it| it.holds()));
-    capturing(4).iter().for_each(|it| assert_refuses_p(search(it, &limits)));
+    assert!(search(&stateless()[0], &limits).is_ok_and(|verdict| verdict.holds()));
+    capturing(4).iter().for_each(|scenario| assert_refuses_p(search(scenario, &limits)));
 }
 
 #[test]
@@ -246,13 +239,16 @@ fn a_distributed_search_refuses_a_captured_value() {
 fn a_campaign_resumes_only_if_neither_side_captures() {
     let mut scenarios = capturing(3);
     let mut with_progress = counter();
-    with_progress.storm.progress = scenarios.iter().find_map(|it| it.goals.first().cloned());
+    with_progress.storm.progress =
+        scenarios.iter().find_map(|scenario| scenario.goals.first().cloned());
     scenarios.push(with_progress);
     for runs in [2, 4] {
-        scenarios.iter().for_each(|it| assert_refuses_p(resume(it, it, runs)));
-        capturing_systems(3).iter().for_each(|it| assert_refuses_p(resume(it, it, runs)));
+        scenarios.iter().for_each(|scenario| assert_refuses_p(resume(scenario, scenario, runs)));
+        capturing_systems(3)
+            .iter()
+            .for_each(|scenario| assert_refuses_p(resume(scenario, scenario, runs)));
         for plain in &stateless() {
-            assert!(resume(plain, plain, runs).is_ok_and(|it| it.holds()));
+            assert!(resume(plain, plain, runs).is_ok_and(|verdict| verdict.holds()));
             assert_refuses_p(resume(plain, &scenarios[1], runs));
             assert!(resume(&scenarios[1], plain, runs).is_err());
         }
@@ -267,12 +263,12 @@ fn a_wrapped_function_pointer_is_not_a_captured_value() {
         .always_step("step", "", |_, _, _| true)
         .sometimes("sometimes", "", |_, _| true)
         .refines(Stairs, Mapping::state(|_, count| *count));
-    assert!(resume(&system, &system, 4).is_ok_and(|it| it.holds()));
+    assert!(resume(&system, &system, 4).is_ok_and(|verdict| verdict.holds()));
     let protocol = counter()
         .invariant(Invariant::quiescent("quiescent", "", |_, _| Ok(())))
         .goal(Goal::node("up", "", |node| node.up))
         .refines(Stairs, Mapping::nodes(|_, nodes| nodes[0].state));
-    assert!(resume(&protocol, &protocol, 4).is_ok_and(|it| it.holds()));
+    assert!(resume(&protocol, &protocol, 4).is_ok_and(|verdict| verdict.holds()));
 }
 
 #[test]
@@ -283,7 +279,7 @@ fn shards_are_neither_run_nor_merged_with_a_captured_value() {
     let campaign = Campaign::new(2, 1);
     let mut digests = Vec::new();
     let mut run = |model: &dyn AnyModel| {
-        model.run_shard(&request, &campaign, &mut |it| digests.push(it), &mut NoObserver)
+        model.run_shard(&request, &campaign, &mut |digest| digests.push(digest), &mut NoObserver)
     };
     assert_refuses_p(run(captures).map_err(|error| error.to_string()));
     let (shard, _) = run(plain).expect("a shard");
@@ -294,9 +290,10 @@ fn shards_are_neither_run_nor_merged_with_a_captured_value() {
 
 #[test]
 fn names_may_be_built_at_run_time_and_are_stored_once() {
-    let built = Goal::<Counter>::node(&format!("n{}", 1), String::from("Up.").leak(), |it| it.up);
+    let built =
+        Goal::<Counter>::node(&format!("n{}", 1), String::from("Up.").leak(), |node| node.up);
     let name = &"n1";
-    let literal = Goal::<Counter>::node(name, "Up.", |it| it.up);
+    let literal = Goal::<Counter>::node(name, "Up.", |node| node.up);
     assert!(std::ptr::eq(built.name, literal.name));
     assert_eq!([built.name, built.sentence], ["n1", "Up."]);
 }
@@ -311,12 +308,12 @@ fn every_engine_passes_the_action_to_a_predicate_on_transitions() {
         });
         for plain in [false, true] {
             let limits = Limits { plain, ..Limits::default() };
-            let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+            let explored = run_search(&scenario, &limits);
             let trace = &explored.found[0].trace;
             assert_eq!((trace.len(), &trace[1].act), (2, &last));
         }
-        let simulated = simulate(&scenario, &Campaign::new(50, 1), &mut NoObserver);
-        let failure = simulated.expect("a valid scenario").failure.expect("a violation");
+        let simulated = simulate_runs(&scenario, 50);
+        let failure = simulated.failure.expect("a violation");
         assert!(failure.replays);
         assert_eq!(failure.trace.last().map(|step| &step.act), Some(&last));
     }

@@ -1,11 +1,10 @@
 //! Two versions of two-phase commit: one in which each message is consumed once, and Gray and
 //! Lamport's, in which messages stay in a set. The sizes of both state spaces are published.
 
-use serde::{Deserialize, Serialize};
-use splitbrain::{Links, NodeId, Nothing, Outbox, Protocol, Scenario, Units};
+use splitbrain::{Links, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 
 /// The progress of a participant or the coordinator.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 pub enum Stage {
     /// Nothing is decided.
     Working,
@@ -18,7 +17,7 @@ pub enum Stage {
 }
 
 /// The state of a node.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Memory {
     /// Its progress.
     pub stage: Stage,
@@ -27,7 +26,7 @@ pub struct Memory {
 }
 
 /// The messages between nodes.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 pub enum Message {
     /// Asks for a vote.
     Prepare,
@@ -40,7 +39,7 @@ pub enum Message {
 }
 
 /// The actions that a node takes spontaneously.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 pub enum Timer {
     /// A participant votes yes.
     Prepare,
@@ -53,7 +52,7 @@ pub enum Timer {
 const COORDINATOR: NodeId = NodeId(0);
 
 /// The version of the protocol.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 pub enum TwoPhase {
     /// The coordinator asks for votes, commits at the last of them, and aborts at a timeout.
     Asked,

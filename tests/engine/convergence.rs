@@ -1,29 +1,29 @@
 //! `Invariant::converges`, which runs one fault-free continuation from every reachable state.
 
-use splitbrain::engine::NoObserver;
-use splitbrain::explore::{Exploration, Limits, explore};
-use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, simulate};
+use splitbrain::explore::{Exploration, Limits};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
     Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Units,
-    Verdict, violated,
+    Verdict, data, violated,
 };
 
 use crate::golden::pin;
+use crate::support::{explore_both, require, run_search, simulate_runs};
 
 /// n0 sends n1 one request, and optionally retries until it has the answer.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Caller {
     retries: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 enum Call {
     Not,
     Waiting,
     Answered,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 enum Say {
     Question,
     Answer,
@@ -90,15 +90,9 @@ fn scenario(retries: bool) -> Scenario<Caller> {
 
 /// Explores with both searches, which must agree.
 fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
-    let search = |plain: bool| {
-        let limits = Limits { plain, ..Limits::default() };
-        explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
-    };
-    let (plain, packed) = (search(true), search(false));
-    assert_eq!(packed.verdict, plain.verdict);
+    let (plain, packed) = explore_both(scenario, &Limits::default());
     assert_eq!((packed.states, packed.transitions), (plain.states, plain.transitions));
     assert_eq!(packed.marks, plain.marks);
-    assert!(packed.searched.packed, "{:?}", packed.searched);
     packed
 }
 
@@ -156,7 +150,7 @@ fn simulation_checks_convergence_after_faults_stop() {
         .lasts(5.s(), 5.s());
     let run = |retries| {
         let scenario = scenario(retries).simulation(config.clone());
-        simulate(&scenario, &Campaign::new(2_000, 1), &mut NoObserver).expect("a valid scenario")
+        simulate_runs(&scenario, 2_000)
     };
     let passed = run(true);
     assert!(matches!(passed.verdict, Verdict::Holds { .. }), "{}", passed.verdict);
@@ -175,7 +169,7 @@ fn simulation_checks_at_quiescence_if_loss_is_not_unlimited() {
         .clients(1, |_, _, serial| (serial == 0).then_some((To::Node(NodeId(0)), ())))
         .lasts(5.s(), 5.s());
     let scenario = Scenario { links: Links::Fifo, ..scenario(false).simulation(config) };
-    let found = simulate(&scenario, &Campaign::new(2_000, 1), &mut NoObserver).expect("sense");
+    let found = simulate_runs(&scenario, 2_000);
     assert!(
         matches!(&found.verdict, Verdict::Violated { invariant, .. } if invariant == "answered"),
         "{}",
@@ -184,10 +178,10 @@ fn simulation_checks_at_quiescence_if_loss_is_not_unlimited() {
 }
 
 /// n0 rings n1, which remembers the ring and ignores the echo that comes with it.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Doorbell;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 enum Sound {
     Ring,
     Echo,
@@ -206,9 +200,7 @@ impl Protocol for Doorbell {
     fn on_message(&self, has_rung: &mut bool, _: NodeId, sound: Sound, _: &mut Outbox<Self>) {
         *has_rung |= sound == Sound::Ring;
     }
-    fn on_timeout(&self, _: &mut bool, timer: Nothing, _: &mut Outbox<Self>) {
-        match timer {}
-    }
+    fn on_timeout(&self, _: &mut bool, _: Nothing, _: &mut Outbox<Self>) {}
     fn on_input(&self, _: &mut bool, (): (), out: &mut Outbox<Self>) {
         out.send(NodeId(1), Sound::Ring);
         out.send(NodeId(1), Sound::Echo);
@@ -224,7 +216,7 @@ fn an_ignored_message_is_still_in_flight() {
         .client([(To::Node(NodeId(0)), ())])
         .lost_only_when_down()
         .invariant(Invariant::converges("silent", "It falls silent.", 2.s(), |_, nodes| {
-            if nodes[1].state { violated("n1 hears the bell") } else { Ok(()) }
+            require(!nodes[1].state, "n1 hears the bell")
         }));
     let found = explore_and_compare(&scenario);
     assert_eq!(found.found[0].trace.len(), 3, "the sender, the ring, and its echo");
@@ -232,12 +224,12 @@ fn an_ignored_message_is_still_in_flight() {
 
 /// A node that counts one number per millisecond up to a last one. Each count postpones a deadline,
 /// which therefore never fires.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Counting {
     last: u32,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 enum Counts {
     Next,
     Deadline,
@@ -273,11 +265,9 @@ fn a_continuation_runs_for_twenty_thousand_events() {
                 "ends",
                 "It comes to the last.",
                 60.s(),
-                |it, nodes| {
-                    if nodes[0].state < it.last { violated("it counts") } else { Ok(()) }
-                },
+                |protocol, nodes| require(nodes[0].state >= protocol.last, "it counts"),
             ));
-        explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario")
+        run_search(&scenario, &Limits::default())
     };
     let found = explored(20_000);
     assert!(matches!(found.verdict, Verdict::Holds { .. }), "{}", found.verdict);

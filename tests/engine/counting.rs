@@ -1,14 +1,13 @@
 //! A counter driven only by its timer: what its states include, and where runs end.
 
 use splitbrain::engine::NoObserver;
-use splitbrain::explore::{Limits, explore, oracle, reference};
+use splitbrain::explore::{Limits, oracle, reference};
 use splitbrain::report::CounterexampleReport;
-use splitbrain::simulate::{Campaign, simulate};
-use splitbrain::{
-    Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units, data, violated,
-};
+use splitbrain::simulate::Campaign;
+use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units, data};
 
 use crate::golden::{pin, pin_lines};
+use crate::support::{require, run_campaign, run_search};
 
 /// Counts to three and starts again. The field is the shortest delay of its first timer; later ones
 /// take 2 ms.
@@ -28,9 +27,7 @@ impl Protocol for Counter {
         out.set_timer((), self.first..9.ms());
         0
     }
-    fn on_message(&self, _: &mut u8, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut u8, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
     fn on_timeout(&self, count: &mut u8, (): (), out: &mut Outbox<Self>) {
         *count = (*count + 1) % 4;
         out.set_timer((), 2.ms()..9.ms());
@@ -41,14 +38,14 @@ fn counter(first: Span) -> Scenario<Counter> {
     Scenario::new("counter", Counter { first }, 1).invariant(Invariant::node(
         "no-three",
         "It is never at three.",
-        |_, _, node| if node.state == 3 { violated("it is at three") } else { Ok(()) },
+        |_, _, node| require(node.state != 3, "it is at three"),
     ))
 }
 
 #[test]
 fn a_timer_delay_is_part_of_the_state_only_if_an_invariant_needs_it() {
     let comes_back = Invariant::converges("back", "It comes back to zero.", 1.s(), |_, nodes| {
-        if nodes[0].state == 0 { Ok(()) } else { violated("it is not at zero") }
+        require(nodes[0].state == 0, "it is not at zero")
     });
     let limits = Limits { all_invariants: true, ..Limits::default() };
     for (first, plain, timed) in [(1.ms(), 4, 5), (2.ms(), 4, 4)] {
@@ -57,7 +54,7 @@ fn a_timer_delay_is_part_of_the_state_only_if_an_invariant_needs_it() {
             (counter(first).invariant(comes_back.clone()), timed),
             (counter(first).keep_timer_delays(), timed),
         ] {
-            let found = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+            let found = run_search(&scenario, &limits);
             let by_reference = reference::explore(&scenario, &limits, &mut NoObserver);
             assert_eq!((found.states, found.found.len()), (states, 1), "from {first}");
             assert_eq!(by_reference.expect("a valid scenario").states, states);
@@ -80,7 +77,7 @@ fn a_run_ends_at_the_state_constraint_and_reports_it() {
         let bounded = below(counter(1.ms()), by_world);
         bounded.explore().assert_holds();
         let campaign = Campaign::new(20, 1);
-        let result = simulate(&bounded, &campaign, &mut NoObserver).expect("a valid scenario");
+        let result = run_campaign(&bounded, &campaign);
         assert!(result.verdict.holds(), "{}", result.verdict);
         assert_eq!(
             (result.at_boundary, result.tally.steps),
@@ -94,7 +91,7 @@ fn a_run_ends_at_the_state_constraint_and_reports_it() {
 #[test]
 fn a_check_that_sees_only_messages_reports_that_a_timer_is_set() {
     let zero = Invariant::quiescent("ends-at-zero", "It ends at zero.", |_, nodes| {
-        if nodes[0].state == 0 { Ok(()) } else { violated("it is not at zero") }
+        require(nodes[0].state == 0, "it is not at zero")
     });
     let checked = counter(1.ms()).invariant(zero).explore();
     checked.assert_violates("ends-at-zero");

@@ -4,21 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::settings::Clocks;
 use splitbrain::{
-    Disk, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, Units, violated,
+    Disk, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, Units, data,
+    violated,
 };
 
 use super::network_bugs::{BEAT, Beat, SOURCE, Said, any_fault};
+use crate::support::require;
 
 /// A source sends numbers to keepers in order, and each keeper reports how many it has.
 ///
 /// The bug: the source never resends what a keeper once acknowledged.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Copies {
     pub never_goes_back: bool,
 }
 
 /// The state of a [`Copies`] node.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 pub struct Copy {
     /// What a keeper has. It survives a crash.
     held: BTreeSet<u32>,
@@ -93,13 +95,13 @@ pub fn copies(never_resends: bool) -> Scenario<Copies> {
 /// A node counts its restarts, and writes the count to disk before announcing it.
 ///
 /// The bug: the count reaches the disk 300 ms later.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Lives {
     pub stores_late: bool,
 }
 
 /// The state of a [`Lives`] node: its count in memory and on disk.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 pub struct Life {
     life: u32,
     stored: u32,
@@ -116,9 +118,7 @@ impl Protocol for Lives {
         Life::default()
     }
 
-    fn on_message(&self, _: &mut Life, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut Life, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_timeout(&self, life: &mut Life, Beat: Beat, _: &mut Outbox<Self>) {
         life.stored = life.life;
@@ -154,7 +154,7 @@ fn counts_increase<P: Protocol<Event = u32>>() -> Invariant<P> {
 /// A node counts its restarts in a journal, which it syncs before announcing the count.
 ///
 /// The bug: it does not sync.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Journals {
     pub never_syncs: bool,
 }
@@ -170,9 +170,7 @@ impl Protocol for Journals {
         Disk::new()
     }
 
-    fn on_message(&self, _: &mut Disk<u32>, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut Disk<u32>, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn restart(&self, crashed: &Disk<u32>, out: &mut Outbox<Self>) -> Disk<u32> {
         let mut disk = out.recover(crashed);
@@ -196,7 +194,7 @@ pub fn journals(never_syncs: bool) -> Scenario<Journals> {
 }
 
 /// Three nodes keep a value on their disks.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Memories {
     /// The bug: the value is only in memory, and a restarted node asks the others for it after this
     /// delay.
@@ -204,7 +202,7 @@ pub struct Memories {
 }
 
 /// The state of a [`Memories`] node: whether it has the value.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Memory(bool);
 
 impl Protocol for Memories {
@@ -246,11 +244,7 @@ pub fn memories(fetches_after: Option<Span>) -> Scenario<Memories> {
     Scenario::new("memories", Memories { asks_after: fetches_after }, 3)
         .simulation(any_fault())
         .invariant(Invariant::nodes("kept", "Somebody has the value.", |_, nodes| {
-            if nodes.iter().any(|node| node.state.0) {
-                Ok(())
-            } else {
-                violated("nobody has the value any more")
-            }
+            require(nodes.iter().any(|node| node.state.0), "nobody has the value any more")
         }))
 }
 
@@ -258,13 +252,13 @@ pub fn memories(fetches_after: Option<Span>) -> Scenario<Memories> {
 /// last has expired on every clock.
 ///
 /// The bug: it waits only until the lease has expired on its own clock.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Leases {
     pub no_margin: bool,
 }
 
 /// The state of a [`Leases`] node.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 pub struct Lease {
     /// The expiry of the last lease granted or received.
     until: u64,
@@ -296,13 +290,15 @@ impl Protocol for Leases {
         // Two beats, each of which may be one beat late, plus the clock skew.
         let margin = if self.no_margin { 30 } else { 30 + MAX_SKEW };
         if out.me() == SOURCE && now >= lease.until + margin {
-            (lease.until, lease.given) = (now + 500, lease.given + 1);
+            lease.until = now + 500;
+            lease.given += 1;
             out.send(NodeId(1 + (lease.given % 2) as u8), lease.until);
         }
     }
 
     fn on_message(&self, lease: &mut Lease, _: NodeId, until: u64, out: &mut Outbox<Self>) {
-        (lease.until, lease.holds) = (until, out.now() < until);
+        lease.until = until;
+        lease.holds = out.now() < until;
     }
 }
 

@@ -1,30 +1,31 @@
 //! Deferred messages (`Protocol::defers`), tested on a receiver that accepts numbers in order.
 
 use super::beacon::fault_free;
-use splitbrain::engine::{NoObserver, replay_all};
-use splitbrain::explore::{Exploration, Limits, ObsoleteMessages, explore, oracle};
+use splitbrain::engine::replay_all;
+use splitbrain::explore::{Exploration, Limits, ObsoleteMessages, oracle};
 use splitbrain::play::Play;
 use splitbrain::settings::TimerBound;
-use splitbrain::simulate::{Campaign, Fault, Plan, TimedFault, record, simulate};
+use splitbrain::simulate::{Fault, Plan, TimedFault, record};
 use splitbrain::{
     Act, ClientId, Faults, Goal, Invariant, Links, NodeId, Nodes, Nothing, Observed, Outbox,
-    Protocol, Scenario, Step, To, Units, Verdict, violated,
+    Protocol, Scenario, Step, To, Units, Verdict, data, violated,
 };
 
 use crate::golden::{pin, pin_case};
+use crate::support::{explore_both, run_search, simulate_runs};
 
 const SENDER: NodeId = NodeId(0);
 const RECEIVER: NodeId = NodeId(1);
 
 /// n0 sends these numbers on request, and optionally again every second. n1 accepts them in order,
 /// starting at 1, and defers a number while an earlier one is missing.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct InOrder {
     numbers: Vec<u8>,
     again: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 struct Number(u8);
 
 impl InOrder {
@@ -91,13 +92,8 @@ fn with_invariant(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
 
 /// Explores with both of our searches, and checks that Stateright counts the same.
 fn explored(scenario: &Scenario<InOrder>) -> Exploration<InOrder> {
-    let search = |plain| {
-        let limits = Limits { plain, full: true, all_invariants: true, ..Limits::default() };
-        explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
-    };
-    let (plain, packed) = (search(true), search(false));
-    assert!(packed.searched.packed);
-    assert_eq!(packed.verdict, plain.verdict);
+    let limits = Limits { full: true, all_invariants: true, ..Limits::default() };
+    let (plain, packed) = explore_both(scenario, &limits);
     assert_eq!((packed.states, packed.transitions), (plain.states, plain.transitions));
     assert_eq!(packed.quiet, plain.quiet);
     assert_eq!(format!("{:?}", packed.found), format!("{:?}", plain.found));
@@ -133,7 +129,7 @@ fn play_shows_why_a_message_is_not_delivered() {
         let play = Play::new(&scenario(links, &numbers), &[]);
         let input = play.look("").menu.next[0].code.clone();
         let menu = play.look(&input).menu;
-        let found = menu.held.iter().map(|it| (it.message.as_str(), it.why.as_str()));
+        let found = menu.held.iter().map(|held| (held.message.as_str(), held.why.as_str()));
         let mut found = Vec::from_iter(found);
         found.sort();
         pin_case(&format!("{links:?} {numbers:?}"), &format!("{found:?}"));
@@ -149,7 +145,7 @@ fn a_state_in_which_all_messages_are_deferred_is_quiescent_and_shows_a_deadlock(
         assert_eq!((explored.states, explored.transitions, explored.quiet), (2, 1, 2));
         let found = &explored.found[0];
         assert_eq!((found.invariant.as_str(), found.trace.len()), ("all-taken", 1));
-        let simulated = simulate(&scenario, &Campaign::new(3, 1), &mut NoObserver).expect("sense");
+        let simulated = simulate_runs(&scenario, 3);
         let failure = simulated.failure.expect("the simulator comes to rest there, too");
         assert!(failure.replays, "{:?}", failure.violation);
         assert_eq!(failure.violation.reason, found.reason);
@@ -159,7 +155,8 @@ fn a_state_in_which_all_messages_are_deferred_is_quiescent_and_shows_a_deadlock(
 #[test]
 fn a_deferred_message_can_be_lost_but_not_delivered() {
     let input = Step::new(SENDER, Act::Input { client: ClientId(0), input: () });
-    let (from, message) = (SENDER, Number(2));
+    let from = SENDER;
+    let message = Number(2);
     let early = Step::new(RECEIVER, Act::Deliver { from, message });
     let drops = Faults { drops: 1, ..Faults::NONE };
     let scenario = scenario(Links::Unordered, &[2]).faults(drops);
@@ -178,7 +175,7 @@ fn a_deferred_message_can_be_lost_but_not_delivered() {
 fn a_deferred_message_is_not_obsolete() {
     let scenario = scenario(Links::Unordered, &[2, 1, 1]);
     assert_eq!(explored(&scenario).states, 6);
-    let reduced = explore(&scenario, &Limits::default(), &mut NoObserver).expect("sense");
+    let reduced = run_search(&scenario, &Limits::default());
     assert_eq!(reduced.states, 4);
     let obsolete = &reduced.searched.dead_mail;
     assert!(matches!(obsolete, ObsoleteMessages::Forgotten { letters: 1, .. }), "{obsolete:?}");
@@ -188,7 +185,7 @@ fn a_deferred_message_is_not_obsolete() {
 fn coverage_names_messages_that_always_waited() {
     let limits = Limits { coverage: true, ..Limits::default() };
     let scenario = scenario(Links::Unordered, &[2]);
-    let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let explored = run_search(&scenario, &limits);
     let never = explored.coverage.expect("it was asked for").never;
     let number = never.iter().find(|never| never.name == "Number").expect("no number arrives");
     pin(&number.why);
@@ -247,7 +244,7 @@ fn numbers_are_taken_in_order_in_every_run() {
     let ordered = Invariant::history("in-order", "Numbers come one by one.", 0, one_by_one);
     for links in [Links::Unordered, Links::Fifo, Links::Set] {
         let scenario = scenario(links, &[1, 2, 3]).faults(faults).invariant(ordered.clone());
-        let simulated = simulate(&scenario, &Campaign::new(50, 1), &mut NoObserver).expect("sense");
+        let simulated = simulate_runs(&scenario, 50);
         assert!(matches!(simulated.verdict, Verdict::Holds { .. }), "{}", simulated.verdict);
     }
 }
@@ -274,10 +271,10 @@ fn a_continuation_defers_messages_too() {
 
 /// n0 sends five numbers while the network loses half of all messages, and 9 after the loss ends.
 /// n1 opens its gate after that.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Gate;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 enum GateTimer {
     Early,
     Calm,

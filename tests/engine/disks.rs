@@ -1,19 +1,21 @@
 //! Disks: what is written, what is synced, and what a crash leaves.
 
-use splitbrain::engine::{NoObserver, Written, replay_all};
-use splitbrain::explore::{Exploration, Limits, explore};
+use splitbrain::engine::{Written, replay_all};
+use splitbrain::explore::{Exploration, Limits};
 use splitbrain::simulate::{
-    Campaign, Fault, FaultKinds, Plan, Plans, Simulation, SimulationConfig, record, simulate,
+    Campaign, Fault, FaultKinds, Plan, Plans, Simulation, SimulationConfig, record,
 };
 use splitbrain::{
     Act, ClientId, Disk, Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario,
-    Step, To, Units, Verdict, violated,
+    Step, To, Units, Verdict, data, violated,
 };
+
+use crate::support::{explore_both, run_campaign, simulate_runs};
 
 const A: NodeId = NodeId(0);
 
 /// The bugs that a journal can have.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 enum Bug {
     /// It answers before it has synced.
     AnswersFirst,
@@ -24,12 +26,12 @@ enum Bug {
 }
 
 /// One node appends numbers to a journal, syncs it periodically, and acknowledges what is synced.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Journal {
     bug: Option<Bug>,
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 struct Page {
     disk: Disk<u8>,
     /// The acknowledged numbers. This is ghost state, which a crash does not affect.
@@ -60,9 +62,7 @@ impl Protocol for Journal {
     fn start(&self, _: &mut Outbox<Self>) -> Page {
         Page::default()
     }
-    fn on_message(&self, _: &mut Page, _: NodeId, nothing: Nothing, _: &mut Outbox<Self>) {
-        match nothing {}
-    }
+    fn on_message(&self, _: &mut Page, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
     fn on_input(&self, page: &mut Page, number: u8, out: &mut Outbox<Self>) {
         out.persist(&mut page.disk, number);
         if self.bug == Some(Bug::AnswersFirst) {
@@ -125,20 +125,14 @@ fn scenario(bug: Option<Bug>) -> Scenario<Journal> {
 
 /// Explores with both searches, which must agree.
 fn explored(bug: Option<Bug>) -> Exploration<Journal> {
-    let scenario = scenario(bug);
-    let search = |plain: bool| {
-        let limits = Limits { plain, ..Limits::default() };
-        explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario")
-    };
-    let (plain, packed) = (search(true), search(false));
-    assert_eq!(packed.verdict, plain.verdict);
+    let (plain, packed) = explore_both(&scenario(bug), &Limits::default());
     assert_eq!((packed.states, packed.transitions), (plain.states, plain.transitions));
     packed
 }
 
 fn simulated(bug: Option<Bug>, plans: Plans) -> Simulation<Journal> {
     let campaign = Campaign { plans, ..Campaign::new(300, 1) };
-    simulate(&scenario(bug), &campaign, &mut NoObserver).expect("a valid scenario")
+    run_campaign(&scenario(bug), &campaign)
 }
 
 #[test]
@@ -229,8 +223,7 @@ fn simulation_finds_every_bug_with_power_cuts_and_none_without() {
         assert!(failure.replays, "{bug:?}: {}", failure.violation.reason);
         let mut no_power_cuts = scenario(Some(bug));
         no_power_cuts.storm.kinds.power = false;
-        let result =
-            simulate(&no_power_cuts, &Campaign::new(50, 1), &mut NoObserver).expect("sense");
+        let result = simulate_runs(&no_power_cuts, 50);
         assert!(matches!(result.verdict, Verdict::Holds { .. }), "{bug:?}: {}", result.verdict);
     }
 }

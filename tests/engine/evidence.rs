@@ -2,16 +2,17 @@
 //! is reported.
 
 use super::puppet::{Note, Order, Puppet};
-use splitbrain::engine::{NoObserver, Observer, Progress, Replay, replay};
+use splitbrain::engine::{Replay, replay};
 use splitbrain::explore::{Exploration, Limits, explore, oracle};
 use splitbrain::settings::{NO_PANIC, TimerBound};
-use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, simulate};
+use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig};
 use splitbrain::{
     Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, To, Units, Verdict,
-    violated,
+    data,
 };
 
 use crate::golden::{pin, pin_lines};
+use crate::support::{StateLimit, require, run_campaign, run_search, simulate_runs};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -23,7 +24,7 @@ fn puppets() -> Scenario<Puppet> {
 
 fn explored<P: Protocol>(scenario: &Scenario<P>, plain: bool) -> Exploration<P> {
     let limits = Limits { plain, ..Limits::default() };
-    explore(scenario, &limits, &mut NoObserver).expect("a sound scenario")
+    run_search(scenario, &limits)
 }
 
 fn is_received(observed: &Observed<'_, Puppet>) -> bool {
@@ -99,7 +100,7 @@ fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
             assert!(matches!(replayed, Replay::Breaks { steps: 2, .. }), "{replayed:?}");
         }
         let campaign = Campaign::new(20, 1);
-        let simulated = simulate(&scenario, &campaign, &mut NoObserver).expect("a sound scenario");
+        let simulated = run_campaign(&scenario, &campaign);
         let failure = simulated.failure.expect("a run in which it is heard");
         assert_eq!((failure.violation.invariant.as_str(), failure.replays), (invariant, true));
         pin(&failure.violation.reason);
@@ -129,8 +130,7 @@ fn a_check_without_a_goal_warns_about_what_it_may_have_missed() {
     let scenario = puppets().invariant(always_holds());
     let notes = explored(&scenario, false).untested;
     pin_lines(&notes);
-    let simulated =
-        simulate(&scenario, &Campaign::new(2, 1), &mut NoObserver).expect("a valid scenario");
+    let simulated = simulate_runs(&scenario, 2);
     assert_eq!(simulated.untested, notes);
     assert_eq!(explored(&scenario.goal(trivial_goal()), false).untested, [""; 0]);
 }
@@ -151,22 +151,22 @@ fn a_monitor_that_recorded_nothing_is_reported() {
     pin_lines(&expected);
     assert_eq!(explored(&scenario, true).untested, expected);
     let campaign = Campaign::new(20, 1);
-    let simulated = simulate(&scenario, &campaign, &mut NoObserver).expect("a valid scenario");
+    let simulated = run_campaign(&scenario, &campaign);
     assert_eq!(simulated.untested, expected);
     let with_a_timer = scenario.client([(To::Node(A), Order::Set(1))]);
     assert_eq!(explored(&with_a_timer, false).untested, [""; 0]);
     assert_eq!(explored(&with_a_timer, true).untested, [""; 0]);
-    let simulated = simulate(&with_a_timer, &campaign, &mut NoObserver).expect("a valid scenario");
+    let simulated = run_campaign(&with_a_timer, &campaign);
     assert_eq!(simulated.untested, [""; 0]);
 }
 
 /// Two nodes that pass a ball, forever or once.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Catch {
     for_ever: bool,
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Ball;
 
 impl Protocol for Catch {
@@ -203,8 +203,7 @@ fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
             .goal(trivial_goal())
             .simulation(config)
             .invariant(Invariant::quiescent("calm", "All is well at rest.", |_, _| Ok(())));
-        let simulated =
-            simulate(&scenario, &Campaign::new(2, 1), &mut NoObserver).expect("a valid scenario");
+        let simulated = simulate_runs(&scenario, 2);
         let all = [
             explored(&scenario, false).untested,
             explored(&scenario, true).untested,
@@ -218,10 +217,10 @@ fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
 }
 
 /// Counts its timeouts without bound.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Terms;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Elected {
     leads: bool,
     term: u32,
@@ -244,19 +243,7 @@ impl Protocol for Terms {
         out.set_timer((), 1.ms());
     }
 
-    fn on_message(&self, _: &mut Elected, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
-}
-
-/// Ends a search at the given number of states.
-struct StateLimit(usize);
-
-impl Observer for StateLimit {
-    fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        let full = matches!(progress, Progress::Exploring { states, .. } if *states >= self.0);
-        full.then(|| "out of memory".to_string())
-    }
+    fn on_message(&self, _: &mut Elected, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 }
 
 #[test]
@@ -279,7 +266,7 @@ fn an_unbounded_search_reports_what_grows_and_how_to_bound_it() {
 #[test]
 fn stateright_checks_the_deepest_states_too() {
     let none_received = |_: &Puppet, me: NodeId, node: &splitbrain::Node<Puppet>| {
-        if node.state.notes.is_empty() { Ok(()) } else { violated(format!("{me} heard")) }
+        require(node.state.notes.is_empty(), format_args!("{me} heard"))
     };
     let scenario = puppets().invariant(Invariant::node("deaf", "None hears.", none_received));
     for (depth, holds) in [(1, true), (2, false), (3, false)] {

@@ -6,22 +6,18 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use super::commit::{TwoPhase, with_participants};
 use super::puppet::{AGAIN, Note, Order, Puppet};
 use splitbrain::engine::{NoObserver, Observer, Progress, Replay, replay};
-use splitbrain::explore::{Exploration, Limits, explore, path_to, reach};
+use splitbrain::explore::{Limits, explore, path_to, reach};
 use splitbrain::settings::{Bound, DETERMINISTIC, NO_PANIC, TimerBound};
 use splitbrain::{
     Act, ClientId, Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario,
-    Step, To, Verdict, violated,
+    Step, To, Verdict, data, violated,
 };
 
 use crate::golden::{pin, pin_lines};
+use crate::support::{explore_all, require, run_search};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
-
-fn explore_all<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
-    let limits = Limits { all_invariants: true, ..Limits::default() };
-    explore(scenario, &limits, &mut NoObserver).expect("a sound scenario")
-}
 
 fn labels<P: Protocol>(trace: &[Step<P>]) -> Vec<String> {
     trace.iter().map(ToString::to_string).collect()
@@ -133,7 +129,7 @@ fn a_search_for_one_invariant_skips_the_others_and_a_default_search_stops_at_the
     let scenario = puppets(1, &[&slow]).invariant(keeps_below(1)).invariant(keeps_below(2));
     for (only, violated, steps) in [(None, "below-1", 1), (Some("below-2"), "below-2", 2)] {
         let limits = Limits { only: only.map(str::to_string), ..Limits::default() };
-        let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+        let explored = run_search(&scenario, &limits);
         let Verdict::Violated { invariant, reason } = &explored.verdict else {
             panic!("{}", explored.verdict)
         };
@@ -206,7 +202,7 @@ fn a_quiescent_invariant_is_vacuous_if_no_state_is_quiescent() {
 }
 
 /// Two nodes that pass one message back and forth forever.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Chatter;
 
 impl Protocol for Chatter {
@@ -285,8 +281,7 @@ fn a_goal_is_reached_even_if_its_local_states_were_first_seen_beyond_the_constra
 }
 
 fn keep(number: u8) -> Step<Puppet> {
-    let (client, input) = (splitbrain::ClientId(0), Order::Keep(number));
-    Step::new(A, Act::Input { client, input })
+    Step::new(A, Act::Input { client: splitbrain::ClientId(0), input: Order::Keep(number) })
 }
 
 #[test]
@@ -338,7 +333,7 @@ fn every_kind_of_goal_is_reached_by_a_shortest_run() {
     let orders = [(A, Order::Keep(1)), (A, Order::Send(B, 7)), (A, Order::Keep(2))];
     let scenario = puppets(2, &[&orders])
         .invariant(Invariant::nodes("nothing-is-kept", "No node keeps anything.", |_, nodes| {
-            if nodes[0].state.kept > 0 { violated("kept") } else { Ok(()) }
+            require(nodes[0].state.kept == 0, "kept")
         }))
         .goal(Goal::seen("heard", "A number is heard.", |_, observed| {
             matches!(observed, splitbrain::Observed::Event { event: Note::Heard(..), .. })
@@ -378,7 +373,7 @@ fn a_panicking_handler_is_reported_with_its_trace_and_has_no_successors() {
 }
 
 /// A node that panics as it starts.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Stillborn;
 
 impl Protocol for Stillborn {
@@ -391,9 +386,7 @@ impl Protocol for Stillborn {
     fn start(&self, out: &mut Outbox<Self>) {
         assert_ne!(out.me(), B, "it never lived");
     }
-    fn on_message(&self, (): &mut (), _: NodeId, nothing: Nothing, _: &mut Outbox<Self>) {
-        match nothing {}
-    }
+    fn on_message(&self, (): &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 }
 
 #[test]
@@ -416,7 +409,7 @@ fn a_node_that_panics_at_start_is_reported_and_its_state_is_not_checked() {
 static CALLS: AtomicU32 = AtomicU32::new(0);
 
 /// A node whose state depends on more than its handler's arguments.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Impure;
 
 impl Protocol for Impure {
@@ -439,8 +432,8 @@ impl Protocol for Impure {
 fn a_nondeterministic_handler_is_reported_with_both_results() {
     for plain in [false, true] {
         let limits = Limits { plain, ..Limits::default() };
-        let explored = explore(&Scenario::new("impure", Impure, 2), &limits, &mut NoObserver);
-        let found = &explored.expect("a valid scenario").found[0];
+        let explored = run_search(&Scenario::new("impure", Impure, 2), &limits);
+        let found = &explored.found[0];
         assert_eq!(found.invariant, DETERMINISTIC);
         let (prefix, values) = found.reason.split_once(": state: ").expect("what differs");
         pin(&prefix);

@@ -1,11 +1,12 @@
 //! Bounds, notes and reasons for stopping are available as typed values.
 
 use splitbrain::engine::NoObserver;
-use splitbrain::explore::{Limits, explore};
+use splitbrain::explore::Limits;
 use splitbrain::report::{Assumption, ExploreReport, Note, StopReason};
 use splitbrain::{Faults, Links, NodeId, Scenario, To};
 
 use super::puppet::{Order, Puppet};
+use crate::support::run_search;
 
 fn puppets() -> Scenario<Puppet> {
     Scenario::new("puppets", Puppet, 2).client([(To::Node(NodeId(0)), Order::Send(NodeId(1), 1))])
@@ -37,7 +38,7 @@ fn each_search_reports_the_limit_that_stopped_it() {
             (None, Some(1), Some(StopReason::MemoryLimit(1))),
         ] {
             let limits = Limits { plain, states, bytes, ..Limits::default() };
-            let explored = explore(&puppets(), &limits, &mut NoObserver).unwrap();
+            let explored = run_search(&puppets(), &limits);
             let report = ExploreReport::of(&puppets(), &explored, &mut NoObserver);
             assert_eq!(report.facts().stop, stop);
             assert_eq!(report.facts().omitted.len(), usize::from(stop.is_some()));

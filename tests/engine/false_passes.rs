@@ -10,8 +10,9 @@ use splitbrain::{
     Protocol, RecoveryConfig, Scenario, Summary, Transitions, Units, data, violated,
 };
 
-use super::ring::{assert_contains, search};
+use super::ring::assert_contains;
 use crate::golden::{first_clause, pin, pin_panic};
+use crate::support::{require, run_search};
 
 /// After a timeout at n0, each other node counts to `to` by messages to itself.
 #[data(Saved)]
@@ -79,7 +80,7 @@ fn a_panic_in_a_recovery_predicate_violates_its_invariant() {
     let before = scenario.clone().timer("go", |_| true, TimerBound::Times(0));
     for scenario in [scenario, before] {
         let threads = Limits { threads: 2, force_parallel: true, ..Limits::default() };
-        pin(&search(&scenario, threads).verdict);
+        pin(&run_search(&scenario, &threads).verdict);
         let checked = scenario.explore();
         let file = checked.assert_violates("counted");
         pin(&file.render(&scenario).to_text());
@@ -90,14 +91,14 @@ fn a_panic_in_a_recovery_predicate_violates_its_invariant() {
 
 #[test]
 fn the_recovery_search_and_the_reference_search_obey_the_memory_limit() {
-    let counted = recovers(|it, nodes| {
-        if nodes[1..].iter().all(|node| node.state == it.to) { Ok(()) } else { violated("not yet") }
+    let counted = recovers(|protocol, nodes| {
+        require(nodes[1..].iter().all(|node| node.state == protocol.to), "not yet")
     });
     let limits = Limits { bytes: Some(4 << 20), by_name: Some(usize::MAX), ..Limits::default() };
     let scenario = counters(40, 4).invariant(counted);
     let recovery = scenario.clone().timer("go", |_| true, TimerBound::Times(0));
-    pin(&first_clause(&search(&recovery, limits.clone()).verdict));
-    let reference = search(&scenario, Limits { plain: true, ..limits });
+    pin(&first_clause(&run_search(&recovery, &limits).verdict));
+    let reference = run_search(&scenario, &Limits { plain: true, ..limits });
     assert_eq!(reference.verdict.exit_code(), 3, "{}", reference.verdict);
     assert_eq!(reference.searched.facts.stop, Some(StopReason::MemoryLimit(4 << 20)));
 }
@@ -107,25 +108,28 @@ fn a_checkpoint_does_not_vouch_for_another_predicate() {
     let invariant = |check| counters(3, 2).invariant(Invariant::nodes("low", "Low.", check));
     let goal = |reached| counters(3, 2).goal(Goal::nodes("far", "Far.", reached));
     let constraint = |within| {
-        invariant(|_, nodes| if nodes[1].state < 3 { Ok(()) } else { violated("high") })
-            .constraint("bounded", within)
+        invariant(|_, nodes| require(nodes[1].state < 3, "high")).constraint("bounded", within)
     };
     let cases = [
         (
             invariant(|_, _| Ok(())),
-            invariant(|_, it| if it[1].state < 2 { Ok(()) } else { violated("high") }),
+            invariant(|_, nodes| require(nodes[1].state < 2, "high")),
             "low",
         ),
         (goal(|_, nodes| nodes[1].state == 3), goal(|_, nodes| nodes[1].state == 4), "far"),
-        (constraint(|_, it| it.nodes[1].state < 1), constraint(|_, _| true), "the constraint"),
+        (
+            constraint(|_, global| global.nodes[1].state < 1),
+            constraint(|_, _| true),
+            "the constraint",
+        ),
     ];
     for (passes, fails, name) in cases {
         let folder = tempfile::tempdir().expect("a folder");
         let limits = Limits { checkpoint: Some(folder.path().into()), ..Limits::default() };
-        assert!(search(&passes, limits.clone()).verdict.holds());
-        let resumed = explore(&fails, &limits, &mut NoObserver).map(|it| it.verdict);
+        assert!(run_search(&passes, &limits).verdict.holds());
+        let resumed = explore(&fails, &limits, &mut NoObserver).map(|explored| explored.verdict);
         assert_contains(resumed.expect_err("it is refused"), &format!("`predicate of {name}: "));
-        assert!(search(&passes, limits).verdict.holds());
+        assert!(run_search(&passes, &limits).verdict.holds());
     }
 }
 
@@ -162,12 +166,14 @@ impl Transitions for Anything {
 
 #[test]
 fn a_visible_event_that_leaves_the_specification_unchanged_is_not_vacuous() {
-    let events =
-        Mapping::events(|it| matches!(it, Observed::Event { .. }).then_some(()), |()| true);
+    let events = Mapping::events(
+        |observed| matches!(observed, Observed::Event { .. }).then_some(()),
+        |()| true,
+    );
     let scenario = counters(2, 2).refines(Anything, events);
     scenario.explore().assert_holds();
     scenario.simulate(5, 1).assert_holds();
-    assert!(search(&scenario, Limits { plain: true, ..Limits::default() }).verdict.holds());
+    assert!(run_search(&scenario, &Limits { plain: true, ..Limits::default() }).verdict.holds());
 }
 
 #[test]

@@ -6,6 +6,8 @@ use std::process::Command;
 
 use splitbrain::counterexample::write_whole;
 
+use crate::files::read_text;
+
 #[test]
 fn the_target_of_a_link_is_written_and_keeps_its_mode() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -16,7 +18,7 @@ fn the_target_of_a_link_is_written_and_keeps_its_mode() {
     symlink("kept/file.json", &link).expect("a link");
     write_whole(&link, "second").expect("a file behind a link");
     assert!(fs::symlink_metadata(&link).expect("the link").is_symlink());
-    assert_eq!(fs::read_to_string(&file).expect("the file"), "second");
+    assert_eq!(read_text(&file), "second");
     assert_eq!(fs::metadata(&file).expect("the file").permissions().mode() & 0o777, 0o640);
     assert_eq!(fs::read_dir(folder.path().join("kept")).expect("the folder").count(), 1);
 }
@@ -45,7 +47,7 @@ fn in_a_read_only_folder_an_existing_file_is_written_and_a_new_one_is_refused() 
     // Root ignores permissions.
     let is_read_only = fs::File::create(folder.path().join("probe")).is_err();
     write_whole(&file, "second").expect("a file that may be written");
-    assert_eq!(fs::read_to_string(&file).expect("the file"), "second");
+    assert_eq!(read_text(&file), "second");
     assert_eq!(write_whole(&other, "new").is_err(), is_read_only);
     mode(0o700).expect("a mode");
 }

@@ -1,23 +1,22 @@
 //! Campaigns with a corpus, tested on a ladder that only a quick series of crashes can climb.
 
-use serde::{Deserialize, Serialize};
-use splitbrain::engine::NoObserver;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
     Campaign, Entry, FaultKinds, Guidance, Guided, Plan, Plans, Preset, Simulation,
-    SimulationConfig, run, simulate,
+    SimulationConfig, run,
 };
-use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, violated};
+use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, violated};
 
 use crate::golden::pin;
+use crate::support::run_campaign;
 
 /// A node that climbs one rung at each restart and emits its height. It falls to the ground if it
 /// runs for long.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Ladder;
 
 /// The height of a node.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 enum Rung {
     Ground,
     First,
@@ -48,9 +47,7 @@ impl Protocol for Ladder {
         Rung::Ground
     }
 
-    fn on_message(&self, _: &mut Rung, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut Rung, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_timeout(&self, rung: &mut Rung, (): (), _: &mut Outbox<Self>) {
         *rung = Rung::Ground;
@@ -83,10 +80,6 @@ fn ladders(limit: Rung) -> Scenario<Ladder> {
 
 fn guided(runs: u64, seed: u64) -> Campaign {
     Campaign { guided: Some(Guidance::default()), ..Campaign::new(runs, seed) }
-}
-
-fn run_campaign(scenario: &Scenario<Ladder>, campaign: &Campaign) -> Simulation<Ladder> {
-    simulate(scenario, campaign, &mut NoObserver).expect("a sound scenario")
 }
 
 fn guidance_of(simulation: Simulation<Ladder>) -> Guided {

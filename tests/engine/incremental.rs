@@ -1,19 +1,18 @@
 //! Incremental invariants, which remember what they have already checked.
 
-use serde::{Deserialize, Serialize};
 use splitbrain::simulate::{Outcome, Plan, run};
 use splitbrain::{
-    Invariant, Node, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario, Units, violated,
+    Invariant, Node, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario, Units, data, violated,
 };
 
 use super::simulation::with_faults;
 use crate::golden::pin_panic;
 
 /// Nodes that append stones to a list.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Masons;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Lay;
 
 impl Protocol for Masons {
@@ -28,9 +27,7 @@ impl Protocol for Masons {
         Vec::new()
     }
 
-    fn on_message(&self, _: &mut Vec<u32>, _: NodeId, never: Nothing, _: &mut Outbox<Self>) {
-        match never {}
-    }
+    fn on_message(&self, _: &mut Vec<u32>, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_timeout(&self, wall: &mut Vec<u32>, Lay: Lay, out: &mut Outbox<Self>) {
         wall.push(wall.len() as u32 % 7);

@@ -1,7 +1,8 @@
 //! A simulation injects every kind of fault that the scenario allows and none that it forbids, and
 //! a state constraint hides no liveness failure.
 
-use splitbrain::engine::{NoObserver, Observer, Progress, Replay};
+use splitbrain::data;
+use splitbrain::engine::{NoObserver, Replay};
 use splitbrain::shrink::Minimality;
 use splitbrain::simulate::{
     Campaign, CampaignState, Fault, FaultKinds, MinAvailable, Plan, Plans, Preset, Rerun,
@@ -11,12 +12,13 @@ use splitbrain::testing::assert_fixed;
 use splitbrain::*;
 
 use crate::golden::pin;
+use crate::support::{Saver, require, run_campaign};
 
 const RUNS: u64 = 100;
 
 fn campaign<P: Protocol>(scenario: &Scenario<P>, plans: Plans) -> Simulation<P> {
     let campaign = Campaign { plans, ..Campaign::new(RUNS, 1) };
-    simulate(scenario, &campaign, &mut NoObserver).expect("a valid scenario")
+    run_campaign(scenario, &campaign)
 }
 
 const RESTART: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
@@ -56,7 +58,7 @@ fn once(durable: bool, faults: Faults) -> Scenario<Once> {
 
 fn arrives() -> Invariant<Once> {
     Invariant::recovers("arrives", "The message arrives.", RecoveryConfig::default(), |_, nodes| {
-        if nodes[1].state > 0 { Ok(()) } else { violated("n1 has nothing") }
+        require(nodes[1].state > 0, "n1 has nothing")
     })
 }
 
@@ -151,8 +153,8 @@ impl Transitions for Holders {
 
 #[test]
 fn adding_a_mapping_of_messages_does_not_hide_a_bug() {
-    let holders = Mapping::<Lock, _>::world(|_, it| {
-        u8::from(it.nodes[1].state) + u8::from(it.nodes[2].state)
+    let holders = Mapping::<Lock, _>::world(|_, global| {
+        u8::from(global.nodes[1].state) + u8::from(global.nodes[2].state)
     });
     let scenario = lock().refines(Holders, holders);
     assert_eq!(scenario.explore().verdict.exit_code(), 1);
@@ -170,7 +172,7 @@ fn crashes_without_restarts_are_simulated() {
 fn duplicates_on_fifo_links_are_simulated() {
     let scenario = once(true, Faults { duplicates: 1, ..Faults::NONE }).invariant(
         Invariant::nodes("once", "At most one copy arrives.", |_, nodes| {
-            if nodes[1].state > 1 { violated("two copies") } else { Ok(()) }
+            require(nodes[1].state <= 1, "two copies")
         }),
     );
     scenario.simulate(500, 1).assert_violates("once");
@@ -239,9 +241,7 @@ fn a_state_constraint_does_not_hide_a_failure_to_recover() {
         "leads",
         "n0 leads.",
         RecoveryConfig::default(),
-        |_, nodes| {
-            if nodes[0].state.leads { Ok(()) } else { violated("no leader") }
-        },
+        |_, nodes| require(nodes[0].state.leads, "no leader"),
     );
     // A long pause of n0 can keep a run within the constraint, which then finds the bug by luck.
     let config = SimulationConfig::default().fault_kinds(FaultKinds::NONE);
@@ -249,7 +249,11 @@ fn a_state_constraint_does_not_hide_a_failure_to_recover() {
     scenario.simulate(5, 1).assert_violates("leads");
     few_terms(scenario.clone()).explore().assert_violates("leads");
     let simulated = campaign(&few_terms(scenario), Plans::Drawn);
-    assert!(simulated.failure.is_some_and(|it| it.replays && it.violation.invariant == "leads"));
+    assert!(
+        simulated
+            .failure
+            .is_some_and(|failure| failure.replays && failure.violation.invariant == "leads")
+    );
 }
 
 #[test]
@@ -309,7 +313,8 @@ fn a_message_to_a_node_that_is_down_is_lost_only_if_loss_is_allowed() {
 fn a_saved_stall_that_needed_a_forbidden_loss_says_so() {
     let lossy = once(true, Faults { drops: 1, ..RESTART }).simulation(arrival());
     let (outcome, steps) = record(&lossy, &down_at_arrival(), (1, 0), None);
-    let (plan, steps) = (down_at_arrival(), steps.len() as u64);
+    let plan = down_at_arrival();
+    let steps = steps.len() as u64;
     let stall = Rerun { seed: 1, run: 0, plan, steps, later: StallKind::Stuck };
     let violation = outcome.violation.expect("it stalls");
     let by = counterexample::FoundBy::Hand;
@@ -360,26 +365,18 @@ fn a_fault_that_cannot_be_injected_is_an_omission_or_an_error() {
 
 #[test]
 fn a_campaign_from_before_crashes_were_corrected_is_not_continued() {
-    struct Saves(CampaignState);
-    impl Observer for Saves {
-        fn look(&mut self, _: &Progress<'_>) -> Option<String> {
-            None
-        }
-        fn keep(&mut self, saved: &dyn Fn() -> CampaignState, _: bool) {
-            self.0 = saved();
-        }
-    }
     let scenario = once(true, RESTART);
-    let mut saves = Saves(CampaignState::default());
-    simulate(&scenario, &Campaign::new(1, 1), &mut saves).expect("a valid scenario");
+    let mut saver = Saver::default();
+    simulate(&scenario, &Campaign::new(1, 1), &mut saver).expect("a valid scenario");
     let resume = |saved: CampaignState| {
         let campaign = Campaign { from: Some(Box::new(saved)), ..Campaign::new(9, 1) };
-        simulate(&scenario, &campaign, &mut NoObserver).map(|it| it.runs)
+        simulate(&scenario, &campaign, &mut NoObserver).map(|simulated| simulated.runs)
     };
-    assert_eq!(resume(saves.0.clone()), Ok(9));
+    assert_eq!(resume(saver.state()), Ok(9));
     // An earlier release saved the plain fingerprint, of a first run that may not have changed.
     let first = run(&scenario, &splitbrain::simulate::plan_of(&scenario, 1, 0), 1).digest;
-    pin(&resume(CampaignState { first_digest: format!("{first:016x}"), ..saves.0 }).unwrap_err());
+    pin(&resume(CampaignState { first_digest: format!("{first:016x}"), ..saver.state() })
+        .unwrap_err());
 }
 
 #[test]
@@ -404,13 +401,13 @@ fn a_permanently_crashed_node_is_not_restarted_at_the_constraint() {
         Plan::fault_free(5.s()).fault(500.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
     let outcome = run(&until_sent(once(true, Faults::NONE).invariant(arrives())), &plan, 1);
     assert_eq!(outcome.tally.restarts, 0);
-    assert!(outcome.violation.is_some_and(|it| it.invariant == "arrives"));
+    assert!(outcome.violation.is_some_and(|violation| violation.invariant == "arrives"));
 }
 
 #[test]
 fn convergence_is_not_checked_without_a_message_that_waits_for_a_restart() {
     let converges = Invariant::<Once>::converges("arrives", "It arrives.", 9.s(), |_, nodes| {
-        if nodes[1].state > 0 { Ok(()) } else { violated("n1 has nothing") }
+        require(nodes[1].state > 0, "n1 has nothing")
     });
     let scenario = once(true, RESTART).links(Links::Fifo).invariant(converges);
     let scenario = scenario.constraint("n1 is down while it has messages", |_, world| {

@@ -1,22 +1,22 @@
 //! Inputs that depend on all messages sent (`Scenario::global_input_guard`), as the leader's
 //! actions do in the TLA+ specification of Paxos Commit.
 
-use splitbrain::engine::{NoObserver, replay_all};
-use splitbrain::explore::{Limits, explore, oracle};
-use splitbrain::simulate::{Campaign, simulate};
+use splitbrain::engine::replay_all;
+use splitbrain::explore::{Limits, oracle};
 use splitbrain::{
     Act, ClientId, Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario,
-    Step, To, Verdict, violated,
+    Step, To, Verdict, data, violated,
 };
 
 use crate::golden::pin;
+use crate::support::{run_search, simulate_runs};
 
 /// n0 leads. Each node sends its input to n0 once. n0 never accepts a message, so all of them stay
 /// in flight.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Leader;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 enum Say {
     Prepared,
     Commit,
@@ -53,7 +53,7 @@ fn scenario(links: Links) -> Scenario<Leader> {
         .links(links)
         .global_input_guard(|world, _, message| {
             let sent = world.mail[0].envelopes();
-            let prepared = |sender| sent.iter().any(|it| it.from == NodeId(sender));
+            let prepared = |sender| sent.iter().any(|envelope| envelope.from == NodeId(sender));
             *message != Say::Commit || prepared(1) && prepared(2)
         })
         .invariant(Invariant::history(
@@ -79,14 +79,14 @@ fn a_guarded_input_is_offered_once_all_messages_are_sent() {
         let scenario = scenario(links);
         for plain in [true, false] {
             let limits = Limits { plain, ..Limits::default() };
-            let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+            let explored = run_search(&scenario, &limits);
             assert_eq!((explored.states, explored.transitions), (5, 5), "{links:?}");
             assert!(matches!(explored.verdict, Verdict::Holds { .. }), "{}", explored.verdict);
             assert_eq!(explored.searched.packed, !plain);
         }
         let counted = oracle::count(scenario.clone()).expect("a valid scenario");
         assert_eq!((counted.states, counted.transitions), (5, 5));
-        let simulated = simulate(&scenario, &Campaign::new(20, 1), &mut NoObserver).expect("sense");
+        let simulated = simulate_runs(&scenario, 20);
         assert!(matches!(simulated.verdict, Verdict::Holds { .. }), "{}", simulated.verdict);
         assert!(simulated.goals[0].1 > 10, "most runs commit: {:?}", simulated.goals);
     }

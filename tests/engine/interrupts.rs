@@ -5,20 +5,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use splitbrain::engine::{Interrupt, NoObserver, Observer, Progress, Replay, replay};
+use splitbrain::engine::{Interrupt, Observer, Progress, Replay, replay};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::invariants::interrupt::poll;
 use splitbrain::report::SimulateReport;
 use splitbrain::shrink::{Effort, Minimality, shrink};
-use splitbrain::simulate::{
-    Campaign, CampaignState, FaultKinds, Guidance, SimulationConfig, simulate,
-};
+use splitbrain::simulate::{Campaign, CampaignState, Guidance, SimulationConfig, simulate};
 use splitbrain::{
     Goal, Invariant, InvariantResult, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units,
-    Verdict, data, violated,
+    Verdict, data,
 };
 
 use crate::golden::{first_clause, pin, pin_lines};
+use crate::support::{require, run_campaign, simulate_runs, without_faults};
 
 /// Each node counts its timeouts.
 #[data(Saved)]
@@ -36,9 +35,7 @@ impl Protocol for Counter {
         0
     }
 
-    fn on_message(&self, _: &mut u64, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut u64, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_timeout(&self, count: &mut u64, (): (), out: &mut Outbox<Self>) {
         *count += 1;
@@ -48,10 +45,7 @@ impl Protocol for Counter {
 }
 
 fn counters(duration: Span) -> Scenario<Counter> {
-    let config = SimulationConfig::default()
-        .lasts(duration, 1.s())
-        .fault_kinds(FaultKinds::NONE)
-        .repeats(false);
+    let config = without_faults(duration, 1.s());
     Scenario::new("counters", Counter, 2)
         .simulation(SimulationConfig { steps: u64::MAX, ..config })
         .invariant(Invariant::node("any", "Anything goes.", |_, _, _| Ok(())))
@@ -78,7 +72,7 @@ fn endless_monitor() -> Scenario<Counter> {
 
 fn failing() -> Scenario<Counter> {
     counters(2.s()).invariant(Invariant::node("small", "Counts stay small.", |_, _, node| {
-        if node.state < 40 { Ok(()) } else { violated("a count is too large") }
+        require(node.state < 40, "a count is too large")
     }))
 }
 
@@ -157,7 +151,7 @@ fn a_search_is_interrupted_inside_a_monitor() {
 #[test]
 fn an_interrupted_campaign_resumes_to_the_same_result() {
     let scenario = counters(1.s());
-    let whole = simulate(&scenario, &Campaign::new(40, 7), &mut NoObserver).expect("valid");
+    let whole = run_campaign(&scenario, &Campaign::new(40, 7));
     for threads in [1, 3] {
         let mut campaign = Campaign { threads, ..Campaign::new(40, 7) };
         let mut interruptions = 0;
@@ -169,8 +163,8 @@ fn an_interrupted_campaign_resumes_to_the_same_result() {
                 return Some(part);
             }
             assert_stopped(&part.verdict, "the fuse blew");
-            let prefix = simulate(&scenario, &Campaign::new(part.runs, 7), &mut NoObserver);
-            assert_eq!(part.digest, prefix.expect("valid").digest, "after {} runs", part.runs);
+            let prefix = run_campaign(&scenario, &Campaign::new(part.runs, 7));
+            assert_eq!(part.digest, prefix.digest, "after {} runs", part.runs);
             campaign.from = fuse.saved.map(Box::new).or(campaign.from.take());
             interruptions += 1;
             None
@@ -184,7 +178,7 @@ fn an_interrupted_campaign_resumes_to_the_same_result() {
 #[test]
 fn interrupted_shrinking_leaves_a_trace_that_still_fails() {
     let scenario = failing();
-    let found = simulate(&scenario, &Campaign::new(1, 1), &mut NoObserver).expect("valid");
+    let found = simulate_runs(&scenario, 1);
     let trace = found.failure.expect("it counts to 40").trace;
     let mut lengths = Vec::new();
     for checks in [20, 60, 200, 600] {
@@ -215,8 +209,9 @@ fn a_counterexample_is_saved_even_if_there_is_no_time_to_render_it() {
     let stalling = Scenario { storm: stalling.storm.clone().progress(never), ..stalling };
     for scenario in [failing(), stalling] {
         let campaign = Campaign::new(1, 1);
-        let found = simulate(&scenario, &campaign, &mut NoObserver).expect("valid");
-        let (effort, fuse) = (Some(Effort::default()), &mut Fuse::after(0));
+        let found = run_campaign(&scenario, &campaign);
+        let effort = Some(Effort::default());
+        let fuse = &mut Fuse::after(0);
         let report = SimulateReport::of(&scenario, &campaign, &found, effort, fuse);
         let one = report.failure.and_then(|failure| failure.counterexample).expect("a file");
         pin(&one.hint.expect("a hint"));

@@ -9,8 +9,9 @@ use splitbrain::explore::Limits;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, Mapping, Protocol, Scenario, Transitions, Verdict, data};
 
-use super::ring::{assert_contains, saved, search};
+use super::ring::{assert_contains, saved};
 use crate::golden::{pin, pin_lines};
+use crate::support::run_search;
 
 /// Returns the verdicts of the search for transition systems, on one thread and on several, and of
 /// the general searches.
@@ -21,7 +22,7 @@ fn verdicts<P: Protocol>(scenario: &Scenario<P>) -> [Verdict; 4] {
         Limits { coverage: true, ..Limits::default() },
         Limits { plain: true, ..Limits::default() },
     ];
-    limits.map(|limits| search(scenario, limits).verdict)
+    limits.map(|limits| run_search(scenario, &limits).verdict)
 }
 
 /// Walks along an array of three cells, and past its end unless it is `guarded`.
@@ -40,7 +41,7 @@ impl Transitions for Cells {
 
     fn next(&self, index: &usize, enabled: &mut Enabled<'_, Self>) {
         if !self.guarded || *index < 3 {
-            enabled.add([7_u8, 8, 9][*index], |it| *it += 1);
+            enabled.add([7_u8, 8, 9][*index], |state| *state += 1);
         }
     }
 }
@@ -58,7 +59,7 @@ fn a_state_outside_the_constraint_is_neither_a_deadlock_nor_a_panic_of_next() {
             scenario.simulate(5, 1).assert_holds();
         }
         for scenario in [of_node, of_world] {
-            verdicts(&scenario).iter().for_each(|it| assert!(it.holds(), "{it}"));
+            verdicts(&scenario).iter().for_each(|verdict| assert!(verdict.holds(), "{verdict}"));
             let small = scenario.always("small", "It is small.", |_, index| *index < 3);
             for verdict in verdicts(&small) {
                 assert!(
@@ -137,12 +138,12 @@ impl Transitions for Viewed {
         if state.0 && *self != Viewed::Correct {
             return;
         }
-        enabled.add(0, |it| *it = (!it.0, Hidden(it.1.0 + 1)));
+        enabled.add(0, |state| *state = (!state.0, Hidden(state.1.0 + 1)));
         match self {
             Viewed::Correct => {}
-            Viewed::ErasesInAnotherAction => enabled.add(1, |it| *it = (true, Hidden(0))),
-            Viewed::ErasesInTheSameAction => enabled.add(0, |it| *it = (true, Hidden(0))),
-            Viewed::ErasesWithoutFlipping => enabled.add(1, |it| it.1 = Hidden(0)),
+            Viewed::ErasesInAnotherAction => enabled.add(1, |state| *state = (true, Hidden(0))),
+            Viewed::ErasesInTheSameAction => enabled.add(0, |state| *state = (true, Hidden(0))),
+            Viewed::ErasesWithoutFlipping => enabled.add(1, |state| state.1 = Hidden(0)),
         }
     }
 }
@@ -154,8 +155,11 @@ fn growing(system: Viewed) -> Scenario<Viewed> {
 
 #[test]
 fn always_step_under_a_view_reports_no_impossible_step() {
-    verdicts(&growing(Viewed::Correct)).iter().for_each(|it| assert!(it.holds(), "{it}"));
-    let covered = search(&growing(Viewed::Correct), Limits { coverage: true, ..Limits::default() });
+    verdicts(&growing(Viewed::Correct))
+        .iter()
+        .for_each(|verdict| assert!(verdict.holds(), "{verdict}"));
+    let covered =
+        run_search(&growing(Viewed::Correct), &Limits { coverage: true, ..Limits::default() });
     assert!(covered.coverage.is_some());
 }
 
@@ -165,7 +169,7 @@ fn always_step_under_a_view_sees_every_generated_step() {
     for scenario in
         [ErasesInAnotherAction, ErasesInTheSameAction, ErasesWithoutFlipping].map(growing)
     {
-        verdicts(&scenario).iter().for_each(|it| assert_contains(it, "Hidden(0))"));
+        verdicts(&scenario).iter().for_each(|verdict| assert_contains(verdict, "Hidden(0))"));
         assert_reproduces(saved(&scenario, "grows"), &[scenario]);
     }
 }
@@ -186,14 +190,14 @@ impl Transitions for Halves {
     }
 
     fn next(&self, _: &u32, enabled: &mut Enabled<'_, Self>) {
-        enabled.add((), |it| *it /= 2);
+        enabled.add((), |state| *state /= 2);
     }
 }
 
 #[test]
 fn many_initial_states_are_listed_only_a_few_times() {
     let scenario = Scenario::of("halves", Halves(1_000));
-    let checked = scenario.refines(Halves(1_000), Mapping::state(|_, it| *it)).explore();
+    let checked = scenario.refines(Halves(1_000), Mapping::state(|_, state| *state)).explore();
     checked.assert_holds();
     assert_eq!(checked.covered.states, 1_000);
     let calls = CALLS_OF_FIRST.load(Relaxed);

@@ -1,6 +1,7 @@
 //! What a check leaves out either changes its verdict or is printed with it.
 
 use splitbrain::conformance::{Handlers, Log, Response, System, TestStep, log_of};
+use splitbrain::data;
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, distinct_counterexamples};
 use splitbrain::invariants::{Counter, LinearizableRequests};
@@ -8,12 +9,12 @@ use splitbrain::report::{ExploreReport, SimulateReport};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
     Campaign, Fault, FaultKinds, MinAvailable, Plan, Plans, SimulationConfig, TimedFault, run,
-    simulate,
 };
 use splitbrain::*;
 
-use super::ring::{assert_contains, search};
+use super::ring::assert_contains;
 use crate::golden::{line_with, pin, pin_lines, pin_panic};
+use crate::support::{require, run_campaign, run_search};
 
 type Payload = Option<Option<u8>>;
 
@@ -67,12 +68,12 @@ fn sender() -> Scenario<Sender> {
 }
 
 fn has_arrived(_: &Sender, nodes: &Nodes<Sender>) -> InvariantResult {
-    if nodes[1].state { Ok(()) } else { violated("n1 has nothing") }
+    require(nodes[1].state, "n1 has nothing")
 }
 
 fn never_arrives() -> Invariant<Sender> {
     Invariant::nodes("never", "It never arrives.", |_, nodes| {
-        if nodes[1].state { violated("it has arrived") } else { Ok(()) }
+        require(!nodes[1].state, "it has arrived")
     })
 }
 
@@ -81,12 +82,12 @@ fn converging(check: fn(&Sender, &Nodes<Sender>) -> InvariantResult) -> Scenario
 }
 
 fn explored_notes<P: Saved>(scenario: &Scenario<P>) -> String {
-    let explored = search(scenario, Limits::default());
+    let explored = run_search(scenario, &Limits::default());
     ExploreReport::of(scenario, &explored, &mut NoObserver).untested.join("\n")
 }
 
 fn simulated(scenario: &Scenario<Sender>, campaign: &Campaign) -> SimulateReport {
-    let simulated = simulate(scenario, campaign, &mut NoObserver).expect("a valid scenario");
+    let simulated = run_campaign(scenario, campaign);
     SimulateReport::of(scenario, campaign, &simulated, None, &mut NoObserver)
 }
 
@@ -103,7 +104,7 @@ fn convergence_loses_a_message_to_a_node_that_is_down_only_with_drops() {
     for (drops, plain) in [(0, false), (0, true), (1, false), (1, true)] {
         let faults = Faults { crashes: 1, restarts: 1, drops, ..Faults::NONE };
         let scenario = converging(has_arrived).faults(faults);
-        let verdict = search(&scenario, Limits { plain, ..Limits::default() }).verdict;
+        let verdict = run_search(&scenario, &Limits { plain, ..Limits::default() }).verdict;
         assert_eq!(u16::from(verdict.exit_code()), drops, "{verdict}");
     }
 }
@@ -114,8 +115,7 @@ fn convergence_is_checked_in_a_run_that_is_never_quiescent() {
         scenario.protocol.echoes = true;
         simulated(&scenario, &with_plan(Plan::fault_free(100.ms()))).verdict
     };
-    let gives_up =
-        converging(|_, nodes| if nodes[0].state { Ok(()) } else { violated("it waits") });
+    let gives_up = converging(|_, nodes| require(nodes[0].state, "it waits"));
     assert!(verdict(gives_up).holds());
     pin(&verdict(converging(|_, _| violated("never"))));
     // A shard reports this count.
@@ -204,9 +204,7 @@ fn the_assumption_about_declared_terms_is_noted() {
         "fires",
         "It fires.",
         RecoveryConfig::default(),
-        |_, nodes| {
-            if nodes[0].has_set(&()) { violated("it is set") } else { Ok(()) }
-        },
+        |_, nodes| require(!nodes[0].has_set(&()), "it is set"),
     );
     let scenario = Scenario::new("term", FixedTerm, 1).invariant(fires);
     pin(&explored_notes(&scenario));
@@ -231,8 +229,9 @@ impl Transitions for CountsTo {
 
 #[test]
 fn a_partial_check_of_determinism_is_noted() {
-    let counts =
-        |last| Scenario::of("counts", CountsTo(last)).sometimes("one", "One.", |_, it| *it == 1);
+    let counts = |last| {
+        Scenario::of("counts", CountsTo(last)).sometimes("one", "One.", |_, count| *count == 1)
+    };
     pin(&explored_notes(&counts(10_001)));
     pin(&explored_notes(&counts(9)));
     pin(&simulated_notes(&sender()));

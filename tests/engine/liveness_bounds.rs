@@ -8,8 +8,9 @@ use splitbrain::settings::TimerBound;
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with};
 use splitbrain::{Enabled, Fairness, Mapping, Scenario, Temporal, Transitions, data};
 
-use super::ring::{Ring, RingAction, assert_contains, failure, ring, saved, search};
-use crate::golden::{line_with, pin, pin_lines, pin_panic};
+use super::ring::{Ring, RingAction, assert_contains, ring, saved};
+use crate::golden::{line_with, panic_message, pin, pin_lines, pin_panic};
+use crate::support::run_search;
 
 /// Runs `check` in another process of the test called `name`, and returns what escapes the capture.
 fn uncaptured(name: &str, check: impl FnOnce()) -> Option<String> {
@@ -43,9 +44,9 @@ fn a_refinement_that_is_checked_for_safety_only_prints_a_line() {
         scenario.refines(Ring { size: 4, must_leave: true }, mapping)
     };
     let check = || {
-        refining(true, Mapping::state(|_, it| *it)).explore().assert_holds();
-        refining(false, Mapping::state(|_, it| *it)).simulate(20, 1).assert_holds();
-        let actions = Mapping::<Ring, Ring>::actions(|it| Some(it.clone()), |_| true);
+        refining(true, Mapping::state(|_, state| *state)).explore().assert_holds();
+        refining(false, Mapping::state(|_, state| *state)).simulate(20, 1).assert_holds();
+        let actions = Mapping::<Ring, Ring>::actions(|action| Some(action.clone()), |_| true);
         refining(false, actions).explore().assert_holds();
     };
     if let Some(printed) = uncaptured("a_refinement_that_is_checked_for_safety_only", check) {
@@ -65,8 +66,8 @@ fn a_fixed_lasso_that_starts_outside_the_constraint_is_accepted() {
     };
     let unfair = Scenario::of("ring", Ring { size: 3, must_leave: false });
     let stays = |scenario: Scenario<Ring>| {
-        moved(scenario.eventually_always("settles", "It settles.", |ring, it| {
-            it.is_some() || ring.must_leave
+        moved(scenario.eventually_always("settles", "It settles.", |ring, state| {
+            state.is_some() || ring.must_leave
         }))
     };
     let fair = Scenario::of("ring", Ring { size: 3, must_leave: true });
@@ -76,7 +77,7 @@ fn a_fixed_lasso_that_starts_outside_the_constraint_is_accepted() {
 #[test]
 fn a_bound_that_hides_the_loop_is_no_fix() {
     let folder = saved(&ring(3, false).depth(5), "leaves");
-    let constrained = ring(10, false).node_constraint("low", |_, _, it| it.state < Some(5));
+    let constrained = ring(10, false).node_constraint("low", |_, _, node| node.state < Some(5));
     for hidden in [ring(10, false).depth(5), constrained] {
         pin_panic(|| assert_fixed(&folder, &[hidden]));
     }
@@ -95,13 +96,13 @@ fn a_lasso_that_cannot_be_ruled_out_beyond_the_bounds_needs_a_sample_to_be_accep
 fn a_fixed_step_beyond_the_depth_limit_is_accepted_if_the_specification_has_fairness() {
     let refining = |size| {
         let scenario = Scenario::of("ring", Ring { size, must_leave: true });
-        scenario.refines(Ring { size: 4, must_leave: true }, Mapping::state(|_, it| *it))
+        scenario.refines(Ring { size: 4, must_leave: true }, Mapping::state(|_, state| *state))
     };
     assert_fixed(saved(&refining(5), "refinement"), &[refining(4).depth(2)]);
 }
 
 fn actions() -> Mapping<Ring, Ring> {
-    Mapping::<Ring, Ring>::actions(|it| Some(it.clone()), |_| true)
+    Mapping::<Ring, Ring>::actions(|action| Some(action.clone()), |_| true)
 }
 
 #[test]
@@ -116,7 +117,7 @@ fn temporal_properties_are_checked_beside_trace_inclusion() {
 fn an_undecided_temporal_property_names_the_cause() {
     let bounded = ring(4, true).timer("steps", |_| true, TimerBound::Times(9));
     pin(&bounded.explore().verdict);
-    let covered = search(&ring(4, true), Limits { coverage: true, ..Limits::default() });
+    let covered = run_search(&ring(4, true), &Limits { coverage: true, ..Limits::default() });
     pin(&covered.verdict);
 }
 
@@ -136,24 +137,25 @@ fn leads_to_is_vacuous_only_if_no_left_side_ever_holds() {
     let scenario = Scenario::of("ring", Ring { size: 2, must_leave: true });
     let scenario = scenario.temporal("left", "It leaves from each place.", |_| {
         let from = |at: u32| {
-            Temporal::leads_to(move |it| *it == Some(at), Option::is_none).labelled(format!("{at}"))
+            Temporal::leads_to(move |state| *state == Some(at), Option::is_none)
+                .labelled(format!("{at}"))
         };
         vec![from(1), from(5)]
     });
-    let explored = search(&scenario, Limits::default());
+    let explored = run_search(&scenario, &Limits::default());
     assert!(explored.verdict.holds(), "{}", explored.verdict);
     pin_lines(&explored.untested);
 }
 
 #[test]
 fn a_temporal_property_needs_no_goal() {
-    assert_eq!(search(&ring(4, true), Limits::default()).untested, [""; 0]);
+    assert_eq!(run_search(&ring(4, true), &Limits::default()).untested, [""; 0]);
 }
 
 #[test]
 fn a_scenario_with_a_temporal_property_is_checked_by_exploration_only() {
     let model = Scenarios::new("ring").check(ring(4, true));
-    let engines: Vec<Engine> = model.scenarios().iter().map(|it| it.engine).collect();
+    let engines: Vec<Engine> = model.scenarios().iter().map(|info| info.engine).collect();
     assert_eq!(engines, [Engine::Explore]);
 }
 
@@ -170,7 +172,7 @@ impl Transitions for Seven {
     }
 
     fn next(&self, _: &bool, enabled: &mut Enabled<'_, Self>) {
-        enabled.add((), |it| *it = true);
+        enabled.add((), |state| *state = true);
     }
 
     fn fairness(&self) -> Vec<Fairness<'_, Self>> {
@@ -180,13 +182,13 @@ impl Transitions for Seven {
 
 #[test]
 fn a_verdict_does_not_abbreviate_a_single_fairness_condition() {
-    let scenario = Scenario::of("seven", Seven).eventually("set", "It is set.", |_, it| *it);
+    let scenario = Scenario::of("seven", Seven).eventually("set", "It is set.", |_, state| *state);
     pin(&scenario.explore().verdict);
 }
 
 #[test]
 fn a_failure_shows_only_the_ends_of_a_long_lasso() {
-    let message = failure(|| ring(1_000, false).explore().assert_holds());
+    let message = panic_message(|| ring(1_000, false).explore().assert_holds());
     pin(line_with(&message, " 700 "));
     assert!(message.lines().count() < 320);
 }

@@ -1,28 +1,27 @@
 //! Client-side measurements of runs with explicit plans.
 
-use serde::{Deserialize, Serialize};
-use splitbrain::engine::NoObserver;
 use splitbrain::simulate::{
     Campaign, Fault, FaultKinds, Measured, Measures, Plan, Plans, Simulation, SimulationConfig,
-    Slice, Workload, run, simulate,
+    Slice, Workload, run,
 };
 use splitbrain::{
-    ClientId, Goal, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, To, Units,
+    ClientId, Goal, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, To, Units, data,
 };
 
 use super::simulation::with_faults;
 use crate::golden::pin_lines;
+use crate::support::{run_campaign, simulate_runs};
 
 /// A counter that takes requests from clients, and a store that has the answers.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 pub struct Shop;
 
 /// A client and its request number.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 pub struct Order(u8, u32);
 
 /// An order was answered.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 pub struct Served(Order);
 
 pub const COUNTER: NodeId = NodeId(0);
@@ -140,23 +139,23 @@ fn a_verdict_says_that_clients_were_hardly_ever_answered() {
         let faults = [(closes, 100_000 - closes, Fault::Isolate(STORE))];
         let simulated = campaign(&Plan { stormy: 100.s(), ..plan(&faults) }, Campaign::new(3, 1));
         assert!(simulated.verdict.holds(), "{}", simulated.verdict);
-        let of_clients = simulated.untested.into_iter().filter(|note| note.contains("clients"));
-        of_clients.collect::<Vec<String>>()
+        simulated.untested
     };
     pin_lines(&report(5_000));
-    assert_eq!(report(50_000), [""; 0], "half of the time they were");
+    // Here they were answered half of the time.
+    pin_lines(&report(50_000));
 }
 
 fn campaign(plan: &Plan, campaign: Campaign) -> Simulation<Shop> {
     let campaign = Campaign { plans: Plans::Given(Box::new(plan.clone())), ..campaign };
-    simulate(&shop(), &campaign, &mut NoObserver).expect("a valid scenario")
+    run_campaign(&shop(), &campaign)
 }
 
 #[test]
 fn runs_add_up_to_the_same_measures_for_any_number_of_threads() {
     let measure = |threads, first, runs| {
         let campaign = Campaign { threads, first, ..Campaign::new(runs, 3) };
-        simulate(&shop(), &campaign, &mut NoObserver).expect("a valid scenario").measures
+        run_campaign(&shop(), &campaign).measures
     };
     let whole = measure(1, 0, 100);
     assert_eq!(measure(3, 0, 100), whole);
@@ -171,7 +170,7 @@ fn clients_that_do_not_wait_are_not_measured() {
     let mut scenario = shop();
     scenario.storm.answered = None;
     scenario.storm.counts.clear();
-    let simulated = simulate(&scenario, &Campaign::new(3, 1), &mut NoObserver).expect("sense");
+    let simulated = simulate_runs(&scenario, 3);
     assert!(simulated.tally.requests > 0);
     assert_eq!((simulated.measures.asked, simulated.measures.latency.count()), (0, 0));
     assert_eq!(Measured::of(&scenario.storm, &simulated.measures), None);

@@ -6,19 +6,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
     ClientId, Invariant, Node, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, To,
-    Units, violated,
+    Units, data, violated,
 };
+
+use crate::support::require;
 
 pub const SOURCE: NodeId = NodeId(0);
 
 /// The interval of every node's timer.
 pub const BEAT: Span = Span::millis(10);
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 pub struct Beat;
 
 /// A number, or its acknowledgement.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 pub enum Said {
     Number(u32),
     Has(u32),
@@ -34,13 +36,13 @@ pub fn any_fault<P: Protocol>() -> SimulationConfig<P> {
 /// A source sends a number until it is acknowledged, and then the next.
 ///
 /// The bug: after five tries it treats the number as acknowledged.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Parcels {
     pub tries_five_times: bool,
 }
 
 /// The state of a [`Parcels`] node.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 pub struct Parcel {
     number: u32,
     tries: u32,
@@ -64,7 +66,8 @@ impl Protocol for Parcels {
     fn on_timeout(&self, parcel: &mut Parcel, Beat: Beat, out: &mut Outbox<Self>) {
         if out.me() == SOURCE {
             if self.tries_five_times && parcel.tries == 5 {
-                (parcel.number, parcel.tries) = (parcel.number + 1, 0);
+                parcel.number += 1;
+                parcel.tries = 0;
             }
             parcel.tries += 1;
             out.send(NodeId(1), Said::Number(parcel.number));
@@ -84,7 +87,8 @@ impl Protocol for Parcels {
                 out.send(from, Said::Has(number));
             }
             Said::Has(number) if number == parcel.number => {
-                (parcel.number, parcel.tries) = (number + 1, 0);
+                parcel.number = number + 1;
+                parcel.tries = 0;
             }
             Said::Has(_) => {}
         }
@@ -95,17 +99,13 @@ pub fn parcels(tries_five_times: bool) -> Scenario<Parcels> {
     Scenario::new("parcels", Parcels { tries_five_times }, 2).simulation(any_fault()).invariant(
         Invariant::nodes("no-gap", "What the source goes on from has come.", |_, nodes| {
             let (sent, lost) = (nodes[0].state.number, nodes[1].state.awaits);
-            if lost < sent {
-                violated(format!("{lost} never came, and the source is at {sent}"))
-            } else {
-                Ok(())
-            }
+            require(lost >= sent, format_args!("{lost} never came, and the source is at {sent}"))
         }),
     )
 }
 
 /// A node probes another, and suspects it if an answer takes too long.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Probes {
     /// The bug: it probes again before it has an answer, and so saturates the link.
     pub asks_on: bool,
@@ -114,7 +114,7 @@ pub struct Probes {
 }
 
 /// The state of a [`Probes`] node.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 pub struct Probe {
     beats: u32,
     /// The beats at which the unanswered probes were sent.
@@ -164,11 +164,7 @@ pub fn probes(floods: bool, suspects_after: u32) -> Scenario<Probes> {
             "no-suspicion",
             "No live node is suspected.",
             |_, me, node: &Node<Probes>| {
-                if node.state.suspects {
-                    violated(format!("{me} suspects a live node"))
-                } else {
-                    Ok(())
-                }
+                require(!node.state.suspects, format_args!("{me} suspects a live node"))
             },
         ))
 }
@@ -177,13 +173,13 @@ pub fn probes(floods: bool, suspects_after: u32) -> Scenario<Probes> {
 /// heard from recently, and a majority of votes elects a leader.
 ///
 /// The bug: a node leads if it hears this many nodes, including itself, and no lower one.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Epochs {
     pub hearing_is_enough: Option<usize>,
 }
 
 /// The state of an [`Epochs`] node.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 pub struct Ear {
     beats: u32,
     /// The beat at which it last heard from each other node.
@@ -191,14 +187,14 @@ pub struct Ear {
     votes: BTreeMap<u32, BTreeSet<NodeId>>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 pub enum EpochMessage {
     Here,
     Vote(u32),
 }
 
 /// An epoch, and the node that claims to lead it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 pub struct Leads(u32, NodeId);
 
 impl Epochs {
@@ -229,7 +225,8 @@ impl Protocol for Epochs {
         if !state.beats.is_multiple_of(20) {
             return;
         }
-        let (epoch, me) = (state.beats / 20, out.me());
+        let epoch = state.beats / 20;
+        let me = out.me();
         let late = state.heard.iter().filter(|(_, beat)| **beat + 5 > state.beats);
         let near: BTreeSet<NodeId> = late.map(|(node, _)| *node).chain([me]).collect();
         let lowest = *near.first().expect("itself");
@@ -285,13 +282,13 @@ pub fn epochs(leads_with: Option<usize>) -> Scenario<Epochs> {
 /// A counter serves requests one at a time, each after a delay.
 ///
 /// The bug: a client's next request replaces its last, as if clients always waited for an answer.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Counter {
     pub next_replaces_last: bool,
 }
 
 /// The state of a counter.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 pub struct Till {
     line: Vec<(ClientId, u32)>,
     taken: BTreeSet<(ClientId, u32)>,
@@ -310,9 +307,7 @@ impl Protocol for Counter {
         Till::default()
     }
 
-    fn on_message(&self, _: &mut Till, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut Till, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_timeout(&self, state: &mut Till, Beat: Beat, out: &mut Outbox<Self>) {
         if !state.line.is_empty() {
@@ -356,13 +351,13 @@ pub fn counter(next_replaces_last: bool) -> Scenario<Counter> {
 /// after a silence long enough for the first to have noticed.
 ///
 /// The bug: the first leads as long as it hears the second, even without acknowledgements.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 pub struct Pair {
     pub hearing_is_being_heard: bool,
 }
 
 /// The state of a [`Pair`] node.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 pub struct Half {
     beats: u32,
     /// The last beat received from the other node, and its own beat at that time.
@@ -414,10 +409,6 @@ pub fn pair(ignores_acks: bool) -> Scenario<Pair> {
     Scenario::new("pair", Pair { hearing_is_being_heard: ignores_acks }, 2)
         .simulation(any_fault())
         .invariant(Invariant::nodes("one-leader", "Not both lead.", |_, nodes| {
-            if nodes.iter().all(|node| node.state.leads) {
-                violated("n0 and n1 lead")
-            } else {
-                Ok(())
-            }
+            require(!nodes.iter().all(|node| node.state.leads), "n0 and n1 lead")
         }))
 }

@@ -1,17 +1,18 @@
 //! Paced runs, tested on a node whose bug needs several crashes in narrow windows.
 
-use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::engine::NoObserver;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
-    Campaign, CampaignState, FaultKinds, Guidance, MinAvailable, Plan, Plans, Preset, RunId,
-    Sampler, Simulation, SimulationConfig, plan_of, plan_under, record, simulate_with,
+    Campaign, FaultKinds, Guidance, MinAvailable, Plan, Plans, Preset, RunId, Sampler, Simulation,
+    SimulationConfig, plan_of, plan_under, record, simulate_with,
 };
 use splitbrain::{
     Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario,
-    Span, Units, Verdict, data, testing, violated,
+    Span, Units, Verdict, data, testing,
 };
 
 use super::beacon::{Beacon, beacons};
+use crate::support::{Saver, require};
 
 /// A node that rewrites a record ten times a second. A crash in the 20 µs of a write damages one
 /// copy of it. The node stops when all copies are damaged.
@@ -45,9 +46,7 @@ impl Protocol for Writer {
         Record { is_writing: false, damaged: 0, writes: 0 }
     }
 
-    fn on_message(&self, _: &mut Record, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut Record, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_timeout(&self, record: &mut Record, timer: Timer, out: &mut Outbox<Self>) {
         record.is_writing = timer == Timer::Begin;
@@ -76,7 +75,7 @@ fn writer() -> Scenario<Writer> {
 
 fn has_a_copy() -> Invariant<Writer> {
     Invariant::<Writer>::node("has-a-copy", "A copy is intact.", |_, _, node| {
-        if node.state.damaged < COPIES { Ok(()) } else { violated("all are damaged") }
+        require(node.state.damaged < COPIES, "all are damaged")
     })
 }
 
@@ -104,9 +103,7 @@ fn a_paced_run_checks_recovery() {
         "writes",
         "It writes.",
         RecoveryConfig::default(),
-        |_, nodes| {
-            if nodes[0].state.is_writing { Ok(()) } else { violated("it is idle") }
-        },
+        |_, nodes| require(nodes[0].state.is_writing, "it is idle"),
     );
     let scenario = writer().invariant(recovers);
     scenario.simulate_with(50, 1, Sampler::Timed).assert_holds();
@@ -138,7 +135,8 @@ fn a_failure_is_repeated_from_its_number_or_its_plan() {
     let scenario = writer().invariant(has_a_copy());
     let found = simulated(&scenario, &Campaign::new(10, 7), Sampler::Both).failure.expect("a bug");
     let written = Plan::from_toml_for(&found.plan.to_toml(), &scenario).expect("a valid plan");
-    let given = [written, plan_of(&scenario, 7, found.run)].map(|it| Plans::Given(Box::new(it)));
+    let given =
+        [written, plan_of(&scenario, 7, found.run)].map(|plan| Plans::Given(Box::new(plan)));
     for plans in given.into_iter().chain([Plans::Drawn]) {
         let campaign = Campaign { first: found.run, plans, ..Campaign::new(1, 7) };
         let again = simulated(&scenario, &campaign, Sampler::Both).failure.expect("the same bug");
@@ -177,7 +175,8 @@ fn the_recorded_plan_is_valid_and_gives_the_same_run() {
 #[test]
 fn paced_runs_add_about_as_many_steps_on_any_number_of_threads() {
     for nodes in [2, 6] {
-        let (scenario, campaign) = (beacons(nodes), Campaign::new(40, 1));
+        let scenario = beacons(nodes);
+        let campaign = Campaign::new(40, 1);
         let timed = simulated(&scenario, &campaign, Sampler::Timed);
         let both = simulated(&scenario, &campaign, Sampler::Both);
         assert_eq!((timed.runs, timed.paced.runs, both.runs), (40, 0, 40));
@@ -215,7 +214,7 @@ fn an_unchecked_paced_run_makes_the_verdict_inconclusive() {
 #[test]
 fn a_paced_failure_does_not_hide_the_bug_that_a_test_expects() {
     let few = Invariant::<Writer>::node("few", "It writes little.", |_, _, node| {
-        if node.state.writes < 201 { Ok(()) } else { violated("it writes on") }
+        require(node.state.writes < 201, "it writes on")
     });
     let checked = writer().invariant(has_a_copy()).invariant(few).simulate(1_000, 1);
     assert!(
@@ -247,20 +246,7 @@ fn paced_runs_continue_after_their_corpus() {
             simulated(&writer(), &Campaign { guided, ..Campaign::new(4, 1) }, Sampler::Paced);
         assert_eq!(result.paced.runs, 4);
         corpus = result.guided.expect("a corpus").corpus;
-        assert_eq!(corpus.last().map(|it| RunId::of(it.run)), Some(RunId::Paced(last, 0)));
-    }
-}
-
-/// Keeps the last saved state of a campaign.
-struct Saves(CampaignState);
-
-impl Observer for Saves {
-    fn look(&mut self, _: &Progress<'_>) -> Option<String> {
-        None
-    }
-
-    fn keep(&mut self, results: &dyn Fn() -> CampaignState, _: bool) {
-        self.0 = results();
+        assert_eq!(corpus.last().map(|entry| RunId::of(entry.run)), Some(RunId::Paced(last, 0)));
     }
 }
 
@@ -269,11 +255,13 @@ fn a_campaign_continues_with_the_kinds_of_run_that_it_began_with() {
     let scenario = writer().invariant(has_a_copy());
     let whole = Campaign { keep_going: true, ..Campaign::new(20, 1) };
     for sampler in [Sampler::Timed, Sampler::Both] {
-        let mut saves = Saves(CampaignState::default());
+        let mut saver = Saver::default();
         let half = Campaign { runs: 10, ..whole.clone() };
-        simulate_with(&scenario, &half, sampler, &mut saves).expect("a valid scenario");
-        let rest = Campaign { from: Some(Box::new(saves.0)), ..whole.clone() };
-        let summary = |it: Simulation<Writer>| (it.digest, it.paced, it.failure.map(|it| it.trace));
+        simulate_with(&scenario, &half, sampler, &mut saver).expect("a valid scenario");
+        let rest = Campaign { from: Some(Box::new(saver.state())), ..whole.clone() };
+        let summary = |result: Simulation<Writer>| {
+            (result.digest, result.paced, result.failure.map(|failure| failure.trace))
+        };
         assert_eq!(
             summary(simulated(&scenario, &rest, Sampler::Both)),
             summary(simulated(&scenario, &whole, sampler))

@@ -13,21 +13,23 @@ use splitbrain::simulate::{
 use splitbrain::{NodeId, Scenario, Span, Units};
 
 use crate::golden::{pin, pin_case};
+use crate::support::run_campaign;
 
 const A: NodeId = NodeId(0);
 
 fn allowing(kinds: FaultKinds) -> Scenario<Beacon> {
     let mut scenario = with_clocks(40);
-    (scenario.nodes, scenario.least_nodes) = (5, 5);
+    scenario.nodes = 5;
+    scenario.least_nodes = 5;
     scenario.clocks.of = (0..5).map(NodeId).collect();
     scenario.storm = scenario.storm.lasts(5.s(), 0.s()).fault_kinds(kinds).repeats(false);
     scenario.protocol.beats = 500;
     scenario
 }
 
-fn simulate_runs(scenario: &Scenario<Beacon>, plans: &Plans, runs: u64) -> Simulation<Beacon> {
+fn simulate_plans(scenario: &Scenario<Beacon>, plans: &Plans, runs: u64) -> Simulation<Beacon> {
     let campaign = Campaign { plans: plans.clone(), ..Campaign::new(runs, 1) };
-    simulate(scenario, &campaign, &mut NoObserver).expect("a sound scenario")
+    run_campaign(scenario, &campaign)
 }
 
 /// Returns which faults occurred: random loss, duplication, partitions, pauses, crashes, wipes,
@@ -67,7 +69,7 @@ fn each_requested_kind_is_sampled_and_nothing_else_is() {
     ] {
         let scenario = allowing(kinds);
         assert_eq!(
-            faults_seen(&simulate_runs(&scenario, &Plans::Drawn, 20).tally),
+            faults_seen(&simulate_plans(&scenario, &Plans::Drawn, 20).tally),
             row(expected),
             "{kinds:?}"
         );
@@ -91,7 +93,7 @@ fn a_preset_injects_its_faults_in_every_run() {
         let plans = Plans::Preset(preset);
         let scenario = allowing(FaultKinds::ALL);
         assert_eq!(
-            faults_seen(&simulate_runs(&scenario, &plans, 20).tally),
+            faults_seen(&simulate_plans(&scenario, &plans, 20).tally),
             row(expected),
             "{preset}"
         );
@@ -105,7 +107,7 @@ fn a_preset_injects_its_faults_in_every_run() {
         let timed = !matches!(preset, Preset::Calm);
         assert_eq!(faulty >= 15, timed, "{preset}: {faulty} of 20 runs have faults");
         // No preset injects a fault that the scenario does not allow.
-        let tally = simulate_runs(&allowing(FaultKinds::NONE), &plans, 20).tally;
+        let tally = simulate_plans(&allowing(FaultKinds::NONE), &plans, 20).tally;
         assert_eq!(faults_seen(&tally), row("........"), "{preset}");
     }
 }
@@ -160,7 +162,7 @@ fn runs_use_an_explicit_plan_and_sample_the_rest_from_their_number() {
     for run in 0..3 {
         assert_eq!(plan_under(&scenario, &plans, 7, run), Ok(plan.clone()));
     }
-    let all = simulate_runs(&scenario, &plans, 3);
+    let all = simulate_plans(&scenario, &plans, 3);
     assert_eq!(all.tally.partitions, 3);
     let each: Vec<u64> =
         (0..3).map(|number| record(&scenario, &plan, (1, number), None).0.tally.lost).collect();
@@ -170,7 +172,7 @@ fn runs_use_an_explicit_plan_and_sample_the_rest_from_their_number() {
     let mut silent = scenario.clone();
     silent.protocol.beats = 10;
     silent.storm = silent.storm.lasts(1.s(), 1.s()).progress(receives_goal());
-    let failure = simulate_runs(&silent, &plans, 3).failure.expect("nothing is said in the end");
+    let failure = simulate_plans(&silent, &plans, 3).failure.expect("nothing is said in the end");
     assert_eq!((&failure.plan, failure.run), (&plan, 0));
 }
 

@@ -1,14 +1,13 @@
 //! A puppet: a node that does what its inputs say, and records what happens to it.
 
-use serde::{Deserialize, Serialize};
-use splitbrain::{NodeId, Outbox, Protocol, Units};
+use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 
 /// The puppet protocol, which has no configuration.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 pub struct Puppet;
 
 /// What a puppet is ordered to do.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 pub enum Order {
     /// Sends that number to that node.
     Send(NodeId, u8),
@@ -31,7 +30,7 @@ pub enum Order {
 }
 
 /// What a puppet records. Each note is also emitted as an event.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 pub enum Note {
     /// A number came from a node.
     Heard(NodeId, u8),
@@ -44,7 +43,7 @@ pub enum Note {
 }
 
 /// The state of a puppet.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
+#[data(Default, Saved)]
 pub struct Memory {
     /// The one thing that survives a crash.
     pub kept: u8,

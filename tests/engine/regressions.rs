@@ -9,11 +9,12 @@ use splitbrain::testing::{Checked, assert_fixed, assert_reproduces};
 use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
     Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, To, Units, Verdict,
-    data, violated,
+    data,
 };
 use tempfile::TempDir;
 
 use crate::golden::pin_panic;
+use crate::support::require;
 
 /// A node that counts requests and timeouts. The bug is an overflow at a certain count.
 #[data(Saved)]
@@ -46,9 +47,7 @@ impl Protocol for Tank {
         0
     }
 
-    fn on_message(&self, _: &mut u32, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut u32, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_timeout(&self, level: &mut u32, (): (), out: &mut Outbox<Self>) {
         *level += 1;
@@ -72,7 +71,7 @@ fn tanks(tank: Tank, nodes: usize, requests: usize) -> Scenario<Tank> {
         .simulation(config)
         .invariant(Invariant::node("no-overflow", "No tank overflows.", |tank: &Tank, me, node| {
             let overflows = tank.overflows_at == Some(node.state) && me.0 >= tank.from_node;
-            if overflows { violated("it overflows") } else { Ok(()) }
+            require(!overflows, "it overflows")
         }))
 }
 

@@ -7,9 +7,11 @@ use splitbrain::counterexample::{Counterexample, FileError, FoundBy, write_whole
 use splitbrain::engine::{Replay, replay};
 use splitbrain::report::{ReplayOutcome, ReplayReport};
 use splitbrain::shrink::Minimality;
-use splitbrain::{Act, ClientId, Faults, Invariant, Links, NodeId, Scenario, Step, To, violated};
+use splitbrain::{Act, ClientId, Faults, Invariant, Links, NodeId, Scenario, Step, To};
 
+use crate::files::file_names;
 use crate::golden::{pin, pin_case};
+use crate::support::require;
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -24,7 +26,7 @@ fn scenario() -> Scenario<Puppet> {
         .faults(faults)
         .invariant(Invariant::node("deaf", "None hears two numbers.", |_, me, node| {
             let count = node.state.notes.len();
-            if count < 2 { Ok(()) } else { violated(format!("{me} noted {count} things")) }
+            require(count < 2, format_args!("{me} noted {count} things"))
         }))
 }
 
@@ -65,7 +67,8 @@ fn a_file_survives_being_written_and_read() {
 
 #[test]
 fn a_replay_reports_whether_the_violation_is_as_recorded() {
-    let (original, good) = (scenario(), file(&scenario(), trace()));
+    let original = scenario();
+    let good = file(&scenario(), trace());
     let reason = || "n1 noted 2 things".to_string();
     let mut longer = good.clone();
     longer.steps.push(input_step(0, Order::Send(B, 3)));
@@ -166,15 +169,6 @@ fn a_file_that_is_no_counterexample_is_refused_and_nothing_panics() {
     }
 }
 
-fn names(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(folder).expect("a folder");
-    let name = |entry: std::io::Result<std::fs::DirEntry>| entry.expect("an entry").file_name();
-    let mut names: Vec<String> =
-        entries.map(|entry| name(entry).to_string_lossy().into_owned()).collect();
-    names.sort();
-    names
-}
-
 #[test]
 fn a_file_is_saved_atomically() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -185,7 +179,7 @@ fn a_file_is_saved_atomically() {
     assert_eq!(read(&path).expect("it is there"), file.to_json());
     write_whole(&path, "another").expect("it is replaced");
     assert_eq!(read(&path).expect("it is there"), "another");
-    assert_eq!(names(&folder.path().join("new")), ["one.json"], "nothing else is left behind");
+    assert_eq!(file_names(folder.path().join("new")), ["one.json"], "nothing else is left behind");
     // A file where a folder should be, and a folder where the file should be.
     let below = path.join("two.json");
     let taken = folder.path().join("new");
@@ -197,7 +191,7 @@ fn a_file_is_saved_atomically() {
     }
     assert_eq!(read(&path).expect("it is there"), "another", "what was there is as it was");
     assert_eq!(
-        (names(folder.path()), names(&taken)),
+        (file_names(folder.path()), file_names(&taken)),
         (vec!["new".into()], vec!["one.json".into()])
     );
 }

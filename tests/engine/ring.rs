@@ -1,10 +1,7 @@
 //! A ring that may turn for ever, and helpers for tests of assertions.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-
-use splitbrain::engine::{NoObserver, Saved};
-use splitbrain::explore::{Exploration, Limits, explore};
-use splitbrain::{Enabled, Fairness, Protocol, Scenario, Transitions, data};
+use splitbrain::engine::Saved;
+use splitbrain::{Enabled, Fairness, Scenario, Transitions, data};
 use tempfile::TempDir;
 
 /// Counts modulo `size` under weak fairness. It may also leave the ring, which is fair on request.
@@ -30,15 +27,15 @@ impl Transitions for Ring {
 
     fn next(&self, state: &Option<u32>, enabled: &mut Enabled<'_, Self>) {
         if let Some(at) = *state {
-            enabled.add(RingAction::Turn, |it| *it = Some((at + 1) % self.size));
-            enabled.add(RingAction::Leave, |it| *it = None);
+            enabled.add(RingAction::Turn, |next| *next = Some((at + 1) % self.size));
+            enabled.add(RingAction::Leave, |next| *next = None);
         }
     }
 
     fn fairness(&self) -> Vec<Fairness<'_, Self>> {
-        let mut all = vec![Fairness::weak("Turn", |_, it| *it == RingAction::Turn)];
+        let mut all = vec![Fairness::weak("Turn", |_, action| *action == RingAction::Turn)];
         if self.must_leave {
-            all.push(Fairness::weak("Leave", |_, it| *it == RingAction::Leave));
+            all.push(Fairness::weak("Leave", |_, action| *action == RingAction::Leave));
         }
         all
     }
@@ -47,11 +44,7 @@ impl Transitions for Ring {
 /// Returns the scenario in which the ring must be left.
 pub fn ring(size: u32, must_leave: bool) -> Scenario<Ring> {
     let scenario = Scenario::of("ring", Ring { size, must_leave });
-    scenario.eventually("leaves", "It leaves.", |_, it| it.is_none())
-}
-
-pub fn search<P: Protocol>(scenario: &Scenario<P>, limits: Limits) -> Exploration<P> {
-    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
+    scenario.eventually("leaves", "It leaves.", |_, state| state.is_none())
 }
 
 /// Returns a folder with the counterexample that exploration finds.
@@ -60,13 +53,6 @@ pub fn saved<P: Saved>(scenario: &Scenario<P>, invariant: &str) -> TempDir {
     let path = folder.path().join("found.json");
     scenario.explore().assert_violates(invariant).save(&path).expect("it is saved");
     folder
-}
-
-/// Returns the message of the panic in `assertion`.
-#[track_caller]
-pub fn failure(assertion: impl FnOnce()) -> String {
-    let panic = catch_unwind(AssertUnwindSafe(assertion)).expect_err("the assertion fails");
-    *panic.downcast().expect("a message")
 }
 
 #[track_caller]

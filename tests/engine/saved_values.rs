@@ -8,8 +8,9 @@ use splitbrain::report::ExploreReport;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, NodeId, Scenario, Transitions, data};
 
-use super::ring::{saved, search};
+use super::ring::saved;
 use crate::golden::{pin, pin_panic};
+use crate::support::run_search;
 
 /// Takes the action that it is given, once.
 #[data(Saved)]
@@ -24,12 +25,12 @@ impl<A: splitbrain::engine::Data> Transitions for Takes<A> {
     }
 
     fn next(&self, _: &bool, enabled: &mut Enabled<'_, Self>) {
-        enabled.add(self.0.clone(), |it| *it = true);
+        enabled.add(self.0.clone(), |taken| *taken = true);
     }
 }
 
 fn taking<A: splitbrain::engine::Data>(action: A) -> Scenario<Takes<A>> {
-    Scenario::of("takes", Takes(action)).always("idle", "Nothing happens.", |_, it| !it)
+    Scenario::of("takes", Takes(action)).always("idle", "Nothing happens.", |_, taken| !taken)
 }
 
 #[data(Saved)]
@@ -70,11 +71,12 @@ struct Lossy {
 fn a_trace_that_would_not_be_read_back_is_shown_but_not_saved() {
     let scenario = taking(Lossy { number: 7 });
     let folder = tempfile::tempdir().expect("a folder");
-    let (checked, path) = (scenario.explore(), folder.path().join("found.json"));
+    let checked = scenario.explore();
+    let path = folder.path().join("found.json");
     pin(&checked.assert_violates("idle").save(&path).expect_err("it would not replay"));
     assert!(!path.exists());
     pin_panic(|| checked.assert_holds());
-    let explored = search(&scenario, Limits::default());
+    let explored = run_search(&scenario, &Limits::default());
     let report = ExploreReport::of(&scenario, &explored, &mut NoObserver);
     assert_eq!(report.counterexamples[0].file, "");
     pin(&report.counterexamples[0].hint.as_ref().expect("a hint"));

@@ -7,13 +7,14 @@ use splitbrain::catalog::Request;
 use splitbrain::engine::{NoObserver, Replay, replay};
 use splitbrain::shrink::{Effort, Minimality, Origin, Shrunk, shrink};
 use splitbrain::simulate::{
-    Campaign, ClockError, Fault, Latency, Plan, PlanTree, TimedFault, record, run, simulate,
+    Campaign, ClockError, Fault, Latency, Plan, PlanTree, TimedFault, record, run,
 };
 use splitbrain::{
     Act, ClientId, Faults, Invariant, NodeId, Observed, Scenario, Step, To, Units, violated,
 };
 
 use crate::golden::pin;
+use crate::support::{require, simulate_runs};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -234,8 +235,7 @@ fn the_plan_is_shrunk_before_the_steps() {
 #[test]
 fn a_failing_campaign_can_be_shrunk_from_the_run_it_names() {
     let scenario = once().faults(Faults { duplicates: 1, ..Faults::NONE });
-    let simulated =
-        simulate(&scenario, &Campaign::new(40, 1), &mut NoObserver).expect("a valid scenario");
+    let simulated = simulate_runs(&scenario, 40);
     let failure = simulated.failure.expect("some run doubles a message");
     let origin = Origin::sampled(&scenario, failure.seed, failure.run);
     assert_eq!(origin.plan, failure.plan, "a run's plan can be sampled again");
@@ -296,11 +296,11 @@ impl splitbrain::Protocol for Relay {
 
 #[test]
 fn a_shrunk_trace_sends_requests_only_where_clients_do() {
-    use splitbrain::{Act, Invariant, NodeId, Scenario, To, violated};
+    use splitbrain::{Act, Invariant, NodeId, Scenario, To};
     let requests = splitbrain::simulate::SimulationConfig::default()
         .clients(1, |_, _, number| Some((To::Node(NodeId(1)), number)));
     let few = Invariant::<Relay>::node("few", "At most two.", |_, _, node| {
-        if node.state > 2 { violated("three") } else { Ok(()) }
+        require(node.state <= 2, "three")
     });
     let mut scenario = Scenario::new("relay", Relay, 3).simulation(requests).invariant(few);
     scenario.least_nodes = 1;

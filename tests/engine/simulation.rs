@@ -4,18 +4,18 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use super::beacon::{BEAT, Beacon, Heard, Memory, beacons, fault_free};
 use splitbrain::InvariantKind;
-use splitbrain::engine::{NoObserver, Replay, Shared, World, replay, replay_all};
+use splitbrain::engine::{Replay, Shared, World, replay, replay_all};
 use splitbrain::settings::{Clocks, DETERMINISTIC};
 use splitbrain::simulate::{
-    Campaign, ClockError, Fault, FaultKinds, Latency, Outcome, Plan, Simulation, SimulationConfig,
-    Tally, TimedFault, record, run, simulate,
+    Campaign, ClockError, Fault, FaultKinds, Latency, Outcome, Plan, Tally, TimedFault, record, run,
 };
 use splitbrain::{
     Act, Goal, Invariant, Links, Node, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span,
     Step, Units, Verdict, data, violated,
 };
 
-use crate::golden::{pin, pin_masked};
+use crate::golden::{first_clause, pin, pin_masked};
+use crate::support::{require, run_campaign, simulate_runs, without_faults};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -55,7 +55,8 @@ impl Executed {
     /// Returns, in order of arrival, how many beats the receiver counted between the sending and
     /// the arrival of each number. If all nodes beat together, this is the latency.
     pub fn beats_late(&self, from: NodeId, to: NodeId) -> Vec<(u32, u32)> {
-        let (mut beats, mut late) = (0, Vec::new());
+        let mut beats = 0;
+        let mut late = Vec::new();
         for step in self.steps.iter().filter(|step| step.node == to) {
             match &step.act {
                 Act::Timeout(_) => beats += 1,
@@ -326,10 +327,6 @@ fn a_run_is_the_same_whether_it_is_recorded_or_not() {
     }
 }
 
-fn simulate_runs(scenario: &Scenario<Beacon>, runs: u64) -> Simulation<Beacon> {
-    simulate(scenario, &Campaign::new(runs, 1), &mut NoObserver).expect("a sound scenario")
-}
-
 #[test]
 fn each_kind_of_fault_is_sampled_only_where_it_is_allowed() {
     type Count = fn(&Tally) -> u64;
@@ -400,7 +397,7 @@ fn a_run_without_progress_after_faults_stop_fails_with_the_name_of_the_goal() {
 }
 
 fn below_five(number: u32) -> Result<(), splitbrain::InvariantError> {
-    if number < 5 { Ok(()) } else { violated(format!("{number} numbers")) }
+    require(number < 5, format_args!("{number} numbers"))
 }
 
 /// Returns one invariant of each kind, all of which a run violates.
@@ -451,11 +448,7 @@ fn a_quiescent_invariant_is_not_checked_while_messages_are_in_flight() {
         Invariant::quiescent("all-heard", "Where all is quiet, all was heard.", |_, nodes| {
             let sent: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
             let received: usize = nodes.iter().map(|node| node.state.heard.len()).sum();
-            if sent as usize == received {
-                Ok(())
-            } else {
-                violated(format!("{received} of {sent}"))
-            }
+            require(sent as usize == received, format_args!("{received} of {sent}"))
         })
     };
     for (loss, holds) in [(0, true), (100_000, false)] {
@@ -481,7 +474,7 @@ fn a_simulation_that_reaches_no_goal_is_vacuous() {
 static CALLS: AtomicU32 = AtomicU32::new(0);
 
 /// Two nodes that answer each other, except on every thousandth call in the whole process.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Moody;
 
 impl Protocol for Moody {
@@ -542,10 +535,7 @@ fn a_violation_is_reported_together_with_the_nondeterministic_handler() {
     ));
     let checked = tickets.simulate(20, 1);
     let found = checked.assert_violates(DETERMINISTIC);
-    for part in [
-        "broke `no-thirteen` (ticket ",
-        "the handler of `n0: timeout ()` answered differently the second time: sends[0]: (n1, ",
-    ] {
+    for part in ["`no-thirteen`", "ticket ", "`n0: timeout ()`", "sends[0]: (n1, "] {
         assert!(found.reason.contains(part), "{}", found.reason);
     }
     assert_eq!(found.steps.len(), 1, "the timeout is enough: {:?}", found.steps);
@@ -559,26 +549,22 @@ fn a_violation_is_reported_together_with_the_nondeterministic_handler() {
 fn a_run_that_differs_the_second_time_is_reported() {
     let once = Campaign::new(20, 1);
     let twice = Campaign { twice: true, ..once.clone() };
-    let config = SimulationConfig::default()
-        .fault_kinds(FaultKinds::NONE)
-        .repeats(false)
-        .lasts(5.s(), 0.s());
+    let config = without_faults(5.s(), 0.s());
     let impure = Scenario::new("moody", Moody, 2).simulation(config);
-    let executed =
-        |campaign| simulate(&impure, campaign, &mut NoObserver).expect("a valid scenario");
+    let executed = |campaign| run_campaign(&impure, campaign);
     assert!(executed(&once).verdict.holds(), "whoever looks once sees nothing");
     let found = executed(&twice);
     let failure = found.failure.expect("a run that went otherwise");
     assert_eq!(failure.violation.invariant, DETERMINISTIC);
-    assert!(failure.violation.reason.contains("when it was made again"), "{failure:?}");
+    pin_masked(&first_clause(&failure.violation.reason));
 
-    let tickets = simulate(&Scenario::new("tickets", Tickets, 2), &twice, &mut NoObserver);
-    let failure = tickets.expect("a valid scenario").failure.expect("other tickets each time");
+    let tickets = run_campaign(&Scenario::new("tickets", Tickets, 2), &twice);
+    let failure = tickets.failure.expect("other tickets each time");
     assert!(failure.violation.reason.contains("sends[0]"), "{failure:?}");
     pin_masked(&failure.violation.reason);
 
     let steady = Campaign { twice: true, ..Campaign::new(50, 1) };
-    let beacons = simulate(&beacons(3), &steady, &mut NoObserver).expect("a valid scenario");
+    let beacons = run_campaign(&beacons(3), &steady);
     let Verdict::Holds { covered } = beacons.verdict else { panic!("{}", beacons.verdict) };
     pin(&covered);
 }

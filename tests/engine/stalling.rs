@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 use splitbrain::counterexample::{Counterexample, FoundBy};
 use splitbrain::engine::{NoObserver, Replay};
@@ -17,16 +16,17 @@ use splitbrain::simulate::{
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{
     Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, Verdict,
-    Violation,
+    Violation, data,
 };
 
-use crate::golden::{pin, pin_lines, pin_panic};
+use crate::golden::{line_with, panic_message, pin, pin_lines, pin_panic};
+use crate::support::{run_campaign, simulate_runs, without_faults};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
 /// n0 calls the others every 100 ms while it is up, and they answer.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Caller {
     /// Whether it resumes calling after a restart. If not, a crash silences it forever.
     asks_again: bool,
@@ -34,16 +34,16 @@ struct Caller {
     panics: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 enum Call {
     Ask,
     Answer,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 struct Asking;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 struct Answered;
 
 impl Protocol for Caller {
@@ -108,7 +108,8 @@ fn busy() -> Plan {
         .fault(1_500.ms(), 800.ms(), Fault::Crash(A))
         .fault(2_500.ms(), 100.ms(), Fault::Crash(B))
         .fault(3.s(), 900.ms(), Fault::OneWay { from: A, to: B });
-    (plan.loss, plan.duplication) = (50_000, 50_000);
+    plan.loss = 50_000;
+    plan.duplication = 50_000;
     plan.latency = Latency::Uniform { least: 1.ms(), most: 30.ms() };
     plan
 }
@@ -179,7 +180,7 @@ fn shrinking_ends_when_its_effort_is_spent() {
 /// Returns the verdict and the file of a stalled run that a campaign found and shrank.
 fn found(scenario: &Scenario<Caller>) -> (Verdict, String) {
     let campaign = Campaign::new(50, 1);
-    let simulated = simulate(scenario, &campaign, &mut NoObserver).expect("a sound scenario");
+    let simulated = run_campaign(scenario, &campaign);
     let failure = simulated.failure.as_ref().expect("a run that stalls");
     assert!(failure.stalls && !failure.replays);
     let effort = Some(Effort::default());
@@ -241,11 +242,7 @@ fn a_check_in_a_test_reports_a_stalled_run() {
 
 /// Returns the error from replaying the files in `folder`.
 fn refused(folder: &Path) -> String {
-    let folder = folder.to_path_buf();
-    let refused = std::panic::catch_unwind(move || {
-        assert_reproduces(&folder, &[callers(3, false)]);
-    });
-    *refused.expect_err("a bad file").downcast::<String>().expect("a text")
+    panic_message(|| assert_reproduces(folder, &[callers(3, false)]))
 }
 
 #[test]
@@ -309,7 +306,7 @@ fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
     assert_eq!((first.number, first.sent_at), (1, None), "{first:?}");
     assert!(rendered.steps.iter().any(|step| step.sent_at.is_some()));
     for text in [rendered.to_text(), rendered.to_svg()] {
-        assert!(text.contains("these are the last 24"), "{text}");
+        pin(line_with(&text, " 24"));
         assert!(text.contains(nodes[0].split_once(": ").expect("a status").0), "{text}");
         assert!(text.contains(later.in_words()), "{text}");
     }
@@ -363,7 +360,8 @@ fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
     let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Unknown };
     let reason = "not within 2s after the storm: A call is answered.".to_string();
     let violation = Violation { invariant: "answered".to_string(), reason };
-    let (found_by, minimality) = (FoundBy::Hand, Minimality::AsFound);
+    let found_by = FoundBy::Hand;
+    let minimality = Minimality::AsFound;
     let file = Counterexample::of_run(&scenario, run, violation, found_by, minimality);
     let mut panics = scenario.clone();
     panics.protocol.panics = true;
@@ -419,12 +417,13 @@ fn a_change_that_only_shifts_the_random_numbers_is_no_fix() {
     let unlucky = (0..100).find(|run| fails(*run).is_some()).expect("no answer");
     let violation = fails(unlucky).expect("a violation");
     let run = Rerun { seed: 1, run: lucky, plan: plan.clone(), steps: 0, later: StallKind::Stuck };
-    let (found_by, minimality) = (FoundBy::Hand, Minimality::AsFound);
+    let found_by = FoundBy::Hand;
+    let minimality = Minimality::AsFound;
     let file = Counterexample::of_run(&scenario, run, violation, found_by, minimality);
     assert_eq!(file.replay(&scenario), Replay::RanToEnd, "its own draws are lucky");
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), file.to_json()).expect("a file");
-    let message = super::ring::failure(|| assert_fixed(&folder, &[callers(2, false)]));
+    let message = panic_message(|| assert_fixed(&folder, &[callers(2, false)]));
     assert!(message.contains(&format!(" {unlucky}:")), "{message}");
     pin(&message);
 }
@@ -439,13 +438,9 @@ fn nodes_that_are_correctly_idle_have_reached_the_goal() {
         } else {
             Goal::nodes(never, "Nothing is well.", |_, _| false)
         };
-        scenario.storm = SimulationConfig::default()
-            .lasts(1.s(), 1.s())
-            .fault_kinds(FaultKinds::NONE)
-            .repeats(false)
-            .progress(goal);
+        scenario.storm = without_faults(1.s(), 1.s()).progress(goal);
         scenario.may_crash = Some(Vec::new());
-        let result = simulate(&scenario, &Campaign::new(3, 1), &mut NoObserver).expect("runs");
+        let result = simulate_runs(&scenario, 3);
         let violated =
             matches!(&result.verdict, Verdict::Violated { invariant, .. } if invariant == name);
         assert_eq!(violated, !holds, "{}", result.verdict);

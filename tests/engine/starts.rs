@@ -1,17 +1,17 @@
 //! Nodes that make choices at start: several initial states, and traces that record which one they
 //! use.
 
-use serde::{Deserialize, Serialize};
 use splitbrain::engine::{NoObserver, Replay, replay, replay_all};
 use splitbrain::explore::{Limits, explore, oracle, reference};
 use splitbrain::{
-    Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, violated,
+    Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, data, violated,
 };
 
 use crate::golden::pin;
+use crate::support::{require, run_search};
 
 /// Each node starts with a random number and sends it to the next node, which keeps the larger one.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Lots {
     of: u32,
 }
@@ -41,7 +41,7 @@ impl Protocol for Lots {
 fn scenario(choices: u32) -> Scenario<Lots> {
     Scenario::new("lots", Lots { of: choices }, 2).names(&["ann", "bob"]).invariant(
         Invariant::nodes("no-two-twos", "Not both have 2.", |_, nodes| {
-            if nodes.iter().all(|node| node.state == 2) { violated("both have 2") } else { Ok(()) }
+            require(!nodes.iter().all(|node| node.state == 2), "both have 2")
         }),
     )
 }
@@ -64,7 +64,7 @@ fn every_start_is_an_initial_state_and_all_searches_count_the_same() {
     let mut scenario = scenario(4);
     scenario.invariants.clear();
     let limits = Limits::default();
-    let packed = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let packed = run_search(&scenario, &limits);
     let plain = reference::explore(&scenario, &limits, &mut NoObserver).expect("it does");
     let counted = oracle::count(scenario).expect("it does");
     assert_eq!(packed.levels[0], 16);
@@ -120,9 +120,7 @@ impl Protocol for Forgetful {
         out.emit(value);
     }
 
-    fn on_message(&self, (): &mut (), _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, (): &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 }
 
 #[test]
@@ -158,9 +156,7 @@ impl Protocol for Timers {
         *last = Some(timer);
     }
 
-    fn on_message(&self, _: &mut Option<u32>, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut Option<u32>, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 }
 
 #[test]
@@ -168,7 +164,7 @@ fn the_oracle_reports_a_violation_even_if_an_earlier_start_is_outside_the_constr
     let scenario = Scenario::new("timers", Timers, 1)
         .node_constraint("the node set a timer", |_, _, node| node.state != Some(0))
         .invariant(Invariant::nodes("never-2", "Timer 2 never fires.", |_, nodes| {
-            if nodes.iter().any(|node| node.state == Some(2)) { violated("it did") } else { Ok(()) }
+            require(!nodes.iter().any(|node| node.state == Some(2)), "it did")
         }));
     let ours = scenario.explore();
     assert_eq!(ours.assert_violates("never-2").steps.len(), 2);

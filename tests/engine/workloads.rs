@@ -2,22 +2,23 @@
 
 use std::collections::BTreeMap;
 
-use splitbrain::engine::{NoObserver, replay_all};
+use splitbrain::engine::replay_all;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
     Arrivals, Campaign, FaultKinds, Keys, Latency, Outcome, Plan, PlanTree, Plans, Retries,
-    SampledOperation, SimulationConfig, Spacing, Workload, plan_of, record, run, simulate,
+    SampledOperation, SimulationConfig, Spacing, Workload, plan_of, record, run,
 };
 use splitbrain::{
-    Act, ClientId, Node, NodeId, Nothing, Outbox, Protocol, Scenario, Span, To, Units,
+    Act, ClientId, Node, NodeId, Nothing, Outbox, Protocol, Scenario, Span, To, Units, data,
 };
 
 use proptest::strategy::ValueTree;
 
 use crate::golden::{pin, pin_case};
+use crate::support::run_campaign;
 
 /// A desk that records requests, and answers after a delay or never.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Desk {
     /// How long an answer takes.
     takes: Option<Span>,
@@ -26,7 +27,7 @@ struct Desk {
 }
 
 /// A request: its client, number, operation and key.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 struct Wanted {
     client: ClientId,
     number: u32,
@@ -35,7 +36,7 @@ struct Wanted {
 }
 
 /// The state of a desk: every request with its arrival time in milliseconds, and those in progress.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 struct Book {
     notes: Vec<(u64, Wanted)>,
     open: Vec<Wanted>,
@@ -52,9 +53,7 @@ impl Protocol for Desk {
         Book::default()
     }
 
-    fn on_message(&self, _: &mut Book, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut Book, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_timeout(&self, log: &mut Book, request: Wanted, out: &mut Outbox<Self>) {
         log.open.retain(|open| *open != request);
@@ -145,7 +144,8 @@ fn in_an_open_loop_requests_arrive_at_their_rate_whether_or_not_they_are_answere
         &server(Some(Span::ZERO)),
         &plan_with(Workload { arrivals: Some(poisson), ..one_client() }),
     );
-    let (all, gaps) = (sampled[&CLIENT].len(), gaps(&sampled[&CLIENT]));
+    let all = sampled[&CLIENT].len();
+    let gaps = gaps(&sampled[&CLIENT]);
     assert!((170..230).contains(&all), "about 200, not {all}");
     let short = gaps.iter().filter(|gap| **gap < 35).count() * 100 / all;
     assert!((43..57).contains(&short), "half of the gaps are below 50 ln 2 ms, not {short} %");
@@ -367,7 +367,7 @@ fn campaigns_with_workloads_are_deterministic_on_any_number_of_threads() {
     let scenario = server(Some(5.ms()));
     let campaign = Campaign { twice: true, ..Campaign::new(64, 3) };
     let digest = |campaign: &Campaign| {
-        let result = simulate(&scenario, campaign, &mut NoObserver).expect("a sound scenario");
+        let result = run_campaign(&scenario, campaign);
         assert!(result.verdict.holds(), "{}", result.verdict);
         result.digest
     };
@@ -462,6 +462,6 @@ fn an_explicit_plan_brings_its_workload_to_a_campaign() {
     let plan = plan_with(Workload { keys: Some(Keys::One), ..one_client() });
     let plans = Plans::Given(Box::new(plan));
     let campaign = Campaign { plans, ..Campaign::new(3, 1) };
-    let result = simulate(&scenario, &campaign, &mut NoObserver).expect("it fits");
+    let result = run_campaign(&scenario, &campaign);
     assert!(result.tally.requests > 3 * 300, "{:?}", result.tally);
 }

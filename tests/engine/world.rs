@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::puppet::{AGAIN, Note, Order, Puppet};
-use splitbrain::engine::{NoObserver, Replay, SearchState, replay, replay_all};
-use splitbrain::explore::{Limits, explore};
+use splitbrain::engine::{Replay, SearchState, replay, replay_all};
+use splitbrain::explore::Limits;
 use splitbrain::settings::{Bound, Clocks, NO_PANIC, TimerBound};
 use splitbrain::{Faults, Links, NodeId, Scenario, Step, To, Units, Verdict};
 
 use crate::golden::{pin, pin_case};
+use crate::support::run_search;
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -279,8 +280,7 @@ fn a_clock_that_is_too_far_ahead_is_refused_even_in_a_replay_without_budgets() {
 #[test]
 fn reading_a_clock_that_is_not_there_is_a_panic_with_its_trace() {
     let scenario = puppets(&[&[(C, Order::Keep(1)), (C, Order::Read)]]);
-    let explored =
-        explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    let explored = run_search(&scenario, &Limits::default());
     let Verdict::Violated { invariant, reason } = &explored.verdict else {
         panic!("{}", explored.verdict)
     };
@@ -293,8 +293,7 @@ fn reading_a_clock_that_is_not_there_is_a_panic_with_its_trace() {
 #[test]
 fn exploration_tries_every_choice_and_a_replay_takes_the_recorded_ones() {
     let scenario = puppets(&[&[(A, Order::Choose(3))]]);
-    let explored =
-        explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    let explored = run_search(&scenario, &Limits::default());
     assert_eq!((explored.states, explored.transitions), (4, 3));
     for (choices, expected) in [
         (vec![0], Some(Note::Chose(0))),

@@ -7,10 +7,12 @@ use rustc_hash::FxHasher;
 use serde_json::{Value, json};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore};
-use splitbrain::{Invariant, Node, violated};
+use splitbrain::{Invariant, Node};
 
-use super::{Counting, Interrupter, checkpoint_in, contents, counting};
+use super::{Counting, Interrupter, checkpoint_in, counting};
+use crate::files::contents;
 use crate::golden::{first_clause, pin_masked};
+use crate::support::require;
 
 const STATES: u8 = 1;
 const CHECKPOINT: u8 = 2;
@@ -29,22 +31,22 @@ struct Interrupted {
 
 impl Interrupted {
     fn new() -> Interrupted {
-        let mut it =
+        let mut search =
             Interrupted { folder: tempfile::tempdir().expect("a folder"), records: vec![] };
-        it.search(&mut Interrupter::after(4)).expect("a valid scenario");
-        let bytes = fs::read(it.folder.path().join("by-name.states")).expect("the archive");
+        search.search(&mut Interrupter::after(4)).expect("a valid scenario");
+        let bytes = fs::read(search.folder.path().join("by-name.states")).expect("the archive");
         let mut rest = &bytes[..];
         while let Some(len) = rest.first_chunk().map(|len| u64::from_le_bytes(*len) as usize) {
-            it.records.push(rest[HEADER..HEADER + len].to_vec());
+            search.records.push(rest[HEADER..HEADER + len].to_vec());
             rest = &rest[HEADER + len..];
         }
-        assert_eq!(it.resume(&resealed(it.records.clone())), Ok(16));
-        it
+        assert_eq!(search.resume(&resealed(search.records.clone())), Ok(16));
+        search
     }
 
     fn search(&self, observer: &mut dyn splitbrain::engine::Observer) -> Result<usize, String> {
         let low = Invariant::node("low", "Stays below 2.", |_, _, node: &Node<Counting>| {
-            if node.state < 2 { Ok(()) } else { violated("it is 2") }
+            require(node.state < 2, "it is 2")
         });
         let scenario =
             counting(2).invariant(low).invariant(Invariant::nodes("any", "", |_, _| Ok(())));
@@ -174,8 +176,8 @@ fn impossible_checkpoints_are_refused() {
         search.assert_damaged(&changed(pointer, value), &case);
     }
     for query in [&[12][..], &[1, 11], &[2, 1, 0], &[0x80; 20]] {
-        let result = search.resume(&resealed([earlier, &[[last, query].concat()]].concat()));
-        assert!(result.is_err_and(|error| error.contains("checkpoint")), "{query:?}");
+        let records = resealed([earlier, &[[last, query].concat()]].concat());
+        search.assert_damaged(&records, &format!("{query:?}"));
     }
 }
 
@@ -183,7 +185,7 @@ fn impossible_checkpoints_are_refused() {
 fn a_sleep_set_with_an_unknown_base_is_refused() {
     let search = Interrupted::new();
     let mut records = search.records.clone();
-    let block = records.iter_mut().rfind(|it| it[0] == STATES).expect("a block");
+    let block = records.iter_mut().rfind(|record| record[0] == STATES).expect("a block");
     // A block ends with the place of its sleep sets, `[depth,[offset,checksum]]`, after its length.
     let location = block.iter().enumerate().filter(|(_, byte)| **byte == b'[').nth_back(1);
     block.truncate(location.expect("a place").0 - 1);

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
-use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 
 use super::{requests, simulate};
 use crate::each::with_each;
 use crate::golden::golden;
+use crate::support::explore_model;
 use crate::{EXPECTED, INVALID_SETTINGS, catalog};
 
 /// More states than any small scenario has.
@@ -52,7 +52,7 @@ fn request(scenario: &str, settings: &[(&str, u64)]) -> Request {
 
 fn explore(model: &dyn AnyModel, request: &Request, states: usize) -> ExploreReport {
     let limits = Limits { states: Some(states), ..Limits::default() };
-    model.explore(request, &limits, &mut NoObserver).expect("it is listed")
+    explore_model(model, request, &limits)
 }
 
 #[test]
@@ -68,8 +68,7 @@ fn small_scenarios_hold_with_their_counts() {
             let limits = Limits { full, states, ..Limits::default() };
             for (scenario, counts) in table {
                 let name = format!("{} {scenario}, unreduced: {full}", model.name());
-                let report = model.explore(&request(&scenario, &[]), &limits, &mut NoObserver);
-                let report = report.expect("it is listed");
+                let report = explore_model(model, &request(&scenario, &[]), &limits);
                 assert!(report.verdict.holds() && report.exhausted, "{name}: {}", report.verdict);
                 assert!(report.marks.is_empty(), "{name}: a buggy line ran");
                 assert_eq!((report.states, report.transitions, report.depth), counts, "{name}");

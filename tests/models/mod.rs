@@ -15,6 +15,7 @@ use splitbrain::simulate::Campaign;
 use super::each::with_each;
 use super::threads::on_any_threads;
 use super::{catalog, max_states, thorough};
+use crate::support::explore_model;
 
 fn requests(model: &dyn AnyModel, engine: Engine) -> Vec<Request> {
     let scenarios = model.scenarios().iter().filter(|info| info.engine == engine);
@@ -51,7 +52,7 @@ fn every_model_has_the_same_report_on_any_number_of_threads() {
         for request in all.take(if thorough() { usize::MAX } else { 1 }) {
             let limits = Limits { states: Some(max_states() / 4), ..Limits::default() };
             on_any_threads(&format!("{} {request:?}", model.name()), &limits, |limits| {
-                model.explore(&request, limits, &mut NoObserver).expect("it is listed")
+                explore_model(model, &request, limits)
             });
         }
     });
@@ -65,8 +66,7 @@ fn agrees(model: &dyn AnyModel, request: &Request) -> bool {
         states: Some(max_states()),
         ..Limits::default()
     };
-    let explore =
-        |limits: &Limits| model.explore(request, limits, &mut NoObserver).expect("it is listed");
+    let explore = |limits: &Limits| explore_model(model, request, limits);
     let mut ours = explore(&limits);
     if ours.states >= max_states() {
         assert!(ours.counterexamples.is_empty(), "{}: {}", model.name(), ours.verdict);

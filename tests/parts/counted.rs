@@ -18,7 +18,7 @@ fn answers_must_come_from_a_single_counter() {
     for (description, responses, holds) in table {
         let mut replies = Replies::new(Total(0));
         let result =
-            requests.into_iter().chain(responses).try_for_each(|it| enter(&mut replies, it));
+            requests.into_iter().chain(responses).try_for_each(|event| enter(&mut replies, event));
         assert_eq!(result.is_ok(), holds, "{description}");
     }
 }

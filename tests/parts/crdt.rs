@@ -30,7 +30,8 @@ type Replica = (AnyCrdt, Past);
 /// between.
 fn small_values(kind: Kind, updates: usize) -> BTreeSet<Replica> {
     let fresh = [ALICE, BOB].map(|me| (AnyCrdt::new(kind, me), Past::default()));
-    let (mut seen, mut stack) = (BTreeSet::from([fresh.clone()]), vec![fresh]);
+    let mut seen = BTreeSet::from([fresh.clone()]);
+    let mut stack = vec![fresh];
     while let Some(pair) = stack.pop() {
         let mut reached = Vec::new();
         for (index, me) in [(0, ALICE), (1, BOB)] {

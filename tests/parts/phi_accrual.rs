@@ -114,7 +114,8 @@ fn the_rate_of_false_suspicions_matches_the_threshold() {
     };
     let settings = Settings { window: 400, least_deviation: 1, longest_sample: None, ..SETTINGS };
     let mut history = History::default();
-    let (mut at, mut false_alarms) = (0_u64, [0_u64; 3]);
+    let mut at = 0_u64;
+    let mut false_alarms = [0_u64; 3];
     history.heartbeat(&settings, at);
     for _ in 0..beats {
         // 48 uniform numbers up to 10,000 have a deviation of 20,000; the mean is 240,000.

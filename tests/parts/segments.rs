@@ -26,7 +26,8 @@ fn a_list_has_the_same_values_wherever_it_was_truncated() {
                 assert_eq!((segments.last(), &segments), (plain.last(), &rebuilt), "{case}");
                 for index in [0, 1, 31, 32, 33, 63, 64, 100, 269, 270] {
                     assert_eq!(segments.get(index), plain.get(index), "{case} at {index}");
-                    let (index, end) = (index.min(plain.len()), plain.len());
+                    let index = index.min(plain.len());
+                    let end = plain.len();
                     assert!(segments.range(index, end).eq(&plain[index..]), "{case}");
                     assert!(segments.range(0, index).eq(&plain[..index]), "{case}");
                     assert!(segments.skip(index).iter().eq(&plain[index..]), "{case}");

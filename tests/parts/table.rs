@@ -8,7 +8,8 @@ use splitbrain_models::parts::table::Table;
 #[test]
 fn it_is_a_map() {
     for sequence in 0..6_u32.pow(4) {
-        let (mut table, mut map) = (Table::new(), BTreeMap::new());
+        let mut table = Table::new();
+        let mut map = BTreeMap::new();
         for step in 0..4 {
             let operation = sequence / 6_u32.pow(step) % 6;
             let key = operation % 3;

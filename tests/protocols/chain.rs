@@ -13,7 +13,8 @@ fn an_early_answer_is_seen_by_the_next_query() {
 
 #[test]
 fn a_server_removed_while_it_serves_never_rejoins() {
-    let (whole, settings) = ("whole-in-the-end", [("updates", 0), ("queries", 0)]);
+    let whole = "whole-in-the-end";
+    let settings = [("updates", 0), ("queries", 0)];
     let limits = common::only(whole, 400_000);
     let found = common::shortest(&ChainModel, "joins", "no-lives", &settings, &limits);
     assert_eq!(found, Some(7));

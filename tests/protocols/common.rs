@@ -1,10 +1,11 @@
 //! Helpers for the tests of single models.
 
 use splitbrain::catalog::{Model, build};
-use splitbrain::engine::NoObserver;
-use splitbrain::explore::{Exploration, Limits, explore};
-use splitbrain::simulate::{Campaign, Simulation, simulate};
+use splitbrain::explore::{Exploration, Limits};
+use splitbrain::simulate::{Campaign, Simulation};
 use splitbrain::{Protocol, Scenario};
+
+use crate::support::{run_campaign, run_search};
 
 /// Values for parameters.
 pub type Settings<'a> = &'a [(&'a str, u64)];
@@ -33,11 +34,6 @@ pub fn only(invariant: &str, states: usize) -> Limits {
     Limits { only: Some(invariant.to_string()), ..up_to(states) }
 }
 
-/// Explores a scenario.
-pub fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
-    explore(scenario, limits, &mut NoObserver).expect("a valid scenario")
-}
-
 /// Returns the length of a shortest violation of `limits.only`, if the search finds one. Asserts
 /// that the buggy line ran.
 pub fn shortest<M: Model>(
@@ -47,7 +43,7 @@ pub fn shortest<M: Model>(
     settings: Settings<'_>,
     limits: &Limits,
 ) -> Option<usize> {
-    let report = explored(&scenario(model, name, Some(bug), settings), limits);
+    let report = run_search(&scenario(model, name, Some(bug), settings), limits);
     assert!(report.marks.contains_key(bug), "{name}: the line of {bug} did not run");
     let found = report.found.iter().find(|found| Some(&found.invariant) == limits.only.as_ref());
     found.map(|found| found.trace.len())
@@ -60,7 +56,8 @@ pub fn counts<P: Protocol>(report: &Exploration<P>) -> Counts {
 
 /// Asserts that the scenario passes exhaustively, reaches every goal, and runs no buggy line.
 pub fn assert_holds<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
-    let (name, report) = (&scenario.name, explored(scenario, limits));
+    let name = &scenario.name;
+    let report = run_search(scenario, limits);
     assert!(report.verdict.holds(), "{name}: {}", report.verdict);
     assert!(report.exhausted, "{name} is explored to the end");
     assert!(report.marks.is_empty(), "{name}: a buggy line ran");
@@ -77,7 +74,7 @@ pub fn simulated<P: Protocol>(
 ) -> Simulation<P> {
     let only = invariant.map(str::to_string);
     let campaign = Campaign { threads: 2, only, ..Campaign::new(runs, 1) };
-    simulate(scenario, &campaign, &mut NoObserver).expect("a valid scenario")
+    run_campaign(scenario, &campaign)
 }
 
 /// Asserts that no simulated run of the scenario fails.

@@ -3,6 +3,8 @@
 mod invariants;
 
 use super::common::{self, Counts, Settings};
+use crate::golden::{pin, pin_lines};
+use crate::support::run_search;
 use splitbrain::engine::{Replay, replay};
 use splitbrain::{Act, ClientId, NodeId, Scenario, Step};
 use splitbrain_models::election::{Election, ElectionModel, Input, Message, bully};
@@ -46,17 +48,12 @@ fn rings_hold_in_any_order_of_names() {
 /// assumption.
 #[test]
 fn without_its_assumption_the_bully_breaks_in_two_steps() {
-    let describes = |scenario: &Scenario<Election>, part: &str| {
-        scenario.in_words().iter().any(|line| line.contains(part))
-    };
-    let assuming = scenario("bully-calls", &[]);
-    assert!(describes(&assuming, "assuming `Answer` never fires at a node while"));
-    assert!(describes(&assuming, "assuming messages are lost only at nodes that are down"));
+    pin_lines(&scenario("bully-calls", &[]).in_words());
     let without = scenario("bully-calls", &[("synchrony", 0)]);
-    assert!(!describes(&without, "`Answer`"));
-    let report = common::explored(&without, &common::up_to(200_000));
+    assert!(!without.in_words().concat().contains("`Answer`"));
+    let report = run_search(&without, &common::up_to(200_000));
     let first = &report.found[0];
-    assert_eq!(first.reason, "n0 and n2 both lead in epoch 0");
+    pin(&first.reason);
     let n0 = NodeId(0);
     let client = ClientId(0);
     let two = [

@@ -3,6 +3,7 @@
 mod invariants;
 
 use super::common::{self, Settings, only, up_to};
+use crate::support::run_search;
 use splitbrain::Node;
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, path_to};
@@ -118,7 +119,7 @@ fn some_bugs_are_harmless_within_smaller_bounds() {
     ];
     for (name, bug, marked) in table {
         let buggy = common::scenario(&PaxosModel, name, Some(bug.name()), majorities);
-        let report = common::explored(&buggy, &up_to(STATES));
+        let report = run_search(&buggy, &up_to(STATES));
         assert!(report.found.is_empty(), "{name} with {bug:?}: {}", report.verdict);
         assert!(report.exhausted, "{name} with {bug:?} is explored to the end");
         assert_eq!(report.marks.contains_key(bug.name()), marked, "{name}: {bug:?} runs");

@@ -6,15 +6,16 @@
 
 use splitbrain::engine::Embeds;
 use splitbrain::settings::TimerBound;
-use splitbrain::{Links, NodeId, Outbox, Protocol, Scenario};
+use splitbrain::{Links, NodeId, Outbox, Protocol, Scenario, data};
 use splitbrain_models::paxos::{
     Bug, Event, Message, Paxos, PaxosModel, Propose, State, Timer, Vote,
 };
 
 use super::common::{self, only};
+use crate::support::run_search;
 
 /// Paxos whose acceptors do not promise what they accept.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct LiteralPaxos {
     paxos: Paxos,
     /// Whether an acceptor remembers the highest proposal that it has accepted, and not the last.
@@ -126,7 +127,7 @@ fn three_ballots(highest: bool) -> Scenario<LiteralPaxos> {
 
 #[test]
 fn an_acceptor_that_remembers_the_highest_vote_need_not_promise_it() {
-    let report = common::explored(&three_ballots(true), &Default::default());
+    let report = run_search(&three_ballots(true), &Default::default());
     assert!(report.exhausted && report.found.is_empty(), "{}", report.verdict);
     assert!(
         report.marks.contains_key(Bug::NoBumpOnAccept.name()),
@@ -136,7 +137,7 @@ fn an_acceptor_that_remembers_the_highest_vote_need_not_promise_it() {
 
 #[test]
 fn an_acceptor_that_remembers_the_last_vote_must_promise_it() {
-    let report = common::explored(&three_ballots(false), &only("agreement", 1_000_000));
+    let report = run_search(&three_ballots(false), &only("agreement", 1_000_000));
     let found: Vec<usize> = report.found.iter().map(|found| found.trace.len()).collect();
     assert_eq!(found, [20], "{}", report.verdict);
 }

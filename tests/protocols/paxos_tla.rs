@@ -22,28 +22,29 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::engine::NoObserver;
-use splitbrain::explore::{Limits, explore};
+use splitbrain::explore::Limits;
 use splitbrain::invariants::Agreement;
 use splitbrain::{
-    Goal, Invariant, Links, NodeId, Nodes, Observed, Outbox, Protocol, Scenario, Span, To,
+    Goal, Invariant, Links, NodeId, Nodes, Observed, Outbox, Protocol, Scenario, Span, To, data,
 };
+
+use crate::support::run_search;
 
 const ACCEPTORS: usize = 3;
 
 type Ballot = u8;
 type Value = u8;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Specification;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 enum State {
     Acceptor(Acceptor),
     Leader(Leader),
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 struct Acceptor {
     /// `maxBal`.
     highest: Option<Ballot>,
@@ -55,7 +56,7 @@ struct Acceptor {
     votes: BTreeSet<(Ballot, Value)>,
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[data(Default)]
 struct Leader {
     /// Whether it has sent its "1a" message.
     began: bool,
@@ -63,19 +64,19 @@ struct Leader {
     proposed: Option<Value>,
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 enum Message {
     Phase1a(Ballot),
     Phase2a(Ballot, Value),
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Phase1a;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Phase2a(Value);
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data]
 struct Voted(Ballot, Value);
 
 fn ballot_of(leader: NodeId) -> Ballot {
@@ -215,7 +216,7 @@ fn scenario(ballots: u8) -> Scenario<Specification> {
 fn the_state_count_is_the_published_one() {
     for (full, transitions) in [(true, 51_506), (false, 22_994)] {
         let limits = Limits { full, ..Limits::default() };
-        let report = explore(&scenario(2), &limits, &mut NoObserver).expect("a valid scenario");
+        let report = run_search(&scenario(2), &limits);
         assert!(report.verdict.holds(), "{}", report.verdict);
         let counts = (report.states, report.transitions, report.depth());
         assert_eq!(counts, (3_921, transitions, 16), "in full: {full}");

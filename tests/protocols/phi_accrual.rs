@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::common::{self, Settings};
-use splitbrain::simulate::{Latency, Plan, Workload, run};
+use splitbrain::simulate::{Plan, Workload, run};
 use splitbrain::{Invariant, Observed, Units};
 use splitbrain_models::phi_accrual::{Event, PhiAccrualModel};
 
@@ -20,16 +20,8 @@ fn false_suspicions(loss: u32, pause: u64, runs: u64) -> u64 {
         });
     let settings: Settings<'_> = &[("nodes", 2), ("pause", pause)];
     let scenario = common::scenario(&PhiAccrualModel, "storm", None, settings).invariant(counter);
-    let plan = Plan {
-        stormy: 600.s(),
-        latency: Latency::Constant(1.ms()),
-        loss,
-        duplication: 0,
-        network: None,
-        workload: Workload { clients: 0, think: 1.s(), gives_up: 0, ..Workload::default() },
-        clocks: Vec::new(),
-        faults: Vec::new(),
-    };
+    let workload = Workload { clients: 0, think: 1.s(), gives_up: 0, ..Workload::default() };
+    let plan = Plan { loss, workload, ..Plan::fault_free(600.s()) };
     COUNT.store(0, Ordering::Relaxed);
     for seed in 0..runs {
         let outcome = run(&scenario, &plan, seed);

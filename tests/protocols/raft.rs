@@ -8,6 +8,8 @@ use splitbrain::catalog::Model;
 use splitbrain::report::ReplayOutcome;
 use splitbrain_models::raft::{Bug, RaftExtensionsModel, RaftMembershipModel, RaftModel};
 
+use crate::files::read_text;
+
 /// One enum has the bugs of Raft itself, of membership changes and of the extensions.
 #[test]
 fn bug_names_round_trip() {
@@ -24,7 +26,7 @@ fn bug_names_round_trip() {
 #[test]
 fn a_file_from_before_the_model_changed_its_inputs_replays_as_recorded() {
     let path = format!("{}/raft-candidate-never-retries.json", crate::COUNTEREXAMPLES);
-    let text = std::fs::read_to_string(&path).expect("a file");
+    let text = read_text(&path);
     // Those releases did not save the kind of the violation.
     let text: String = text.lines().filter(|line| !line.contains("\"violation\":")).collect();
     let catalog = splitbrain_models::catalog();

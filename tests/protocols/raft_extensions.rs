@@ -3,9 +3,9 @@
 mod reads;
 
 use super::common::{self};
+use crate::support::{run_campaign, run_search};
 use splitbrain::Span;
-use splitbrain::engine::NoObserver;
-use splitbrain::simulate::{Campaign, Plan, Plans, simulate};
+use splitbrain::simulate::{Campaign, Plan, Plans};
 use splitbrain_models::raft::RaftExtensionsModel;
 
 #[test]
@@ -14,7 +14,7 @@ fn a_lease_depends_on_the_assumed_clock_skew() {
     for (skew, holds) in [(1, true), (2, true), (3, false)] {
         let settings = [("skew", 1), ("apart", skew)];
         let lease = common::scenario(&RaftExtensionsModel, "lease", None, &settings);
-        let report = common::explored(&lease, &common::only("linearizability", 1_000_000));
+        let report = run_search(&lease, &common::only("linearizability", 1_000_000));
         assert_eq!(report.found.is_empty(), holds, "{skew} apart: {}", report.verdict);
     }
 }
@@ -46,7 +46,7 @@ fn clients_are_served_if_a_leader_that_hears_nobody_steps_down() {
         let plan = Plan::from_toml_for(ONE_WAY_PARTITION, &scenario).expect("a plan that fits");
         let plans = Plans::Given(Box::new(plan));
         let campaign = Campaign { plans, ..Campaign::new(20, 1) };
-        let report = simulate(&scenario, &campaign, &mut NoObserver).expect("a valid scenario");
+        let report = run_campaign(&scenario, &campaign);
         assert_eq!(report.failures, 0, "{}", report.verdict);
         let slowest = report.measures.latency.most();
         assert_eq!(slowest < Span::seconds(5), served, "check-quorum {check_quorum}: {slowest}");

@@ -3,6 +3,7 @@
 mod changes;
 
 use super::common::{self, Settings, only};
+use crate::support::run_search;
 use splitbrain::explore::Limits;
 use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::{ClientId, Goal, Links, NodeId, Observed, Scenario, To, Units};
@@ -22,7 +23,7 @@ fn scenario(name: &str, bug: Option<&str>, settings: Settings<'_>) -> Scenario<C
 fn changing_several_servers_at_once_allows_disjoint_quorums() {
     let bug = Some("multi-server-change");
     let limits = only("adjacent-configurations", 1_000_000);
-    let report = common::explored(&scenario("joint-takeover", bug, &[]), &limits);
+    let report = run_search(&scenario("joint-takeover", bug, &[]), &limits);
     let found: Vec<_> =
         report.found.iter().map(|found| (&found.invariant[..], found.trace.len())).collect();
     assert_eq!(found, [("adjacent-configurations", 4)]);
@@ -31,7 +32,7 @@ fn changing_several_servers_at_once_allows_disjoint_quorums() {
 #[test]
 fn applying_a_configuration_late_is_safe_for_a_single_change() {
     let bug = Some("config-on-commit-only");
-    let report = common::explored(&scenario("remove", bug, &[]), &Limits::default());
+    let report = run_search(&scenario("remove", bug, &[]), &Limits::default());
     assert!(report.marks.contains_key("config-on-commit-only"), "the faulty line ran");
     assert!(report.exhausted && report.found.is_empty(), "{}", report.verdict);
 }
@@ -39,7 +40,7 @@ fn applying_a_configuration_late_is_safe_for_a_single_change() {
 #[test]
 fn a_leader_without_an_entry_of_its_own_term_changes_nothing() {
     let settings = [("noop", 0), ("commands", 0)];
-    let report = common::explored(&scenario("remove", None, &settings), &Limits::default());
+    let report = run_search(&scenario("remove", None, &settings), &Limits::default());
     assert!(matches!(report.verdict, splitbrain::Verdict::Vacuous { .. }), "{}", report.verdict);
 }
 
@@ -107,7 +108,7 @@ fn leased_alone() -> Scenario<Counter> {
 
 #[test]
 fn a_lease_ends_with_the_configuration_that_granted_it() {
-    let report = common::explored(&leased_alone(), &Limits::default());
+    let report = run_search(&leased_alone(), &Limits::default());
     assert!(report.verdict.holds(), "{}", report.verdict);
 }
 
@@ -136,7 +137,9 @@ fn membership_changes_work_together_with_every_other_feature() {
             scenario = scenario.clocks(clocks.clone());
         }
         let options = &mut scenario.protocol.options;
-        (options.reads, options.pre_vote, options.compact) = (reads, pre_vote, Some(3));
+        options.reads = reads;
+        options.pre_vote = pre_vote;
+        options.compact = Some(3);
         scenario.storm = scenario.storm.clients(4, |_, client, serial| next_input(client, serial));
         scenario = scenario
             .goal(Goal::seen("read", "A read is answered without the log.", |_, observed| {

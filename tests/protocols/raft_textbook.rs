@@ -1,6 +1,7 @@
 //! Raft as in Figure 2 of the paper, with a leader that may send any part of its log.
 
 use super::common;
+use crate::support::run_search;
 use splitbrain::conformance::Log;
 use splitbrain::engine::Embeds;
 use splitbrain::settings::TimerBound;
@@ -117,14 +118,17 @@ impl Embeds<RaftTextbook> for Mutant {
 #[test]
 fn a_leader_is_elected_after_faults_stop_only_if_candidates_retry() {
     let model = common::scenario(&RaftTextbookModel, "election", None, &[]);
-    let recovers =
-        model.invariants.iter().find(|it| it.name == "leader-in-the-end").expect("it has one");
+    let recovers = model
+        .invariants
+        .iter()
+        .find(|invariant| invariant.name == "leader-in-the-end")
+        .expect("it has one");
     for (retries, code) in [(true, 0), (false, 1)] {
         let scenario = Scenario::new("mutant", Mutant { raft: model.protocol.clone(), retries }, 3)
             .links(Links::Set)
             .timer("elections", |_| true, TimerBound::Times(2))
             .invariant(recovers.clone().seen_through());
-        let verdict = common::explored(&scenario, &common::up_to(300_000)).verdict;
+        let verdict = run_search(&scenario, &common::up_to(300_000)).verdict;
         assert_eq!(verdict.exit_code(), code, "{verdict}");
     }
 }

@@ -28,7 +28,8 @@ fn raft_bugs_are_visible_through_the_lock() {
 
 #[test]
 fn a_store_without_a_fence_is_not_linearizable() {
-    let (reads, limits) = (&[("reads", 1)], only("store-linearizable", 400_000));
+    let reads = &[("reads", 1)];
+    let limits = only("store-linearizable", 400_000);
     let found = common::shortest(&ReplicatedLockModel, "release", "no-fencing", reads, &limits);
     assert_eq!(found, Some(32));
 }

@@ -3,7 +3,9 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::common::{self, Settings};
-use splitbrain::simulate::{Latency, Plan, Workload, run};
+use crate::golden::{pin, pin_lines};
+use crate::support::run_search;
+use splitbrain::simulate::{Plan, Workload, run};
 use splitbrain::{Act, Invariant, NodeId, Observed, Scenario, Step, Units};
 use splitbrain_models::parts::membership::Status;
 use splitbrain_models::swim::{Bug, Event, Purpose, Swim, SwimModel, Timer};
@@ -16,16 +18,12 @@ fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Swim> {
 /// Every verdict states the assumption.
 #[test]
 fn without_timing_assumptions_a_healthy_member_is_declared_dead() {
-    let states_assumption = |scenario: &Scenario<Swim>| {
-        let mut lines = scenario.in_words().into_iter();
-        lines.any(|line| line.contains("nobody gives a probe up while"))
-    };
-    assert!(states_assumption(&scenario("patient", &[])));
+    pin_lines(&scenario("patient", &[]).in_words());
     let mut untimed = scenario("patient", &[("suspicion", 0)]);
     untimed.patience.clear();
-    assert!(!states_assumption(&untimed));
-    let report = common::explored(&untimed, &common::only("no-false-death", 100_000));
-    assert_eq!(report.found[0].reason, "n0 knows n1 as dead@1; it is up");
+    pin_lines(&untimed.in_words());
+    let report = run_search(&untimed, &common::only("no-false-death", 100_000));
+    pin(&report.found[0].reason);
     let three_timeouts = vec![Step::new(NodeId(0), Act::Timeout(Timer::Probe)); 3];
     assert_eq!(report.found[0].trace, three_timeouts, "no ack, none through n2, dead");
 }
@@ -39,7 +37,7 @@ fn accuracy_fails_if_losses_outnumber_the_probes_of_a_suspicion() {
     for (drops, suspicion, violated) in table {
         let settings: Settings<'_> =
             &[("drops", drops), ("suspicion", suspicion), ("turns", 1_111_111_111)];
-        let report = common::explored(&scenario("patient", settings), &limits);
+        let report = run_search(&scenario("patient", settings), &limits);
         assert_eq!(!report.found.is_empty(), violated, "{drops} lost, suspected for {suspicion}");
     }
 }
@@ -50,8 +48,7 @@ fn accuracy_fails_if_losses_outnumber_the_probes_of_a_suspicion() {
 fn a_relayed_suspicion_must_last_one_period_longer() {
     let limits = common::only("no-false-death", 100_000);
     for (suspicion, violated) in [(2, true), (3, false)] {
-        let report =
-            common::explored(&scenario("patient-all", &[("suspicion", suspicion)]), &limits);
+        let report = run_search(&scenario("patient-all", &[("suspicion", suspicion)]), &limits);
         assert_eq!(!report.found.is_empty(), violated, "suspected for {suspicion}");
         assert_eq!(report.exhausted, !violated);
     }
@@ -63,9 +60,9 @@ fn a_relayed_suspicion_must_last_one_period_longer() {
 fn the_incarnation_hole_needs_deliveries_at_only_one_node() {
     let bug = Bug::DeadIncarnationHole.name();
     let scenario = common::scenario(&SwimModel, "buried", Some(bug), &[]);
-    let report = common::explored(&scenario, &common::only("death-undone-by-next", 100_000));
+    let report = run_search(&scenario, &common::only("death-undone-by-next", 100_000));
     let found = &report.found[0];
-    assert!(found.reason.contains("n2 has heard of n1's death in incarnation 2"));
+    pin(&found.reason);
     let at_n2 = found.trace.iter().filter(|step| step.node == NodeId(2));
     let received: Vec<String> = at_n2
         .map(|step| match &step.act {
@@ -98,16 +95,8 @@ fn false_deaths(suspicion: u64, runs: u64) -> u64 {
     });
     let mut scenario = scenario("storm-lossy", &[("suspicion", suspicion)]).invariant(counter);
     scenario.invariants.retain(|invariant| invariant.name != "no-false-death");
-    let plan = Plan {
-        stormy: 240.s(),
-        latency: Latency::Constant(1.ms()),
-        loss: 100_000,
-        duplication: 0,
-        network: None,
-        workload: Workload { clients: 0, think: 1.s(), gives_up: 0, ..Workload::default() },
-        clocks: Vec::new(),
-        faults: Vec::new(),
-    };
+    let workload = Workload { clients: 0, think: 1.s(), gives_up: 0, ..Workload::default() };
+    let plan = Plan { loss: 100_000, workload, ..Plan::fault_free(240.s()) };
     COUNT.store(0, Ordering::Relaxed);
     for seed in 0..runs {
         assert_eq!(run(&scenario, &plan, seed).violation, None, "seed {seed}");

@@ -2,29 +2,29 @@
 
 use super::table::{Table, claims, scenarios, with_sink};
 use proptest::prelude::*;
-use serde::{Deserialize, Serialize};
-use splitbrain::InvariantKind;
-use splitbrain::engine::{Embeds, InFlightRef, NoObserver, World};
-use splitbrain::explore::{Exploration, Limits, explore};
+use splitbrain::engine::{Embeds, InFlightRef, World};
+use splitbrain::explore::{Exploration, Limits};
 use splitbrain::settings::{ClientScript, TimerRule, Timers};
-use splitbrain::simulate::{Campaign, simulate};
+use splitbrain::simulate::Campaign;
 use splitbrain::{Act, Invariant, Links, NodeId, Outbox, Protocol, Scenario, Step, Units};
+use splitbrain::{InvariantKind, data};
 
 use crate::golden::pin_panic;
+use crate::support::{run_campaign, run_search};
 
 /// A shell that runs a random protocol on the first nodes and nothing on the others.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 struct Shell {
     table: Table,
     nodes: usize,
 }
 
 /// A message, timer, input or event of the inner protocol.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Copy, Saved)]
 struct Inner(u8);
 
 /// The state of a node.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[data(Copy)]
 enum State {
     Inside(u8),
     Outside,
@@ -179,7 +179,7 @@ fn unwrap_step(step: &Step<Shell>) -> Step<Table> {
 
 fn explored<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { all_invariants: true, states: Some(2_000), ..Limits::default() };
-    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
+    run_search(scenario, &limits)
 }
 
 /// Describes an exploration, without its traces.
@@ -227,8 +227,8 @@ proptest! {
         let mut shell = wrap(&bare, 0);
         shell.storm = shell.storm.lasts(300.ms(), 100.ms());
         bare.storm = bare.storm.lasts(300.ms(), 100.ms());
-        let shell = simulate(&shell, &campaign, &mut NoObserver).expect("sense");
-        let bare = simulate(&bare, &campaign, &mut NoObserver).expect("sense");
+        let shell = run_campaign(&shell, &campaign);
+        let bare = run_campaign(&bare, &campaign);
         prop_assert_eq!(bare.failures, shell.failures);
         prop_assert_eq!(bare.goals, shell.goals);
         prop_assert_eq!(bare.lasted, shell.lasted);

@@ -17,11 +17,14 @@ use splitbrain::explore::oracle;
 use splitbrain::explore::{
     Exploration, Fingerprint, Limits, ObsoleteMessages, SearchStats, explore, reference,
 };
+use splitbrain::report::Note;
 use splitbrain::settings::TimerBound;
 use splitbrain::shrink::{Effort, shrink};
-use splitbrain::simulate::{Campaign, simulate};
-use splitbrain::{Links, NodeId, Scenario, Step, Verdict};
+use splitbrain::simulate::Campaign;
+use splitbrain::{Links, NodeId, Scenario, Step};
 use table::{Table, claims, make_symmetric, scenarios, with_sink};
+
+use crate::support::{run_campaign, run_search};
 
 /// Larger spaces take longer and add little.
 const MAX_STATES: usize = 2_000;
@@ -81,26 +84,11 @@ fn summary(explored: Exploration<Table>) -> String {
     format!("{:#?}", Exploration { searched: SearchStats::default(), evidence, ..explored })
 }
 
-/// Removes the odds of a collision from an exploration with fingerprints.
-fn without_odds(explored: Exploration<Table>) -> Exploration<Table> {
-    let strip_odds = |covered: String| {
-        let covered = covered.replace(
-            "within these bounds, unless fingerprints collided",
-            "exhaustively within these bounds",
-        );
-        covered.split("; states compared").next().expect("a first part").to_string()
-    };
-    let verdict = match explored.verdict {
-        Verdict::Holds { covered } => Verdict::Holds { covered: strip_odds(covered) },
-        Verdict::Inconclusive { why: error, covered } => {
-            Verdict::Inconclusive { why: error, covered: strip_odds(covered) }
-        }
-        Verdict::Vacuous { missing } => {
-            Verdict::Vacuous { missing: missing.into_iter().map(strip_odds).collect() }
-        }
-        same @ Verdict::Violated { .. } => same,
-    };
-    Exploration { verdict, ..explored }
+/// Returns whether the verdict is a violation, or else states the odds of a fingerprint collision.
+fn states_odds(explored: &Exploration<Table>) -> bool {
+    let bits = explored.searched.fingerprint.expect("a search with fingerprints");
+    let odds = Note::Fingerprints { states: explored.states, bits }.to_string();
+    explored.evidence.violation.is_some() || explored.verdict.to_string().contains(&odds)
 }
 
 /// Returns whether a trace ends within the state constraint. Our search checks states beyond it,
@@ -177,7 +165,7 @@ proptest! {
             2 => {
                 scenario = scenario.global_input_guard(|world, me, input| {
                     let mut mailbox = world.mail.iter().flat_map(|mailbox| mailbox.envelopes());
-                    world.nodes[me.index()].state == 0 || mailbox.any(|it| it.message == *input)
+                    world.nodes[me.index()].state == 0 || mailbox.any(|sent| sent.message == *input)
                 });
             }
             _ => {}
@@ -196,24 +184,25 @@ proptest! {
         let states = states.or(Some(MAX_STATES));
         let parallel = Limits { threads, force_parallel: true, ..Limits::default() };
         let exact_limits = Limits { all_invariants, states, at_least_bits, ..parallel };
-        let packed = explore(&scenario, &exact_limits, &mut NoObserver).expect("a valid scenario");
+        let packed = run_search(&scenario, &exact_limits);
         let plain = reference::explore(&scenario, &exact_limits, &mut NoObserver).expect("it does");
         prop_assert_eq!(&packed.searched.fallback, &None);
+        let exact = plain.evidence.clone();
         let plain = summary(plain);
         prop_assert_eq!(summary(packed), plain.clone());
         let (spill, in_memory) = (Some(std::env::temp_dir()), Some(200));
         let on_disk = Limits { spill, in_memory, ..exact_limits.clone() };
-        let on_disk = explore(&scenario, &on_disk, &mut NoObserver).expect("a valid scenario");
+        let on_disk = run_search(&scenario, &on_disk);
         prop_assert_eq!(summary(on_disk), plain.clone());
         if print.is_some() && at_least_bits > 0 {
             let hashed = Limits { fingerprint: print, ..exact_limits };
-            let hashed = explore(&scenario, &hashed, &mut NoObserver).expect("a valid scenario");
+            let hashed = run_search(&scenario, &hashed);
             prop_assert_eq!(hashed.searched.fingerprint, Some(64));
-            if let Verdict::Holds { covered } = &hashed.verdict {
-                prop_assert!(!covered.contains("exhaustively"), "{}", covered);
-                prop_assert!(covered.contains("the odds"), "{}", covered);
-            }
-            prop_assert_eq!(summary(without_odds(hashed)), plain);
+            prop_assert!(states_odds(&hashed), "{}", hashed.verdict);
+            prop_assert_eq!(&hashed.evidence.violation, &exact.violation);
+            prop_assert_eq!(&hashed.evidence.omitted, &exact.omitted);
+            prop_assert_eq!(hashed.evidence.unreached.len(), exact.unreached.len());
+            prop_assert_eq!(summary(Exploration { verdict: exact.verdict(), ..hashed }), plain);
         }
     }
 
@@ -256,21 +245,12 @@ proptest! {
         let exact_limits = Limits { all_invariants: true, states: Some(MAX_STATES), ..Limits::default() };
         let fingerprint = Some(Fingerprint::narrow(bits));
         let hashed = Limits { fingerprint, threads, force_parallel: true, ..exact_limits.clone() };
-        let exact = explore(&scenario, &exact_limits, &mut NoObserver).expect("a valid scenario");
-        let hashed = explore(&scenario, &hashed, &mut NoObserver).expect("a valid scenario");
+        let exact = run_search(&scenario, &exact_limits);
+        let hashed = run_search(&scenario, &hashed);
         prop_assert!(hashed.states <= exact.states || !exact.exhausted);
         // All initial states are kept, whatever their fingerprints.
         prop_assert!(hashed.states <= exact.levels[0] + (1 << bits));
-        match &hashed.verdict {
-            Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } => {
-                prop_assert!(covered.contains("the odds that one was missed"), "{}", covered);
-            }
-            Verdict::Vacuous { missing } => {
-                let missing = missing.join(", ");
-                prop_assert!(missing.contains("the odds that one was missed"), "{}", missing);
-            }
-            Verdict::Violated { .. } => {}
-        }
+        prop_assert!(states_odds(&hashed), "{}", hashed.verdict);
         for found in &hashed.found {
             let replayed = replay(&scenario, &found.trace, Some(&found.invariant));
             prop_assert!(matches!(replayed, Replay::Breaks { .. }), "{:?}", replayed);
@@ -296,9 +276,9 @@ proptest! {
         scenario.depth = Some(9);
         let limits = Limits { all_invariants: true, states: Some(10_000), ..Limits::default() };
         let full_limits = Limits { full: true, ..limits.clone() };
-        let full = explore(&scenario, &full_limits, &mut NoObserver).expect("a valid scenario");
+        let full = run_search(&scenario, &full_limits);
         prop_assume!(full.exhausted);
-        let reduced = explore(&scenario, &limits, &mut NoObserver).expect("it does");
+        let reduced = run_search(&scenario, &limits);
         if matches!(reduced.searched.dead_mail, ObsoleteMessages::Refuted { .. }) {
             prop_assert!(!reduced.exhausted || reduced.states == full.states);
         } else {
@@ -333,16 +313,16 @@ proptest! {
         let parallel = Limits { threads, force_parallel: true, ..Limits::default() };
         let limits = Limits { all_invariants: true, full, ..parallel };
         let limited = Limits { states: Some(20_000), ..limits.clone() };
-        let by_name = explore(&scenario, &limited, &mut NoObserver).expect("a valid scenario");
+        let by_name = run_search(&scenario, &limited);
         prop_assume!(by_name.exhausted);
         let all = Limits { by_name: Some(0), ..limits };
-        let found = explore(&scenario, &all, &mut NoObserver).expect("it does");
+        let found = run_search(&scenario, &all);
         traces_replay(&scenario, &found)?;
-        let reported = |it: &Exploration<Table>| {
-            let found = it.found.iter().map(|one| (one.invariant.clone(), one.trace.len()));
+        let reported = |explored: &Exploration<Table>| {
+            let found = explored.found.iter().map(|one| (one.invariant.clone(), one.trace.len()));
             let found: BTreeMap<String, usize> = found.collect();
-            let counted = (it.states, it.transitions, it.levels.clone(), it.quiet);
-            (found, counted, it.cut.clone(), it.goals.clone(), it.marks.clone())
+            let counted = (explored.states, explored.transitions, explored.levels.clone(), explored.quiet);
+            (found, counted, explored.cut.clone(), explored.goals.clone(), explored.marks.clone())
         };
         prop_assert_eq!(reported(&found), reported(&by_name), "{:?}", found.searched.symmetry);
     }
@@ -354,8 +334,7 @@ proptest! {
     ) {
         let mut scenario = scenario;
         scenario.storm.kinds.wipes = true;
-        let simulated = simulate(&scenario, &Campaign::new(20, seed), &mut NoObserver)
-            .expect("a valid scenario");
+        let simulated = run_campaign(&scenario, &Campaign::new(20, seed));
         if let Some(failure) = simulated.failure {
             prop_assert!(failure.replays, "{:?}", failure.violation);
             let effort = Effort { tries: 300, states: 300, runs: 0 };

@@ -48,7 +48,7 @@ fn refactored(mut scenario: Scenario<Table>, shift: u8, turn: usize) -> Scenario
 
 fn without_the_bug(mut scenario: Scenario<Table>) -> Scenario<Table> {
     effects(&mut scenario.protocol)
-        .for_each(|effect| effect.event = effect.event.filter(|it| *it != 2));
+        .for_each(|effect| effect.event = effect.event.filter(|event| *event != 2));
     scenario
 }
 

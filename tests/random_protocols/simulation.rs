@@ -7,7 +7,7 @@ use std::mem::discriminant;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use splitbrain::engine::{NoObserver, replay_all, walk};
-use splitbrain::explore::{Limits, explore};
+use splitbrain::explore::Limits;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{Campaign, Sampler, SimulationConfig, plan_of, record, simulate_with};
 use splitbrain::{
@@ -16,6 +16,7 @@ use splitbrain::{
 };
 
 use super::table::{Table, tables};
+use crate::support::run_search;
 
 /// The depth of the search.
 const DEPTH: u32 = 5;
@@ -105,7 +106,8 @@ fn table(runner: &mut TestRunner, clocks: bool) -> Table {
 
 /// Returns the valid scenarios of all combinations.
 fn scenarios() -> Vec<Scenario<Table>> {
-    let (mut runner, mut all) = (TestRunner::deterministic(), Vec::new());
+    let mut runner = TestRunner::deterministic();
+    let mut all = Vec::new();
     for links in [Links::Unordered, Links::Fifo, Links::Set] {
         // The last kind of fault is clock skew.
         for faults in FAULTS.map(Some).into_iter().chain([None]) {
@@ -138,7 +140,11 @@ fn scenarios() -> Vec<Scenario<Table>> {
                 scenario = match timing {
                     0 => scenario,
                     1 => scenario.lost_only_when_down(),
-                    _ => scenario.timers_wait_for("0 waits", |it| *it == 0, |me, it| it.to == me),
+                    _ => scenario.timers_wait_for(
+                        "0 waits",
+                        |timer| *timer == 0,
+                        |me, message| message.to == me,
+                    ),
                 };
                 let scenario = with_invariant(scenario, invariant);
                 all.extend(scenario.validate().is_ok().then_some(scenario));
@@ -164,10 +170,10 @@ fn explorable(scenario: &Scenario<Table>, steps: &[Step<Table>]) -> usize {
         let state = replay_all(scenario, &steps[..*index]).expect("the earlier steps are enabled");
         let mut constraint = scenario.boundary.iter();
         let enabled = state.acts(scenario, &mut BTreeSet::new());
-        constraint.all(|it| it.includes(&scenario.protocol, &state.world))
+        constraint.all(|constraint| constraint.includes(&scenario.protocol, &state.world))
             && enabled
                 .iter()
-                .any(|it| (it.node, &it.act) == (steps[*index].node, &steps[*index].act))
+                .any(|step| (step.node, &step.act) == (steps[*index].node, &steps[*index].act))
     };
     (starts(scenario)..steps.len()).find(|index| !is_explorable(index)).unwrap_or(steps.len())
 }
@@ -183,8 +189,8 @@ fn exploration_could_take_every_simulated_step() {
             *budget = if *budget > 0 { Faults::ANY } else { 0 };
         }
         larger.clocks.until = u64::MAX;
-        for run in
-            (4 * index..4 * (index + 1)).flat_map(|run| SAMPLERS.map(|it| it.run_number(run)))
+        for run in (4 * index..4 * (index + 1))
+            .flat_map(|run| SAMPLERS.map(|sampler| sampler.run_number(run)))
         {
             let mut steps = steps_of(&scenario, run);
             steps.truncate(20);
@@ -202,7 +208,8 @@ fn every_kind_of_explored_step_is_simulated() {
             let steps = walk(&scenario, (1, run), 3);
             let taken = &steps[starts(&scenario)..explorable(&scenario, &steps)];
             // A run records a tick only when a handler reads the clock.
-            missing.extend(taken.iter().map(|it| it.act.clone()).filter(|it| *it != Act::Tick));
+            missing
+                .extend(taken.iter().map(|step| step.act.clone()).filter(|act| *act != Act::Tick));
         }
         for sampler in SAMPLERS {
             let mut missing = missing.clone();
@@ -212,7 +219,7 @@ fn every_kind_of_explored_step_is_simulated() {
                 }
                 let steps = &steps_of(&scenario, sampler.run_number(run))[starts(&scenario)..];
                 missing.retain(|act| {
-                    steps.iter().all(|it| discriminant(&it.act) != discriminant(act))
+                    steps.iter().all(|step| discriminant(&step.act) != discriminant(act))
                 });
             }
             assert_eq!(missing, [], "{}, {sampler:?}", scenario.name);
@@ -222,11 +229,12 @@ fn every_kind_of_explored_step_is_simulated() {
 
 #[test]
 fn simulation_finds_the_violations_that_are_within_five_steps() {
-    let (mut violated, mut missed) = (0, [Vec::new(), Vec::new()]);
+    let mut violated = 0;
+    let mut missed = [Vec::new(), Vec::new()];
     for scenario in scenarios() {
         let limits = Limits { states: Some(5_000), ..Limits::default() };
-        let explored = explore(&scenario.clone().depth(DEPTH), &limits, &mut NoObserver);
-        let Some(found) = explored.expect("a valid scenario").found.pop() else { continue };
+        let mut explored = run_search(&scenario.clone().depth(DEPTH), &limits);
+        let Some(found) = explored.found.pop() else { continue };
         violated += 1;
         for (sampler, missed) in SAMPLERS.into_iter().zip(&mut missed) {
             let simulated =

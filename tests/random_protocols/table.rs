@@ -3,25 +3,26 @@
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::subsequence;
-use serde::{Deserialize, Serialize};
 use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::{
     Faults, Goal, Invariant, Links, NodeId, Observed, Outbox, Protocol, Scenario, Span, To, Units,
-    violated,
+    data, violated,
 };
+
+use crate::support::require;
 
 /// The number of states, messages, timers and inputs in a random protocol.
 const KINDS: u8 = 3;
 
 /// A node's reaction to a message, timer or input: one of several effects, chosen by the handler.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 pub struct Rule {
     /// The alternatives.
     pub effects: Vec<Effect>,
 }
 
 /// A state change and its outputs.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 pub struct Effect {
     /// The next state.
     pub next: u8,
@@ -38,7 +39,7 @@ pub struct Effect {
 }
 
 /// A protocol as a table, with a rule for each state and each message, timer and input.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[data(Saved)]
 pub struct Table {
     /// By state and message.
     pub messages: Vec<Rule>,
@@ -185,21 +186,16 @@ fn scenario(
             world.mail.iter().map(|mailbox| mailbox.envelopes().len()).sum::<usize>() <= 3
         })
         .invariant(Invariant::node("node", "No node is in state 2 and down.", |_, _, node| {
-            if node.up || node.state != 2 { Ok(()) } else { violated("down in state 2") }
+            require(node.up || node.state != 2, "down in state 2")
         }))
         .invariant(Invariant::nodes("nodes", "Not all nodes are in state 1.", |_, nodes| {
-            if nodes.iter().any(|node| node.state != 1) {
-                Ok(())
-            } else {
-                violated("all nodes are in state 1")
-            }
+            require(nodes.iter().any(|node| node.state != 1), "all nodes are in state 1")
         }))
         .invariant(Invariant::world("world", "No node has three messages waiting.", |_, world| {
-            if world.mail.iter().all(|mailbox| mailbox.envelopes().len() < 3) {
-                Ok(())
-            } else {
-                violated("three messages wait at one node")
-            }
+            require(
+                world.mail.iter().all(|mailbox| mailbox.envelopes().len() < 3),
+                "three messages wait at one node",
+            )
         }))
         .invariant(Invariant::history("history", "Event 2 comes once.", 0_u8, |seen, observed| {
             match observed {
@@ -237,11 +233,10 @@ fn scenario(
     if links != Links::Set {
         scenario = scenario
             .invariant(Invariant::quiescent("quiet", "Quiet nodes agree.", |_, nodes| {
-                if nodes.windows(2).all(|pair| pair[0].state == pair[1].state) {
-                    Ok(())
-                } else {
-                    violated("quiet nodes differ")
-                }
+                require(
+                    nodes.windows(2).all(|pair| pair[0].state == pair[1].state),
+                    "quiet nodes differ",
+                )
             }))
             .timers_wait_for(
                 "timer 2 waits for messages 2 to its node",

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use splitbrain::counterexample::Counterexample;
-use splitbrain::engine::{NoObserver, Replay};
-use splitbrain::explore::{Limits, explore};
+use splitbrain::engine::Replay;
+use splitbrain::explain::StepKind;
+use splitbrain::explore::Limits;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
@@ -13,8 +14,9 @@ use splitbrain::{
 };
 
 use super::protocols::{Commit, FIRST, Party};
-use super::{CRASH, HOLDS, INCONCLUSIVE, VIOLATED, pin_verdict, recovers, require};
-use crate::golden::pin;
+use super::{CRASH, HOLDS, INCONCLUSIVE, VIOLATED, pin_verdict, recovers};
+use crate::golden::{pin, pin_lines};
+use crate::support::{require, run_search};
 
 /// The two phases of Paxos without values. Acceptors come first, and proposers start at once.
 #[data(Saved)]
@@ -44,7 +46,8 @@ struct Peer {
 
 impl Duel {
     fn request(&self, peer: &mut Peer, call: Call, out: &mut Outbox<Self>) {
-        (peer.accepting, peer.votes) = (call == Call::Accept, BTreeSet::new());
+        peer.accepting = call == Call::Accept;
+        peer.votes = BTreeSet::new();
         (0..self.acceptors).for_each(|to| out.send(NodeId(to), (call, peer.ballot)));
     }
 
@@ -157,9 +160,9 @@ fn duelling_proposers_livelock_without_any_fault() {
         let checked = scenario.explore();
         let file = checked.assert_violates("chosen");
         pin(&file.reason);
-        let rendered = checked.render().expect("a counterexample").steps_in_words().join("\n");
-        pin(&rendered);
-        assert!(!rendered.contains("timeout") && !rendered.contains("drop"), "{rendered}");
+        let rendered = checked.render().expect("a counterexample");
+        pin_lines(&rendered.steps_in_words());
+        assert!(rendered.steps.iter().all(|step| step.kind == StepKind::Deliver));
     }
 }
 
@@ -184,8 +187,8 @@ fn a_lone_proposer_recovers_unless_the_scenario_loses_too_much() {
     for (scenario, losses) in losses {
         let checked = scenario.explore();
         checked.assert_violates("chosen");
-        let rendered = checked.render().expect("a counterexample").steps_in_words();
-        let drops = rendered.iter().filter(|step| step.contains(": drop "));
+        let rendered = checked.render().expect("a counterexample").steps;
+        let drops = rendered.iter().filter(|step| step.kind == StepKind::Drop);
         assert_eq!(drops.count(), losses, "{rendered:#?}");
     }
 }
@@ -367,6 +370,6 @@ fn a_claim_about_obsolete_messages_is_checked_during_recovery_too() {
     let scenario =
         Scenario::new("relapse", Relapse, 2).timer("timeouts", |()| true, TimerBound::Times(0));
     let scenario = recovers(scenario, |_, nodes| require(nodes[0].state, "it waits"));
-    let explored = explore(&scenario, &Limits::default(), &mut NoObserver).expect("it is valid");
+    let explored = run_search(&scenario, &Limits::default());
     assert!(matches!(explored.verdict, Verdict::Violated { .. }), "{}", explored.verdict);
 }

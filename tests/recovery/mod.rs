@@ -10,9 +10,8 @@ mod witnesses;
 
 use lock::Lock;
 use protocols::{Commit, FIRST, Ill, Party, Ring, StaleLog, Trap, Vote};
-use splitbrain::engine::NoObserver;
-use splitbrain::explain::render;
-use splitbrain::explore::{Exploration, Fingerprint, Limits, explore};
+use splitbrain::explain::{RenderedTrace, render};
+use splitbrain::explore::{Exploration, Fingerprint, Found, Limits};
 use splitbrain::settings::TimerBound;
 use splitbrain::{
     Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Protocol, RecoveryConfig, Scenario,
@@ -20,6 +19,7 @@ use splitbrain::{
 };
 
 use crate::golden::{pin, pin_case};
+use crate::support::{require, run_search};
 use crate::threads::explore_on_any_threads;
 
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
@@ -30,16 +30,16 @@ const CRASH_AND_RESTART: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NO
 fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let search = |plain: bool, threshold: usize| {
         let limits = Limits { plain, by_name: Some(threshold), ..Limits::default() };
-        explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
+        run_search(scenario, &limits)
     };
     let (plain, fast) = (search(true, usize::MAX), search(false, usize::MAX));
     assert_eq!(fast.verdict, plain.verdict);
+    let rendered = |found: &Found<P>| render(scenario, &found.trace, Some(&found.invariant));
+    // A fair loop is built greedily, so a renamed one may be longer and lose to another run.
+    let loops = fast.found.first().is_some_and(|found| ends_in_loop(&rendered(found)));
     let found = |explored: &Exploration<P>| {
-        // A fair loop is built greedily, so a renamed one may be longer and lose to another run.
-        let ends =
-            explored.found.iter().filter(|_| !fast.verdict.to_string().contains(" for ever "));
-        let traces = ends.map(|it| render(scenario, &it.trace, Some(&it.invariant)).steps.len());
-        let traces: Vec<usize> = traces.collect();
+        let ends = explored.found.iter().filter(|_| !loops);
+        let traces: Vec<usize> = ends.map(|found| rendered(found).steps.len()).collect();
         (explored.verdict.exit_code(), explored.recovers.clone(), traces, explored.states)
     };
     assert_eq!(found(&search(false, 0)), found(&fast));
@@ -53,6 +53,11 @@ fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     fast
 }
 
+/// Returns whether a trace ends in a loop: only then does its last remark have a step number.
+fn ends_in_loop(trace: &RenderedTrace) -> bool {
+    trace.remarks.last().is_some_and(|(_, remark)| remark.contains(char::is_numeric))
+}
+
 const HOLDS: u8 = 0;
 const VIOLATED: u8 = 1;
 const INCONCLUSIVE: u8 = 3;
@@ -61,7 +66,7 @@ const INCONCLUSIVE: u8 = 3;
 #[track_caller]
 fn pin_verdict<P: Protocol>(name: impl std::fmt::Display, scenario: &Scenario<P>) -> u8 {
     let explored = explore_and_compare(scenario);
-    let steps = explored.found.first().map(|it| format!("after step {}: ", it.trace.len()));
+    let steps = explored.found.first().map(|found| format!("after step {}: ", found.trace.len()));
     pin_case(&name, &format!("{}{}", steps.unwrap_or_default(), explored.verdict));
     explored.verdict.exit_code()
 }
@@ -76,10 +81,6 @@ fn recovers<P: Protocol>(
         RecoveryConfig::default(),
         recovered,
     ))
-}
-
-fn require(holds: bool, reason: &str) -> InvariantResult {
-    if holds { Ok(()) } else { violated(reason) }
 }
 
 #[test]
@@ -103,7 +104,8 @@ fn a_token_ring_recovers_unless_the_token_is_lost() {
             require(!nodes[2].state.wants || nodes[2].state.has, "n2 waits for the token")
         })
     };
-    let verdicts = [Faults::NONE, CRASH_AND_RESTART].map(|it| pin_verdict(it, &ring(it)));
+    let verdicts =
+        [Faults::NONE, CRASH_AND_RESTART].map(|faults| pin_verdict(faults, &ring(faults)));
     assert_eq!(verdicts, [HOLDS, VIOLATED]);
 }
 
@@ -119,7 +121,7 @@ fn two_phase_commit_blocks_while_its_coordinator_is_down() {
         })
     };
     let all = [Faults::NONE, CRASH, CRASH_AND_RESTART];
-    assert_eq!(all.map(|it| pin_verdict(it, &commit(it))), [HOLDS, VIOLATED, HOLDS]);
+    assert_eq!(all.map(|faults| pin_verdict(faults, &commit(faults))), [HOLDS, VIOLATED, HOLDS]);
 }
 
 const GOOD: Vote = Vote { odd_only: false, once: false, behind: StaleLog::No, shows: true };
@@ -224,6 +226,6 @@ fn simulation_finds_the_same_bugs() {
 fn fingerprints_cannot_check_recovery() {
     let limits =
         Limits { fingerprint: Some(Fingerprint::BITS_64), at_least_bits: 65, ..Limits::default() };
-    let explored = explore(&lock::scenario(Lock::FirstCome, 2), &limits, &mut NoObserver);
-    pin(&explored.expect("a valid scenario").verdict);
+    let explored = run_search(&lock::scenario(Lock::FirstCome, 2), &limits);
+    pin(&explored.verdict);
 }

@@ -229,7 +229,8 @@ impl Protocol for Vote {
             Call::Yes(term) if term == me.term && !me.leads => {
                 me.votes.insert(from);
                 if me.votes.len() * 2 > out.cluster() {
-                    (me.votes, me.leads) = (BTreeSet::new(), true);
+                    me.votes = BTreeSet::new();
+                    me.leads = true;
                     out.cancel_timer(());
                     out.broadcast(Call::Lead(term));
                 }
@@ -238,7 +239,8 @@ impl Protocol for Vote {
             Call::Lead(term) => {
                 me.observe_term(term);
                 if term == me.term {
-                    (me.votes, me.follows) = (BTreeSet::new(), true);
+                    me.votes = BTreeSet::new();
+                    me.follows = true;
                     out.cancel_timer(());
                 }
             }

@@ -8,14 +8,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::engine::{Replay, replay};
-use splitbrain::explain::render;
+use splitbrain::explain::{StepKind, render};
 use splitbrain::report::RecoveryBound;
 use splitbrain::{
     Faults, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, Units,
-    Verdict, data, violated,
+    Verdict, Violation, data,
 };
 
 use super::explore_and_compare;
+use crate::support::require;
 
 /// The rules of two nodes in three states, for two messages and the timer.
 #[data]
@@ -158,7 +159,9 @@ impl System {
 
     fn restarted(world: &World, me: usize) -> World {
         let mut next = world.clone();
-        (next.up[me], next.state[me], next.timer[me]) = (true, 0, Some(0));
+        next.up[me] = true;
+        next.state[me] = 0;
+        next.timer[me] = Some(0);
         next
     }
 
@@ -181,7 +184,8 @@ impl System {
             }
             if world.up[me] && crashes > 0 {
                 let mut next = world.clone();
-                (next.up[me], next.timer[me]) = (false, None);
+                next.up[me] = false;
+                next.timer[me] = None;
                 all.push(World { budget: [crashes - 1, restarts, drops], ..next });
             }
             if !world.up[me] && restarts > 0 {
@@ -343,7 +347,7 @@ fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
         };
         let recovers = make("well", "It is.", config, |_, nodes| {
             let recovered = is_recovered(nodes[0].state, nodes[1].state);
-            if recovered { Ok(()) } else { violated("it is not") }
+            require(recovered, "it is not")
         });
         let scenario = Scenario::new("random", tables, 2)
             .links(if fifo { Links::Fifo } else { Links::Unordered })
@@ -369,27 +373,17 @@ fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
             }
             Verdict::Violated { reason, .. } => {
                 let trace = &explored.found[0].trace;
-                match replay(&scenario, trace, Some("well")) {
-                    Replay::Breaks { steps, violation } => {
-                        assert_eq!(
-                            (steps, violation.reason),
-                            (trace.len(), reason.clone()),
-                            "{text}"
-                        );
-                    }
-                    other => panic!("{other:?}: {text}"),
-                }
-                let rendered = render(&scenario, trace, Some("well")).steps_in_words();
-                let ends = reason.contains("ends");
-                let last = if ends { "nothing happens any more" } else { "and again from step" };
-                let report = rendered.last().is_none_or(|line| line.contains(last));
-                assert!(report, "{rendered:#?}: {text}");
+                let violation = Violation { invariant: "well".to_string(), reason };
+                let expected = Replay::Breaks { steps: trace.len(), violation };
+                assert_eq!(replay(&scenario, trace, Some("well")), expected, "{text}");
+                let rendered = render(&scenario, trace, Some("well"));
+                let ends = !super::ends_in_loop(&rendered);
                 let found = system.decide();
                 let Outcome::Never { ends: can_end, loops } = found else {
                     panic!("{found:?}: {text}")
                 };
                 assert!(if ends { can_end } else { loops }, "{found:?}: {text}");
-                let loses = rendered.iter().any(|line| line.contains(": drop "));
+                let loses = rendered.steps.iter().any(|step| step.kind == StepKind::Drop);
                 assert!(!loses || despite_loss || drops > 0, "{rendered:#?}: {text}");
                 if ends { "ends" } else { "loops" }
             }

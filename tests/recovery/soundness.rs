@@ -1,17 +1,16 @@
 //! Limits, reductions and simulated faults must not turn a recovery check into a wrong verdict.
 
-use splitbrain::engine::NoObserver;
-use splitbrain::explore::{Limits, explore};
+use splitbrain::explore::Limits;
 use splitbrain::settings::TimerBound;
-use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, simulate};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
     Faults, Goal, Invariant, InvariantResult, Links, NodeId, Nodes, Nothing, Outbox, Protocol,
-    RecoveryConfig, Scenario, Terms, Units, data,
+    RecoveryConfig, Scenario, Terms, Units, Verdict, data,
 };
 
 use super::protocols::{FIRST, Trap};
-use super::{CRASH, CRASH_AND_RESTART, INCONCLUSIVE, pin_verdict, recovers, require};
-use crate::golden::pin;
+use super::{CRASH, CRASH_AND_RESTART, INCONCLUSIVE, pin_verdict, recovers};
+use crate::support::{assert_verdict, require, run_search, simulate_runs, without_faults};
 use crate::threads::explore_on_any_threads;
 
 /// Keeps timers from firing before faults stop, so that only the recovery search sees their
@@ -22,20 +21,13 @@ fn without_timeouts<P: Protocol>(scenario: Scenario<P>) -> Scenario<P> {
     scenario.timer("timeouts", |_| true, TimerBound::Times(0)).goal(starts)
 }
 
-fn explore_verdict<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> String {
+fn explore_verdict<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Verdict {
     explore_on_any_threads(scenario, limits);
-    explore(scenario, limits, &mut NoObserver).expect("it is valid").verdict.to_string()
+    run_search(scenario, limits).verdict
 }
 
-fn simulated<P: Protocol>(scenario: &Scenario<P>, runs: u64) -> String {
-    let simulated = simulate(scenario, &Campaign::new(runs, 1), &mut NoObserver);
-    simulated.expect("it is valid").verdict.to_string()
-}
-
-#[track_caller]
-fn assert_verdict(verdict: &str, start: &str) {
-    assert!(verdict.starts_with(start), "{verdict}");
-    pin(verdict);
+fn simulated<P: Protocol>(scenario: &Scenario<P>, runs: u64) -> Verdict {
+    simulate_runs(scenario, runs).verdict
 }
 
 /// Counts its timeouts forever, starting at 1.
@@ -64,9 +56,7 @@ impl Protocol for Counter {
         out.set_timer((), 1.s());
     }
 
-    fn on_message(&self, _: &mut u32, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut u32, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn terms_in_state(&self, count: &mut u32, terms: &mut Terms<'_>) {
         if self.is_term {
@@ -110,7 +100,7 @@ fn terms_are_not_merged_if_the_invariant_reads_their_values() {
     let scenario = scenario.timer("timeouts", |()| true, TimerBound::Times(2));
     // Term 3 never recovers, but term 1, with which it would be merged, does.
     let scenario =
-        recovers(scenario, |it, nodes| require(nodes[0].state == it.last, "it is not 2"));
+        recovers(scenario, |counter, nodes| require(nodes[0].state == counter.last, "it is not 2"));
     assert_eq!(pin_verdict("counter", &scenario), INCONCLUSIVE);
 }
 
@@ -227,23 +217,20 @@ impl Protocol for FalseClaim {
 
 #[test]
 fn false_claims_about_obsolete_messages_decide_no_verdict() {
-    for (claim, start) in [
+    for (claim, kind) in [
         (FalseClaim::ActsAtOnce, "holds"),
         (FalseClaim::ActsLater, "violated"),
         (FalseClaim::Lapses, "inconclusive"),
     ] {
         let scenario = without_timeouts(Scenario::new("claim", claim, 2));
         let scenario = recovers(scenario, |_, nodes| require(nodes[0].state, "n0 waits"));
-        assert_verdict(&explore_verdict(&scenario, &Limits::default()), start);
+        assert_verdict(&explore_verdict(&scenario, &Limits::default()), kind);
     }
 }
 
 /// Two nodes that pass a message back and forth forever. Faults stop before any timer is due.
 fn chatter(trap: Trap) -> Scenario<Trap> {
-    let config = SimulationConfig::default()
-        .lasts(1.ms(), 5.ms())
-        .fault_kinds(FaultKinds::NONE)
-        .repeats(false);
+    let config = without_faults(1.ms(), 5.ms());
     Scenario::new("chatter", trap, 2).links(Links::Fifo).simulation(config)
 }
 

@@ -1,16 +1,16 @@
 //! A pass covers the real runs, and a violation comes with a fair run that replays.
 
-use splitbrain::engine::{NoObserver, Replay, replay};
-use splitbrain::explore::{Limits, explore};
+use splitbrain::engine::{Replay, replay};
+use splitbrain::explore::Limits;
 use splitbrain::settings::TimerBound;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
     Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Units, data,
 };
 
-use super::{HOLDS, VIOLATED, explore_and_compare, pin_verdict, recovers, require};
+use super::{HOLDS, VIOLATED, explore_and_compare, pin_verdict, recovers};
 use crate::golden::pin_panic;
+use crate::support::{require, run_search, without_faults};
 
 /// How a bidder gets to a term that does not follow from a current one.
 #[data(Copy)]
@@ -176,9 +176,7 @@ impl Protocol for Clockwork {
         0
     }
 
-    fn on_message(&self, _: &mut u8, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut u8, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 
     fn on_timeout(&self, count: &mut u8, (): (), out: &mut Outbox<Self>) {
         *count = (*count + 1).min(40);
@@ -239,10 +237,7 @@ fn rally(declared: bool) -> Scenario<Rally> {
 
 #[test]
 fn a_simulation_loses_no_messages_on_set_links_that_may_not() {
-    let config = SimulationConfig::default()
-        .fault_kinds(FaultKinds::NONE)
-        .repeats(false)
-        .lasts(Span::micros(1), 1.s());
+    let config = without_faults(Span::micros(1), 1.s());
     let scenario = rally(false).links(Links::Set).lost_only_when_down().simulation(config);
     let scenario = recovers(scenario, |_, nodes| require(nodes[1].state > 1, "it waits"));
     scenario.explore().assert_holds();
@@ -301,7 +296,7 @@ fn a_counterexample_replays_if_nodes_differ_only_after_faults_stop() {
             require(nodes[1].state == nodes[2].state, "a worker is stuck")
         });
         let limits = Limits { by_name: Some(0), ..Limits::default() };
-        let explored = explore(&scenario, &limits, &mut NoObserver).expect("it is valid");
+        let explored = run_search(&scenario, &limits);
         let replayed = replay(&scenario, &explored.found[0].trace, Some("well"));
         assert!(matches!(replayed, Replay::Breaks { .. }), "{lazy}: {}", explored.verdict);
     }

@@ -128,17 +128,19 @@ fn a_constant_mapping_is_vacuous() {
 #[test]
 fn a_failure_shows_both_states_and_the_closest_steps() {
     let scenario = Scenario::of("seven", counter(&[7], 7));
-    pin(&reason(&scenario.clone().refines(counter(&[1, 2], 9), Mapping::state(|_, it| *it))));
-    pin(&reason(&scenario.clone().refines(counter(&[1], 9), Mapping::state(|_, it| it + 1))));
+    pin(&reason(&scenario.clone().refines(counter(&[1, 2], 9), Mapping::state(|_, count| *count))));
+    pin(&reason(&scenario.clone().refines(counter(&[1], 9), Mapping::state(|_, count| count + 1))));
     pin(&reason(
-        &scenario.refines(counter(&[1, 2, 3, 4], 9), Mapping::actions(|it| Some(*it), |_| true)),
+        &scenario
+            .refines(counter(&[1, 2, 3, 4], 9), Mapping::actions(|step| Some(*step), |_| true)),
     ));
 }
 
 #[test]
 fn trace_inclusion_sees_the_actions_of_a_transition_system() {
     let scenario = |limit| {
-        let twos = Mapping::<Counter, _>::actions(|step| (*step == 2).then_some(2), |it| *it == 2);
+        let twos =
+            Mapping::<Counter, _>::actions(|step| (*step == 2).then_some(2), |step| *step == 2);
         Scenario::of("counter", counter(&[1, 2], 6)).refines(counter(&[1, 2], limit), twos)
     };
     scenario(6).explore().assert_holds();

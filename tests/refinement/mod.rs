@@ -5,9 +5,10 @@ mod models;
 #[cfg(thorough)]
 mod random;
 
-use splitbrain::engine::NoObserver;
-use splitbrain::explore::{Exploration, Limits, explore};
+use splitbrain::explore::{Exploration, Limits};
 use splitbrain::{Protocol, Scenario};
+
+use crate::support::run_search;
 
 /// The default name of the invariant.
 const NAME: &str = "refinement";
@@ -15,7 +16,7 @@ const NAME: &str = "refinement";
 /// Explores a scenario until it violates its refinement.
 fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
     let limits = Limits { only: Some(NAME.to_string()), ..limits.clone() };
-    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
+    run_search(scenario, &limits)
 }
 
 /// Removes the invariants and goals, so that only a refinement can decide the verdict.

@@ -1,9 +1,7 @@
 //! The bundled protocols refine their specifications, and their bugs do not.
 
 use splitbrain::catalog::{Model, build};
-use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
-use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{ClientId, Protocol, Scenario, To, Units};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::paxos::{Consensus, PaxosModel, refining_consensus};
@@ -11,6 +9,7 @@ use splitbrain_models::raft::{CommandLog, Input, Raft, RaftModel, refining_log};
 use splitbrain_models::two_phase_commit::{TwoPhaseCommitModel, refining_transaction_commit};
 
 use super::{NAME, explored, without_checks};
+use crate::support::simulate_runs;
 
 type Settings<'a> = &'a [(&'a str, u64)];
 
@@ -36,7 +35,7 @@ fn assert_does_not_refine<P: Protocol>(scenario: &Scenario<P>) {
 }
 
 fn assert_runs_refine<P: Protocol>(scenario: &Scenario<P>, runs: u64) {
-    let simulated = simulate(scenario, &Campaign::new(runs, 1), &mut NoObserver).expect("valid");
+    let simulated = simulate_runs(scenario, runs);
     assert!(simulated.verdict.holds(), "{}", simulated.verdict);
 }
 

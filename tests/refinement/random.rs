@@ -73,9 +73,11 @@ impl Reads {
         match (self.messages, self.history) {
             (false, false) => Mapping::nodes(|_, nodes| map_nodes(nodes, 0)),
             (true, false) => Mapping::world(|_, world| map_world(world, 0)),
-            (false, true) => Mapping::history(0, last_event, |_, nodes, it| map_nodes(nodes, *it)),
+            (false, true) => {
+                Mapping::history(0, last_event, |_, nodes, last| map_nodes(nodes, *last))
+            }
             (true, true) => {
-                Mapping::world_and_history(0, last_event, |_, world, it| map_world(world, *it))
+                Mapping::world_and_history(0, last_event, |_, world, last| map_world(world, *last))
             }
         }
     }
@@ -95,7 +97,7 @@ fn event_of(table: &Table, before: &SearchState<Table>, step: &Step<Table>) -> O
         _ => return None,
     };
     let rule = &rules[usize::from(before.world.nodes[step.node.index()].state * 3 + trigger)];
-    rule.effects[step.choices.first().map_or(0, |it| *it as usize)].event
+    rule.effects[step.choices.first().map_or(0, |choice| *choice as usize)].event
 }
 
 /// Returns the number of steps that record initial choices.
@@ -127,7 +129,8 @@ fn brute_force(
     let choices_at_start = scenario.protocol.starts.len() as u32;
     for node in scenario.node_ids().filter(|_| choices_at_start > 1) {
         let start = |choice| Step { node, act: Act::Wiped, choices: vec![choice] };
-        let longer = |choice| starts.iter().map(move |it| [&it[..], &[start(choice)]].concat());
+        let longer =
+            |choice| starts.iter().map(move |prefix| [&prefix[..], &[start(choice)]].concat());
         starts = (0..choices_at_start).flat_map(longer).collect();
     }
     let with_state =
@@ -185,7 +188,8 @@ fn implementations() -> impl Strategy<Value = Scenario<Table>> {
         if !reducible {
             return scenario;
         }
-        (scenario.boundary, scenario.faults.wipes) = (None, 0);
+        scenario.boundary = None;
+        scenario.faults.wipes = 0;
         scenario.patience.clear();
         if symmetric {
             scenario.protocol = make_symmetric(scenario.protocol, scenario.nodes, None);
@@ -227,7 +231,7 @@ fn searches_agree(
             prop_assert_eq!((steps, &violation.reason), (found.trace.len(), &found.reason));
         } else {
             prop_assert!(explored.exhausted, "{}", explored.verdict);
-            let is_idle = explored.evidence.unreached.iter().any(|it| it.contains(NAME));
+            let is_idle = explored.evidence.unreached.iter().any(|name| name.contains(NAME));
             prop_assert_eq!(is_idle, !moves, "{}", explored.verdict);
         }
     }
@@ -278,7 +282,7 @@ proptest! {
 
     #[test]
     fn searches_check_every_step(scenario in implementations(), reads in reads(), pick: usize) {
-        let all = brute_force(&scenario, (0, |_, event| event), |world, it| reads.map(world, it));
+        let all = brute_force(&scenario, (0, |_, event| event), |world, last| reads.map(world, last));
         let Some(Behaviour { initial, steps, .. }) = all else { return Ok(()) };
         let exact = Graph { initial, steps: steps.keys().cloned().collect() };
         let refining = |spec: Graph| scenario.clone().refines(spec, reads.mapping());

@@ -31,16 +31,7 @@ fn saved() -> Vec<(PathBuf, String)> {
 fn seeded_run(folder: &Path) -> Vec<(PathBuf, String)> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(REPOSITORY).args(["run", "--quiet", "--locked", "--"]);
-    cargo.args([
-        "simulate",
-        "raft_membership",
-        "--scenario",
-        "storm",
-        "--loyal",
-        "0",
-        "--seed",
-        "2",
-    ]);
+    cargo.args("simulate raft_membership --scenario storm --loyal 0 --seed 2".split(' '));
     cargo.arg("--save").arg(folder);
     let output = cargo.output().expect("cargo runs");
     assert_eq!(output.status.code(), Some(1), "{}", String::from_utf8_lossy(&output.stderr));

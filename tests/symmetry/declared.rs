@@ -3,15 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::engine::{NoObserver, Replay, replay};
-use splitbrain::explore::{Exploration, Limits, Symmetry, explore};
+use splitbrain::data;
+use splitbrain::engine::{Replay, replay};
+use splitbrain::explore::{Exploration, Limits, Symmetry};
 use splitbrain::settings::TimerBound;
 use splitbrain::{
     Invariant, NodeId, Nodes, Omission, Outbox, Protocol, Scenario, To, Units, Verdict,
 };
-use splitbrain::{data, violated};
 
 use crate::golden::pin;
+use crate::support::{require, run_search};
 
 /// Each node pings its peers and remembers who has answered.
 #[data(Copy)]
@@ -121,12 +122,12 @@ fn pings(ping: Ping, nodes: usize) -> Scenario<Ping> {
 
 fn declared<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let alike = scenario.node_ids().map(|node| node.to_string()).collect();
-    explore(scenario, &Limits { alike, ..Limits::default() }, &mut NoObserver).expect("it is valid")
+    run_search(scenario, &Limits { alike, ..Limits::default() })
 }
 
 fn without_symmetry<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { by_name: Some(usize::MAX), ..Limits::default() };
-    explore(scenario, &limits, &mut NoObserver).expect("it is valid")
+    run_search(scenario, &limits)
 }
 
 const PROVABLE: [Ping; 4] =
@@ -136,9 +137,12 @@ const PROVABLE: [Ping; 4] =
 fn picked_peers_and_timers_per_peer_are_proved_symmetric() {
     for (ping, nodes) in PROVABLE.into_iter().flat_map(|ping| [(ping, 3), (ping, 4)]) {
         let scenario = pings(ping, nodes);
-        let (reduced, full) = (declared(&scenario), without_symmetry(&scenario));
+        let reduced = declared(&scenario);
+        let full = without_symmetry(&scenario);
         assert!(reduced.verdict.holds(), "{ping:?}, {nodes} nodes: {}", reduced.verdict);
-        let counts = |it: &Exploration<Ping>| (it.states, it.transitions, it.levels.clone());
+        let counts = |explored: &Exploration<Ping>| {
+            (explored.states, explored.transitions, explored.levels.clone())
+        };
         assert_eq!(counts(&reduced), counts(&full), "{ping:?}, {nodes} nodes");
         let Symmetry::Found { states, .. } = reduced.searched.symmetry else { panic!("{ping:?}") };
         assert!(states * 4 < full.states, "{ping:?}: {states} of {}", full.states);
@@ -150,16 +154,13 @@ fn a_counterexample_with_renamed_choices_and_timers_replays() {
     let no_cycle = |_: &Ping, nodes: &Nodes<Ping>| {
         let next = |node: NodeId| nodes[node.index()].state.answered.iter().copied();
         let cycle = |one: NodeId| next(one).flat_map(next).flat_map(next).any(|last| last == one);
-        if (0..nodes.len()).map(NodeId::at).any(cycle) {
-            violated("three form a cycle")
-        } else {
-            Ok(())
-        }
+        require(!(0..nodes.len()).map(NodeId::at).any(cycle), "three form a cycle")
     };
     for ping in [Ping::Picks, Ping::TimerPerPeer, Ping::TimerPerPeerAndPicks] {
         let scenario =
             pings(ping, 4).invariant(Invariant::nodes("no-cycle", "No cycle.", no_cycle));
-        let (reduced, full) = (declared(&scenario), without_symmetry(&scenario));
+        let reduced = declared(&scenario);
+        let full = without_symmetry(&scenario);
         assert!(matches!(reduced.searched.symmetry, Symmetry::Found { .. }), "{ping:?}");
         let trace = &reduced.found[0].trace;
         assert_eq!(trace.len(), full.found[0].trace.len(), "{ping:?}");
@@ -180,7 +181,8 @@ fn symmetric_nodes_without_a_proof_are_inconclusive() {
         pings(Ping::TimerPerPeer, 3).timer("pings of n0", of_n0, TimerBound::Times(1)),
         pings(Ping::TimerPerPeer, 3).timers_wait_for("Pings of n0 wait.", of_n0, |_, _| true),
     ] {
-        let (explored, ping) = (declared(&scenario), scenario.protocol);
+        let explored = declared(&scenario);
+        let ping = scenario.protocol;
         assert_eq!(explored.verdict.exit_code(), 3, "{ping:?}: {}", explored.verdict);
         assert!(matches!(explored.evidence.omitted[..], [Omission::Symmetry(_)]), "{ping:?}");
         assert_eq!(explored.states, without_symmetry(&scenario).states, "{ping:?}");
@@ -253,9 +255,11 @@ fn random_symmetric_protocols_are_proved_symmetric_with_the_same_counts() {
     for seed in 0..u64::from(crate::cases(120)) {
         let scenario = Scenario::new("random", RandomSymmetric(seed), 3);
         let scenario = scenario.timer("timeouts", |_| true, TimerBound::Times(2));
-        let (reduced, full) = (declared(&scenario), without_symmetry(&scenario));
+        let reduced = declared(&scenario);
+        let full = without_symmetry(&scenario);
         assert!(reduced.verdict.holds(), "seed {seed}: {}", reduced.verdict);
-        let counts = |it: Exploration<_>| (it.states, it.transitions, it.levels);
+        let counts =
+            |explored: Exploration<_>| (explored.states, explored.transitions, explored.levels);
         assert_eq!(counts(reduced), counts(full), "seed {seed}");
     }
 }

@@ -63,7 +63,8 @@ impl Graph {
     pub fn scenario(&self, property: &Property) -> Scenario<Graph> {
         let mut scenario = Scenario::of("graph", self.clone());
         if self.within != !0 {
-            scenario = scenario.node_constraint("within", |it, _, node| has(it.within, node.state));
+            scenario =
+                scenario.node_constraint("within", |graph, _, node| has(graph.within, node.state));
         }
         let good = |graph: &Graph, state: &u8| has(graph.good, *state);
         match property {
@@ -71,7 +72,7 @@ impl Graph {
             Property::AlwaysEventually => scenario.always_eventually("p", "P.", good),
             Property::EventuallyAlways => scenario.eventually_always("p", "P.", good),
             Property::LeadsTo => {
-                scenario.leads_to("p", "P.", |it, state| has(it.left, *state), good)
+                scenario.leads_to("p", "P.", |graph, state| has(graph.left, *state), good)
             }
             Property::Refines(spec) => {
                 let map = |graph: &Graph, state: &u8| graph.map[usize::from(*state)];

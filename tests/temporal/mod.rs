@@ -6,7 +6,7 @@ mod random_graphs;
 
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::{NoObserver, Observer, Progress, Replay, replay};
-use splitbrain::explore::{Exploration, Limits, distinct_counterexamples, explore};
+use splitbrain::explore::{Limits, distinct_counterexamples, explore};
 use splitbrain::play::Play;
 use splitbrain::settings::TimerBound;
 use splitbrain::shrink::{Effort, Minimality, shrink};
@@ -16,6 +16,7 @@ use splitbrain::{Act, NodeId, Scenario, Step, Temporal, Transitions};
 use graph::{Edge, Fair, Graph, Property};
 
 use crate::golden::{pin, pin_panic};
+use crate::support::{assert_verdict, run_search};
 
 /// Action 0 leads into a loop of the states 1 and 2. Action 1 leaves it, but only from state 2.
 const LOOP: [Edge; 4] = [(0, 0, 1), (1, 0, 2), (2, 0, 1), (2, 1, 3)];
@@ -27,24 +28,13 @@ fn looping(exit: Fair) -> Scenario<Graph> {
     Graph::new(&LOOP, &[Fair::weak(0), exit], 3).scenario(&Property::Eventually)
 }
 
-fn explored(scenario: &Scenario<Graph>, limits: Limits) -> Exploration<Graph> {
-    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
-}
-
 fn steps(actions: &[u8]) -> Vec<Step<Graph>> {
     actions.iter().map(|action| Step::new(NodeId(0), Act::Timeout(*action))).collect()
 }
 
-#[track_caller]
-fn assert_verdict(verdict: impl ToString, start: &str) {
-    let text = verdict.to_string();
-    assert!(text.starts_with(start), "{text}");
-    pin(&text);
-}
-
 #[test]
 fn an_action_that_is_enabled_only_at_times_needs_strong_fairness() {
-    assert_verdict(looping(Fair::strong(1)).explore().verdict, "holds");
+    assert_verdict(&looping(Fair::strong(1)).explore().verdict, "holds");
     let checked = looping(Fair::weak(1)).explore();
     let file = checked.assert_violates("p");
     assert_eq!((&file.steps, &file.minimality), (&steps(&[0, 0, 0]), &Minimality::AsFound));
@@ -55,7 +45,7 @@ fn an_action_that_is_enabled_only_at_times_needs_strong_fairness() {
 fn a_step_that_changes_nothing_neither_enables_nor_takes_a_fair_action() {
     let idle = Graph::new(&[(0, 0, 0), (0, 1, 1)], &[Fair::weak(0)], 1);
     let verdict = idle.scenario(&Property::Eventually).explore().verdict;
-    assert_verdict(verdict, "violated");
+    assert_verdict(&verdict, "violated");
     let moves = Graph::new(&[(0, 0, 0), (0, 0, 1)], &[Fair::weak(0)], 1);
     moves.scenario(&Property::Eventually).explore().assert_holds();
     assert_eq!(moves.successors(&0), [(0, 0), (0, 1)]);
@@ -94,13 +84,12 @@ fn a_saved_lasso_reproduces_until_it_is_fixed() {
 #[test]
 fn a_lasso_is_rendered_played_and_exported_with_its_loop() {
     let stuck = Graph::new(&LINE[..1], &[Fair::weak(0)], 3).scenario(&Property::Eventually);
-    for (scenario, remark, first_in_loop, states) in [
-        (looping(Fair::weak(1)), "and again from step 2", 2, 4),
-        (stuck, "the behaviour stutters forever", 2, 3),
-    ] {
+    for (scenario, first_in_loop, states) in [(looping(Fair::weak(1)), 2, 4), (stuck, 2, 3)] {
         let checked = scenario.explore();
         let file = checked.assert_violates("p");
         let rendered = file.render(&scenario);
+        let (_, remark) = rendered.remarks.last().expect("a remark on the loop");
+        pin(remark);
         for diagram in [rendered.to_text(), rendered.to_svg(), rendered.to_mermaid()] {
             assert!(diagram.contains(remark), "{diagram}");
         }
@@ -124,16 +113,17 @@ fn a_lasso_is_rendered_played_and_exported_with_its_loop() {
 fn a_property_that_nothing_tests_is_vacuous() {
     let line = Graph::new(&LINE, &[Fair::weak(0)], 3);
     let never = Graph { left: 0, ..line.clone() }.scenario(&Property::LeadsTo);
-    assert_verdict(never.explore().verdict, "vacuous");
+    assert_verdict(&never.explore().verdict, "vacuous");
     let none = Scenario::of("line", line.clone()).temporal("p", "P.", |_| Vec::new());
-    assert_verdict(none.explore().verdict, "vacuous");
+    assert_verdict(&none.explore().verdict, "vacuous");
     let per_state = Scenario::of("line", line).temporal("p", "P.", |_| {
         let from = |first: u8| {
-            Temporal::leads_to(move |it| *it == first, |it| *it == 3).labelled(format!("{first}"))
+            Temporal::leads_to(move |state| *state == first, |state| *state == 3)
+                .labelled(format!("{first}"))
         };
         vec![from(5), from(6)]
     });
-    assert_verdict(per_state.explore().verdict, "vacuous");
+    assert_verdict(&per_state.explore().verdict, "vacuous");
 }
 
 #[test]
@@ -142,17 +132,18 @@ fn a_bound_neither_adds_nor_silently_hides_stuttering() {
     let verdicts = |edges: &[Edge], fair: &[Fair], good| {
         let graph = Graph::new(edges, fair, good);
         let within = Graph { within: !0b1100, ..graph.clone() }.scenario(&Property::Eventually);
-        [within, graph.scenario(&Property::Eventually).depth(1)].map(|it| it.explore().verdict)
+        [within, graph.scenario(&Property::Eventually).depth(1)]
+            .map(|scenario| scenario.explore().verdict)
     };
     let with_exit = [&LINE[..], &[(0, 0, 4)]].concat();
     let exits_always = [&with_exit[..], &[(1, 0, 4)]].concat();
-    for (edges, fair, good, start) in [
+    for (edges, fair, good, kind) in [
         (&LINE[..], &[Fair::weak(0)][..], 3, "vacuous"),
         (&LINE, &[], 3, "violated"),
         (&with_exit, &[Fair::weak(0)], 4, "inconclusive"),
         (&exits_always, &[Fair::weak(0)], 4, "holds"),
     ] {
-        verdicts(edges, fair, good).iter().for_each(|verdict| assert_verdict(verdict, start));
+        verdicts(edges, fair, good).iter().for_each(|verdict| assert_verdict(verdict, kind));
     }
     // A loop whose last step starts at the depth limit is within it.
     looping(Fair::weak(1)).depth(2).explore().assert_violates("p");
@@ -161,17 +152,17 @@ fn a_bound_neither_adds_nor_silently_hides_stuttering() {
 #[test]
 fn a_check_that_cannot_decide_liveness_is_inconclusive() {
     let scenario = looping(Fair::strong(1));
-    assert_verdict(scenario.simulate(5, 1).verdict, "inconclusive");
+    assert_verdict(&scenario.simulate(5, 1).verdict, "inconclusive");
     for limits in [
         Limits { plain: true, ..Limits::default() },
         Limits { coverage: true, ..Limits::default() },
     ] {
-        assert_verdict(explored(&scenario, limits).verdict, "inconclusive");
+        assert_verdict(&run_search(&scenario, &limits).verdict, "inconclusive");
     }
     let bounded = scenario.clone().timer("steps", |_| true, TimerBound::Times(9));
-    assert_verdict(bounded.explore().verdict, "inconclusive");
+    assert_verdict(&bounded.explore().verdict, "inconclusive");
     let low_limit = Limits { states: Some(3), ..Limits::default() };
-    assert_verdict(explored(&scenario, low_limit).verdict, "inconclusive");
+    assert_verdict(&run_search(&scenario, &low_limit).verdict, "inconclusive");
     assert!(
         distinct_counterexamples(&scenario, "p", 2, &Limits::default(), &mut NoObserver).is_err()
     );
@@ -186,16 +177,16 @@ fn a_check_that_cannot_decide_liveness_is_inconclusive() {
         }
     }
     let stopped = explore(&scenario, &Limits::default(), &mut StopsLate).expect("it is valid");
-    assert_verdict(stopped.verdict, "inconclusive");
+    assert_verdict(&stopped.verdict, "inconclusive");
 }
 
 #[test]
 fn a_search_that_stops_early_still_finds_a_lasso_in_what_it_has_seen() {
     let mut scenario = looping(Fair::weak(1));
     scenario.protocol.edges.push((3, 0, 4));
-    let stopped = explored(&scenario, Limits { states: Some(4), ..Limits::default() });
+    let stopped = run_search(&scenario, &Limits { states: Some(4), ..Limits::default() });
     assert!(!stopped.exhausted);
-    assert_verdict(stopped.verdict, "violated");
+    assert_verdict(&stopped.verdict, "violated");
 }
 
 #[test]
@@ -219,7 +210,7 @@ fn a_predicate_that_panics_violates_its_property() {
     let file = checked.assert_violates("q");
     pin(&file.reason);
     assert!(matches!(file.replay(&scenario), Replay::Breaks { steps: 2, .. }));
-    let only = explored(&scenario, Limits { only: Some("p".to_string()), ..Limits::default() });
+    let only = run_search(&scenario, &Limits { only: Some("p".to_string()), ..Limits::default() });
     assert!(only.verdict.holds(), "{}", only.verdict);
 }
 
@@ -238,9 +229,9 @@ fn every_engine_checks_a_predicate_on_steps() {
         assert_eq!(file.steps, steps(&[0, 0, 0]));
         pin(&file.reason);
     }
-    let plain = explored(&bad, Limits { plain: true, ..Limits::default() });
+    let plain = run_search(&bad, &Limits { plain: true, ..Limits::default() });
     assert_eq!(plain.found[0].trace, steps(&[0, 0, 0]));
-    assert_verdict(grows(&[(0, 0, 0)]).explore().verdict, "vacuous");
+    assert_verdict(&grows(&[(0, 0, 0)]).explore().verdict, "vacuous");
 }
 
 #[test]
@@ -254,14 +245,14 @@ fn a_refinement_must_keep_the_fairness_of_its_specification() {
     let fair = refines(Fair::strong(1), &LINE[..1]);
     let unfair = refines(Fair::weak(1), &LINE[..1]);
     let verdict = fair.explore().verdict;
-    assert_verdict(verdict, "holds");
+    assert_verdict(&verdict, "holds");
     let checked = unfair.explore();
     let file = checked.assert_violates("p");
     pin(&file.reason);
     assert!(matches!(file.replay(&unfair), Replay::Breaks { steps: 3, .. }));
-    assert_verdict(unfair.simulate(20, 1).verdict, "holds");
+    assert_verdict(&unfair.simulate(20, 1).verdict, "holds");
     let plain = Limits { plain: true, ..Limits::default() };
-    assert_verdict(explored(&unfair, plain).verdict, "inconclusive");
+    assert_verdict(&run_search(&unfair, &plain).verdict, "inconclusive");
     // A forbidden step is reported as that, although the trace is a lasso too.
     let unsafe_step = refines(Fair::weak(1), &[(0, 0, 2), (1, 0, 2)]).explore();
     pin(&unsafe_step.assert_violates("p").reason);
@@ -273,7 +264,7 @@ fn a_refinement_checks_a_step_back_from_the_depth_limit() {
     let spec = Graph::new(&LINE[..1], &[Fair::weak(0)], 0);
     let back = Graph::new(&[(0, 0, 1), (1, 0, 0)], &[Fair::weak(0)], 0);
     let verdict = back.scenario(&Property::Refines(spec)).depth(1).explore().verdict;
-    assert_verdict(verdict, "violated");
+    assert_verdict(&verdict, "violated");
 }
 
 #[test]

@@ -2,12 +2,16 @@
 //! definitions of the temporal operators. Neither shares code with the engine.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
-use splitbrain::engine::{NoObserver, Replay, replay, replay_all};
-use splitbrain::explore::{Found, Limits, explore};
-use splitbrain::{Act, Scenario, Verdict};
+use splitbrain::counterexample::{Counterexample, FoundBy};
+use splitbrain::engine::{Replay, replay, replay_all};
+use splitbrain::explore::{Found, Limits};
+use splitbrain::shrink::Minimality;
+use splitbrain::{Act, Evidence, Scenario, Verdict, Violation};
 
 use super::graph::{Edge, Fair, Graph, Property, States, has};
+use crate::support::run_search;
 use crate::threads::explore_on_any_threads;
 
 /// SplitMix64.
@@ -113,7 +117,8 @@ fn holds(
     edges: &[Edge],
 ) -> bool {
     let in_loop = states & graph.good != 0;
-    let good_from = |index: usize| in_loop || prefix[index..].iter().any(|it| has(graph.good, *it));
+    let good_from =
+        |index: usize| in_loop || prefix[index..].iter().any(|state| has(graph.good, *state));
     match property {
         Property::Eventually => good_from(0),
         Property::AlwaysEventually => in_loop,
@@ -169,7 +174,7 @@ fn shortest_prefix(
     loops: &[(States, Vec<Edge>)],
 ) -> Option<usize> {
     let mut paths: Vec<Vec<u8>> =
-        members(graph.initial & graph.within).map(|it| vec![it]).collect();
+        members(graph.initial & graph.within).map(|state| vec![state]).collect();
     // A shortest prefix visits a state at most twice: before and after the left side holds.
     for steps in 0..12 {
         let violates = |path: &Vec<u8>| {
@@ -184,7 +189,7 @@ fn shortest_prefix(
         let mut longer = BTreeMap::new();
         for path in &paths {
             for edge in
-                graph.edges.iter().filter(|it| it.0 == path[steps] && has(graph.within, it.2))
+                graph.edges.iter().filter(|edge| edge.0 == path[steps] && has(graph.within, edge.2))
             {
                 let path = [&path[..], &[edge.2]].concat();
                 longer.insert((edge.2, holds(graph, property, &path, 0, &[])), path);
@@ -213,12 +218,11 @@ fn evaluate(
     let edges: Vec<Edge> = (0..states.len() - 1).map(edge).collect();
     assert!(has(graph.initial, states[0]) && edges.iter().all(|edge| graph.edges.contains(edge)));
     assert!(states.iter().all(|state| has(graph.within, *state)));
-    let prefix = match found.reason.split_once(": steps ") {
-        Some((_, rest)) => {
-            rest.split(' ').next().and_then(|it| it.parse().ok()).map_or(0, |it: usize| it - 1)
-        }
-        None => edges.len(),
-    };
+    let violation = Violation { invariant: found.invariant.clone(), reason: found.reason.clone() };
+    let file =
+        Counterexample::new(scenario, trace.clone(), violation, FoundBy::Hand, Minimality::AsFound);
+    let itf: serde_json::Value = serde_json::from_str(&file.to_itf(scenario)).expect("JSON");
+    let prefix = itf["loop"].as_u64().expect("the first step of the loop") as usize - 1;
     assert_eq!(states[prefix], states[edges.len()], "the loop closes");
     let looping = states[prefix..].iter().fold(0, |all, state| all | 1 << state);
     assert!(is_fair(graph, looping, &edges[prefix..]), "the loop is fair");
@@ -229,11 +233,26 @@ fn evaluate(
     (prefix, edges.len() - prefix)
 }
 
+/// Explores a line that a depth limit cuts, with `exits` to the good state.
+fn bounded_line(exits: &[Edge]) -> Evidence {
+    let graph = Graph::new(&[&super::LINE, exits].concat(), &[Fair::weak(0)], 4);
+    run_search(&graph.scenario(&Property::Eventually).depth(1), &Limits::default()).evidence
+}
+
+/// The reason of a check whose bounds cut off an undecided behaviour.
+static CUT_OFF: LazyLock<String> =
+    LazyLock::new(|| bounded_line(&[(0, 0, 4)]).omitted[0].to_string());
+
+/// The qualification of a pass that holds only within the bounds.
+static BOUNDED: LazyLock<String> = LazyLock::new(|| {
+    let covered = bounded_line(&[(0, 0, 4), (1, 0, 4)]).covered;
+    covered.split_once("WF(f0)").expect("the fairness").1.to_string()
+});
+
 /// Checks one case, and returns the kind of its result.
 pub fn check(graph: &Graph, property: &Property) -> &'static str {
     let scenario = graph.scenario(property);
-    let explored =
-        explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    let explored = run_search(&scenario, &Limits::default());
     let mut edges = graph.edges.clone();
     edges.retain(|edge| has(graph.within, edge.2));
     let reached = reachable(graph.initial & graph.within, &edges);
@@ -252,15 +271,15 @@ pub fn check(graph: &Graph, property: &Property) -> &'static str {
         || from_reached().all(|edge| !has(graph.within, edge.2))
         || *property == Property::LeadsTo && reached & graph.left == 0
         || matches!(property, Property::Refines(_))
-            && from_reached().all(|it| map(it.0) == map(it.2));
+            && from_reached().all(|edge| map(edge.0) == map(edge.2));
     match &explored.verdict {
         Verdict::Holds { covered } if !is_vacuous => {
-            assert_eq!(covered.contains("never leave the bounds"), is_cut, "{covered}");
+            assert_eq!(covered.ends_with(&*BOUNDED), is_cut, "{covered}");
             "holds"
         }
         Verdict::Vacuous { .. } if is_vacuous => "vacuous",
         Verdict::Inconclusive { why: error, .. } if is_cut && !loops.is_empty() => {
-            assert!(error.contains("cuts off a behaviour"), "{error}");
+            assert_eq!(*error, *CUT_OFF);
             "cut off"
         }
         verdict => panic!("brute force finds no counterexample, but: {verdict}"),

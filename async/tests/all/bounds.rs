@@ -157,7 +157,8 @@ fn each_bound_enlarges_the_search_and_is_printed() {
     let mut previous = 0;
     for (delays, preemptions) in [(0, 0), (1, 0), (2, 0), (2, 1)] {
         let mut scenario = scenario(Worker::Pauses);
-        (scenario.protocol.delays, scenario.protocol.preemptions) = (delays, preemptions);
+        scenario.protocol.delays = delays;
+        scenario.protocol.preemptions = preemptions;
         let explored = scenario.explore();
         explored.assert_holds();
         assert!(

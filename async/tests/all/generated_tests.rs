@@ -95,8 +95,8 @@ impl Service for Sender {
 
 /// Adapts the service to the model's tests. Its only sleep stands for the model's timer.
 fn system(careless: bool) -> impl System {
-    let (mut nodes, mut sleep_timer) =
-        (Handlers::new(Async::new(Sender { careless }), 2), json!(Ends(0)));
+    let mut nodes = Handlers::new(Async::new(Sender { careless }), 2);
+    let mut sleep_timer = json!(Ends(0));
     move |step: &TestStep| {
         let mut step = step.clone();
         if let Stimulus::Timeout(timer) = &mut step.feed {

@@ -16,12 +16,11 @@ fn merged_histories_give_the_same_verdict_with_fewer_states() {
         merged.protocol.merge();
         let (unmerged, merged) = (scenario.explore(), merged.explore());
         assert!(unmerged.covered.states > factor * merged.covered.states, "{:?}", merged.covered);
-        match careful {
-            true => drop((unmerged.assert_holds(), merged.assert_holds())),
-            false => {
-                let lengths =
-                    [unmerged, merged].map(|it| it.assert_violates("sold-once").steps.len());
-                assert_eq!(lengths, [5, 5]);
+        for checked in [unmerged, merged] {
+            if careful {
+                checked.assert_holds();
+            } else {
+                assert_eq!(checked.assert_violates("sold-once").steps.len(), 5);
             }
         }
     }
@@ -69,9 +68,12 @@ fn merging_distinguishes_nodes_by_a_hidden_counter() {
         let mut scenario = Async::scenario("counter", counter, 2).invariant(Invariant::node(
             "running",
             "No node ends.",
-            |_, _, node| match node.state.has_ended() {
-                true => splitbrain::violated("it has ended".to_string()),
-                false => Ok(()),
+            |_, _, node| {
+                if node.state.has_ended() {
+                    splitbrain::violated("it has ended".to_string())
+                } else {
+                    Ok(())
+                }
             },
         ));
         scenario.protocol.merge();

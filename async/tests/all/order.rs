@@ -119,12 +119,12 @@ fn a_trace_describes_only_the_deviations_from_the_default_schedule() {
         let mut scenario = Async::scenario("tasks", Program::Tasks, 1)
             .client([(To::Any, 1)])
             .invariant(Invariant::history("first", "Another task is first.", Some(first), check));
-        (scenario.protocol.orders, scenario.protocol.delays) = (1, 0);
+        scenario.protocol.orders = 1;
+        scenario.protocol.delays = 0;
         scenario.explore().render().expect("a violation").steps_in_words().concat()
     };
-    let (default, reordered) = (trace("first"), trace("second"));
-    assert!(!default.contains("choosing"), "{default}");
-    pin(&reordered);
+    pin(&trace("first"));
+    pin(&trace("second"));
 }
 
 #[test]

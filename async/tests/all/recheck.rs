@@ -67,8 +67,7 @@ fn a_file_is_rechecked_with_the_bounds_that_found_it() {
     wide.protocol.orders = 1;
     let file = wide.explore().assert_violates("succeeds").to_json();
     for race in [Race::Buggy, Race::Refactored] {
-        let error = recheck(&file, race, Recheck::QUICK).unwrap_err();
-        assert!(error.contains("still") && error.contains("`succeeds`"), "{error}");
+        pin(&recheck(&file, race, Recheck::QUICK).unwrap_err());
     }
     assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK), Ok(()));
 }

@@ -8,7 +8,7 @@ use splitbrain::{NodeId, Nothing, RawNode, Verdict, data};
 use splitbrain_async::tokio::{self, sync::oneshot, time::timeout};
 use splitbrain_async::{Async, Ends, Net, Service};
 
-use crate::golden::pin;
+use crate::golden::{pin, pin_lines};
 
 #[data(Copy, Saved)]
 enum Behavior {
@@ -78,9 +78,8 @@ async fn fail() {
 fn a_task_is_named_after_its_function() {
     let node = RawNode::new(Async::new(Behavior::Spawns), NodeId(0), 1);
     let names: Vec<String> = node.state().waits().into_iter().map(|(name, _)| name).collect();
-    assert_eq!(names[..2], ["run", "listen task 1"]);
-    pin(&names[2]);
-    assert_eq!(names[3], "pending_forever task 3", "a boxed future keeps the name of its function");
+    pin_lines(&names);
+    assert!(names[3].contains("pending_forever"), "a boxed future keeps the name of its function");
 }
 
 #[test]
@@ -103,7 +102,7 @@ fn a_dropped_future_is_not_reported_as_awaited() {
 fn a_deadlock_that_does_not_replay_reports_the_nondeterminism() {
     let checked = Async::scenario("tasks", Behavior::NeverTheSame, 1).explore();
     let Verdict::Violated { reason, .. } = &checked.verdict else { panic!("{}", checked.verdict) };
-    assert!(reason.contains("it did something else"), "{reason}");
+    assert!(reason.contains("`HashMap`"), "it lists sources of nondeterminism: {reason}");
 }
 
 #[test]
@@ -116,5 +115,6 @@ fn a_panic_names_its_task() {
     let checked = Async::scenario("tasks", Behavior::Panics, 1).explore();
     let Verdict::Violated { reason, .. } = &checked.verdict else { panic!("{}", checked.verdict) };
     let line = PANIC_LINE + 1;
-    assert_eq!(reason, &format!("n0's handler panicked: fail task 1 at tasks.rs:{line}: no luck"));
+    assert!(reason.contains(&format!("tasks.rs:{line}:")), "{reason}");
+    pin(reason);
 }

@@ -4,9 +4,9 @@
 #[expect(dead_code, reason = "only the example calls its `main`")]
 pub mod shop;
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-
 use shop::{Tickets, scenario};
+
+use crate::golden::panic_message;
 
 const PAGE: &str = include_str!("../../../docs/async.md");
 
@@ -26,9 +26,10 @@ fn a_simulation_finds_the_bug_only_in_the_careless_shop() {
 #[test]
 fn the_page_shows_what_a_failing_check_prints() {
     let fails = || scenario(Tickets { orders: 1, careful: false }).explore().assert_holds();
-    let panic = catch_unwind(AssertUnwindSafe(fails)).expect_err("a careless shop does not hold");
-    let report = *panic.downcast::<String>().expect("a panic with a message");
-    let (excerpt, _) = report.split_once("\n\nsaved").expect("where it is saved");
+    let report = panic_message(fails);
+    // The page omits the paragraph with the saved files, and what follows it.
+    let (before_path, _) = report.split_once(".json").expect("where it is saved");
+    let (excerpt, _) = before_path.rsplit_once("\n\n").expect("an earlier paragraph");
     let excerpt = format!("```text\n{excerpt}\n```");
     assert!(PAGE.contains(&excerpt), "the page does not show\n{excerpt}");
 }

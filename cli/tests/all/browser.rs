@@ -8,6 +8,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde_json::{Value, json};
 
+use super::golden::pin;
+use super::{binary, decode, parse_json};
+
 const SPLITBRAIN: &str = env!("CARGO_BIN_EXE_splitbrain");
 /// How long a test waits for the page.
 const TIMEOUT_SECONDS: u32 = 30;
@@ -41,8 +44,8 @@ fn chromium() -> Option<String> {
     }
     ["chromium", "chromium-browser", "google-chrome"]
         .iter()
-        .find(|it| is_installed(it))
-        .map(|it| it.to_string())
+        .find(|name| is_installed(name))
+        .map(|name| name.to_string())
 }
 
 impl Browser {
@@ -70,7 +73,8 @@ impl Browser {
             .expect("a browser");
         let stdin = process.stdin.take().expect("a pipe");
         let stdout = BufReader::new(process.stdout.take().expect("a pipe"));
-        let (session, errors) = (None, Vec::new());
+        let session = None;
+        let errors = Vec::new();
         let mut browser =
             Browser { process, stdin, stdout, session, calls: 0, errors, dir, _guard: guard };
         let target = browser.call("Target.createTarget", json!({ "url": "about:blank" }));
@@ -213,7 +217,7 @@ impl Server {
         let mut message = String::new();
         let mut out = BufReader::new(process.stdout.take().expect("a pipe"));
         while out.read_line(&mut message).expect("text") > 0 && !message.ends_with("}\n") {}
-        let message: Value = serde_json::from_str(&message).expect("JSON");
+        let message = parse_json(&message);
         Server(process, message["address"].as_str().expect("an address").to_string())
     }
 }
@@ -258,10 +262,10 @@ fn keyboard_navigation_works() {
     browser.press("w");
     browser.wait_until("$('why').ariaPressed === 'true'");
     // A search can be cancelled, and reports its result.
-    browser.eval("void find('leader-elected'); moves.cancel()");
-    browser.wait_until("$('note').textContent === 'The search was cancelled.'");
+    browser.eval("Promise.all([find('leader-elected'), moves.cancel()]).then(() => true)");
+    pin(&browser.eval("$('note').textContent"));
     browser.eval("find('two-leaders-at-once-that-is-no-goal')");
-    browser.wait_until("/^No path was found/.test($('note').textContent)");
+    pin(&browser.eval("$('note').textContent"));
     browser.assert_no_errors();
 }
 
@@ -281,9 +285,7 @@ fn links_files_and_recordings_round_trip() {
     browser.wait_until(&format!("at === 8 && {IS_VIOLATED}"));
 
     let file = browser.download("save", "raft-forgot-vote-election-safety.json");
-    let replayed =
-        Command::new(SPLITBRAIN).args(["replay", "--json"]).arg(&file).output().expect("an answer");
-    let message = String::from_utf8_lossy(&replayed.stdout);
+    let (_, message, _) = decode(binary("replay --json").arg(&file).output());
     assert!(message.contains(r#""as_recorded": true"#), "{message}");
 
     // The recording needs no server.
@@ -293,8 +295,7 @@ fn links_files_and_recordings_round_trip() {
     for step in 1..=8 {
         browser.press_to_step(" ", step);
     }
-    browser
-        .wait_until(&format!("{IS_VIOLATED} && $('sheet').innerText.includes('Here is the bug')"));
+    browser.wait_until(&format!("{IS_VIOLATED} && $('sheet').innerText.includes('⚑')"));
     browser.press_to_step("Backspace", 7);
     browser.wait_until("!view.steps.at(-1).broken.length");
 
@@ -327,16 +328,15 @@ fn recovery_violation_shows_its_cycle() {
     // The third step loses the message in flight.
     browser.press_to_step(" ", 3);
     browser.wait_until(
-        "$('sheet').innerText.includes('faults stop') && !view.steps.at(-1).broken.length",
+        "$('sheet').innerText.includes(view.remarks[0][1]) && !view.steps.at(-1).broken.length",
     );
-    let end = "$('sheet').innerText.includes('and again from step 5')
+    let end = "$('sheet').innerText.includes(view.remarks.at(-1)[1])
+               && view.remarks.at(-1)[1].includes(' 5')
                && view.steps.at(-1).broken[0][0] === 'recovers'";
     browser.press_to_step("End", 9);
     browser.wait_until(end);
     let file = browser.download("save", "primary_backup-transfer-once-recovers.json");
-    let replayed =
-        Command::new(SPLITBRAIN).args(["replay", "--json"]).arg(&file).output().expect("an answer");
-    let message = String::from_utf8_lossy(&replayed.stdout);
+    let (_, message, _) = decode(binary("replay --json").arg(&file).output());
     assert!(message.contains(r#""as_recorded": true"#), "{message}");
 
     let page = browser.download("page", "primary_backup-transfer-once.html");
@@ -367,7 +367,7 @@ fn stale_link_replays_its_valid_prefix() {
     let first = browser.eval("options[0].code");
     let link = format!("{}#{}.999z.0a", server.1, first.as_str().expect("a code"));
     browser.open(&link);
-    browser.wait_until("at === 1 && /only up to step 1/.test($('note').textContent)");
+    browser.wait_until("at === 1 && / 1:/.test($('note').textContent)");
     browser.assert_no_errors();
 }
 

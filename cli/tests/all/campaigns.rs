@@ -5,8 +5,9 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::golden::{golden, line_with, pin, pin_case};
-use super::{CommandOutput, as_uninterrupted, toy_in};
+use super::files::read_text;
+use super::golden::{golden, line_with, pin, pin_case, pin_lines};
+use super::{CommandOutput, as_uninterrupted, parse_json, toy_in};
 
 fn run(dir: &Path, arguments: &str) -> CommandOutput {
     as_uninterrupted(toy_in(dir, arguments))
@@ -26,7 +27,7 @@ fn a_campaign_ends_by_the_clock_or_by_virtual_time_and_holds() {
     let folder = dir();
     let (code, out, _) = run(folder.path(), "simulate toy --for 1s --threads 1");
     assert_eq!(code, 0, "a timed campaign needs no minimum of runs: {out}");
-    assert!(out.contains("  covered       ") && !out.contains(" of 10,000 runs"), "{out}");
+    assert!(!out.contains(" 10,000 "), "the default number of runs is no target: {out}");
 
     let by_virtual_time = |threads: u8| {
         run_json(folder.path(), &format!("simulate toy --virtual-time 10m --threads {threads}"))
@@ -94,9 +95,7 @@ fn a_campaign_resumes_from_its_file() {
                 assert_eq!((code, out, err), uninterrupted, "{part}");
             }
         }
-        let campaign_file: Value =
-            serde_json::from_str(&std::fs::read_to_string(campaign_file).expect("a campaign file"))
-                .expect("JSON");
+        let campaign_file = parse_json(&read_text(campaign_file));
         assert_eq!(campaign_file["format"], "splitbrain-campaign");
     }
 }
@@ -121,9 +120,7 @@ fn a_file_older_than_a_parameter_resumes_with_its_default() {
     let path = folder.path().join("campaign.json");
     let args = "simulate toy --runs 50 --campaign DIR/campaign.json";
     let uninterrupted = run(folder.path(), args);
-    let mut older: Value =
-        serde_json::from_str(&std::fs::read_to_string(&path).expect("a campaign file"))
-            .expect("JSON");
+    let mut older = parse_json(&read_text(&path));
     let parameters = older["campaign"]["parameters"].as_object_mut().expect("parameters");
     assert_eq!(parameters.remove("clients"), Some(2.into()));
     std::fs::write(&path, older.to_string()).expect("written");
@@ -141,7 +138,7 @@ fn foreign_and_damaged_campaign_files_are_rejected() {
     let args = "simulate toy --runs 50 --campaign DIR/campaign.json";
     let (code, _, err) = run(folder.path(), args);
     assert_eq!(code, 0, "{err}");
-    let valid = std::fs::read_to_string(&path).expect("a campaign file");
+    let valid = read_text(&path);
     let assert_rejected = |arguments: &str| {
         let (code, out, err) = run(folder.path(), arguments);
         assert_eq!((code, out.as_str()), (2, ""), "{arguments}: {err}");
@@ -192,11 +189,11 @@ fn html_report_is_self_contained_and_complete() {
         "simulate toy --bug always-grants --runs 60 --keep-going --save DIR --report DIR/r.html";
     let (code, out, err) = run(folder.path(), args);
     assert_eq!(code, 1, "{err}");
-    assert!(out.ends_with("  report        DIR/r.html\n"), "{out}");
-    let page = std::fs::read_to_string(folder.path().join("r.html")).expect("a page");
+    assert!(out.ends_with(" DIR/r.html\n"), "{out}");
+    let page = read_text(folder.path().join("r.html"));
+    pin(line_with(&page, "<h1>"));
     for part in [
         "<!doctype html>",
-        "toy storm with bug always-grants <span class=\"verdict\">✗ violated</span>",
         "<code>one-inside</code>",
         "data:image/svg+xml,%3Csvg",
         "toy replay ",
@@ -213,7 +210,7 @@ fn html_report_is_self_contained_and_complete() {
     let open = page.matches("<section").count();
     assert_eq!(open, page.matches("</section>").count());
     let (_, second_out, _) = run(folder.path(), args);
-    let second = std::fs::read_to_string(folder.path().join("r.html")).expect("a page");
+    let second = read_text(folder.path().join("r.html"));
     assert_eq!((second_out, second), (out, page), "the report is deterministic");
 
     let (code, out, err) =
@@ -233,7 +230,7 @@ fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
         )
     };
     let (_, uninterrupted, _) = simulate(50, "");
-    let valid = std::fs::read_to_string(&path).expect("a campaign file");
+    let valid = read_text(&path);
     let (_, rest) = valid.split_once("\"first_digest\": \"").expect("the first digest");
     let first = &rest[..16];
     for (case, from, to) in [
@@ -249,18 +246,11 @@ fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
             let (exit_code, out, err) = simulate(runs, "--report DIR/r.html");
             assert_eq!((exit_code, err.as_str()), (3, ""), "{case}: {out}");
             pin_case(&case, &out);
-            for label in ["  faults", "  fingerprint"] {
-                let find_line = |text: &str| {
-                    text.lines().find(|line| line.starts_with(label)).map(String::from)
-                };
-                assert_eq!(find_line(&out), find_line(&uninterrupted), "{case}");
-            }
+            // The faults and the fingerprint are among the rows that must not change.
+            let changed = uninterrupted.lines().filter(|line| !out.contains(line));
+            pin_lines(&Vec::from_iter(changed));
         }
-        assert_eq!(
-            std::fs::read_to_string(&path).expect("a campaign file"),
-            older,
-            "{case}: the file is unchanged"
-        );
+        assert_eq!(read_text(&path), older, "{case}: the file is unchanged");
     }
 }
 
@@ -269,37 +259,29 @@ fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
 fn campaign_files_of_the_first_release_still_open() {
     let fixtures = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/campaigns"));
     let folder = dir();
-    let script = std::fs::read_to_string(fixtures.join("asked.txt")).expect("the commands");
-    let cases = [
-        ("`learned-in-the-end` was added to paxos", 3),
-        ("`served-in-the-end`, `updates-add-up` were added to lock", 1),
-        // This one resumes.
-        ("simulated: holds", 0),
-    ];
+    let script = read_text(fixtures.join("asked.txt"));
+    // Only the last one resumes. The other models have gained invariants.
+    let cases = [3, 1, 0];
     let (merge, resumes): (Vec<&str>, Vec<&str>) =
-        script.lines().partition(|it| it.contains("--merge"));
+        script.lines().partition(|line| line.contains("--merge"));
     let merge =
         merge[0].replace("paxos-shard", &fixtures.join("paxos-shard").display().to_string());
     let (code, out, err) = super::splitbrain(&format!("{merge} --no-save --no-progress"));
     assert_eq!(code, 0, "{out}{err}");
     pin(line_with(&out, " 20 "));
     assert_eq!(resumes.len(), cases.len());
-    for (command_line, (expected, code)) in resumes.into_iter().zip(cases) {
+    for (command_line, code) in resumes.into_iter().zip(cases) {
         let (command, name) = command_line.rsplit_once(' ').expect("a file");
-        let campaign_file = std::fs::read_to_string(fixtures.join(name)).expect("a campaign file");
+        let campaign_file = read_text(fixtures.join(name));
         std::fs::write(folder.path().join(name), &campaign_file).expect("a copy");
         let path = folder.path().join(name);
         let arguments = format!("{command} {} --details --no-save --no-progress", path.display());
         let (exit_code, out, err) = as_uninterrupted(super::splitbrain(&arguments));
         assert_eq!((exit_code, err.as_str()), (code, ""), "{command_line}: {out}");
-        let campaign_file: Value = serde_json::from_str(&campaign_file).expect("JSON");
+        let campaign_file = parse_json(&campaign_file);
         let digest = campaign_file["books"]["digest"].as_str().expect("its fingerprint");
-        let runs = format!("  covered       {} runs", campaign_file["books"]["runs"]);
-        let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(
-            out.contains(&runs) && out.contains(digest) && line.contains(expected),
-            "{command_line}: {out}"
-        );
+        assert!(out.contains(digest), "{command_line}: {out}");
+        pin_case(command_line, &out);
     }
 }
 

@@ -1,7 +1,6 @@
 //! Checks the charts in docs/long-runs.md against a generated report.
 
-use std::fs;
-
+use super::files::read_text;
 use super::golden::golden;
 use super::splitbrain;
 
@@ -16,7 +15,7 @@ fn the_charts_in_the_docs_are_current() {
     let (code, _, err) = splitbrain(&command);
     assert_eq!(code, 0, "{err}");
 
-    let page = fs::read_to_string(&report).expect("the report");
+    let page = read_text(&report);
     let style = between(&page, "<style>", "</style>").expect("its style");
     let mut rest = page.as_str();
     for name in CHARTS {

@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::process::Command;
 
+use super::decode;
+
 fn script(shell: &str) -> String {
-    let args = ["completions", shell];
-    let output = Command::new(env!("CARGO_BIN_EXE_splitbrain")).args(args).output();
-    String::from_utf8(output.expect("the binary runs").stdout).expect("text")
+    super::splitbrain(&format!("completions {shell}")).1
 }
 
 /// Returns bash's completions for the last word.
@@ -17,9 +17,7 @@ fn completions(script: &Path, expected: &[&str]) -> Vec<String> {
                     printf '%s\\n' \"${COMPREPLY[@]}\"";
     let mut bash = Command::new("bash");
     bash.args(["-c", complete]).arg(script).args(expected);
-    let output = bash.output().expect("bash runs");
-    let output = String::from_utf8(output.stdout).expect("text");
-    output.lines().map(str::to_string).collect()
+    decode(bash.output()).1.lines().map(str::to_string).collect()
 }
 
 #[cfg(unix)]

@@ -3,38 +3,30 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-use serde_json::Value;
-use splitbrain_models::catalog;
-
 use super::golden::pin;
-use super::{run_cli_in, splitbrain};
+use super::{decode, parse_json, splitbrain, splitbrain_in};
 
 #[test]
 fn a_log_written_by_tracing_conforms() {
     let (code, out, _) = splitbrain("check-log raft cli/tests/logs/tracing.jsonl --no-save --json");
-    let report: Value = serde_json::from_str(&out).expect("JSON");
-    assert_eq!(
-        (code, &report["verdict"], &report["explained"]),
-        (0, &"holds".into(), &8.into()),
-        "{out}"
-    );
+    let report = parse_json(&out);
+    assert!(code == 0 && report["verdict"] == "holds" && report["explained"] == 8, "{out}");
 }
 
 #[test]
 fn json_names_the_field_of_a_mismatch() {
     let (code, out, _) =
         splitbrain("check-log raft_textbook docs/logs/refusal.jsonl --no-save --json");
-    let mismatch = &serde_json::from_str::<Value>(&out).expect("JSON")["mismatch"];
+    let mismatch = &parse_json(&out)["mismatch"];
     assert_eq!((code, &mismatch["line"]), (1, &8.into()), "{out}");
     assert_eq!(mismatch["could"][0]["differences"][0]["field"], "vote.granted");
 }
 
 #[test]
 fn a_generated_test_replays_and_its_log_conforms() {
-    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let dir = tempfile::tempdir().expect("a folder");
     let run = |line: &str, expected: u8| {
-        let (code, out, err) =
-            run_cli_in(dir.path(), "splitbrain", &catalog, &format!("{line} --no-progress"));
+        let (code, out, err) = splitbrain_in(dir.path(), &format!("{line} --no-progress"));
         assert_eq!(code, expected, "{line}:\n{out}{err}");
         out + &err
     };
@@ -52,20 +44,18 @@ fn a_generated_test_replays_and_its_log_conforms() {
 
 #[test]
 fn default_scenarios_that_cannot_run_are_left_out_and_named_ones_are_an_error() {
-    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let dir = tempfile::tempdir().expect("a folder");
     let gen_tests = |flags: &str| {
         let line = format!("gen-tests raft_textbook --states 50 --out DIR --no-progress {flags}");
-        run_cli_in(dir.path(), "splitbrain", &catalog, &line)
+        splitbrain_in(dir.path(), &line)
     };
     let (code, out, err) = gen_tests("--nodes 5");
     assert_eq!(code, 0, "{out}{err}");
     pin(&out);
     let (code, out, _) = gen_tests("--nodes 5 --json");
-    let report: Value = serde_json::from_str(&out).expect("JSON");
-    assert_eq!(
-        (code, &report["left_out"]),
-        (0, &serde_json::json!(["rivals", "figure-8", "stale-ack"]))
-    );
+    let report = parse_json(&out);
+    assert_eq!(code, 0, "{out}");
+    assert_eq!(report["left_out"], serde_json::json!(["rivals", "figure-8", "stale-ack"]));
     let (code, _, err) = gen_tests("--nodes 5 --scenario election,rivals");
     assert_eq!(code, 2, "{err}");
     pin(&err);
@@ -73,14 +63,14 @@ fn default_scenarios_that_cannot_run_are_left_out_and_named_ones_are_an_error() 
 
 #[test]
 fn a_format_problem_exits_with_2_and_its_advice_works() {
-    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let dir = tempfile::tempdir().expect("a folder");
     let unrelated_line =
         r#"{"node":"n1","level":"info","msg":"election timer set","timeout":"150ms"}"#;
     let text = include_str!("../../../docs/logs/election.jsonl").to_string() + unrelated_line;
     std::fs::write(dir.path().join("log"), text).expect("it can be written");
     let check_log = |flags: &str| {
         let line = format!("check-log raft_textbook DIR/log --always-logged all --no-save {flags}");
-        run_cli_in(dir.path(), "splitbrain", &catalog, &line)
+        splitbrain_in(dir.path(), &line)
     };
     let (code, _, err) = check_log("");
     assert_eq!(code, 2, "{err}");
@@ -113,29 +103,23 @@ fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
         let (block, _) = block.split_once("```").expect("its end");
         assert!(PYTHON_RAFT.contains(block), "raft.py lacks:\n{block}");
     }
-    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let dir = tempfile::tempdir().expect("a folder");
     let dir = dir.path();
     let is_new = python(dir, "import sys; sys.exit(sys.version_info < (3, 10))", &[]);
-    if !is_new.is_ok_and(|it| it.status.success()) {
+    if !is_new.is_ok_and(|output| output.status.success()) {
         return eprintln!("left out: there is no python3 of version 3.10 or later");
     }
-    let run =
-        |line: &str| run_cli_in(dir, "splitbrain", &catalog, &format!("{line} --no-progress"));
+    let run = |line: &str| splitbrain_in(dir, &format!("{line} --no-progress"));
     assert_eq!(run("gen-tests raft_textbook --out DIR").0, 0);
     let run_checks = |source: &str| {
-        let log = python(dir, source, &["run"]).expect("Python runs");
-        assert!(log.status.success(), "{}", String::from_utf8_lossy(&log.stderr));
-        std::fs::write(dir.join("log"), log.stdout).expect("it can be written");
+        let (code, log, err) = decode(python(dir, source, &["run"]));
+        assert_eq!(code, 0, "{err}");
+        std::fs::write(dir.join("log"), log).expect("it can be written");
         let (code, output, _) = run(
             "check-log raft_textbook DIR/log --always-logged receive,timeout,input,send --no-save",
         );
-        let test_output = python(dir, source, &["test", "."]).expect("Python runs");
-        (
-            code,
-            output,
-            String::from_utf8_lossy(&[test_output.stdout, test_output.stderr].concat())
-                .into_owned(),
-        )
+        let (_, out, err) = decode(python(dir, source, &["test", "."]));
+        (code, output, out + &err)
     };
     let (code, output, test_output) = run_checks(PYTHON_RAFT);
     assert!(code == 0 && test_output.ends_with(" tests pass\n"), "{output}{test_output}");
@@ -147,7 +131,7 @@ fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
     for (original, mutated, field) in BUGS {
         let (code, output, test_output) = run_checks(&PYTHON_RAFT.replace(original, mutated));
         assert!(
-            code == 1 && output.contains(&format!("differs     state.{field} is ")),
+            code == 1 && output.contains(&format!("  state.{field} ")),
             "{original}:\n{output}"
         );
         assert!(test_output.contains(&format!(": {field} is ")), "{original}:\n{test_output}");
@@ -156,8 +140,8 @@ fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
 
 #[test]
 fn a_raft_leader_may_step_down_in_its_own_term() {
-    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
-    let run = |line: &str| run_cli_in(dir.path(), "splitbrain", &catalog, line);
+    let dir = tempfile::tempdir().expect("a folder");
+    let run = |line: &str| splitbrain_in(dir.path(), line);
     let check = |log: &str| {
         std::fs::write(dir.path().join("log"), log).expect("written");
         run("check-log raft_textbook DIR/log --always-logged receive,timeout,input --save DIR")

@@ -3,12 +3,12 @@
 #[path = "../../../tests/disk_errors.rs"]
 mod disk_errors;
 
-use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use super::CommandOutput;
+use super::files::{contents, read_text};
 use super::golden::{line_with, pin_masked};
+use super::{CommandOutput, decode, pin_resumed};
 use disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft-forgot-vote.json");
@@ -16,27 +16,8 @@ const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft
 /// Runs a command in `dir`. `FILE` stands for a counterexample.
 fn run(disk: &FailingDisk, errors: Errors, dir: &Path, arguments: &str) -> CommandOutput {
     let mut command = disk.command(env!("CARGO_BIN_EXE_splitbrain"), errors);
-    command.args(arguments.split(' ').map(|it| if it == "FILE" { FILE } else { it }));
-    let output = command.current_dir(dir).output().expect("it runs");
-    let text = |bytes| String::from_utf8(bytes).expect("text");
-    (
-        output.status.code().expect("it ends by itself") as u8,
-        text(output.stdout),
-        text(output.stderr),
-    )
-}
-
-/// All files below a folder.
-fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let mut files = BTreeMap::new();
-    for path in fs::read_dir(dir).expect("a folder").map(|it| it.expect("an entry").path()) {
-        if path.is_dir() {
-            files.extend(contents(&path))
-        } else {
-            files.extend([(path.clone(), fs::read(path).expect("a file"))])
-        }
-    }
-    files
+    command.args(arguments.split(' ').map(|word| if word == "FILE" { FILE } else { word }));
+    decode(command.current_dir(dir).output())
 }
 
 /// Runs `first` on a sound disk, and then `second` with each failure: it must report the error, and leave
@@ -55,7 +36,7 @@ fn assert_files_survive(writers: &[(&str, &str)]) {
         for errors in FAILURES {
             let (_, out, err) = run(&disk, errors, dir.path(), second);
             assert!(contents(dir.path()) == before, "{second}, {errors:?}: files changed");
-            assert!(err.contains("cannot write"), "{second}, {errors:?}: {out}{err}");
+            assert!(err.contains("(os error "), "{second}, {errors:?}: {out}{err}");
         }
         assert_ne!(run(&disk, &[], dir.path(), second).0, 2, "{second}");
         assert!(contents(dir.path()) != before, "{second} writes nothing");
@@ -114,12 +95,12 @@ fn a_file_that_cannot_be_replaced_is_overwritten_unless_the_disk_is_full() {
     for (errors, old) in mounted_or_read_only.into_iter().zip([1, 100_000]) {
         fs::write(dir.path().join("out"), "x".repeat(old)).expect("written");
         assert_eq!(run(&disk, errors, dir.path(), "explain FILE --out out").0, 0, "{errors:?}");
-        assert_eq!(fs::read_to_string(dir.path().join("out")).expect("text"), expected);
+        assert_eq!(read_text(dir.path().join("out")), expected);
     }
     fs::write(dir.path().join("out"), "old").expect("written");
     let full: Errors = &[("FAIL_CREATE", EACCES), ("FAIL_WRITE", ENOSPC)];
     assert_eq!(run(&disk, full, dir.path(), "explain FILE --out out").0, 2);
-    assert_eq!(fs::read_to_string(dir.path().join("out")).expect("text"), "old");
+    assert_eq!(read_text(dir.path().join("out")), "old");
 }
 
 #[test]
@@ -139,5 +120,5 @@ fn a_checkpoint_survives_a_full_disk_and_its_folder_is_synced() {
     let output = search(&[("FAIL_WRITE", ENOSPC)], 200);
     pin_masked(line_with(&output, " saved"));
     let output = search(&[], 200);
-    assert!(output.contains("resuming from a checkpoint with 5"), "{output}");
+    assert!(pin_resumed(&output).contains(" 5"), "it has about 50 states: {output}");
 }

@@ -8,6 +8,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::files::{entries, read_text};
 use super::golden::golden;
 use super::{splitbrain, thorough};
 
@@ -27,7 +28,7 @@ fn program_args(command: &str) -> Option<&str> {
 /// Runs a command, with the directory `save_dir` in place of `found/`.
 fn run(save_dir: &Path, arguments: &str) -> (u8, String) {
     // `play` serves until it is stopped, so only check that its subject can be opened.
-    if let Some(subject) = arguments.strip_prefix("play ").filter(|it| !it.contains("--help")) {
+    if let Some(subject) = arguments.strip_prefix("play ").filter(|line| !line.contains("--help")) {
         let (code, output) = if subject.ends_with(".json") {
             run(save_dir, &format!("replay {subject}"))
         } else {
@@ -95,7 +96,7 @@ fn updated<'a>(documented: &[&str], actual: &[&'a str]) -> Vec<&'a str> {
 /// Runs the console blocks of a page. Returns the page with current output and the number of
 /// commands that were run, and adds each difference to `problems`.
 fn check_page(path: &Path, save_dir: &Path, problems: &mut Vec<String>) -> (String, usize) {
-    let page = fs::read_to_string(path).expect("a page");
+    let page = read_text(path);
     let is_lesson = path.parent().is_some_and(|dir| dir.ends_with("lessons"));
     let mut parts = page.split("```console\n");
     let mut current = parts.next().unwrap_or_default().to_string();
@@ -109,8 +110,10 @@ fn check_page(path: &Path, save_dir: &Path, problems: &mut Vec<String>) -> (Stri
             let mut text = entry.join("\n");
             let arguments = entry[0].strip_prefix("$ ").and_then(program_args);
             // Checking a whole model takes half a minute.
-            let is_slow = |it: &str| it.starts_with("check ") && !it.contains("--bug");
-            if let Some(arguments) = arguments.filter(|it| runs && (all_pages() || !is_slow(it))) {
+            let is_slow = |line: &str| line.starts_with("check ") && !line.contains("--bug");
+            if let Some(arguments) =
+                arguments.filter(|line| runs && (all_pages() || !is_slow(line)))
+            {
                 let (code, output) = run(save_dir, arguments);
                 let mut documented = entry[1..].to_vec();
                 let actual = Vec::from_iter(output.lines());
@@ -120,7 +123,7 @@ fn check_page(path: &Path, save_dir: &Path, problems: &mut Vec<String>) -> (Stri
                     || is_excerpt(&trimmed(&documented), &trimmed(&actual));
                 // A changed verdict is never written into the page.
                 let expected =
-                    implied_code(&documented).or(implied_code(&actual).filter(|it| *it != 2));
+                    implied_code(&documented).or(implied_code(&actual).filter(|code| *code != 2));
                 if code != expected.unwrap_or(0) {
                     problems.push(format!("{location} exits with {code}:\n{output}"));
                 } else if !is_current && !updates_goldens() {
@@ -148,12 +151,11 @@ fn all_pages() -> bool {
 
 /// Returns the pages below `dir`, except for benchmarks and those that need another feature.
 fn pages(dir: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(dir).expect("a folder").map(|it| it.expect("an entry").path());
-    let mut paths: Vec<PathBuf> = entries.collect();
+    let mut paths = entries(dir);
     paths.retain(|path| !path.ends_with("performance.md") && !path.ends_with("databases"));
-    paths.sort();
-    let paths = paths.into_iter().flat_map(|it| if it.is_dir() { pages(&it) } else { vec![it] });
-    paths.filter(|path| path.extension().is_some_and(|it| it == "md")).collect()
+    let paths =
+        paths.into_iter().flat_map(|path| if path.is_dir() { pages(&path) } else { vec![path] });
+    paths.filter(|path| path.extension().is_some_and(|kind| kind == "md")).collect()
 }
 
 #[test]
@@ -164,9 +166,10 @@ fn console_blocks_show_what_their_commands_print() {
     if all_pages() {
         paths.extend(pages(&repository.join("docs")))
     } else {
-        paths.extend(["docs/commands.md", "docs/linearize.md"].map(|it| repository.join(it)))
+        paths.extend(["docs/commands.md", "docs/linearize.md"].map(|page| repository.join(page)))
     }
-    let (mut problems, mut commands) = (Vec::new(), 0);
+    let mut problems = Vec::new();
+    let mut commands = 0;
     for path in paths {
         let (current, count) = check_page(&path, save_dir.path(), &mut problems);
         if updates_goldens() && count > 0 {
@@ -252,7 +255,7 @@ fn the_page_on_logs_shows_its_example_file() {
 #[test]
 fn every_lesson_asks_for_a_prediction() {
     let lessons = pages(&Path::new(REPOSITORY).join("docs/lessons"));
-    let pages = lessons.iter().map(|path| fs::read_to_string(path).expect("a page"));
+    let pages = lessons.iter().map(|path| read_text(path));
     assert_eq!(pages.filter(|page| page.contains("**Predict.**")).count(), 9);
 }
 

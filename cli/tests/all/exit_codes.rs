@@ -3,50 +3,25 @@
 use std::io::{self, ErrorKind, Write};
 
 use splitbrain::Scenario;
-use splitbrain::catalog::{BugInfo, Catalog, Model, Parameter, ScenarioInfo, ScenarioRequest};
+use splitbrain::catalog::{Catalog, Model, ScenarioRequest};
 use tempfile::{TempDir, tempdir};
 
 use super::golden::pin;
 use super::model::{Lock, LockModel};
+use super::toy_variant::ToyVariant;
 use super::{run_cli_in, toy, toy_in};
 
-/// The toy without its known bugs, and with a limit on steps that truncates its simulated runs.
-struct Truncated;
-
-impl Model for Truncated {
-    type Protocol = Lock;
-
-    fn name(&self) -> &'static str {
-        "truncated"
-    }
-    fn about(&self) -> &'static str {
-        LockModel.about()
-    }
-    fn source(&self) -> &'static str {
-        LockModel.source()
-    }
-    fn not_modelled(&self) -> &'static [&'static str] {
-        &[]
-    }
-    fn parameters(&self) -> &'static [Parameter] {
-        LockModel.parameters()
-    }
-    fn scenarios(&self) -> &'static [ScenarioInfo] {
-        LockModel.scenarios()
-    }
-    fn bugs(&self) -> &'static [BugInfo] {
-        &[]
-    }
-    fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
-        let mut scenario = LockModel.build(request)?;
-        scenario.storm.steps = 1;
-        Ok(scenario)
-    }
+/// Builds the toy with a limit on steps that truncates its simulated runs.
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
+    let mut scenario = LockModel.build(request)?;
+    scenario.storm.steps = 1;
+    Ok(scenario)
 }
 
 /// Returns the exit code of a command line of [`Truncated`], and everything that it prints.
 fn truncated(dir: &TempDir, arguments: &str) -> (u8, String) {
-    let catalog = Catalog::new().with(Truncated);
+    let model = ToyVariant { name: "truncated", parameters: LockModel.parameters(), build };
+    let catalog = Catalog::new().with(model);
     let (code, out, err) = run_cli_in(dir.path(), "toy", &catalog, arguments);
     (code, out + &err)
 }

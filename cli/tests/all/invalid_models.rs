@@ -2,49 +2,20 @@
 
 use super::model::{Lock, LockModel};
 use splitbrain::Scenario;
-use splitbrain::catalog::{BugInfo, Catalog, Model, Parameter, ScenarioInfo, ScenarioRequest};
+use splitbrain::catalog::{Catalog, Model, Parameter, ScenarioRequest};
 
 use super::golden::{pin, pin_panic};
+use super::toy_variant::ToyVariant;
 
-/// The toy with something wrong in its catalog entry.
-struct Faulty {
-    parameters: &'static [Parameter],
-}
-
-impl Model for Faulty {
-    type Protocol = Lock;
-
-    fn name(&self) -> &'static str {
-        "faulty"
-    }
-    fn about(&self) -> &'static str {
-        LockModel.about()
-    }
-    fn source(&self) -> &'static str {
-        LockModel.source()
-    }
-    fn not_modelled(&self) -> &'static [&'static str] {
-        &[]
-    }
-    fn parameters(&self) -> &'static [Parameter] {
-        self.parameters
-    }
-    fn scenarios(&self) -> &'static [ScenarioInfo] {
-        LockModel.scenarios()
-    }
-    fn bugs(&self) -> &'static [BugInfo] {
-        &[]
-    }
-    fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
-        // It asks for a parameter it has not declared.
-        request.get("users");
-        LockModel.build(request)
-    }
+/// Reads a parameter that the model has not declared.
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
+    request.get("users");
+    LockModel.build(request)
 }
 
 /// Returns the exit code and standard error of a command.
 fn run(parameters: &'static [Parameter], arguments: &[&str]) -> (u8, String) {
-    let catalog = Catalog::new().with(Faulty { parameters });
+    let catalog = Catalog::new().with(ToyVariant { name: "faulty", parameters, build });
     let (code, _, err) = super::run_cli("faulty", &catalog, &arguments.join(" "));
     (code, err)
 }

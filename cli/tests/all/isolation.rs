@@ -6,14 +6,9 @@ use std::path::Path;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use splitbrain::catalog::Catalog;
 
 use super::golden::{golden, pin, pin_case};
-use super::{CommandOutput, run_cli_in};
-
-fn run(dir: &Path, arguments: &str) -> CommandOutput {
-    run_cli_in(dir, "splitbrain", &Catalog::new(), arguments)
-}
+use super::{parse_json, without_models as run};
 
 fn histories() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/histories"))
@@ -108,7 +103,7 @@ fn each_level_forbids_what_elle_forbids() {
         assert_eq!(exit_code, code, "{args}: {out}{err}");
         pin_case(&args, &out);
         let (_, out, _) = run(histories(), &format!("{args} --json"));
-        let report: serde_json::Value = serde_json::from_str(&out).expect("JSON");
+        let report = parse_json(&out);
         assert_eq!(
             (&report["level"], &report["levels"][level]),
             (&level.into(), &report["verdict"])
@@ -139,7 +134,7 @@ fn long_cycles_and_values_are_cut_in_the_text_report() {
         "{message}"
     );
     pin(&message);
-    let report: serde_json::Value = serde_json::from_str(&check(&ring, "--json").1).expect("JSON");
+    let report = parse_json(&check(&ring, "--json").1);
     assert_eq!(report["cycle"].as_array().map(Vec::len), Some(500));
 }
 

@@ -1,20 +1,25 @@
 //! Searches that are killed, exceed their memory, or are distributed over several processes.
 
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Child;
 use std::thread::sleep;
 use std::time::Duration;
 
+use super::files::contents;
 use super::golden::{pin, pin_case};
-use super::splitbrain;
+use super::{CommandOutput, binary, pin_resumed, run_script, splitbrain};
 
 const SEARCH: &str = "explore raft --scenario deep --keep-obsolete --no-save";
-const COVERED: &str = "344,530 states, 6,195,189 transitions, depth 23: every schedule";
+
+/// Asserts that a report is a pass with the states, transitions and depth of all of `SEARCH`.
+#[track_caller]
+fn assert_complete(output: &CommandOutput) {
+    let has_totals = ["344,530", "6,195,189", " 23"].iter().all(|total| output.1.contains(total));
+    assert!(output.0 == 0 && has_totals, "{output:?}");
+}
 
 fn start(arguments: &str) -> Child {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
-    command.args(arguments.split_whitespace()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    command.spawn().expect("it runs")
+    binary(arguments).spawn().expect("it runs")
 }
 
 /// Waits until the files in `dir` total `bytes`, or the process has ended.
@@ -34,7 +39,8 @@ fn a_search_that_is_killed_ten_times_has_the_same_totals() {
         return;
     }
     let dir = tempfile::tempdir().expect("a folder");
-    let (path, search) = (dir.path().display(), format!("{SEARCH} --no-symmetry"));
+    let path = dir.path().display();
+    let search = format!("{SEARCH} --no-symmetry");
     let (code, _, stderr) = splitbrain(&format!("{search} --resume {path}"));
     assert_eq!(code, 2, "{stderr}");
     pin(&stderr);
@@ -45,9 +51,9 @@ fn a_search_that_is_killed_ten_times_has_the_same_totals() {
         wait_for_bytes(&mut process, dir.path(), kill * 400_000);
         process.kill().and_then(|()| process.wait()).expect("it ends");
     }
-    let (code, out, err) = splitbrain(&format!("{search} --resume {path}"));
-    assert!(code == 0 && out.contains(COVERED), "{out}{err}");
-    assert!(err.contains("resuming from a checkpoint with "), "{err}");
+    let resumed = splitbrain(&format!("{search} --resume {path}"));
+    assert_complete(&resumed);
+    pin_resumed(&resumed.2);
     let (code, _, stderr) = splitbrain(&format!("{search} --resume {path} --commands 2"));
     assert_eq!(code, 2, "{stderr}");
     pin(&stderr);
@@ -62,12 +68,9 @@ fn a_search_resumes_after_its_disk_was_full() {
     let dir = tempfile::tempdir().expect("a folder");
     let search = format!("{SEARCH} --checkpoint {} --checkpoint-every 1ms", dir.path().display());
     let limited = format!("trap '' XFSZ; ulimit -f 400; exec \"$0\" {search}");
-    let output =
-        Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
-    let out = String::from_utf8(output.expect("it runs").stdout).expect("text");
-    assert!(out.contains("inconclusive") && out.contains("cannot write to"), "{out}");
-    let (code, out, err) = splitbrain(&search);
-    assert!(code == 0 && out.contains(COVERED), "{out}{err}");
+    let (code, out, _) = run_script(dir.path(), &limited);
+    assert!(code == 3 && out.contains(&dir.path().display().to_string()), "{out}");
+    assert_complete(&splitbrain(&search));
 }
 
 #[test]
@@ -98,7 +101,7 @@ mod hosts {
         let free: Vec<_> =
             hosts.iter().map(|host| TcpListener::bind((*host, 0)).expect("a port")).collect();
         let lines: Vec<_> =
-            free.iter().map(|it| it.local_addr().expect("bound").to_string()).collect();
+            free.iter().map(|listener| listener.local_addr().expect("bound").to_string()).collect();
         let file = dir.join("hosts.txt");
         std::fs::write(&file, lines.join("\n")).expect("written");
         (format!("--hosts {}", file.display()), lines[0].clone())
@@ -109,16 +112,8 @@ mod hosts {
         std::array::from_fn(|process| start(&format!("{search} {hosts} --process {process}")))
     }
 
-    /// Returns the exit code and the report, or all output if there is no full report.
-    fn wait(process: Child) -> (Option<i32>, String) {
-        let output = process.wait_with_output().expect("it ends");
-        let out = String::from_utf8_lossy(&output.stdout);
-        let out = if out.contains("  invariants") {
-            out.into_owned()
-        } else {
-            format!("{out}{}", String::from_utf8_lossy(&output.stderr))
-        };
-        (output.status.code(), out)
+    fn wait(process: Child) -> CommandOutput {
+        crate::decode(process.wait_with_output())
     }
 
     #[test]
@@ -131,8 +126,9 @@ mod hosts {
         }
         for search in searches {
             let [leader, other] = start_all(dir.path(), &search).map(wait);
-            assert_eq!(leader, wait(start(&search)), "{search}");
-            assert_eq!(other.0, leader.0, "{search}: {}", other.1);
+            let alone = splitbrain(&search);
+            assert_eq!((leader.0, leader.1), (alone.0, alone.1), "{search}: {}", leader.2);
+            assert_eq!(other.0, leader.0, "{search}: {other:?}");
         }
     }
 
@@ -147,16 +143,15 @@ mod hosts {
             let [mut leader, other, mut lost] = start_all(dir.path(), &search);
             wait_for_bytes(&mut leader, dir.path(), 50_000);
             let kill = format!("kill -{signal} {}", lost.id());
-            assert!(Command::new("sh").args(["-c", &kill]).status().expect("it runs").success());
+            assert_eq!(run_script(dir.path(), &kill).0, 0);
             let results = [leader, other].map(wait);
             lost.kill().and_then(|()| lost.wait()).expect("it ends");
-            assert!(results.iter().all(|(code, _)| *code == Some(3)), "{results:?}");
-            assert!(
-                results.iter().any(|(_, out)| out.contains("process 2 (127.0.0.1:")),
-                "{results:?}"
-            );
-            let [(code, out), _] = start_all(dir.path(), &search).map(wait);
-            assert!(code == Some(0) && out.contains(COVERED), "{out}");
+            assert!(results.iter().all(|(code, ..)| *code == 3), "{results:?}");
+            let hosts = std::fs::read_to_string(dir.path().join("hosts.txt")).expect("text");
+            let lost_address = hosts.lines().last().expect("three hosts");
+            assert!(format!("{results:?}").contains(lost_address), "{results:?}");
+            let [resumed, _] = start_all(dir.path(), &search).map(wait);
+            assert_complete(&resumed);
         }
     }
 
@@ -185,27 +180,16 @@ fn another_build_refuses_a_checkpoint_and_leaves_it_intact() {
     let [dir, programs] = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
     let search = format!("explore raft --depth 4 --checkpoint {}", dir.path().display());
     let (code, ..) = splitbrain(&search);
-    let contents = || {
-        let files = std::fs::read_dir(dir.path()).expect("a folder").flatten();
-        let mut files: Vec<_> =
-            files.map(|it| (it.path(), std::fs::read(it.path()).ok())).collect();
-        files.sort();
-        files
-    };
-    let before = contents();
+    let before = contents(dir.path());
     // The shell makes the copy: a file that this process has open for writing cannot be executed.
     let other = format!(r#"cp "$0" other && echo >> other && exec ./other {search}"#);
-    let mut command = Command::new("sh");
-    command.args(["-c", &other, env!("CARGO_BIN_EXE_splitbrain")]).current_dir(programs.path());
-    let output = command.output().expect("it runs");
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(
-        output.status.code() == Some(2) && stderr.contains("it has `build of the program"),
-        "{stderr}"
-    );
-    assert!(contents() == before);
+    let (other_code, _, err) = run_script(programs.path(), &other);
+    // The error quotes this key of `search.txt`.
+    assert!(other_code == 2 && err.contains("build of the program"), "{err}");
+    assert!(contents(dir.path()) == before);
     let (second_code, _, err) = splitbrain(&search);
-    assert!(second_code == code && err.contains("resuming from a checkpoint"), "{err}");
+    assert_eq!(second_code, code, "{err}");
+    pin_resumed(&err);
 }
 
 #[cfg(target_os = "linux")]
@@ -217,13 +201,8 @@ fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
     for limit in ["-v 150000", "-d 40000"] {
         let limited =
             format!(r#"ulimit {limit}; exec "$0" explore raft --elections 4 --crashes 2"#);
-        let output =
-            Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
-        let output = output.expect("it runs");
-        let out = String::from_utf8_lossy(&output.stdout);
-        let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(output.status.code(), Some(3), "{limit}: {out}");
-        assert!(out.contains("give it more memory (--memory)") && !out.contains("::"), "{out}");
+        let (code, out, _) = run_script(Path::new("."), &limited);
+        assert!(code == 3 && out.contains("(--memory)") && !out.contains("::"), "{limit}: {out}");
     }
 }
 
@@ -238,11 +217,8 @@ fn a_resumed_search_stops_before_its_tables_outgrow_the_memory_limit() {
     assert_eq!(splitbrain(&search).0, 0);
     // The whole checkpoint needs more than this limit, and the process would abort.
     let limited = format!(r#"ulimit -d 35000; exec "$0" {search} --no-spill --memory 8M"#);
-    let output =
-        Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
-    let output = output.expect("it runs");
-    let out = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.code() == Some(3) && out.contains("out of memory"), "{out}");
+    let (code, out, _) = run_script(dir.path(), &limited);
+    assert!(code == 3 && out.contains("--memory"), "{out}");
 }
 
 #[test]

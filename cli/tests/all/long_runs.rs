@@ -54,22 +54,21 @@ fn running_out_of_memory_is_inconclusive_and_does_not_blame_the_file() {
     std::fs::write(dir.path().join("log"), leader_log(100_000)).expect("written");
     let huge = std::fs::File::create(dir.path().join("huge")).expect("created");
     huge.set_len(200 << 20).expect("a sparse file");
-    for (arguments, code) in [
-        ("check-log raft_textbook log --no-save", 3),
-        ("check-log raft_textbook - --no-save < log", 3),
-        ("check-log raft_textbook huge --no-save", 3),
-        ("check-log raft_textbook - --no-save < huge", 3),
-        ("explain huge", 2),
-        ("explain - < huge", 2),
-    ] {
-        let mut command = std::process::Command::new("sh");
-        let limited = format!(r#"ulimit -v 100000; exec "$0" {arguments} 2>&1"#);
-        command.args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).current_dir(&dir);
-        let output = command.output().expect("it runs");
-        let out = String::from_utf8_lossy(&output.stdout);
-        assert_eq!(output.status.code(), Some(code), "{arguments}: {out}");
-        assert!(out.contains("out of memory"), "{arguments}: {out}");
-        assert!(!out.contains("exists") && !out.contains("as text"), "{arguments}: {out}");
+    let limited = |arguments: &str, expected: u8| {
+        let script = format!(r#"ulimit -v 100000; exec "$0" {arguments} --no-progress 2>&1"#);
+        let (code, out, _) = super::run_script(dir.path(), &script);
+        assert_eq!(code, expected, "{arguments}: {out}");
+        out
+    };
+    for source in ["", "- <"] {
+        pin(&limited(&format!("explain {source} huge"), 2));
+        let check =
+            |file| limited(&format!("check-log raft_textbook --no-save {source} {file}"), 3);
+        let [huge, log] = ["huge", "log"].map(check);
+        pin(&huge);
+        // Either an allocation fails as for the huge file, or the memory limit is reached first.
+        let has_same_reason = log.lines().nth(1) == huge.replace("huge", "log").lines().nth(1);
+        assert!(has_same_reason || log.contains("--memory"), "{log}");
     }
 }
 
@@ -96,7 +95,7 @@ fn a_streamed_file_has_the_result_of_its_text_unless_it_changes() {
 #[test]
 fn a_window_agrees_with_the_end_of_the_whole_view() {
     let (play, codes) = player(35);
-    let effects = |it: &PossibleStep| (it.code.clone(), it.effect.moment.changes.clone());
+    let effects = |step: &PossibleStep| (step.code.clone(), step.effect.moment.changes.clone());
     for taken in [100, 101, 143, 119, 120] {
         let path = codes[..taken].join(".");
         let (window, whole) = (play.window(&path), play.look(&path));
@@ -110,7 +109,7 @@ fn a_window_agrees_with_the_end_of_the_whole_view() {
             );
         }
         let all: Vec<_> = whole.menu.next.iter().map(effects).collect();
-        assert!(window.view.menu.next.iter().all(|it| all.contains(&effects(it))));
+        assert!(window.view.menu.next.iter().all(|step| all.contains(&effects(step))));
         assert_eq!(window.view.menu.next.len() + window.not_offered, all.len());
         assert!(codes.get(taken).is_none_or(|next| all.iter().any(|(code, _)| code == next)));
         for option in &window.view.menu.next {

@@ -13,6 +13,8 @@ mod docs;
 #[path = "../../../tests/each.rs"]
 mod each;
 mod exit_codes;
+#[path = "../../../tests/files.rs"]
+mod files;
 #[path = "../../../tests/golden.rs"]
 mod golden;
 mod guided;
@@ -36,12 +38,15 @@ mod scenarios;
 mod shards;
 mod summaries;
 mod toy;
+mod toy_variant;
 mod units;
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Output, Stdio};
 
 use splitbrain::catalog::Catalog;
+
+const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Returns whether to run the expensive cases too.
 fn thorough() -> bool {
@@ -57,7 +62,14 @@ fn run_cli(name: &'static str, catalog: &Catalog, arguments: &str) -> CommandOut
     let args = [name].into_iter().chain(arguments.split_whitespace()).map(String::from);
     let code = splitbrain_cli::run_with_args(name, "1.2.3", catalog, args, &mut out, &mut err);
     let text = |bytes| String::from_utf8(bytes).expect("text");
-    (code, text(out), text(err))
+    (code, without_colours(&text(out)), text(err))
+}
+
+/// Removes the colours that a report has if the tests run in a terminal.
+fn without_colours(text: &str) -> String {
+    let mut parts = text.split("\x1b[");
+    let first = parts.next().unwrap_or_default().to_string();
+    parts.fold(first, |plain, part| plain + part.split_once('m').expect("a colour").1)
 }
 
 /// Runs a command. `DIR` stands for `dir`, in both the arguments and the output.
@@ -78,17 +90,68 @@ fn toy_in(dir: &Path, arguments: &str) -> CommandOutput {
 }
 
 /// Removes the one line by which a resumed or merged campaign differs from an uninterrupted one.
-fn as_uninterrupted((code, out, err): CommandOutput) -> CommandOutput {
+fn as_uninterrupted(output: CommandOutput) -> CommandOutput {
+    let (code, out, err) = output;
     (code, out, err.replace(include_str!("../goldens/resumed-note.txt"), ""))
+}
+
+/// Runs a command on the bundled models, with `DIR` for a folder.
+fn splitbrain_in(dir: &Path, arguments: &str) -> CommandOutput {
+    run_cli_in(dir, "splitbrain", &splitbrain_models::catalog(), arguments)
+}
+
+/// Runs a command that needs no model, with `DIR` for a folder.
+fn without_models(dir: &Path, arguments: &str) -> CommandOutput {
+    run_cli_in(dir, "splitbrain", &Catalog::new(), arguments)
+}
+
+/// Prepares to run the binary in the repository's root, with its output captured.
+fn binary(arguments: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
+    command.args(arguments.split_whitespace()).env_remove("RUST_LOG").current_dir(REPOSITORY);
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
+
+/// Decodes the output of a process that has exited by itself.
+fn decode(output: std::io::Result<Output>) -> CommandOutput {
+    let output = output.expect("the program runs");
+    let text = |bytes| String::from_utf8(bytes).expect("text");
+    let code = output.status.code().expect("it ends by itself");
+    (code as u8, text(output.stdout), text(output.stderr))
 }
 
 /// Runs the binary in the repository's root.
 fn splitbrain(arguments: &str) -> CommandOutput {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
-    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    command.args(arguments.split_whitespace()).env_remove("RUST_LOG").current_dir(repository);
-    let output = command.output().expect("the program runs");
-    let text = |bytes| String::from_utf8(bytes).expect("text");
-    let code = output.status.code().expect("it ends by itself");
-    (code as u8, text(output.stdout), text(output.stderr))
+    decode(binary(arguments).output())
+}
+
+/// Runs a shell script in `dir`. `$0` is the binary.
+#[cfg(unix)]
+fn run_script(dir: &Path, script: &str) -> CommandOutput {
+    let arguments = ["-c", script, env!("CARGO_BIN_EXE_splitbrain")];
+    decode(Command::new("sh").args(arguments).env_remove("RUST_LOG").current_dir(dir).output())
+}
+
+#[track_caller]
+fn parse_json(text: &str) -> serde_json::Value {
+    serde_json::from_str(text).expect(text)
+}
+
+/// Returns the arguments of each `program subcommand` that a report suggests, subcommand included.
+fn suggested<'a>(report: &'a str, program: &str, subcommand: &str) -> Vec<&'a str> {
+    let rows = report.lines().filter_map(|line| line.split_once(&format!("  {program} ")));
+    rows.map(|(_, command)| command).filter(|command| command.starts_with(subcommand)).collect()
+}
+
+/// Pins and returns the line by which a search of `raft` reports that it resumes. Progress lines,
+/// which have a rate, may precede it.
+#[track_caller]
+fn pin_resumed(stderr: &str) -> &str {
+    let line = stderr
+        .lines()
+        .find(|line| line.starts_with("raft ") && !line.contains("/s"))
+        .expect(stderr);
+    golden::pin_masked(line);
+    line
 }

@@ -5,6 +5,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use super::files::read_text;
+
 const SEED: u64 = u64::MAX - 1;
 const FIRST_INEXACT: u64 = (1 << 53) + 1;
 
@@ -29,7 +31,7 @@ fn through_floats(value: &Value) -> Value {
 }
 
 fn rewrite_file(path: &Path, rewrite: impl Fn(&Value) -> Value) {
-    let value = serde_json::from_str(&fs::read_to_string(path).expect("a file")).expect("JSON");
+    let value = serde_json::from_str(&read_text(path)).expect("JSON");
     fs::write(path, rewrite(&value).to_string()).expect("written");
 }
 
@@ -53,7 +55,8 @@ fn counterexamples_keep_their_seed_and_run() {
         assert_eq!(code, 1, "{page}");
         let path = dir.path().join(format!("{file}.json"));
         let shrunk = || run(&format!("shrink {} --out {dir_name}/short.json", path.display()));
-        let (replay, as_saved) = (format!("replay {}", path.display()), shrunk());
+        let replay = format!("replay {}", path.display());
+        let as_saved = shrunk();
         let (code, replayed) = run(&replay);
         assert_eq!(code, 1, "{replayed}");
         for rewrite in [through_floats, with_numbers] {

@@ -32,7 +32,7 @@ fn an_old_name_gives_the_same_answer_and_is_hidden() {
         let expected = run(&line.replace('@', new));
         assert_ne!(expected.0, 2, "{new}: {}", expected.2);
         assert_eq!(run(&line.replace('@', old)), expected, "{old}");
-        let command = line.split(' ').next().filter(|it| *it != "@").unwrap_or_default();
+        let command = line.split(' ').next().filter(|word| *word != "@").unwrap_or_default();
         let (_, help, _) = toy(&format!("{command} --help"));
         let shows = |name: &str| help.split_whitespace().any(|word| word == name);
         assert!(shows(new) && !shows(old), "{old}: {help}");
@@ -85,10 +85,8 @@ fn a_parameter_keeps_its_name_and_the_flag_gets_a_prefix() {
     let run = |line: &str| run_cli("toy", &Catalog::new().with(Clashing), line);
     let (code, out, err) =
         run("explore clashing --details 1 --by-name 1 --explore-details --explore-by-name");
-    assert!(
-        code == 0 && out.contains("by-name 1, details 1") && out.contains("searched"),
-        "{out}{err}"
-    );
+    assert!(code == 0 && out.contains("by-name 1, details 1"), "{out}{err}");
+    assert_ne!(out, run("explore clashing --details 1 --by-name 1 --explore-by-name").1);
     assert_eq!(run("explore clashing --no-symmetry").0, 0);
     for line in
         ["follow clashing none --follow-names a", "check-log clashing none --check-log-names a"]

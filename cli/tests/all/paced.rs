@@ -5,11 +5,11 @@ use std::path::Path;
 use serde_json::Value;
 use tempfile::tempdir;
 
-use super::{CommandOutput, run_cli_in};
+use super::{CommandOutput, splitbrain_in};
 
 fn simulate(dir: &Path, arguments: &str) -> CommandOutput {
     let command = format!("simulate {arguments} --no-progress --no-save --no-shrink");
-    run_cli_in(dir, "splitbrain", &splitbrain_models::catalog(), &command)
+    splitbrain_in(dir, &command)
 }
 
 fn report(dir: &Path, arguments: &str) -> Value {
@@ -48,7 +48,8 @@ fn figure_8_is_found_within_a_hundred_runs_and_repeated_by_its_number() {
 #[test]
 fn the_printed_command_and_the_printed_plan_repeat_a_paced_run() {
     let dir = tempdir().expect("a folder");
-    let (dir, campaign) = (dir.path(), "raft --bug commit-old-term --runs 100");
+    let dir = dir.path();
+    let campaign = "raft --bug commit-old-term --runs 100";
     let (_, page, _) = simulate(dir, campaign);
     let rerun =
         page.lines().find_map(|line| line.split_once("splitbrain simulate ")).expect("a command").1;

@@ -2,11 +2,12 @@
 //! and comments name existing targets.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
+
+use super::files::{entries, read_text};
 
 fn packages() -> Vec<Value> {
     let args = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
@@ -18,9 +19,9 @@ fn packages() -> Vec<Value> {
 /// Cargo puts the programs of all packages into one folder.
 #[test]
 fn example_names_are_unique() {
-    let targets = packages().into_iter().flat_map(|it| it["targets"].as_array().cloned());
+    let targets = packages().into_iter().flat_map(|package| package["targets"].as_array().cloned());
     let examples = targets.flatten().filter(|target| target["kind"][0] == "example");
-    let mut names: Vec<String> = examples.map(|it| it["name"].to_string()).collect();
+    let mut names: Vec<String> = examples.map(|example| example["name"].to_string()).collect();
     let total = names.len();
     names.sort();
     names.dedup();
@@ -42,7 +43,7 @@ fn every_published_package_has_a_self_contained_readme() {
         }
         let manifest = Path::new(package["manifest_path"].as_str().expect("a path"));
         let readme = manifest.with_file_name(package["readme"].as_str().expect("a readme"));
-        let page = fs::read_to_string(&readme).expect("its page");
+        let page = read_text(&readme);
         assert!(page.starts_with(&format!("# {name}\n")), "{name}: {}", readme.display());
         for link in page.split("](").skip(1) {
             assert!(link.starts_with("https://"), "{name}: a link that leads nowhere: {link}");
@@ -54,8 +55,7 @@ fn every_published_package_has_a_self_contained_readme() {
 
 /// Collects the Markdown and Rust files. The adapters and the programs are separate workspaces.
 fn collect_sources(dir: &Path, sources: &mut Vec<(String, String)>) {
-    for entry in fs::read_dir(dir).expect("a folder") {
-        let path = entry.expect("an entry").path();
+    for path in entries(dir) {
         let name = path.file_name().expect("a name").to_string_lossy().into_owned();
         if path.is_dir()
             && !name.starts_with('.')
@@ -63,7 +63,7 @@ fn collect_sources(dir: &Path, sources: &mut Vec<(String, String)>) {
         {
             collect_sources(&path, sources);
         } else if name.ends_with(".md") || name.ends_with(".rs") {
-            sources.push((path.display().to_string(), fs::read_to_string(&path).expect("text")));
+            sources.push((path.display().to_string(), read_text(&path)));
         }
     }
 }
@@ -71,10 +71,12 @@ fn collect_sources(dir: &Path, sources: &mut Vec<(String, String)>) {
 #[test]
 fn cargo_commands_name_existing_targets() {
     let packages = packages();
-    let targets = packages.iter().flat_map(|it| it["targets"].as_array().expect("targets"));
-    let target_flag =
-        |it: &Value| Some((format!("--{}", it["kind"][0].as_str()?), it["name"].clone()));
-    let package_flag = |it: &Value| ("-p".to_string(), it["name"].clone());
+    let targets =
+        packages.iter().flat_map(|package| package["targets"].as_array().expect("targets"));
+    let target_flag = |target: &Value| {
+        Some((format!("--{}", target["kind"][0].as_str()?), target["name"].clone()))
+    };
+    let package_flag = |package: &Value| ("-p".to_string(), package["name"].clone());
     let known: BTreeSet<(String, String)> = targets
         .filter_map(target_flag)
         .chain(packages.iter().map(package_flag))

@@ -10,14 +10,15 @@ use splitbrain::play::Play;
 use splitbrain_models::catalog;
 
 use super::each::with_each;
-use super::run_cli;
+use super::files::{read_text, with_extension};
+use super::{REPOSITORY, parse_json, run_cli};
 
 /// Calls `check` with the text, path, model and player of each saved counterexample.
 fn with_each_file(check: impl Fn(&str, &str, &dyn AnyModel, &Play)) {
     let catalog = catalog();
     for path in files() {
         let source = path.display().to_string();
-        let text = std::fs::read_to_string(&path).expect("a file");
+        let text = read_text(&path);
         let model = catalog.model_of(&text, &source).expect("a model of the catalog");
         check(&text, &source, model, &model.play_file(&text, &source).expect("steps"));
     }
@@ -25,13 +26,8 @@ fn with_each_file(check: impl Fn(&str, &str, &dyn AnyModel, &Play)) {
 
 /// Returns the saved counterexamples: all with `THOROUGH=1`, or else every eighth and one of Raft.
 fn files() -> Vec<PathBuf> {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../counterexamples");
-    let entries = std::fs::read_dir(dir).expect("a folder");
-    let paths = entries.map(|entry| entry.expect("an entry").path());
-    let mut files: Vec<PathBuf> =
-        paths.filter(|path| path.extension().is_some_and(|it| it == "json")).collect();
+    let files = with_extension(Path::new(REPOSITORY).join("counterexamples"), "json");
     assert!(files.len() > 100, "{} files", files.len());
-    files.sort();
     let is_selected = |(index, path): &(usize, PathBuf)| {
         super::thorough() || index % 8 == 0 || path.ends_with("raft-forgot-vote.json")
     };
@@ -72,7 +68,7 @@ fn runs_are_saved_with_or_without_a_violation() {
         let codes = play.look("").recorded;
         for length in [codes.len(), codes.len() - 1] {
             let saved = play.save(&codes[..length].join(".")).expect("a file");
-            let json: Value = serde_json::from_str(&saved).expect("JSON");
+            let json = parse_json(&saved);
             let replayed = model.replay(&saved, source, false).expect("a sound file");
             let outcome = serde_json::to_value(&replayed).expect("JSON");
             if json["invariant"] == "" {
@@ -96,12 +92,14 @@ fn every_counterexample_is_drawn_in_every_format() {
         out
     };
     with_each(files(), |path| {
-        let file = std::fs::read_to_string(&path).expect("a file");
+        let file = read_text(&path);
         let source = path.display().to_string();
         let model = catalog.model_of(&file, &source).expect("a model of the catalog");
         // A run that does not recover continues after the steps in its file.
-        let steps = model.story(&file, &source).expect("a sound file").steps.len();
-        assert!(render(&path, "text").contains("Step by step"));
+        let lines = model.story(&file, &source).expect("a sound file").steps_in_words();
+        let steps = lines.len();
+        let text = render(&path, "text");
+        assert!(lines.iter().all(|line| text.contains(line.trim_end())), "{text}");
         assert_svg(&render(&path, "svg"));
         assert_html(&render(&path, "html"), steps);
         assert_mermaid(&render(&path, "mermaid"), steps);
@@ -125,7 +123,7 @@ fn assert_svg(svg: &str) {
 
 fn assert_html(page: &str, steps: usize) {
     let (_, run) = page.split_once("id=\"recording\">").expect("a recording");
-    let run: Value = serde_json::from_str(run.split('<').next().expect("JSON")).expect("JSON");
+    let run = parse_json(run.split('<').next().expect("JSON"));
     assert_eq!(run["menus"].as_array().map(Vec::len), Some(steps));
     let violated = run["steps"][steps - 1]["broken"].as_array().expect("violated invariants");
     assert!(!violated.is_empty());
@@ -135,7 +133,8 @@ fn assert_html(page: &str, steps: usize) {
 fn assert_mermaid(diagram: &str, steps: usize) {
     let mut lines = diagram.lines();
     assert_eq!(lines.next(), Some("sequenceDiagram"));
-    let is_node = |text: &str| text.strip_prefix('n').is_some_and(|it| it.parse::<u8>().is_ok());
+    let is_node =
+        |text: &str| text.strip_prefix('n').is_some_and(|index| index.parse::<u8>().is_ok());
     let mut numbers = 0;
     for line in lines {
         let line = line.trim_start();
@@ -163,7 +162,7 @@ fn assert_mermaid(diagram: &str, steps: usize) {
 }
 
 fn assert_itf(trace: &str, steps: usize) {
-    let trace: Value = serde_json::from_str(trace).expect("JSON");
+    let trace = parse_json(trace);
     let states = trace["states"].as_array().expect("states");
     assert_eq!(states.len(), steps + 1);
     let meta = trace["#meta"].as_object().expect("metadata");
@@ -188,7 +187,9 @@ fn assert_itf_value(value: &Value) {
                 Some(("#tup" | "#set", items)) if items.is_array() => assert_itf_value(items),
                 Some(("#map", Value::Array(pairs))) => {
                     assert!(
-                        pairs.iter().all(|pair| pair.as_array().is_some_and(|it| it.len() == 2))
+                        pairs
+                            .iter()
+                            .all(|pair| pair.as_array().is_some_and(|items| items.len() == 2))
                     );
                     pairs.iter().for_each(assert_itf_value);
                 }

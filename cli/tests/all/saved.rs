@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
+use super::files::read_text;
 use super::{splitbrain, toy_in};
 
 #[test]
@@ -20,12 +21,12 @@ fn no_setting_makes_a_campaign_replace_the_counterexample_of_another() {
         let (_, out, err) = toy_in(dir.path(), &command);
         let report: Value = serde_json::from_str(&out).expect(&err);
         let path = dir.path().join(report["saved"].as_str().expect(&out).replace("DIR/", ""));
-        (fs::read_to_string(&path).expect("the file"), path)
+        (read_text(&path), path)
     };
-    let settings = settings.map(|it| [format!("{it} --no-shrink"), it.to_string()]);
-    let saved: Vec<_> = settings.as_flattened().iter().map(|it| (it, save(it))).collect();
+    let settings = settings.map(|flags| [format!("{flags} --no-shrink"), flags.to_string()]);
+    let saved: Vec<_> = settings.as_flattened().iter().map(|flags| (flags, save(flags))).collect();
     for (setting, file) in &saved {
-        assert_eq!(fs::read_to_string(&file.1).expect("the file"), file.0, "{setting}");
+        assert_eq!(read_text(&file.1), file.0, "{setting}");
         assert_eq!(save(setting), *file, "the same result goes to the same file: {setting}");
     }
 }
@@ -34,7 +35,7 @@ fn no_setting_makes_a_campaign_replace_the_counterexample_of_another() {
 fn a_file_from_before_a_change_of_types_suggests_a_serde_attribute() {
     let dir = tempfile::tempdir().expect("a folder");
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft-forgot-vote.json");
-    let valid = fs::read_to_string(file).expect("the file");
+    let valid = read_text(file);
     let path = dir.path().join("old");
     let (alias, default) = ("#[serde(alias = ", "#[serde(default)]");
     for (current, old, suggested) in [
@@ -47,7 +48,10 @@ fn a_file_from_before_a_change_of_types_suggests_a_serde_attribute() {
         assert!(valid.contains(current), "{current}");
         fs::write(&path, valid.replacen(current, old, 1)).expect("written");
         let (code, _, stderr) = splitbrain(&format!("replay {}", path.display()));
-        assert!(code == 2 && suggested.iter().all(|it| stderr.contains(it)), "{stderr}");
+        assert!(
+            code == 2 && suggested.iter().all(|attribute| stderr.contains(attribute)),
+            "{stderr}"
+        );
         assert_eq!(stderr.matches("#[serde(").count(), suggested.len(), "{stderr}");
     }
 }

@@ -7,7 +7,7 @@ pub(super) mod example;
 use splitbrain::Faults;
 use splitbrain::catalog::{Catalog, Request, Scenarios};
 
-use super::run_cli_in;
+use super::{run_cli_in, suggested};
 use example::scenario;
 
 use super::golden::{pin, pin_panic};
@@ -19,7 +19,8 @@ fn catalog() -> Catalog {
 
 #[test]
 fn every_command_works_and_so_do_the_commands_that_it_prints() {
-    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let dir = tempfile::tempdir().expect("a folder");
+    let catalog = catalog();
     let run = |line: &str, expected: u8| {
         let (code, out, err) = run_cli_in(dir.path(), "counter", &catalog, line);
         assert_eq!(code, expected, "{line}: {out}{err}");
@@ -30,11 +31,7 @@ fn every_command_works_and_so_do_the_commands_that_it_prints() {
     }
     let out = run("check counter --save DIR", 1);
     pin(&out);
-    let commands = |label: &str| -> Vec<&str> {
-        let rows = out.lines().filter_map(|line| line.strip_prefix(label));
-        rows.filter_map(|row| row.trim().strip_prefix("counter ")).collect()
-    };
-    let (replays, reruns) = (commands("  replay "), commands("  rerun "));
+    let [replays, reruns] = ["replay", "simulate"].map(|name| suggested(&out, "counter", name));
     assert_eq!((replays.len(), reruns.len()), (2, 1), "{out}");
     run(&format!("{} --no-save", reruns[0]), 1);
     for replay in replays {

@@ -9,9 +9,10 @@ use splitbrain::engine::NoObserver;
 use splitbrain::simulate::Campaign;
 use tempfile::tempdir;
 
+use super::files::read_text;
 use super::golden::{pin, pin_case};
 use super::model::LockModel;
-use super::{CommandOutput, run_cli_in};
+use super::{CommandOutput, parse_json, run_cli_in};
 
 fn simulate(dir: &Path, arguments: &str) -> CommandOutput {
     let catalog = splitbrain_models::catalog().with(LockModel);
@@ -23,7 +24,8 @@ fn run_shards(dir: &Path, campaign: &str, shards: u16) -> String {
     (1..=shards).rev().fold("--merge".to_string(), |flag, k| {
         let args = format!("{campaign} --shard {k}/{shards} --campaign DIR/{k}");
         let (code, out, err) = simulate(dir, &args);
-        assert_eq!(code, u8::from(out.contains("violated")), "{args}: {out}{err}");
+        let has_failed = parse_json(&read_text(dir.join(k.to_string())))["books"]["failures"] != 0;
+        assert_eq!(code, u8::from(has_failed), "{args}: {out}{err}");
         format!("{flag} DIR/{k}")
     })
 }
@@ -79,7 +81,8 @@ fn a_failure_that_ends_the_campaign_needs_no_later_shard() {
 #[test]
 fn an_unfinished_shard_cannot_be_merged_but_resumes() {
     let dir = tempdir().expect("a folder");
-    let (dir, merge) = (dir.path(), "toy --runs 40 --merge DIR/1");
+    let dir = dir.path();
+    let merge = "toy --runs 40 --merge DIR/1";
     let shard = "toy --runs 40 --shard 1/1 --campaign DIR/1";
     assert_eq!(simulate(dir, &format!("{shard} --memory 1")).0, 3);
     assert_rejected(dir, merge);
@@ -121,9 +124,9 @@ fn mismatched_shards_and_flags_are_rejected() {
     assert_rejected(dir, "toy --for 1s --shard 1/3");
     assert_rejected(dir, "toy --virtual-time 1h --merge DIR/1");
 
-    let valid = fs::read_to_string(dir.join("2")).expect("a shard");
+    let valid = read_text(dir.join("2"));
     let with_field = |field: &str, value: Value| {
-        let mut file: Value = serde_json::from_str(&valid).expect("JSON");
+        let mut file = parse_json(&valid);
         *file.pointer_mut(field).expect("a field") = value;
         // On one line, the column of an error would depend on the elapsed time.
         format!("{file:#}")
@@ -145,7 +148,8 @@ fn mismatched_shards_and_flags_are_rejected() {
 fn a_shard_whose_runs_differ_here_is_rejected() {
     let model: &dyn AnyModel = &LockModel;
     let request = Request { scenario: "storm".to_string(), ..Request::default() };
-    let (campaign, mut digests) = (Campaign::new(2, 1), Vec::new());
+    let campaign = Campaign::new(2, 1);
+    let mut digests = Vec::new();
     let result =
         model.run_shard(&request, &campaign, &mut |digest| digests.push(digest), &mut NoObserver);
     let (results, _) = result.expect("a valid shard");

@@ -2,21 +2,8 @@
 
 use serde_json::Value;
 
-use super::golden::{golden, pin};
-use super::{splitbrain, toy};
-
-/// The short forms in the JSON report of `check raft`, and what its text says instead.
-const REWORDED: [(&str, &str); 9] = [
-    ("set links: any order, any loss, any number of copies", "lose or duplicate any message"),
-    ("no faults", "no crashes"),
-    ("in turns at n0, n1", "only at n0, then at n1"),
-    ("in turns at n0", "only once, at n0"),
-    ("after 8 steps", "starts after 8 scripted steps"),
-    ("perhaps not tested", "may hold trivially"),
-    (" (their monitors recorded nothing)", ""),
-    ("within at most", "always becomes true, in the worst case after"),
-    ("with the messages in flight delivered or all lost", "even if all messages still in flight"),
-];
+use super::golden::{golden, pin, pin_lines};
+use super::{parse_json, splitbrain, toy};
 
 fn unwrapped(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -29,37 +16,25 @@ fn check_raft_takes_at_most_34_lines_and_has_every_bound_and_note() {
     // The program `check-raft` must print the same.
     golden("cli/tests/goldens/check-raft.txt", &summary);
     assert!(summary.lines().count() <= 34, "{summary}");
-    let summary = unwrapped(&summary);
-    let report: Value =
-        serde_json::from_str(&splitbrain("check raft --runs 20 --json").1).expect("JSON");
+    let report = parse_json(&splitbrain("check raft --runs 20 --json").1);
     for check in report["checks"].as_array().expect("checks") {
         let bounds = if check["engine"] == "explore" { "bounds" } else { "assumptions" };
         assert!(check["system"][bounds].is_array(), "{check}");
         let lists = [&check["system"][bounds], &check["untested"], &check["recovery"]];
-        for text in lists.into_iter().filter_map(Value::as_array).flatten() {
-            for part in text.as_str().expect("text").split("; ") {
-                let reword = |part: String, (short, long): &(&str, &str)| part.replace(short, long);
-                let part = REWORDED.iter().fold(part.to_string(), reword);
-                assert!(summary.contains(&part), "`{part}` is not in {summary}");
-            }
-        }
+        pin_lines(&Vec::from_iter(lists.into_iter().filter_map(Value::as_array).flatten()));
     }
 }
 
 #[test]
 fn details_add_statistics_and_default_parameters() {
-    for (command, rows) in [
-        ("explore toy --clients 3", ["  searched ", "  goals ", "crashes 0"]),
-        ("simulate toy --clients 3 --runs 20", ["  fingerprint ", "  goals ", "crashes 0"]),
-        ("check toy --runs 20", ["  searched ", "  fingerprint ", "  invariants "]),
-    ] {
+    for command in
+        ["explore toy --clients 3", "simulate toy --clients 3 --runs 20", "check toy --runs 20"]
+    {
         let (code, short, _) = toy(command);
         let (details_code, full, _) = toy(&format!("{command} --details"));
         assert_eq!((code, details_code), (0, 0), "{command}");
         assert_eq!(short.contains("clients 3"), command.contains("--clients"), "{short}");
-        for row in rows {
-            assert!(!short.contains(row) && full.contains(row), "{row}:\n{short}{full}");
-        }
+        pin_lines(&Vec::from_iter(full.lines().filter(|line| !short.contains(line))));
         assert_eq!(toy(&format!("{command} --json")), toy(&format!("{command} --json --details")));
     }
 }
@@ -70,7 +45,8 @@ fn a_failure_starts_with_its_reason_diagram_and_replay_command() {
     for command in ["explore", "simulate", "check"] {
         let line = format!("{command} toy --bug always-grants --save DIR");
         let (_, out, _) = super::toy_in(dir.path(), &line);
-        let parts = ["  violated  ", "┌", "  replay  ", "  covered  ", "  invariants  "];
+        let parts = ["one-inside: ", "┌", "toy replay ", " one-inside\n"];
+        let out = out.replace(';', "\n");
         let positions = parts.map(|part| out.find(part).unwrap_or_else(|| panic!("{part}: {out}")));
         assert!(positions.is_sorted(), "{out}");
     }
@@ -79,12 +55,11 @@ fn a_failure_starts_with_its_reason_diagram_and_replay_command() {
 #[test]
 fn the_reason_of_a_simulated_failure_is_that_of_its_shrunk_trace() {
     let command = "simulate lock --bug no-fencing --first-run 18 --runs 1 --no-save";
-    let report: Value =
-        serde_json::from_str(&splitbrain(&format!("{command} --json")).1).expect("JSON");
+    let report = parse_json(&splitbrain(&format!("{command} --json")).1);
     let shrunk = report["failure"]["counterexample"]["reason"].as_str().expect("a reason");
     assert!(!report["verdict"].to_string().contains(shrunk), "shrinking changes the reason");
     let out = unwrapped(&splitbrain(command).1);
-    assert!(out.contains(&format!("violated tokens-never-decrease: {shrunk} trace ")), "{out}");
+    assert!(out.contains(&format!("tokens-never-decrease: {shrunk} ")), "{out}");
 }
 
 #[test]

@@ -3,8 +3,9 @@
 
 use std::path::Path;
 
-use super::golden::{golden, pin, pin_case};
-use super::toy_in;
+use super::files::read_text;
+use super::golden::{golden, pin, pin_case, pin_lines};
+use super::{parse_json, toy_in};
 
 /// The result of a command.
 struct Output {
@@ -135,7 +136,7 @@ fn every_command_matches_its_golden() {
         };
         golden(&format!("cli/tests/goldens/{name}.txt"), &text);
     }
-    let svg = std::fs::read_to_string(dir.path().join("grants.svg")).expect("a drawing");
+    let svg = read_text(dir.path().join("grants.svg"));
     assert!(svg.starts_with("<svg"), "{svg}");
     let shrunk = FORGETS.replace(".json", ".shrunk.json");
     assert!(dir.path().join(shrunk).is_file(), "the short one is beside the long one");
@@ -236,7 +237,7 @@ fn printed_plan_reproduces_its_run() {
     let plan = dir.path().join("plan.toml");
     let digest = |arguments: &str| {
         let output = run_toy(dir.path(), &format!("simulate toy {arguments} --json"));
-        let report: serde_json::Value = serde_json::from_str(&output.out).expect("a document");
+        let report = parse_json(&output.out);
         report["digest"].as_str().expect(&output.out).to_string()
     };
     for preset in ["", "--preset flaky", "--preset jepsen"] {
@@ -388,7 +389,7 @@ fn a_counterexample_that_cannot_be_saved_changes_no_verdict() {
         pin(&without_diagrams(&output.out));
         pin(&output.err);
         let json_output = run_toy(dir.path(), &format!("{arguments} --json"));
-        let value: serde_json::Value = serde_json::from_str(&json_output.out).expect("JSON");
+        let value = parse_json(&json_output.out);
         assert_eq!((json_output.code, &value["exit_code"]), (1, &1.into()), "{arguments}");
     }
 }
@@ -418,7 +419,7 @@ fn different_counterexamples_get_numbered_files() {
     let dir = tempfile::tempdir().expect("a folder");
     let saved_name = |flags: &str| {
         let output = run_toy(dir.path(), &format!("{flags} --save DIR --json"));
-        let value: serde_json::Value = serde_json::from_str(&output.out).expect("JSON");
+        let value = parse_json(&output.out);
         let saved = value.get("counterexamples").map_or(&value["saved"], |all| &all[0]["saved"]);
         saved.as_str().unwrap_or_else(|| panic!("{flags}: {value}")).replace("DIR/", "")
     };
@@ -442,7 +443,7 @@ fn different_counterexamples_get_numbered_files() {
 #[test]
 fn invalid_files_are_rejected_with_a_location() {
     let dir = with_counterexamples();
-    let valid = std::fs::read_to_string(dir.path().join(GRANTS)).expect("the file");
+    let valid = read_text(dir.path().join(GRANTS));
     let edited = |from: &str, to: &str| {
         assert!(valid.contains(from), "{from} is in {valid}");
         valid.replacen(from, to, 1)
@@ -483,7 +484,7 @@ fn invalid_files_are_rejected_with_a_location() {
 fn a_valid_file_whose_trace_diverges_gets_a_verdict() {
     let dir = with_counterexamples();
     let path = dir.path().join(GRANTS);
-    let valid = std::fs::read_to_string(&path).expect("the file");
+    let valid = read_text(&path);
     let reason = valid.replace("while n1 is inside", "as it likes");
     let lines: Vec<&str> = valid.lines().filter(|line| !line.contains("\"Ask\"")).collect();
     for (case, text, code) in
@@ -510,8 +511,8 @@ fn a_replay_that_violates_nothing_passes_only_with_a_proof_or_an_accepted_sample
     }
     // Without its last step the trace runs to its end, and the bug is still there.
     let path = dir.path().join(GRANTS);
-    let text = std::fs::read_to_string(&path).expect("the file");
-    let mut file: serde_json::Value = serde_json::from_str(&text).expect("JSON");
+    let text = read_text(&path);
+    let mut file = parse_json(&text);
     file["steps"].as_array_mut().expect("steps").pop();
     std::fs::write(&path, file.to_string()).expect("a file");
     let output = run_toy(dir.path(), &format!("replay DIR/{GRANTS}"));
@@ -535,10 +536,10 @@ fn a_dash_is_standard_output() {
     // `shrink --out -` prints exactly the contents of the file.
     let shrink = |flags: &str| run_toy(dir.path(), &format!("shrink DIR/{FORGETS} --out {flags}"));
     assert_eq!(shrink("DIR/short.json").code, 0);
-    let file = std::fs::read_to_string(dir.path().join("short.json")).expect("the file");
+    let file = read_text(dir.path().join("short.json"));
     let dashed = shrink("-");
     assert_eq!((dashed.code, dashed.out), (0, file));
-    let shown: serde_json::Value = serde_json::from_str(&shrink("- --json").out).expect("JSON");
+    let shown = parse_json(&shrink("- --json").out);
     assert!(shown["saved"].is_null() && shown["counterexample"]["file"].is_string(), "{shown}");
     assert!(!std::path::Path::new("-").exists());
 }
@@ -547,13 +548,13 @@ fn a_dash_is_standard_output() {
 fn shrink_overwrites_only_on_request() {
     let dir = with_counterexamples();
     let path = dir.path().join(FORGETS);
-    let before = std::fs::read_to_string(&path).expect("the file");
+    let before = read_text(&path);
     assert_eq!(run_toy(dir.path(), &format!("shrink DIR/{FORGETS}")).code, 0);
-    assert_eq!(std::fs::read_to_string(&path).expect("the file"), before);
+    assert_eq!(read_text(&path), before);
     assert_eq!(run_toy(dir.path(), &format!("shrink DIR/{FORGETS} --out DIR/{FORGETS}")).code, 0);
-    let after = std::fs::read_to_string(&path).expect("the file");
+    let after = read_text(&path);
     let steps = |text: &str| {
-        let file: serde_json::Value = serde_json::from_str(text).expect("JSON");
+        let file = parse_json(text);
         file["steps"].as_array().expect("steps").len()
     };
     assert!(steps(&after) < steps(&before), "{} of {} steps", steps(&after), steps(&before));
@@ -580,8 +581,8 @@ fn simulating_a_scenario_meant_for_exploration_warns_on_failure() {
     pin(&without_diagrams(&shown));
     let page = simulated("small", "--progress 1 --report DIR/report.html");
     assert!(page.contains("DIR/report.html"), "{page}");
-    let page = std::fs::read_to_string(dir.path().join("report.html")).expect("a page");
-    assert!(page.contains("meant for exploration only"), "{page}");
+    let page = read_text(dir.path().join("report.html"));
+    pin_lines(&Vec::from_iter(page.lines().filter(|line| line.contains("class=\"why\""))));
     let shown = simulated("small", "--bug always-grants");
     pin(&without_diagrams(&shown));
     for shown in [simulated("small", ""), simulated("storm", "--progress 1")] {

@@ -1,15 +1,13 @@
 //! Durations, probabilities and seeds as people write them.
 
-use splitbrain_models::catalog;
-
 use super::golden::pin;
-use super::{run_cli_in, toy};
+use super::{splitbrain_in, toy};
 
 fn printed_plan(plan: &str) -> (u8, String) {
     let dir = tempfile::tempdir().expect("a folder");
     std::fs::write(dir.path().join("plan.toml"), plan).expect("written");
     let line = "simulate raft --plan DIR/plan.toml --print-plan";
-    let (code, out, err) = run_cli_in(dir.path(), "splitbrain", &catalog(), line);
+    let (code, out, err) = splitbrain_in(dir.path(), line);
     (code, out + &err)
 }
 

@@ -186,7 +186,8 @@ pub fn write_rows() {
         figures::explore("noraft 0.7.1", bounds, &noraft::v0_7_1::adapter::explored(scope));
     }
     figures::simulate("noraft 0.7.1", &noraft::v0_7_1::adapter::simulated(), 1_000);
-    let (old, new) = (yrs::v0_27_1::adapter::scenario(), yrs::v0_28_2::adapter::scenario());
+    let old = yrs::v0_27_1::adapter::scenario();
+    let new = yrs::v0_28_2::adapter::scenario();
     figures::explore("yrs 0.27.1", "3 edits", &old);
     figures::simulate("yrs 0.27.1", &old, 1_000);
     figures::explore("yrs 0.28.2", "3 edits", &new);

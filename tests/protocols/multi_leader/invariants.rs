@@ -7,7 +7,9 @@ use splitbrain_models::parts::dots::Dot;
 #[test]
 fn every_write_is_accounted_for() {
     let dot = |leader, number| Dot { by: NodeId(leader).into(), number };
-    let (a, b, user) = (dot(0, 1), dot(1, 1), (NodeId(1), 0));
+    let a = dot(0, 1);
+    let b = dot(1, 1);
+    let user = (NodeId(1), 0);
     let leader = |versions: &[(Dot, &[Dot])]| {
         let mut leader = Leader::new(1);
         leader.seen = [(NodeId(0), 1), (NodeId(1), 1)].into_iter().collect();

@@ -6,6 +6,8 @@ use splitbrain_models::parts::ballot::Ballot;
 use splitbrain_models::parts::machine::{Request, Serial};
 use splitbrain_models::parts::quorum::QuorumSystem;
 
+use crate::golden::{pin, pin_case};
+
 /// The command of that client.
 fn command(client: u8) -> Value<()> {
     Value::Command(Request { client: ClientId(client), serial: Serial(0), command: () })
@@ -54,24 +56,21 @@ fn votes_for_a_chosen_value_are_discarded() {
 #[test]
 fn executions_are_in_order_and_agree() {
     // The node, slot and client of each execution.
-    type Row<'a> = (&'a str, &'a [(u8, u32, u8)], Option<&'a str>);
+    type Row<'a> = (&'a str, &'a [(u8, u32, u8)], bool);
     let table: &[Row<'_>] = &[
-        ("one may be ahead", &[(0, 1, 7), (0, 2, 8), (1, 1, 7)], None),
-        ("one may overtake", &[(0, 1, 7), (1, 1, 7), (1, 2, 8), (0, 2, 8)], None),
-        ("a gap", &[(0, 2, 8)], Some("n0 executes slot 2 when slot 1 is next")),
-        ("once more", &[(0, 1, 7), (0, 1, 7)], Some("n0 executes slot 1 when slot 2 is next")),
-        ("another", &[(0, 1, 7), (1, 1, 8)], Some("where another executed")),
+        ("one may be ahead", &[(0, 1, 7), (0, 2, 8), (1, 1, 7)], true),
+        ("one may overtake", &[(0, 1, 7), (1, 1, 7), (1, 2, 8), (0, 2, 8)], true),
+        ("a gap", &[(0, 2, 8)], false),
+        ("once more", &[(0, 1, 7), (0, 1, 7)], false),
+        ("another", &[(0, 1, 7), (1, 1, 8)], false),
     ];
-    for (description, executed, expected) in table {
+    for (description, executed, holds) in table {
         let mut executions = Executions::new();
         let result = executed.iter().try_for_each(|&(node, slot, client)| {
             executions.execute(NodeId(node), Slot(slot), &command(client))
         });
-        match (result, expected) {
-            (Ok(()), None) => {}
-            (Err(error), Some(reason)) if error.reason().contains(reason) => {}
-            (result, _) => panic!("{description}: {result:?}"),
-        }
+        let result = result.inspect_err(|error| pin_case(description, error.reason()));
+        assert_eq!(result.is_ok(), *holds, "{description}: {result:?}");
     }
 }
 
@@ -80,5 +79,5 @@ fn only_its_proposer_leads_a_ballot() {
     let ballot = Ballot { round: 3, proposer: NodeId(1) };
     assert_eq!(is_led_by(ballot, NodeId(1)), Ok(()));
     let error = is_led_by(ballot, NodeId(0)).expect_err("another's");
-    assert_eq!(error.reason(), "n0 leads ballot 3.n1, which is n1's");
+    pin(error.reason());
 }

@@ -19,10 +19,14 @@ fn log(terms: &[(u32, u32)]) -> Log<Add> {
 }
 
 fn state(log: Log<Add>, role: Role<Add>) -> State<Total> {
-    let (term, voted_for, commit) = (Term(2), None, Index(0));
+    let term = Term(2);
+    let voted_for = None;
+    let commit = Index(0);
     let members = Configuration::of([NodeId(0)]);
-    let (applied, snapshot) = (Applied::new(Total(0)), None);
-    let (hears_leader, promise) = (false, 0);
+    let applied = Applied::new(Total(0));
+    let snapshot = None;
+    let hears_leader = false;
+    let promise = 0;
     State { term, voted_for, log, members, role, hears_leader, commit, applied, snapshot, promise }
 }
 

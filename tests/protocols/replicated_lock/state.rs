@@ -40,7 +40,8 @@ fn a_client_ignores_what_it_no_longer_waits_for() {
     for (description, holding, (token, number), past) in table {
         let holding =
             holding.map(|(requests, open)| Holding { ends: 3, requests, open, value: None });
-        let (serial, server) = (Serial(1), NodeId(0));
+        let serial = Serial(1);
+        let server = NodeId(0);
         let client = Client { serial, server, token: Token(2), asked: None, holding };
         let fence = Fence { token: Token(token), number };
         assert_eq!(client.is_past(fence), past, "{description}");

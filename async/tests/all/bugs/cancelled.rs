@@ -84,9 +84,8 @@ fn scenario(fixed: bool) -> Scenario<Async<Messenger>> {
         .invariant(Invariant::quiescent(
             "messages-are-read",
             "Once no message is in flight, the message has been read.",
-            |_, nodes| match nodes[1].state.disk() {
-                true => Ok(()),
-                false => violated("the message was not read"),
+            |_, nodes| {
+                if *nodes[1].state.disk() { Ok(()) } else { violated("the message was not read") }
             },
         ))
 }

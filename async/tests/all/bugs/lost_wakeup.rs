@@ -89,10 +89,7 @@ fn scenario(fixed: bool) -> Scenario<Async<Storage>> {
         Invariant::quiescent(
             "an-active-keeper-compacts",
             "Once no message is in flight, the keeper compacts.",
-            |_, nodes| match nodes[1].state.disk() {
-                true => Ok(()),
-                false => violated("it has not begun"),
-            },
+            |_, nodes| if *nodes[1].state.disk() { Ok(()) } else { violated("it has not begun") },
         ),
     )
 }

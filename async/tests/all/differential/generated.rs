@@ -142,7 +142,8 @@ fn a_search_reaches_every_outcome_of_a_generated_program_on_tokio() {
             let mut scenario = scenario(seed, Some(outcome.clone()));
             // The small bounds come first because they are much faster.
             let reaches = (0..12).any(|bound| {
-                (scenario.protocol.orders, scenario.protocol.delays) = (bound, bound);
+                scenario.protocol.orders = bound;
+                scenario.protocol.delays = bound;
                 match explore(&scenario, &Limits::default(), &mut NoObserver).unwrap().verdict {
                     Verdict::Violated { invariant, .. } if invariant == "unfinished" => true,
                     Verdict::Holds { .. } | Verdict::Vacuous { .. } => false,

@@ -26,7 +26,9 @@ fn ms(millis: u8) -> Duration {
 
 pub async fn run(program: Vec<Op>, log: Log) {
     let (sender, receiver) = mpsc::channel(1);
-    let (start, sum, receiver) = (Instant::now(), Mutex::new(0), Mutex::new(receiver));
+    let start = Instant::now();
+    let sum = Mutex::new(0);
+    let receiver = Mutex::new(receiver);
     task(1, program, Arc::new(Shared { start, sum, sender, receiver, log })).await;
 }
 

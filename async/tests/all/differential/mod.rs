@@ -162,7 +162,7 @@ impl Case {
     #[track_caller]
     fn assert_outcomes_with_rare(&self, common: &[&str], rare: &[&str]) {
         let name = self.name;
-        let set = |outcomes: &[&str]| outcomes.iter().map(|it| it.to_string()).collect();
+        let set = |outcomes: &[&str]| outcomes.iter().map(|outcome| outcome.to_string()).collect();
         let (common, rare): (BTreeSet<_>, BTreeSet<_>) = (set(common), set(rare));
         let allowed = &common | &rare;
         for workers in if self.clock == Clock::Paused { [0; 3] } else { [0, 1, 2] } {
@@ -248,7 +248,7 @@ fn a_task_can_lose_its_turn_at_a_ready_await() {
     Case { preemptions: 1, ..case("lock_race", Real, 0) }.assert_outcomes(&["none lost", "lost"]);
     // Here tokio's own budget runs out, so the default bounds are enough.
     let long = scenario("long_lock_race", 0);
-    for check in [Scenario::explore, |it: &Scenario<_>| it.simulate(10, 1)] {
+    for check in [Scenario::explore, |scenario: &Scenario<_>| scenario.simulate(10, 1)] {
         check(&long).assert_holds();
         assert!(SEEN.lock().unwrap().remove("long_lock_race").unwrap().contains("lost"));
     }

@@ -93,7 +93,8 @@ async fn deadline_just_passed(_: Inbox) -> String {
 }
 
 async fn unpolled_sleep(_: Inbox) -> String {
-    let (unpolled, mut reset) = (sleep(ms(1)), Box::pin(sleep(ms(1))));
+    let unpolled = sleep(ms(1));
+    let mut reset = Box::pin(sleep(ms(1)));
     reset.as_mut().reset(Instant::now() + ms(2));
     sleep(ms(5)).await;
     format!("{} {}", unpolled.is_elapsed(), reset.is_elapsed())
@@ -105,7 +106,8 @@ fn clone_pair<T: Clone>(value: T) -> (T, T) {
 
 /// Handles two requests: checks that the ticket is unsold, awaits, and sells it.
 async fn shop<F: Future + Send + 'static>(inbox: Inbox, wait: fn() -> F) -> String {
-    let (sold, mut sellers) = (Arc::new(AtomicU32::new(0)), JoinSet::new());
+    let sold = Arc::new(AtomicU32::new(0));
+    let mut sellers = JoinSet::new();
     for _ in 0..2 {
         inbox.recv().await;
         let sold = sold.clone();

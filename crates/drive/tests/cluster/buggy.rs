@@ -53,7 +53,8 @@ impl Buggy {
         node.state_mut().clone_from(state);
         let Effects { sent, timers, cancelled, events, .. } = handler(&mut node);
         state.clone_from(node.state());
-        let votes = sent.iter().any(|(_, it)| matches!(it, Message::Vote { granted: true, .. }));
+        let votes =
+            sent.iter().any(|(_, message)| matches!(message, Message::Vote { granted: true, .. }));
         let is_elected = events.iter().any(|event| matches!(event, Event::Elected { .. }));
         for (timer, delay) in
             timers.into_iter().filter(|_| !(votes && self.has_bug(Bug::VoterDoesNotWait)))
@@ -98,7 +99,8 @@ impl Protocol for Buggy {
     fn restart(&self, crashed: &State<Total>, out: &mut Outbox<Self>) -> State<Total> {
         let (mut state, _) = out.embed(out.cluster(), |out| self.raft.restart(crashed, out));
         if self.has_bug(Bug::RestartRaisesTerm) {
-            (state.term, state.voted_for) = (state.term.next(), None);
+            state.term = state.term.next();
+            state.voted_for = None;
         }
         state
     }

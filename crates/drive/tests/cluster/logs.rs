@@ -77,12 +77,15 @@ fn system(bug: Option<Bug>) -> Scenario<Buggy> {
         .timer("heartbeats", |timer| *timer == Timer::Heartbeat, TimerBound::Times(4))
         .client((0..4).map(|serial| (To::Any, Input::Command(command(serial)))))
         .faults(Faults { crashes: 1, restarts: 1, drops: 2, ..Faults::NONE });
-    invariants.into_iter().fold(scenario, |scenario, it| scenario.invariant(it.seen_through()))
+    invariants
+        .into_iter()
+        .fold(scenario, |scenario, invariant| scenario.invariant(invariant.seen_through()))
 }
 
 /// Returns whether the log of some random walk fails to conform.
 fn is_detected_in_logs(bug: Option<Bug>) -> bool {
-    let (system, model) = (system(bug), model("storm", 0));
+    let system = system(bug);
+    let model = model("storm", 0);
     (0..150).any(|seed| {
         let run = walk(&system, (seed, 0), 60);
         let report =
@@ -117,7 +120,10 @@ fn ten_bugs_that_break_no_invariant_are_found() {
         }
         let found = run_suite(Some(bug));
         let mut differences = found.iter().flat_map(|divergence| &divergence.differences);
-        assert!(differences.any(|it| it.field.contains(field)), "{bug:?}: {found:?}");
+        assert!(
+            differences.any(|difference| difference.field.contains(field)),
+            "{bug:?}: {found:?}"
+        );
         assert!(!found_by_log || is_detected_in_logs(Some(bug)), "{bug:?}");
     }
 }

@@ -73,8 +73,7 @@ impl Cluster {
 
     /// Adds a number, and returns the total.
     fn add(&self, serial: u32, add: u32) -> u32 {
-        let (client, command) = (ClientId(0), Add { add });
-        let request = Request { client, serial: Serial(serial), command };
+        let request = Request { client: ClientId(0), serial: Serial(serial), command: Add { add } };
         for _ in 0..240 {
             for server in &self.servers {
                 server.input(Input::Command(request.clone()));
@@ -124,7 +123,8 @@ fn cluster_ignores_malformed_messages() {
 
 #[test]
 fn addresses_must_be_loopback_and_match_the_listener() {
-    let ((mut ports, mut addresses), protocol) = (ports(), Raft::new(Total(0)));
+    let (mut ports, mut addresses) = ports();
+    let protocol = Raft::new(Total(0));
     let misplaced = Driver::new(protocol.clone(), NodeId(1), ports.remove(0), &addresses);
     pin(&misplaced.unwrap_err());
     // The only non-loopback address that refers to this machine.
@@ -163,7 +163,8 @@ impl Protocol for Diary {
 
 #[test]
 fn a_node_has_timers_a_clock_and_messages_from_itself() {
-    let ((mut ports, addresses), (sender, events)) = (ports(), channel());
+    let (mut ports, addresses) = ports();
+    let (sender, events) = channel();
     let driver = Driver::new(Diary, NodeId(0), ports.remove(0), &addresses).expect("its place");
     let node = driver.tick(1.ms()).start(move |entry| {
         // The test may already have finished.
@@ -205,7 +206,8 @@ impl Protocol for Sorter {
 
 #[test]
 fn a_message_that_a_node_defers_waits_for_its_state() {
-    let ((mut ports, addresses), (sender, events)) = (ports(), channel());
+    let (mut ports, addresses) = ports();
+    let (sender, events) = channel();
     let driver = Driver::new(Sorter, NodeId(0), ports.remove(0), &addresses).expect("its place");
     let node = driver.start(move |number| sender.send(number).expect("the test waits"));
     let numbers = [(); 4].map(|()| events.recv().expect("a number"));

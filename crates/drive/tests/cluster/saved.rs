@@ -120,7 +120,8 @@ fn the_state_and_the_log_survive_every_error() {
     let state_cases = FAILURES.into_iter().chain(irreplaceable).map(|errors| ("state", errors));
     let full: Errors = &[("FAIL_WRITE", ENOSPC)];
     for (file, errors) in state_cases.chain([("log", full)]) {
-        let (path, old) = (dir.path().join(file), "[[\"n0\",1],{\"vote\":7}]\n");
+        let path = dir.path().join(file);
+        let old = "[[\"n0\",1],{\"vote\":7}]\n";
         fs::write(&path, old).expect("written");
         let mut child = disk.command(std::env::current_exe().expect("this program"), errors);
         child.args(["--exact", "saved::the_state_and_the_log_survive_every_error"]);

@@ -7,7 +7,8 @@ use super::{checked, verdict};
 
 /// Returns a short history of four clients with timeouts, failures, drains and wrong answers.
 fn history(object: Object, repeats: bool, rng: &mut Rng) -> String {
-    let (mut text, mut state) = (String::new(), Vec::<usize>::new());
+    let mut text = String::new();
+    let mut state = Vec::<usize>::new();
     let mut clients: [Option<(&str, usize, Option<String>)>; 4] = Default::default();
     let is_set = object == Object::Set;
     for step in 0..36 {
@@ -34,7 +35,9 @@ fn history(object: Object, repeats: bool, rng: &mut Rng) -> String {
                     _ => "nil".to_string(),
                 };
                 match f {
-                    "dequeue" if rng.below(12) > 0 => state.retain(|it| Some(it) != seen.first()),
+                    "dequeue" if rng.below(12) > 0 => {
+                        state.retain(|member| Some(member) != seen.first())
+                    }
                     "drain" => state.clear(),
                     "enqueue" => state.push(value),
                     "add" if !state.contains(&value) => state.push(value),
@@ -83,7 +86,8 @@ fn long_sets_and_queues_need_no_search() {
         format!("0 :invoke :{f} {input}\n0 :ok :{f} {output}\n")
     };
     let members: Vec<usize> = (0..2_000).collect();
-    let adds: String = members.iter().map(|it| completed("add", &it.to_string(), "nil")).collect();
+    let adds: String =
+        members.iter().map(|member| completed("add", &member.to_string(), "nil")).collect();
     let pair = |index: usize| {
         let (one, other) = (2 * index, 2 * index + 1);
         format!(
@@ -93,7 +97,10 @@ fn long_sets_and_queues_need_no_search() {
     };
     let enqueues: String = (0..1_000).map(pair).collect();
     let dequeues = |flip: usize| -> String {
-        members.iter().map(|it| completed("dequeue", "nil", &(it ^ flip).to_string())).collect()
+        members
+            .iter()
+            .map(|member| completed("dequeue", "nil", &(member ^ flip).to_string()))
+            .collect()
     };
     for (text, expected) in [
         (adds.clone() + &completed("read", "nil", &format!("{members:?}")), "holds"),

@@ -49,7 +49,8 @@ fn serialize(value: &Value, is_edn: bool, rng: &mut Rng) -> String {
             format!("{number}{}", rng.pick(&["", "0", "e0", "00000000000000000000"]))
         }
         Value::Array(values) => {
-            let values: Vec<String> = values.iter().map(|it| serialize(it, is_edn, rng)).collect();
+            let values: Vec<String> =
+                values.iter().map(|value| serialize(value, is_edn, rng)).collect();
             format!("[{}]", values.join(", "))
         }
         Value::Object(fields) => {
@@ -136,8 +137,11 @@ fn file(history: &[Operation], format: Format, rng: &mut Rng) -> String {
         }
         _ => history.iter().flat_map(|op| events(op, format, rng)).collect(),
     };
-    records.sort_by_key(|it| {
-        (it["process"].as_u64().filter(|_| format == Format::Concatenated), it["time"].as_u64())
+    records.sort_by_key(|record| {
+        (
+            record["process"].as_u64().filter(|_| format == Format::Concatenated),
+            record["time"].as_u64(),
+        )
     });
     let line = |record: &Value| match format {
         Format::Log => {
@@ -161,7 +165,7 @@ fn common_verdict(history: &[Operation], object: Object, rng: &mut Rng) -> (&'st
     use Format::*;
     // Keys in values are recognised only where some operation has no argument.
     let has_tuples = history[0].key.is_none()
-        || history.iter().any(|it| it.argument.is_null())
+        || history.iter().any(|operation| operation.argument.is_null())
         || object == Object::VersionedRegister;
     let formats = [
         JsonLines,
@@ -205,7 +209,7 @@ fn an_impossible_answer_is_found_in_every_format_and_spelling() {
             let (verdict, answers) = common_verdict(&history, object, &mut rng);
             assert_eq!(verdict, if answers == 0 { "vacuous" } else { "holds" }, "{history:#?}");
             let mut changeable: Vec<_> =
-                history.iter_mut().filter(|it| it.impossible.is_some()).collect();
+                history.iter_mut().filter(|operation| operation.impossible.is_some()).collect();
             if changeable.is_empty() {
                 continue;
             }

@@ -69,8 +69,9 @@ fn a_drain_dequeues_in_order_until_the_queue_is_empty() {
 
 #[test]
 fn drains_of_unknown_outcome_expand_to_a_linear_number_of_operations() {
-    let enqueues: String = (0..50).map(|it| completed("enqueue", &it.to_string(), "nil")).collect();
-    let drains: String = (1..=50).map(|it| format!("{it} :invoke :drain nil\n")).collect();
+    let enqueues: String =
+        (0..50).map(|number| completed("enqueue", &number.to_string(), "nil")).collect();
+    let drains: String = (1..=50).map(|number| format!("{number} :invoke :drain nil\n")).collect();
     let result =
         checked(&(enqueues + &drains + &completed("dequeue", "nil", "nil")), &Options::default());
     assert_eq!((verdict(&result), result.operations), ("holds", 50 + 50 + 49 + 1));
@@ -130,7 +131,7 @@ fn alternative_verdict_is_reported_with_its_flag() {
         let result = checked(text, &options);
         assert_eq!(verdict(&result), by_default, "{text}");
         assert!(
-            result.notes.iter().chain(&result.ambiguity).any(|it| it.contains(flag)),
+            result.notes.iter().chain(&result.ambiguity).any(|note| note.contains(flag)),
             "{result:?}"
         );
         options.ok_false = Some(meaning);

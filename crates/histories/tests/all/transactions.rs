@@ -4,7 +4,7 @@ use splitbrain_histories::record::Records;
 use splitbrain_histories::transactions::{Finding, Transactions};
 use splitbrain_invariants::Isolation::{self, *};
 
-use crate::golden::pin;
+use crate::golden::{pin, pin_case};
 
 fn history(text: &str) -> Transactions {
     Transactions::of(Records::read_transactions(text).expect(text), None).expect(text)
@@ -39,7 +39,7 @@ fn sessions_and_real_time_are_used_only_where_the_history_shows_them() {
     };
     let ends = |other: u8| format!("0 :ok :txn {WRITE}\n{other} :ok :txn {STALE}");
     let (stale, own) = ("G-single-realtime", "G-single-process");
-    let (no_sessions, no_time) = ("sessions are unknown", "real time is unknown");
+    let (no_sessions, no_time) = ("no sessions", "no time");
     let one = ":process 1";
     for (text, session, strict) in [
         (txn(one, WRITE) + &txn(":process 2", STALE), "holds", stale),
@@ -87,8 +87,15 @@ fn sessions_and_real_time_are_used_only_where_the_history_shows_them() {
             ([StrongSessionSerializable, StrongSessionSnapshotIsolation], session),
             ([StrictSerializable, StrongSnapshotIsolation], strict),
         ] {
-            for actual in levels.map(|level| result(&text, level)) {
-                assert!(actual.starts_with(expected), "{levels:?}: {actual}\n{text}");
+            for level in levels {
+                let actual = result(&text, level);
+                if [no_sessions, no_time].contains(&expected) {
+                    let checked = history(&text).check(level, &mut |_| true).expect(&text);
+                    assert!(matches!(checked.at(level), Finding::Unchecked(_)), "{actual}\n{text}");
+                    pin_case(expected, &actual);
+                } else {
+                    assert_eq!(actual, expected, "{level:?}\n{text}");
+                }
             }
         }
     }

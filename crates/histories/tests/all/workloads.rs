@@ -54,7 +54,8 @@ struct State {
 }
 
 fn request(object: Object, number: usize, rng: &mut Rng) -> (&'static str, Value) {
-    let (small, unique) = (rng.below(3) as i64, number as i64);
+    let small = rng.below(3) as i64;
+    let unique = number as i64;
     let value = json!(small as f64 + 0.5);
     let expected = rng.pick(&[0.5, 1.5, UNWRITTEN as f64]);
     let mut choices = match object {
@@ -146,7 +147,8 @@ fn apply(
         }
         (_, "read") => return answer(state.value.clone(), json!("never")),
         (_, "append") => {
-            let text = [&state.value, argument].map(|it| it.as_str().unwrap_or_default()).concat();
+            let text =
+                [&state.value, argument].map(|part| part.as_str().unwrap_or_default()).concat();
             state.value = json!(text);
         }
         _ => {
@@ -182,13 +184,14 @@ pub fn history(object: Object, is_keyed: bool, rng: &mut Rng) -> Vec<Operation> 
             states[key.unwrap_or(0)] = state;
         }
         if roll < 3 {
-            (outcome, impossible) =
-                (if roll == 0 { Outcome::Failed } else { Outcome::TimedOut }, None);
+            outcome = if roll == 0 { Outcome::Failed } else { Outcome::TimedOut };
+            impossible = None;
         }
         // Operation `number` takes effect at time 100 * (number + 2). The first one runs alone.
         let start = 100 * (number + 1 - rng.below(2) * usize::from(number > 1)) + 50 + number;
         let end = 100 * (number + 2 + rng.below(2) * usize::from(number > 0)) + number + 1;
-        let is_busy = |process| operations.iter().any(|it| it.process == process && it.end > start);
+        let is_busy =
+            |process| operations.iter().any(|other| other.process == process && other.end > start);
         let process = (0..).find(|process| !is_busy(*process)).expect("there is always another");
         operations.push(Operation { process, f, key, argument, outcome, impossible, start, end });
     }

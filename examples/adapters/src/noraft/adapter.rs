@@ -162,7 +162,8 @@ impl Protocol for Noraft {
         _: NodeId,
         m: &Keyed<noraft::Message>,
     ) -> bool {
-        let (now, then) = (server.node.current_term(), m.term());
+        let now = server.node.current_term();
+        let then = m.term();
         let voted = matches!(**m, noraft::Message::RequestVoteReply { .. });
         let replied = matches!(**m, noraft::Message::AppendEntriesReply { .. });
         (voted || replied) && then < now

@@ -49,7 +49,7 @@ impl Bridged {
         if leads(&self.server) {
             let raft = &self.server.raft;
             let lagging =
-                raft.prs().iter().filter(|(_, it)| it.matched < raft.raft_log.last_index());
+                raft.prs().iter().filter(|(_, peer)| peer.matched < raft.raft_log.last_index());
             self.lagging = lagging.map(|(id, _)| *id).collect();
         }
         time_out(&mut self.server);
@@ -58,7 +58,8 @@ impl Bridged {
 
     /// Passes a client's request to a leader.
     pub fn propose(&mut self, request: &Request<Add>) -> Output {
-        let (data, log) = (json!(request).to_string().into_bytes(), &self.server.raft.raft_log);
+        let data = json!(request).to_string().into_bytes();
+        let log = &self.server.raft.raft_log;
         let has_it = |entry: &Entry| entry.index <= log.committed && entry.data == data;
         if !(self.setup.has(Bridge::Sessions) && log.all_entries().iter().any(has_it)) {
             self.server.propose(vec![], data).expect("a leader takes commands");
@@ -78,10 +79,13 @@ impl Bridged {
                 self.finish()
             }
             MsgAppend => self.on_append(message),
-            MsgAppendResponse if is_current && leads(&self.server) => match message.reject {
-                true => self.on_rejection(message),
-                false => self.on_success(message),
-            },
+            MsgAppendResponse if is_current && leads(&self.server) => {
+                if message.reject {
+                    self.on_rejection(message)
+                } else {
+                    self.on_success(message)
+                }
+            }
             _ => self.step(message),
         }
     }
@@ -89,7 +93,9 @@ impl Bridged {
     fn on_stale_request(&mut self, request: Message) -> Output {
         let msg_type =
             if request.msg_type == MsgAppend { MsgAppendResponse } else { MsgRequestVoteResponse };
-        let (from, to, term) = (request.to, request.from, self.server.raft.term);
+        let from = request.to;
+        let to = request.from;
+        let term = self.server.raft.term;
         let mut output = self.step(request);
         if self.setup.has(Bridge::StaleCalls) {
             output.sent.push(Message {
@@ -126,15 +132,16 @@ impl Bridged {
         if self.setup.has(Bridge::BelowCommit) {
             while request.index < self.server.raft.raft_log.committed.min(end) {
                 let entry = request.entries.remove(0);
-                (request.index, request.log_term) = (entry.index, entry.term);
+                request.index = entry.index;
+                request.log_term = entry.term;
             }
         }
         let is_all_committed = end < self.server.raft.raft_log.committed;
         let mut output = self.step(request);
         for response in &mut output.sent {
             if response.reject && self.setup.has(Bridge::TermSkipping) {
-                (response.reject_hint, response.log_term) =
-                    (self.server.raft.raft_log.last_index(), 0);
+                response.reject_hint = self.server.raft.raft_log.last_index();
+                response.log_term = 0;
             }
             if is_all_committed && self.setup.has(Bridge::BelowCommit) {
                 response.index = end;
@@ -197,8 +204,9 @@ impl Bridged {
         }
         if self.setup.has(Bridge::Heartbeats) {
             let raft = &self.server.raft;
-            for beat in output.sent.iter_mut().filter(|it| it.msg_type == MsgHeartbeat) {
-                (beat.msg_type, beat.commit) = (MsgAppend, raft.raft_log.committed);
+            for beat in output.sent.iter_mut().filter(|message| message.msg_type == MsgHeartbeat) {
+                beat.msg_type = MsgAppend;
+                beat.commit = raft.raft_log.committed;
                 beat.index = raft.prs().get(beat.to).expect("a member").next_idx - 1;
                 beat.log_term = raft.raft_log.term(beat.index).expect("a place in the log");
             }

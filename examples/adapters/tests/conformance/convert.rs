@@ -68,7 +68,8 @@ pub fn from_model(from: NodeId, to: NodeId, converted: &model::Message<Total>) -
     let mut message = Message { from: id_of(from), to: id_of(to), term, ..Message::default() };
     message.msg_type = match converted {
         model::Message::RequestVote { last_index, last_term, .. } => {
-            (message.index, message.log_term) = (last_index.0.into(), last_term.0.into());
+            message.index = last_index.0.into();
+            message.log_term = last_term.0.into();
             MessageType::MsgRequestVote
         }
         model::Message::Vote { granted, .. } => {
@@ -76,7 +77,8 @@ pub fn from_model(from: NodeId, to: NodeId, converted: &model::Message<Total>) -
             MessageType::MsgRequestVoteResponse
         }
         model::Message::Append { prev_index, prev_term, entries, commit, .. } => {
-            (message.index, message.log_term) = (prev_index.0.into(), prev_term.0.into());
+            message.index = prev_index.0.into();
+            message.log_term = prev_term.0.into();
             message.entries =
                 entries.iter().zip(message.index + 1..).map(entry_from_model).collect();
             message.commit = commit.0.into();
@@ -87,7 +89,8 @@ pub fn from_model(from: NodeId, to: NodeId, converted: &model::Message<Total>) -
             MessageType::MsgAppendResponse
         }
         model::Message::Rejected { hint, .. } => {
-            (message.reject_hint, message.index) = (hint.0.into(), hint.next().0.into());
+            message.reject_hint = hint.0.into();
+            message.index = hint.next().0.into();
             message.reject = true;
             MessageType::MsgAppendResponse
         }

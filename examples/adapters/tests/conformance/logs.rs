@@ -25,11 +25,14 @@ fn check_full_log(steps: &[Step]) -> LogReport {
 /// Checks a log that has only election timeouts, inputs, crashes, restarts and state changes. It
 /// omits the commit index, and the role if that equals `hidden`.
 fn check_state_log(steps: &[Step], hidden: Option<&str>) -> LogReport {
-    let (mut text, mut last_logged) = (String::new(), BTreeMap::new());
+    let mut text = String::new();
+    let mut last_logged = BTreeMap::new();
     for (node, cause, output) in steps {
         let mut state = output.state.clone();
         if let Some(Json::Object(fields)) = &mut state {
-            fields.retain(|name, value| name != "commit" && hidden.is_none_or(|it| value != it));
+            fields.retain(|name, value| {
+                name != "commit" && hidden.is_none_or(|hidden| value != hidden)
+            });
         }
         let changed = last_logged.insert(node, state.clone()).as_ref() != Some(&state);
         let is_guessed = matches!(cause, Stimulus::Receive { .. })
@@ -51,7 +54,9 @@ fn stops_at(checked: &LogReport, part: &str) -> bool {
     checked.mismatch.as_ref().is_some_and(|mismatch| {
         let nearest = &mismatch.could[0];
         let differences = nearest.differences.iter().map(ToString::to_string);
-        differences.chain([mismatch.text.clone(), nearest.to_string()]).any(|it| it.contains(part))
+        differences
+            .chain([mismatch.text.clone(), nearest.to_string()])
+            .any(|text| text.contains(part))
     })
 }
 
@@ -60,7 +65,7 @@ fn is_refuted(setup: Setup, part: &str) -> bool {
     let mut all = SEEDS.map(|seed| check_full_log(&run(setup, seed)));
     // A log that may show a crash between two writes of one step is inconclusive.
     let is_torn =
-        |checked: &LogReport| checked.untried.iter().any(|it| it.contains("part of a step"));
+        |checked: &LogReport| checked.untried.iter().any(|text| text.contains("part of a step"));
     let found = all.find(|checked| stops_at(checked, part) && !is_torn(checked));
     found.inspect(|checked| _ = checked.assert_does_not_conform()).is_some()
 }
@@ -83,7 +88,8 @@ fn logs_conform_with_all_bridges() {
         let checked = check_full_log(&steps);
         checked.assert_conforms();
         assert_eq!((&checked.guessed, &checked.notes), (&vec![], &vec![]), "{checked}");
-        (lines, all_steps) = (lines + checked.explained, all_steps + checked.steps);
+        lines += checked.explained;
+        all_steps += checked.steps;
     }
     assert_eq!((lines, all_steps), (16_406, 7_112));
 }
@@ -109,7 +115,8 @@ fn injected_bugs_are_detected() {
 /// The search must infer every message here, and does not always find a matching run.
 #[test]
 fn without_bridges_most_state_logs_conform_and_none_is_refuted() {
-    let (mut lines, mut undecided) = (0, Vec::new());
+    let mut lines = 0;
+    let mut undecided = Vec::new();
     for seed in SEEDS {
         let checked = check_state_log(&run(Setup::BARE, seed), HIDDEN_ROLE);
         if matches!(checked.verdict, Verdict::Inconclusive { .. }) {

@@ -74,7 +74,8 @@ impl Run {
     /// Sends a leader a new command, or retries the last one.
     fn ask(&mut self, index: usize) {
         self.serial += u32::from(self.random.random_bool(0.8));
-        let (serial, command) = (Serial(self.serial), Add { add: 1 });
+        let serial = Serial(self.serial);
+        let command = Add { add: 1 };
         let request = Request { client: ClientId(0), serial, command };
         let input = Stimulus::Input(json!(Input::Command(request.clone())));
         self.step(index, input, |server| server.propose(&request));
@@ -86,9 +87,10 @@ impl Run {
             return;
         }
         let picked = self.random.random_range(0..self.in_flight.len());
-        let message = match self.random.random_bool(0.2) {
-            true => self.in_flight[picked].clone(),
-            false => self.in_flight.remove(picked),
+        let message = if self.random.random_bool(0.2) {
+            self.in_flight[picked].clone()
+        } else {
+            self.in_flight.remove(picked)
         };
         let index = node_of(message.to).index();
         let is_cut = self.cut_off.is_some_and(|id| [message.from, message.to].contains(&id));

@@ -29,7 +29,8 @@ pub fn timer(server: &Server) -> Timer {
 
 /// Performs the server's pending writes, and returns the messages to send and entries to apply.
 pub fn write(server: &mut Server) -> Output {
-    let (disk, mut output) = (server.store().clone(), Output::default());
+    let disk = server.store().clone();
+    let mut output = Output::default();
     while server.has_ready() {
         let mut ready = server.ready();
         disk.wl().append(ready.entries()).expect("entries that follow the log");

@@ -37,7 +37,8 @@ fn lines_of((_, cause, output): &Step, number: usize) -> Vec<Json> {
     for sent in output.sends.iter().flatten() {
         let message = plain(&sent.message);
         if let Some(call) = message.get("append") {
-            let [prev, entries, commit] = ["prev_index", "entries", "commit"].map(|it| &call[it]);
+            let [prev, entries, commit] =
+                ["prev_index", "entries", "commit"].map(|field| &call[field]);
             lines.push(json!({"input": "replicate", "prev_index": prev, "entries": entries, "commit": commit}));
         }
         lines.push(json!({"send": message, "to": sent.to}));
@@ -46,7 +47,7 @@ fn lines_of((_, cause, output): &Step, number: usize) -> Vec<Json> {
     lines
 }
 
-fn followed(setup: Setup, seed: u64) -> LogReport {
+fn check_run(setup: Setup, seed: u64) -> LogReport {
     let mut text = String::new();
     for (number, step @ (node, ..)) in run(setup, seed).iter().enumerate() {
         for mut line in lines_of(step, number) {
@@ -64,7 +65,7 @@ fn followed(setup: Setup, seed: u64) -> LogReport {
 fn logs_conform_with_the_crates_own_appends() {
     let mut lines = 0;
     for seed in SEEDS {
-        let checked = followed(Setup::TEXTBOOK, seed);
+        let checked = check_run(Setup::TEXTBOOK, seed);
         checked.assert_conforms();
         assert_eq!((&checked.guessed, &checked.notes), (&vec![], &vec![]), "{checked}");
         lines += checked.explained;
@@ -77,9 +78,11 @@ fn removed_bridges_and_injected_bugs_are_detected() {
     let lacking = TEXTBOOK.map(|bridge| Setup::TEXTBOOK.without(bridge));
     for setup in lacking.into_iter().chain(FAULTS.map(|fault| Setup::TEXTBOOK.with(fault))) {
         // A log that may show a crash between two writes of one step is inconclusive.
-        let is_torn = |it: &LogReport| it.untried.iter().any(|it| it.contains("part of a step"));
-        let found =
-            SEEDS.map(|seed| followed(setup, seed)).find(|it| !it.verdict.holds() && !is_torn(it));
+        let is_torn =
+            |report: &LogReport| report.untried.iter().any(|kind| kind.contains("part of a step"));
+        let found = SEEDS
+            .map(|seed| check_run(setup, seed))
+            .find(|report| !report.verdict.holds() && !is_torn(report));
         let found = found.unwrap_or_else(|| panic!("all logs conform with {setup:?}"));
         found.assert_does_not_conform();
     }

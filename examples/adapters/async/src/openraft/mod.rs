@@ -76,7 +76,7 @@ impl Service for Cluster {
 
 async fn serve(net: Net<Cluster>, disk: Option<Keyed<Disk>>) {
     let members = || net.nodes().map(|node| node.0.into());
-    let disk = disk.map_or_else(|| Disk::of(members()), |disk| Disk::clone(&disk));
+    let disk = disk.map_or_else(|| Disk::new(members()), |disk| Disk::clone(&disk));
     let (peers, log) = (Peers::new(&net), Log::new(&net, disk));
     let me = net.me().0.into();
     let raft = Raft::new(me, CONFIG.clone(), peers.clone(), log, Machine::new(&net)).await;

@@ -43,7 +43,7 @@ pub fn format_entry(entry: &Entry<Types>) -> String {
 
 impl Disk {
     /// The disk of a new node. It already holds openraft's first entry, the membership.
-    pub fn of(members: impl Iterator<Item = u64>) -> Disk {
+    pub fn new(members: impl Iterator<Item = u64>) -> Disk {
         let members = Membership::new(vec![members.collect()], None);
         let payload = EntryPayload::Membership(members);
         let first = Entry { log_id: LogId::default(), payload };
