@@ -66,7 +66,7 @@ fn loading_and_saving_one_again_gives_the_same_bytes() {
     for (path, text) in files() {
         let source = path.display().to_string();
         let model = catalog.model_of(&text, &source).expect("a model of the catalog");
-        let again = model.saved_again(&text, &source).expect("a valid file");
+        let again = model.reserialize(&text, &source).expect("a valid file");
         assert_eq!(again, text, "{source}");
     }
 }

@@ -114,6 +114,6 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
     testing::assert_reproduces(folder.path(), &[scenario(true)]);
     let committed =
         Path::new(REPOSITORY).join(SAVED).join("primary-backup-confirmed-orders-survive.json");
-    let [written, committed] = [&written, &committed].map(|path| read_text(path));
+    let [written, committed] = [&written, &committed].map(read_text);
     assert_eq!(written, committed, "the file that is kept with the example");
 }

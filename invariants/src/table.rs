@@ -50,7 +50,7 @@ impl<K: Ord, V> Table<K, V> {
                 Ordering::Equal => return Ok(probe),
                 Ordering::Greater => {
                     end = probe;
-                    step = 2 * step;
+                    step *= 2;
                 }
             }
         };

@@ -179,6 +179,18 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The request does not match the model, or the saved results are inconsistent. The default
     /// implementation always fails with `reason`.
+    fn report_saved(
+        &self,
+        request: &Request,
+        campaign: &Campaign,
+        reason: &str,
+        observer: &mut dyn Observer,
+    ) -> Result<SimulateReport, Error> {
+        self.as_it_stood(request, campaign, reason, observer)
+    }
+
+    // Each new name calls its former name, which an implementation may have overridden.
+    #[doc(hidden)]
     fn as_it_stood(
         &self,
         _request: &Request,
@@ -246,6 +258,11 @@ pub trait AnyModel: Send + Sync {
     ///
     /// # Errors
     /// The text is not a valid counterexample of this model.
+    fn reserialize(&self, text: &str, file_name: &str) -> Result<String, Error> {
+        self.saved_again(text, file_name)
+    }
+
+    #[doc(hidden)]
     fn saved_again(&self, text: &str, file_name: &str) -> Result<String, Error> {
         operations::reserialize(self.itself(), text, file_name)
     }
@@ -254,6 +271,11 @@ pub trait AnyModel: Send + Sync {
     ///
     /// # Errors
     /// The text is not a valid counterexample of this model.
+    fn render(&self, text: &str, file_name: &str) -> Result<RenderedTrace, Error> {
+        self.story(text, file_name)
+    }
+
+    #[doc(hidden)]
     fn story(&self, text: &str, file_name: &str) -> Result<RenderedTrace, Error> {
         operations::trace(self.itself(), text, file_name)
     }

@@ -524,7 +524,7 @@ impl<P: Protocol> Counterexample<P> {
         let (_, client) = repeating.next().filter(|_| scenario.repeats())?;
         Some(format!(
             "{client} repeats its inputs, as clients do in simulation; if each input may be sent \
-             only once, turn that off (Storm::repeats)"
+             only once, turn that off (SimulationConfig::repeats)"
         ))
     }
 
@@ -535,15 +535,6 @@ impl<P: Protocol> Counterexample<P> {
         steps == self.length()
             && (matches_recorded(&violation.reason, &self.reason)
                 || is_impure(&self.invariant) && is_impure(&violation.invariant))
-    }
-
-    /// Returns whether a violation after `steps` steps is the recorded one, however it is worded.
-    pub(crate) fn is_same_violation(&self, steps: usize, violation: &Violation) -> bool {
-        // A refinement can fail in safety or in fairness. Other invariants have one kind.
-        let is_unfair = |kind| kind == Some(ViolationKind::Fairness);
-        steps == self.length()
-            && violation.invariant == self.invariant
-            && is_unfair(ViolationKind::from_reason(&violation.reason)) == is_unfair(self.kind())
     }
 
     /// Renders the trace. For a run, only the end is shown in full.

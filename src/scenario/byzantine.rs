@@ -39,7 +39,7 @@ impl<P: Protocol> Scenario<P> {
         if let Some(call) = self.unconvertible_setting() {
             panic!(
                 "`{call}` cannot be carried over to a cluster with Byzantine nodes: call it after \
-                 `with_liars`"
+                 `with_byzantine`"
             );
         }
         let mut by_node = BTreeMap::new();

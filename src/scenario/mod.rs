@@ -687,7 +687,7 @@ impl<P: Protocol> Scenario<P> {
         {
             return Err(format!(
                 "`{}` must be reached after faults stop, but that phase has length 0: lengthen it \
-                 (Storm::lasts)",
+                 (SimulationConfig::lasts)",
                 goal.name
             ));
         }

@@ -1,6 +1,6 @@
 //! Regression tests over a folder of saved counterexamples.
 
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::counterexample::{Counterexample, parse, read};
@@ -14,12 +14,12 @@ use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 use crate::testing::progress::TestObserver;
 use crate::verdict::Verdict;
 
-/// Asserts that every counterexample in `folder` still violates the same invariant at the same step.
-/// Each file is replayed in the scenario of the same name, with the protocol configuration that was
+/// Asserts that every counterexample in `folder` still violates its invariant as recorded. Each
+/// file is replayed in the scenario of the same name, with the protocol configuration that was
 /// saved in it.
 ///
-/// A reason may be reworded. If it differs from the file's, one line says so even without
-/// `--nocapture`.
+/// The file serves as a golden file for its reason, because nothing else distinguishes two failures
+/// of one invariant at one step.
 ///
 /// # Panics
 /// If a file does not reproduce, is invalid, or belongs to none of the scenarios, or if the folder
@@ -38,11 +38,6 @@ fn check_reproduces(folder: &Path, scenarios: &[AnyScenario], codec: &dyn Codec)
         codec,
         &|file_name, file, scenario| match file.replay(scenario) {
             Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {}
-            Replay::Breaks { steps, violation } if file.is_same_violation(steps, &violation) => {
-                // `cargo test` captures `eprint!`, but not direct writes to stderr.
-                let _ =
-                    writeln!(io::stderr(), "{file_name}: the reason is now: {}", violation.reason);
-            }
             Replay::Breaks { steps, violation } => panic!(
                 "{file_name}: violates `{}` after step {steps}: {}\nrecorded: after step {}: {}",
                 violation.invariant,
@@ -189,9 +184,6 @@ fn json_files(entries: impl Iterator<Item = io::Result<PathBuf>>) -> io::Result<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::counterexample::{FoundBy, ViolationKind};
-    use crate::explain::toy::{scenario, two_leaders};
-    use crate::shrink::Minimality;
 
     #[test]
     fn an_unreadable_entry_is_an_error_and_not_skipped() {
@@ -202,25 +194,5 @@ mod tests {
         );
         let damaged = readable().chain([Err(io::Error::other("bad block"))]);
         assert_eq!(json_files(damaged).expect_err("unreadable").to_string(), "bad block");
-    }
-
-    #[test]
-    fn a_violation_is_identified_by_its_invariant_step_and_kind() {
-        let violation =
-            |name: &str, reason: &str| Violation { invariant: name.into(), reason: reason.into() };
-        let recorded = violation("safe", "old");
-        let file = Counterexample::new(
-            &scenario(3),
-            two_leaders(),
-            recorded,
-            FoundBy::Hand,
-            Minimality::AsFound,
-        );
-        let last = file.length();
-        assert!(file.is_same_violation(last, &violation("safe", "new")));
-        assert!(!file.is_same_violation(last - 1, &violation("safe", "old")));
-        assert!(!file.is_same_violation(last, &violation("other", "old")));
-        let unfair = ViolationKind::Fairness.mark("old");
-        assert!(!file.is_same_violation(last, &violation("safe", &unfair)));
     }
 }

@@ -104,7 +104,7 @@ fn print_run(page: &mut Page, model: &dyn AnyModel, report: &LogReport) -> Resul
         report.last_steps.iter().for_each(|step| page.row_with_width(0, "", step));
     } else if report.steps > 0 && !report.run.is_empty() {
         page.gap();
-        page.block(&model.story(&report.run, "the run")?.to_text());
+        page.block(&model.render(&report.run, "the run")?.to_text());
     }
     Ok(())
 }

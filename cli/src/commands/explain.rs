@@ -20,7 +20,7 @@ pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8
         write_whole(path, &output)?;
     }
     if session.json {
-        let trace = model.story(&text, &source)?;
+        let trace = model.render(&text, &source)?;
         let written = out.map(|path| path.display().to_string());
         session.print_json(&json!({
             "story": trace, "format": explain.format.name(), "told": output, "written": written,
@@ -41,7 +41,7 @@ pub(super) fn render(
     text: &str,
     source: &str,
 ) -> Result<String, CliError> {
-    let trace = || model.story(text, source);
+    let trace = || model.render(text, source);
     Ok(match format {
         Format::Text => to_text(&trace()?),
         Format::Svg => trace()?.to_svg_highlighting(&model.highlights()),

@@ -70,8 +70,8 @@ pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Resul
             // A shard counts its failures without recording them.
             let (results, _) =
                 model.run_shard(&request(bug), &campaign, &mut |_| {}, &mut watcher)?;
-            runs = runs + results.runs;
-            failed = failed + results.failures;
+            runs += results.runs;
+            failed += results.failures;
             paced_runs += results.paced().unwrap_or_default().runs;
             check_interrupted()?;
         }

@@ -31,7 +31,7 @@ pub(super) fn reach(
     let limits = Limits { bytes, threads: cores(), ..Limits::default() };
     let file = model.run_to(&request, &reach.goal, &limits, &mut watcher)?;
     drop(watcher);
-    let trace = model.story(&file, &title)?;
+    let trace = model.render(&file, &title)?;
     let output = render(model, reach.format, &file, &title)?;
     let out = reach.out.as_deref().filter(|path| !is_stdio(path));
     if let Some(path) = out {

@@ -161,7 +161,7 @@ fn run_campaign(
         let report = match model.simulate_with(request, campaign, sampler, effort, watcher) {
             // Merged shards whose runs cannot be repeated can still be reported.
             Err(Error::Scenario(reason)) if campaign.from.is_some() => model
-                .as_it_stood(request, campaign, &reason, watcher)
+                .report_saved(request, campaign, &reason, watcher)
                 .and_then(|report| from_saved(report, campaign)),
             report => report,
         };
@@ -190,7 +190,7 @@ fn run_campaign(
         }
     };
     // The campaign cannot resume, but its results so far can still be reported.
-    match model.as_it_stood(request, &campaign, &reason, watcher) {
+    match model.report_saved(request, &campaign, &reason, watcher) {
         Err(Error::Scenario(reason)) => Err(campaign_file.invalid(&reason)),
         report => Ok((from_saved(system.apply_to(report?), &campaign)?, None)),
     }

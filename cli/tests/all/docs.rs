@@ -255,7 +255,7 @@ fn the_page_on_logs_shows_its_example_file() {
 #[test]
 fn every_lesson_asks_for_a_prediction() {
     let lessons = pages(&Path::new(REPOSITORY).join("docs/lessons"));
-    let pages = lessons.iter().map(|path| read_text(path));
+    let pages = lessons.iter().map(read_text);
     assert_eq!(pages.filter(|page| page.contains("**Predict.**")).count(), 9);
 }
 

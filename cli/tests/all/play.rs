@@ -96,7 +96,7 @@ fn every_counterexample_is_drawn_in_every_format() {
         let source = path.display().to_string();
         let model = catalog.model_of(&file, &source).expect("a model of the catalog");
         // A run that does not recover continues after the steps in its file.
-        let lines = model.story(&file, &source).expect("a sound file").steps_in_words();
+        let lines = model.render(&file, &source).expect("a sound file").steps_in_words();
         let steps = lines.len();
         let text = render(&path, "text");
         assert!(lines.iter().all(|line| text.contains(line.trim_end())), "{text}");

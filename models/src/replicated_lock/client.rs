@@ -158,7 +158,7 @@ impl ReplicatedLock {
         out: &mut Outbox<Self>,
     ) {
         let holding = client.holding.as_mut().expect("only holders use the store");
-        holding.requests = holding.requests + 1;
+        holding.requests += 1;
         holding.open = Some(request);
         store::invoke(request, Fence { token: client.token, number: holding.requests }, out);
     }

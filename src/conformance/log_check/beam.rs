@@ -263,7 +263,7 @@ impl<'a> Beam<'a> {
                 if is_open && run.lag as usize >= 4 * self.level.rounds() || budget < reserve {
                     return true;
                 }
-                budget = budget - reserve;
+                budget -= reserve;
                 postponed = true;
             }
         }
