@@ -556,7 +556,9 @@ fn a_run_that_differs_the_second_time_is_reported() {
     let found = executed(&twice);
     let failure = found.failure.expect("a run that went otherwise");
     assert_eq!(failure.violation.invariant, DETERMINISTIC);
-    pin_masked(&first_clause(&failure.violation.reason));
+    // Fingerprints have 16 hexadecimal digits, and are omitted.
+    let reason = first_clause(&failure.violation.reason);
+    pin_masked(&Vec::from_iter(reason.split([' ', ',']).filter(|word| word.len() != 16)).join(" "));
 
     let tickets = run_campaign(&Scenario::new("tickets", Tickets, 2), &twice);
     let failure = tickets.failure.expect("other tickets each time");

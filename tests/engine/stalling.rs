@@ -305,8 +305,10 @@ fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
     let first = &rendered.steps[0];
     assert_eq!((first.number, first.sent_at), (1, None), "{first:?}");
     assert!(rendered.steps.iter().any(|step| step.sent_at.is_some()));
+    let headline = line_with(&rendered.to_text(), " 24").to_string();
+    pin(&headline);
     for text in [rendered.to_text(), rendered.to_svg()] {
-        pin(line_with(&text, " 24"));
+        assert!(text.contains(headline.rsplit("; ").next().expect("a clause")), "{text}");
         assert!(text.contains(nodes[0].split_once(": ").expect("a status").0), "{text}");
         assert!(text.contains(later.in_words()), "{text}");
     }

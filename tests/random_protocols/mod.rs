@@ -321,7 +321,8 @@ proptest! {
         let reported = |explored: &Exploration<Table>| {
             let found = explored.found.iter().map(|one| (one.invariant.clone(), one.trace.len()));
             let found: BTreeMap<String, usize> = found.collect();
-            let counted = (explored.states, explored.transitions, explored.levels.clone(), explored.quiet);
+            let counted =
+                (explored.states, explored.transitions, explored.levels.clone(), explored.quiet);
             (found, counted, explored.cut.clone(), explored.goals.clone(), explored.marks.clone())
         };
         prop_assert_eq!(reported(&found), reported(&by_name), "{:?}", found.searched.symmetry);

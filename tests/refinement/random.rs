@@ -282,7 +282,8 @@ proptest! {
 
     #[test]
     fn searches_check_every_step(scenario in implementations(), reads in reads(), pick: usize) {
-        let all = brute_force(&scenario, (0, |_, event| event), |world, last| reads.map(world, last));
+        let all =
+            brute_force(&scenario, (0, |_, event| event), |world, last| reads.map(world, last));
         let Some(Behaviour { initial, steps, .. }) = all else { return Ok(()) };
         let exact = Graph { initial, steps: steps.keys().cloned().collect() };
         let refining = |spec: Graph| scenario.clone().refines(spec, reads.mapping());

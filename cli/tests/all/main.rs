@@ -127,7 +127,6 @@ fn splitbrain(arguments: &str) -> CommandOutput {
 }
 
 /// Runs a shell script in `dir`. `$0` is the binary.
-#[cfg(unix)]
 fn run_script(dir: &Path, script: &str) -> CommandOutput {
     let arguments = ["-c", script, env!("CARGO_BIN_EXE_splitbrain")];
     decode(Command::new("sh").args(arguments).env_remove("RUST_LOG").current_dir(dir).output())
