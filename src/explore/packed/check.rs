@@ -225,13 +225,11 @@ impl Tuples {
     #[inline]
     fn key(&self, tuple: impl Iterator<Item = u32>) -> Option<u128> {
         let mut key = 0_u128;
-        let mut node = 0;
-        for id in tuple {
+        for (node, id) in tuple.enumerate() {
             if id as usize >= self.counts[node] {
                 return None;
             }
             key = key.xor_field(self.packed.layout.field(node), id);
-            node += 1;
         }
         Some(key)
     }
