@@ -131,14 +131,8 @@ pub trait AnyModel: Send + Sync {
         effort: Option<Effort>,
         observer: &mut dyn Observer,
     ) -> Result<SimulateReport, Error> {
-        Ok(operations::simulate(
-            self.itself(),
-            request,
-            (campaign, Sampler::Both),
-            effort,
-            observer,
-        )?
-        .0)
+        Ok(operations::simulate(self.itself(), request, campaign, Sampler::Both, effort, observer)?
+            .0)
     }
 
     /// Like [`simulate`](AnyModel::simulate), but makes only the kinds of run that `sampler`
@@ -331,7 +325,7 @@ impl<M: Model> AnyModel for M {
         effort: Option<Effort>,
         observer: &mut dyn Observer,
     ) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
-        operations::simulate(self, request, (campaign, sampler), effort, observer)
+        operations::simulate(self, request, campaign, sampler, effort, observer)
     }
     fn name(&self) -> &'static str {
         Model::name(self)

@@ -85,7 +85,7 @@ impl dyn AnyModel + '_ {
         observer: &mut dyn Observer,
     ) -> Result<(CampaignState, Option<String>), Error> {
         let scenario = build_requested(self, request)?;
-        shards::run(&scenario, (shard, sampler), on_digest, observer).map_err(Error::Scenario)
+        shards::run(&scenario, shard, sampler, on_digest, observer).map_err(Error::Scenario)
     }
 
     /// Appends a shard to the saved results of a campaign ([`Campaign::from`]), which must end
@@ -119,7 +119,7 @@ impl dyn AnyModel + '_ {
         effort: &Recheck,
         observer: &mut dyn Observer,
     ) -> Result<ReplayReport, Error> {
-        recheck(self, (text, file_name), without_bug, effort, observer)
+        recheck(self, text, file_name, without_bug, effort, observer)
     }
 
     /// Returns a scenario for stepping through by hand.
@@ -263,7 +263,8 @@ pub(super) fn explore(
 pub(super) fn simulate(
     model: &dyn AnyModel,
     request: &Request,
-    (campaign, sampler): (&Campaign, Sampler),
+    campaign: &Campaign,
+    sampler: Sampler,
     effort: Option<Effort>,
     observer: &mut dyn Observer,
 ) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
@@ -288,7 +289,7 @@ pub(super) fn report_saved(
         .from
         .as_deref()
         .ok_or_else(|| Error::Scenario("the campaign has no saved results".into()))?;
-    let saved = simulate::campaign::totals::from_saved(&scenario, campaign, (results, reason));
+    let saved = simulate::campaign::totals::from_saved(&scenario, campaign, results, reason);
     let report =
         SimulateReport::new(&scenario, campaign, &saved.map_err(Error::Scenario)?, None, observer);
     let failures = results.kept.iter().cloned();
@@ -332,13 +333,14 @@ pub(super) fn replay(
     file_name: &str,
     without_bug: bool,
 ) -> Result<ReplayReport, Error> {
-    recheck(model, (text, file_name), without_bug, &Recheck::QUICK, &mut NoObserver)
+    recheck(model, text, file_name, without_bug, &Recheck::QUICK, &mut NoObserver)
 }
 
 #[inline]
 fn recheck(
     model: &dyn AnyModel,
-    (text, file_name): (&str, &str),
+    text: &str,
+    file_name: &str,
     without_bug: bool,
     effort: &Recheck,
     observer: &mut dyn Observer,
@@ -371,14 +373,16 @@ pub(super) fn shrink(
     let found_by = file.found_by.clone();
     let shrunk = if let Some(Rerun { seed, run, plan, .. }) = file.run {
         let origin = Origin { seed, run, plan };
-        minimize_run((&scenario, &origin, invariant), found_by, effort, observer)
+        minimize_run(&scenario, &origin, invariant, found_by, effort, observer)
     } else {
         let origin = match found_by {
             FoundBy::Simulate { seed, run } => Some(Origin::sampled(&scenario, seed, run)),
             FoundBy::Explore | FoundBy::Hand => None,
         };
         minimize_trace(
-            (&scenario, &file.steps, invariant),
+            &scenario,
+            &file.steps,
+            invariant,
             origin.as_ref(),
             found_by,
             effort,

@@ -6,13 +6,71 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use crate::counterexample::{
-    Counterexample, FileError, FoundBy, Header, ViolationKind, parse_at, what_has_changed,
+    Counterexample, FORMAT, FileError, FoundBy, VERSION, ViolationKind, what_has_changed,
+    what_is_wrong,
 };
 use crate::exact;
 use crate::protocol::{Links, Protocol, Saved, Step};
 use crate::shrink::Minimality;
 use crate::simulate::Rerun;
 use crate::system::untyped::{AnyAct, AnyStep, Codec, SavedValue, Value, ValueRole};
+
+/// The fields of a counterexample that can be read without knowing its protocol.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+pub struct Header {
+    /// The model, by name.
+    pub model: String,
+    /// The scenario, by name.
+    pub scenario: String,
+    /// The bug, by name.
+    #[serde(default)]
+    pub bug: Option<String>,
+    /// The scenario's parameters.
+    #[serde(default)]
+    pub parameters: BTreeMap<String, u64>,
+}
+
+impl Header {
+    /// Parses the header. `file_name` names the file in errors.
+    ///
+    /// # Errors
+    ///
+    /// The text is not a counterexample, or has another version.
+    #[inline]
+    pub fn parse(text: &str, file_name: &str) -> Result<Header, FileError> {
+        #[derive(Deserialize)]
+        struct Kind {
+            format: String,
+            version: u64,
+        }
+        let kind: Kind = parse_at(text, file_name)?;
+        if kind.format != FORMAT {
+            return Err(FileError::OtherFormat {
+                place: file_name.to_string(),
+                found: kind.format,
+            });
+        }
+        if kind.version != u64::from(VERSION) {
+            return Err(FileError::OtherVersion {
+                place: file_name.to_string(),
+                found: kind.version,
+            });
+        }
+        parse_at(text, file_name)
+    }
+}
+
+fn parse_at<'a, T: Deserialize<'a>>(text: &'a str, file_name: &str) -> Result<T, FileError> {
+    serde_json::from_str(text).map_err(|error| {
+        let (line, column) = (error.line(), error.column());
+        FileError::Malformed {
+            place: file_name.to_string(),
+            line,
+            column,
+            what: what_is_wrong(&error),
+        }
+    })
+}
 
 /// The fields of a file. `C` is the protocol's configuration, and `S` a step.
 #[derive(Deserialize)]

@@ -39,7 +39,7 @@ pub(crate) fn from_violation(
     let target = &found.invariant;
     let found_by = FoundBy::Explore;
     let effort = Effort::default();
-    match minimize_trace((scenario, &trace, target), None, found_by.clone(), effort, observer) {
+    match minimize_trace(scenario, &trace, target, None, found_by.clone(), effort, observer) {
         Ok(shrunk) => (shrunk.scenario, shrunk.file),
         Err(_) => {
             let file =
@@ -65,7 +65,9 @@ pub(crate) struct Minimized {
 
 /// Shrinks a trace that violates an invariant.
 pub(crate) fn minimize_trace(
-    (scenario, trace, invariant): (&AnyScenario, &[AnyStep], &str),
+    scenario: &AnyScenario,
+    trace: &[AnyStep],
+    invariant: &str,
     origin: Option<&Origin>,
     found_by: FoundBy,
     effort: Effort,
@@ -79,7 +81,9 @@ pub(crate) fn minimize_trace(
 
 /// Simplifies the plan of a run that misses its progress goal.
 pub(crate) fn minimize_run(
-    (scenario, origin, goal): (&AnyScenario, &Origin, &str),
+    scenario: &AnyScenario,
+    origin: &Origin,
+    goal: &str,
     found_by: FoundBy,
     effort: Effort,
     observer: &mut dyn Observer,
@@ -109,10 +113,18 @@ pub(crate) fn from_failure(
     let target = violation.invariant.as_str();
     let shrunk = effort.and_then(|effort| {
         if *stalls {
-            minimize_run((scenario, &origin, target), found_by.clone(), effort, observer).ok()
+            minimize_run(scenario, &origin, target, found_by.clone(), effort, observer).ok()
         } else {
-            let input = (scenario, &trace[..], target);
-            minimize_trace(input, Some(&origin), found_by.clone(), effort, observer).ok()
+            minimize_trace(
+                scenario,
+                trace,
+                target,
+                Some(&origin),
+                found_by.clone(),
+                effort,
+                observer,
+            )
+            .ok()
         }
     });
     let mut shrunk = shrunk.or_else(|| unshrunk(scenario, failure, found_by, observer))?;

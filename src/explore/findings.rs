@@ -568,7 +568,8 @@ fn evidence(
     if matches!(ended, SearchEnd::Exhausted) {
         qualify_refinements(
             scenario,
-            (CheckedBy::Exploration, &findings.unchanged_monitors),
+            CheckedBy::Exploration,
+            &findings.unchanged_monitors,
             &mut evidence,
         );
     }

@@ -112,9 +112,10 @@ impl Play {
     /// Like [`look`](Play::look), but shows only the last steps of a run of more than 100.
     #[doc(hidden)]
     pub fn window(&self, path: &str) -> RunWindow {
-        let (path, steps) = self.decode(path);
+        let path = self.decode(path);
+        let steps = &path.steps;
         if steps.len() <= LONG_RUN {
-            let view = self.walk((path, steps), PlayPosition::initial(self), &mut |_, _| {});
+            let view = self.walk(path, PlayPosition::initial(self), &mut |_, _| {});
             let reached = Vec::new();
             let nodes_in_full = Vec::new();
             return RunWindow { view, skipped: 0, reached, not_offered: 0, nodes_in_full };
@@ -122,9 +123,9 @@ impl Play {
         let skipped = (steps.len() / STRIDE - 1) * STRIDE;
         let start = self.start_after(&steps[..skipped]);
         let printouts = &self.cache.printouts;
-        let nodes = self.unmonitored_after(&steps).world.nodes;
+        let nodes = self.unmonitored_after(steps).world.nodes;
         let full_cards = nodes.iter().map(|node| {
-            Card::of_kind(&self.unmonitored, node, printouts.parse(&node.state).shape.clone())
+            Card::new(&self.unmonitored, node, printouts.parse(&node.state).shape.clone())
         });
         let position = PlayPosition {
             renderer: Renderer::at(&self.unmonitored, start.unmonitored.clone()).caching(printouts),
@@ -135,7 +136,7 @@ impl Play {
         };
         let reached = start.reached.iter().map(|at| self.scenario.goals[*at].name.to_string());
         RunWindow {
-            view: self.walk((path, steps), position, &mut |_, _| {}),
+            view: self.walk(path, position, &mut |_, _| {}),
             skipped,
             reached: reached.collect(),
             not_offered: start.delivered.len(),

@@ -9,12 +9,13 @@
 //! of its outcome: `12-0k`.
 
 mod long_run;
+mod path;
+mod view;
 
 use std::sync::{Arc, OnceLock};
 
-use serde::Serialize;
-
 use self::long_run::{WindowCache, WindowStart};
+use self::path::{DecodedPath, RECORDED};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
@@ -22,18 +23,21 @@ use crate::explain::{RenderedStep, Sent};
 use crate::explore::{Limits, explore, reach};
 use crate::lists::distinct;
 use crate::observer::Observer;
-use crate::protocol::{Act, Links, Protocol, Shared, Step};
+use crate::protocol::{Act, Links, Protocol, Step};
 use crate::scenario::{Scenario, Scope, Violation};
-use crate::shape::{Shape, simplified_debug};
+use crate::shape::simplified_debug;
 use crate::shrink::Minimality;
 use crate::system::causality::{causes, conflicting_steps};
-use crate::system::replay::{enabled_steps, step_in_place, try_step, without_monitors};
+use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::{AnyInvariant, AnyNode, AnyScenario, AnyStep, untyped_steps};
+use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, untyped_steps};
 use crate::system::{LivenessViolation, SearchState, Start};
 
 #[doc(hidden)]
 pub use self::long_run::RunWindow;
+pub use self::view::{
+    BlockedMessage, BuggyStep, Card, Effect, FoundPath, Menu, PossibleStep, Recording, View,
+};
 pub use crate::explain::Highlights;
 // Old names, kept for compatibility.
 #[doc(hidden)]
@@ -66,149 +70,6 @@ pub struct Play {
     /// The codes of the recorded steps that can be replayed.
     recorded_codes: OnceLock<Vec<String>>,
     cache: Arc<WindowCache>,
-}
-
-/// The steps taken so far and the steps enabled next.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct View {
-    /// The model.
-    pub model: String,
-    /// The scenario's name within the model.
-    pub scenario: String,
-    /// The injected bug, if any.
-    pub bug: Option<String>,
-    /// Which fields are shown first.
-    pub highlights: Highlights,
-    /// The node names, in order.
-    pub nodes: Vec<String>,
-    /// The name and description of each invariant.
-    pub invariants: Vec<(String, String)>,
-    /// The invariants about recovery and liveness, which no single step violates.
-    pub once_calm: Vec<String>,
-    /// The name and description of each goal.
-    pub goals: Vec<(String, String)>,
-    /// The codes of the recorded run, if there is one.
-    pub recorded: Vec<String>,
-    /// The codes of the steps taken. The requested path is truncated at its first invalid code.
-    pub way: Vec<String>,
-    /// The initial state of each node.
-    pub cards: Vec<Card>,
-    /// The messages that each node sent at startup.
-    pub greetings: Vec<Vec<Sent>>,
-    /// The name and reason of each invariant that the initial state violates.
-    pub broken: Vec<(String, String)>,
-    /// The steps that happened.
-    pub steps: Vec<Effect>,
-    /// Notes on a recorded run that fails to recover: where faults stop, which steps loop, and how
-    /// it ends. Each follows the step with its number, or precedes the first step if that is 0.
-    pub remarks: Vec<(usize, String)>,
-    /// What can happen next.
-    #[serde(flatten)]
-    pub menu: Menu,
-    /// For each step, the numbers of its causal predecessors.
-    pub causes: Vec<Vec<usize>>,
-    /// The conflicting steps of the first violation.
-    pub proof: Vec<usize>,
-    /// The first step at which the injected bug has an effect, if any.
-    pub mistake: Option<BuggyStep>,
-}
-
-/// A path found by [`Play::find`].
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-#[doc(alias("path"))]
-pub struct FoundPath {
-    /// Its codes, from the first step on.
-    pub way: Vec<String>,
-    /// The path as a counterexample file, if the violation is one of liveness. Opening the file
-    /// also shows the steps after faults stop, or the loop.
-    pub file: Option<String>,
-}
-
-/// A trace with the alternatives at each step, from which a page can work without a server.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Recording {
-    /// The whole run.
-    #[serde(flatten)]
-    pub view: View,
-    /// The enabled steps before each step of the trace.
-    pub menus: Vec<Menu>,
-    /// The trace as a counterexample file, if the protocol is serializable.
-    pub file: Option<String>,
-}
-
-/// What can happen next.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Menu {
-    /// All enabled steps, including those outside the bounds.
-    pub next: Vec<PossibleStep>,
-    /// The messages in flight that cannot be delivered now.
-    pub held: Vec<BlockedMessage>,
-}
-
-/// A message that cannot arrive now.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-pub struct BlockedMessage {
-    /// The receiver.
-    pub node: usize,
-    /// Why it cannot arrive: `n1 defers for now`.
-    pub why: String,
-    /// The sender.
-    pub from: usize,
-    /// The formatted message.
-    pub message: String,
-}
-
-/// A snapshot of a node.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Card {
-    /// The name of its state's type or variant.
-    pub name: String,
-    /// The names and formatted values of its state's fields.
-    pub fields: Vec<(String, String)>,
-    /// The timers that are set.
-    pub timers: Vec<String>,
-    /// Its clock reading, if it has a clock.
-    pub clock: Option<u64>,
-    /// Whether the node is up.
-    pub up: bool,
-}
-
-/// A step and its effects.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Effect {
-    /// The step as it appears in a rendered trace.
-    #[serde(flatten)]
-    pub moment: RenderedStep,
-    /// The node after the step.
-    pub card: Card,
-    /// The name and reason of each invariant violated after the step.
-    pub broken: Vec<(String, String)>,
-    /// The goals that are reached there, by name.
-    pub reached: Vec<String>,
-}
-
-/// An enabled step.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct PossibleStep {
-    /// The code that selects the step.
-    pub code: String,
-    /// The bound that excludes the step from exploration, if any.
-    pub beyond: Option<String>,
-    /// The effects that the step would have.
-    #[serde(flatten)]
-    pub effect: Effect,
-}
-
-/// The first step that behaves differently without the injected bug.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-#[doc(alias("bug"))]
-pub struct BuggyStep {
-    /// The number of the step, from 1.
-    pub step: usize,
-    /// The effects that occur only with the bug, one per line.
-    pub does: Vec<String>,
-    /// The effects that occur only without it.
-    pub should: Vec<String>,
 }
 
 impl Play {
@@ -274,11 +135,11 @@ impl Play {
     /// each collection in a node.
     pub fn page(&self, path: &str) -> String {
         let decoded = self.decode(path);
-        let recording = if decoded.1.len() <= LONG_RUN {
+        let recording = if decoded.steps.len() <= LONG_RUN {
             self.record(path)
         } else {
             let position = PlayPosition { detail: Detail::Steps, ..PlayPosition::initial(self) };
-            let menus = vec![Menu { next: Vec::new(), held: Vec::new() }; decoded.1.len()];
+            let menus = vec![Menu { next: Vec::new(), held: Vec::new() }; decoded.steps.len()];
             Recording {
                 view: self.walk(decoded, position, &mut |_, _| {}),
                 menus,
@@ -297,7 +158,7 @@ impl Play {
     /// Returns the steps of `path` as a counterexample file, if the protocol is serializable. If
     /// invariants are violated, the file ends at the step that first violates the last of them.
     pub fn save(&self, path: &str) -> Option<String> {
-        let (_, mut steps) = self.decode(path);
+        let mut steps = self.decode(path).steps;
         let mut state = self.initial_state(&self.scenario);
         let mut out = self.scenario.outbox();
         let mut violations: Vec<(usize, Violation)> = Vec::new();
@@ -350,32 +211,51 @@ impl Play {
     /// them from 1.
     fn walk(
         &self,
-        (path, steps): (Vec<String>, Vec<AnyStep>),
+        path: DecodedPath,
         mut position: PlayPosition<'_>,
         visit: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep]),
     ) -> View {
-        let skipped = position.start.map_or(0, |start| start.steps.len());
+        let replayed = self.replay(&path.steps, &mut position, visit);
+        self.view(path, &position, replayed)
+    }
+
+    /// Advances `position` to the end of `steps`, calling `visit` before each step.
+    fn replay(
+        &self,
+        steps: &[AnyStep],
+        position: &mut PlayPosition<'_>,
+        visit: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep]),
+    ) -> Replayed {
+        let skipped = position.skipped();
         let cards =
             (0..position.state.world.nodes.len()).map(|at| position.card(self, at)).collect();
         let mut violations = position.violations(self);
         let mut effects = Vec::with_capacity(steps.len() - skipped);
         for (taken, step) in steps.iter().enumerate().skip(skipped) {
-            visit(&position, &steps[..taken]);
+            visit(position, &steps[..taken]);
             effects.extend(position.take(self, step));
         }
-        let menu = self.menu(&position, &steps);
         // Where messages were delivered is known only after all steps.
         let rendered = position.renderer.steps.iter().skip(position.hidden);
         for (effect, moment) in effects.iter_mut().zip(rendered) {
             effect.moment = position.renumber(moment);
         }
-        if let Some(run) = self.unrecovered_by(&steps) {
+        if let Some(run) = self.unrecovered_by(steps) {
             let Violation { invariant, reason } = &run.violation;
             let last = self.recorded.len().checked_sub(skipped + 1);
             let last = last.and_then(|last| effects.get_mut(last));
             let violations = last.map_or(&mut violations, |last| &mut last.broken);
             violations.push((invariant.clone(), self.scenario.with_node_names(reason)));
         }
+        Replayed { cards, violations, effects }
+    }
+
+    /// Builds the view of a replayed path, which ends at `position`.
+    fn view(&self, path: DecodedPath, position: &PlayPosition<'_>, replayed: Replayed) -> View {
+        let DecodedPath { codes, steps } = path;
+        let Replayed { cards, violations, effects } = replayed;
+        let skipped = position.skipped();
+        let menu = self.menu(position, &steps);
         let mut remarks = self.remarks(&steps);
         remarks.retain(|(after, _)| *after >= skipped);
         remarks.iter_mut().for_each(|(after, _)| *after -= skipped);
@@ -413,7 +293,7 @@ impl Play {
             once_calm: liveness.map(|invariant| invariant.name.to_string()).collect(),
             goals: goals.iter().map(|goal| named(goal.name, goal.sentence)).collect(),
             recorded: self.recorded_codes().to_vec(),
-            way: path,
+            way: codes,
             cards,
             greetings: initial_sends,
             broken: violations,
@@ -454,7 +334,7 @@ impl Play {
             let exceeded = exceeded.map(|bound| self.scenario.bound_in_words(bound));
             let is_recorded =
                 self.recorded.len() > LONG_RUN && self.next_recorded(taken) == Some(&step);
-            let code = if is_recorded { self::code(RECORDED, &step) } else { code };
+            let code = if is_recorded { path::code(RECORDED, &step) } else { code };
             Some(PossibleStep { code, beyond: exceeded, effect })
         });
         Menu { next: choices.collect(), held: self.blocked(position) }
@@ -501,13 +381,13 @@ impl Play {
         observer: &mut dyn Observer,
     ) -> Result<FoundPath, String> {
         let mut steps = Start::of_trace(&self.scenario, &self.start_steps).steps;
-        steps.extend(self.decode(path).1);
+        steps.extend(self.decode(path).steps);
         let prefix = (!steps.is_empty()).then_some(("the steps so far", steps));
-        let path = |trace: &[AnyStep]| self.encode(&trace[initial_step_count(trace)..]);
+        let encode = |trace: &[AnyStep]| self.encode(&trace[initial_step_count(trace)..]);
         let mut from = Scenario { prefix, waypoints: Vec::new(), ..self.scenario.clone() };
         if self.scenario.goals.iter().any(|goal| goal.name == target) {
             let steps = reach(&from, target, limits, observer)?;
-            return Ok(FoundPath { way: path(&steps), file: None });
+            return Ok(FoundPath { way: encode(&steps), file: None });
         }
         from.require_property(target)?;
         // Other invariants may already be violated, and a search cannot start in such a state.
@@ -517,12 +397,12 @@ impl Play {
         let found = explored.found.into_iter().find(|found| found.invariant == target);
         let found = found.ok_or_else(|| explored.verdict.to_string())?;
         let property = self.scenario.find_invariant(target);
-        let path = path(&found.trace);
+        let codes = encode(&found.trace);
         let file = property.is_some_and(|property| self.needs_search(property)).then(|| {
             let violation = Violation { invariant: found.invariant, reason: found.reason };
             self.file(found.trace, violation)
         });
-        Ok(FoundPath { way: path, file: file.flatten() })
+        Ok(FoundPath { way: codes, file: file.flatten() })
     }
 
     /// Whether the states of a run are not enough to check an invariant.
@@ -534,103 +414,6 @@ impl Play {
     /// Returns the initial state.
     fn initial_state(&self, scenario: &AnyScenario) -> SearchState {
         Start::of_trace(scenario, &self.start_steps).state
-    }
-
-    fn recorded_codes(&self) -> &[String] {
-        self.recorded_codes.get_or_init(|| self.encode(&self.recorded))
-    }
-
-    /// Returns the step that follows `taken` in the recorded run, if that starts with them.
-    fn next_recorded(&self, taken: &[AnyStep]) -> Option<&AnyStep> {
-        self.recorded.strip_prefix(taken)?.first()
-    }
-
-    /// Decodes the longest valid prefix of `path`.
-    fn decode(&self, path: &str) -> (Vec<String>, Vec<AnyStep>) {
-        let recorded = self.recorded_codes();
-        let same = path.split('.').zip(recorded).take_while(|(one, other)| one == other).count();
-        let mut codes = recorded[..same].to_vec();
-        let mut steps = self.recorded[..same].to_vec();
-        let mut state = None;
-        let mut out = self.unmonitored.outbox();
-        for token in path.split('.').skip(same) {
-            let state = state.get_or_insert_with(|| self.unmonitored_after(&steps));
-            let step = if recorded.get(steps.len()).is_some_and(|code| code == token) {
-                self.next_recorded(&steps).cloned()
-            } else {
-                None
-            };
-            let Some(step) = step.or_else(|| self.decode_step(state, &steps, token)) else { break };
-            if step_in_place(&self.unmonitored, state, &step, &mut out).is_err() {
-                break;
-            }
-            codes.push(token.to_string());
-            steps.push(step);
-        }
-        (codes, steps)
-    }
-
-    /// Returns the enabled step that has the code `token`.
-    fn decode_step(&self, state: &SearchState, taken: &[AnyStep], token: &str) -> Option<AnyStep> {
-        let index = token.get(..token.len().checked_sub(1)?)?;
-        let (act, outcome) = match index.split_once('-') {
-            Some((act, outcome)) => (Some(act.parse::<usize>().ok()?), outcome),
-            None => (None, index),
-        };
-        let enabled = self.enabled(state, taken, &|at, _| act.is_none_or(|act| act == at));
-        let (_, step) = enabled.into_iter().nth(outcome.parse().ok()?)?;
-        (code(index, &step) == token).then_some(step)
-    }
-
-    /// Encodes the longest prefix of `steps` that can be replayed.
-    fn encode(&self, steps: &[AnyStep]) -> Vec<String> {
-        let mut state = self.initial_state(&self.unmonitored);
-        let mut out = self.unmonitored.outbox();
-        let same = steps.iter().zip(&self.recorded).take_while(|(one, other)| one == other).count();
-        let coded = steps.iter().enumerate().map_while(|(taken, step)| {
-            let code = if taken < same && self.recorded.len() > LONG_RUN {
-                code(RECORDED, step)
-            } else {
-                let enabled = self.enabled(&state, &steps[..taken], &|_, _| true);
-                enabled.into_iter().find(|(_, other)| other == step)?.0
-            };
-            step_in_place(&self.unmonitored, &mut state, step, &mut out).ok()?;
-            Some(code)
-        });
-        coded.collect()
-    }
-
-    /// Returns the enabled steps regardless of budgets, one for each outcome of a handler's
-    /// choices, with their codes. `is_wanted` selects actions, given with their indices.
-    fn enabled(
-        &self,
-        state: &SearchState,
-        taken: &[AnyStep],
-        is_wanted: &dyn Fn(usize, &AnyStep) -> bool,
-    ) -> Vec<(String, AnyStep)> {
-        let mut out = self.unmonitored.outbox();
-        let mut steps = Vec::new();
-        for (at, act) in enabled_steps(&self.unmonitored, state).iter().enumerate() {
-            if !is_wanted(at, act) {
-                continue;
-            }
-            let first = steps.len();
-            state.outcomes(&self.unmonitored, act, &mut out, |step, _, _| {
-                let index = if taken.len() > LONG_RUN {
-                    format!("{at}-{}", steps.len() - first)
-                } else {
-                    steps.len().to_string()
-                };
-                steps.push((code(&index, &step), step));
-            });
-        }
-        // A simulation takes steps that exploration does not, such as repeating a client script.
-        let missing = self.next_recorded(taken).filter(|step| {
-            steps.iter().all(|(_, other)| other != *step)
-                && try_step(&self.unmonitored, &mut state.clone(), step, &mut out).is_ok()
-        });
-        steps.extend(missing.map(|step| (code(&steps.len().to_string(), step), step.clone())));
-        steps
     }
 
     /// Replays the steps after `start` without the injected bug, and returns the first that differs.
@@ -676,14 +459,13 @@ fn lines(step: &RenderedStep) -> Vec<String> {
     step.changes.iter().cloned().chain(rendered).chain(sent).collect()
 }
 
-/// The place of the next step of a long recorded run.
-const RECORDED: &str = "r";
-
-/// Returns a step's code: its place and a checksum letter.
-fn code(index: &str, step: &AnyStep) -> String {
-    let add = |sum: u32, byte: u8| sum.wrapping_mul(31).wrapping_add(byte.into());
-    let checksum = step.to_string().bytes().fold(0, add) % 26;
-    format!("{index}{}", char::from(b'a' + checksum as u8))
+/// The result of replaying the steps of a view.
+struct Replayed {
+    /// The nodes before the first step.
+    cards: Vec<Card>,
+    /// The name and reason of each invariant violated before the first step.
+    violations: Vec<(String, String)>,
+    effects: Vec<Effect>,
 }
 
 /// How much a view shows.
@@ -701,7 +483,7 @@ enum Detail {
 struct PlayPosition<'a> {
     renderer: Renderer<'a>,
     state: SearchState,
-    /// The number of startup steps that the teller has rendered, and views hide.
+    /// The number of startup steps that the renderer has rendered, and views hide.
     hidden: usize,
     /// Where rendering began, unless that is the initial state.
     start: Option<&'a WindowStart>,
@@ -717,6 +499,11 @@ impl<'a> PlayPosition<'a> {
             start: None,
             detail: Detail::Everything,
         }
+    }
+
+    /// Returns the number of steps before rendering began.
+    fn skipped(&self) -> usize {
+        self.start.map_or(0, |start| start.steps.len())
     }
 
     /// Renumbers a step to exclude the hidden startup steps.
@@ -746,7 +533,7 @@ impl<'a> PlayPosition<'a> {
             Detail::Everything => state.clone(),
             Detail::Abridged | Detail::Steps => state.abridged(MAX_ITEMS),
         };
-        Card::of_kind(&play.unmonitored, &self.state.world.nodes[node], state)
+        Card::new(&play.unmonitored, &self.state.world.nodes[node], state)
     }
 
     /// Takes an enabled step.
@@ -773,29 +560,6 @@ impl<'a> PlayPosition<'a> {
                 (violation.invariant, play.scenario.with_node_names(&violation.reason))
             })
             .collect()
-    }
-}
-
-impl Card {
-    fn of_kind(scenario: &AnyScenario, node: &Shared<AnyNode>, state: Shape) -> Card {
-        let (name, fields) = fields(state);
-        let timers = scenario.own_timers(node).map(simplified_debug).collect();
-        Card { name, fields, timers, clock: node.clock, up: node.up }
-    }
-}
-
-/// The name of a state and its fields; `Server(State { … })` is a `Server`.
-fn fields(state: Shape) -> (String, Vec<(String, String)>) {
-    match state {
-        Shape::Struct { name, fields } => {
-            let fields = fields.into_iter().map(|(field, value)| (field, value.to_string()));
-            (name, fields.collect())
-        }
-        Shape::Tuple { name, mut items } if items.len() == 1 => {
-            let (inner, fields) = fields(items.remove(0));
-            (if name.is_empty() { inner } else { name }, fields)
-        }
-        other => (String::new(), vec![("state".to_string(), other.to_string())]),
     }
 }
 
@@ -880,19 +644,6 @@ mod tests {
     }
 
     #[test]
-    fn a_state_keeps_its_name_whatever_it_holds() {
-        for (printed, name, field) in [
-            ("Server(State { term: Term(2) })", "Server", ("term", "2")),
-            ("Door(Open)", "Door", ("state", "Open")),
-            ("State { term: 2 }", "State", ("term", "2")),
-            ("7", "", ("state", "7")),
-        ] {
-            let field = (field.0.to_string(), field.1.to_string());
-            assert_eq!(fields(Shape::parse_simplified(printed)), (name.to_string(), vec![field]));
-        }
-    }
-
-    #[test]
     fn a_search_continues_from_the_current_path() {
         let small = scenario(3).clocks(Clocks::none()).input_guard(|_, _, _| false);
         let play = Play::new(&small, &[]);
@@ -901,8 +652,8 @@ mod tests {
         let path = play.find(&start, "election-safety", &limits, &mut NoObserver);
         let path = path.expect("it can be broken").way;
         assert_eq!(path[0], start);
-        let violations = play.look(&path.join("."));
-        assert_eq!(violations.steps.last().expect("steps").broken[0].0, "election-safety");
+        let view = play.look(&path.join("."));
+        assert_eq!(view.steps.last().expect("steps").broken[0].0, "election-safety");
         let none = play.find(&start, "no-such-thing", &limits, &mut NoObserver);
         pin(&none.expect_err("it is unknown"));
     }

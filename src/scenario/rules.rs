@@ -24,7 +24,7 @@ impl<P: Protocol> Debug for InputGuard<P> {
         f.write_str(match self {
             InputGuard::Nodes(_) => "given all nodes",
             InputGuard::About(..) => "given the node they are about",
-            InputGuard::World(_) => "given the whole world",
+            InputGuard::World(_) => "given the global state",
         })
     }
 }

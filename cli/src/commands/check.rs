@@ -130,10 +130,10 @@ fn run_task(
             let runs = check.runs.unwrap_or(default_runs);
             let campaign = Campaign { threads, only, ..Campaign::new(runs, check.seed) };
             let effort = Some(Effort::default());
-            let inputs = (&campaign, None, None);
             let flags = CampaignFlags::default();
             simulate::run_and_report(
-                session, task.model, &request, inputs, effort, &flags, resources, save_flags,
+                session, task.model, &request, &campaign, None, None, effort, &flags, resources,
+                save_flags,
             )
         }
     }

@@ -75,10 +75,22 @@ pub(super) fn simulate(
     let effort = (!simulate.no_shrink).then(Effort::default);
     let resources = &simulate.resources;
     let save_flags = &simulate.saving;
-    let inputs = (&campaign, simulate.plan.as_deref(), simulate.corpus.as_deref());
-    run_and_report(session, model, &request, inputs, effort, &simulate.long, resources, save_flags)?
-        .0
-        .print(session)
+    let plan_file = simulate.plan.as_deref();
+    let corpus = simulate.corpus.as_deref();
+    run_and_report(
+        session,
+        model,
+        &request,
+        &campaign,
+        plan_file,
+        corpus,
+        effort,
+        &simulate.long,
+        resources,
+        save_flags,
+    )?
+    .0
+    .print(session)
 }
 
 /// Refuses flags that contradict `--sampler`.
@@ -203,7 +215,9 @@ pub(super) fn run_and_report(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
-    (campaign, plan_file, corpus): (&Campaign, Option<&str>, Option<&Path>),
+    campaign: &Campaign,
+    plan_file: Option<&str>,
+    corpus: Option<&Path>,
     effort: Option<Effort>,
     flags: &CampaignFlags,
     resources: &ResourceLimits,

@@ -277,7 +277,7 @@ fn random_histories_match_the_definition() {
     }
     assert!(
         pass_counts.iter().all(|histories| *histories >= 10),
-        "levels are told apart: {pass_counts:?}"
+        "levels are distinguished: {pass_counts:?}"
     );
     assert!(found.len() >= 12, "most kinds of anomaly are among them: {found:?}");
 }

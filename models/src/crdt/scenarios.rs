@@ -125,7 +125,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String>
             if Setup::new(request).backwards {
                 typed_backwards(client, k)
             } else {
-                change(protocol.kind, client, k)
+                change(protocol.kind, replicas, client, k)
             }
         };
         let script = updates.map(|k| (To::Node(NodeId(client)), change(k)));
@@ -157,9 +157,13 @@ fn protocol(request: &ScenarioRequest<'_>) -> Result<Replication, String> {
     Ok(Replication { kind, exchange, memory, bug: request.bug.and_then(Bug::named) })
 }
 
+/// The least distance between a client's successive values. Those of other clients lie between.
+const MIN_STRIDE: u8 = 4;
+
 /// Returns a client's k-th update. It alternates between two operations if the type has two.
-pub(crate) fn change(kind: Kind, client: u8, k: u32) -> Change {
-    operation(kind, k.is_multiple_of(2), client, 1 + client + 4 * (k as u8))
+pub(crate) fn change(kind: Kind, clients: u8, client: u8, k: u32) -> Change {
+    let stride = clients.max(MIN_STRIDE);
+    operation(kind, k.is_multiple_of(2), client, 1 + client + stride * (k as u8))
 }
 
 /// Returns the first or second operation of a type, with `value` if it takes one.
@@ -189,16 +193,23 @@ fn typed_backwards(client: u8, k: u32) -> Change {
 /// Simulation settings: every fault except disk loss and clock faults. Clients use any replica that
 /// accepts their request, and stop after a while.
 fn simulation(replicas: u8) -> SimulationConfig<Replication> {
+    // A request function cannot capture the number of replicas, which is at most 5.
+    let request =
+        if replicas <= MIN_STRIDE { client_request::<MIN_STRIDE> } else { client_request::<5> };
     SimulationConfig::default()
         .lasts(6.s(), 20.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-        .clients(replicas, client_request)
+        .clients(replicas, request)
         .progress(invariants::equal())
 }
 
 /// Returns a simulated client's k-th request.
-fn client_request(protocol: &Replication, client: ClientId, k: u32) -> Option<(To, Change)> {
-    (k < 5).then(|| (To::Any, change(protocol.kind, client.0, k)))
+fn client_request<const CLIENTS: u8>(
+    protocol: &Replication,
+    client: ClientId,
+    k: u32,
+) -> Option<(To, Change)> {
+    (k < 5).then(|| (To::Any, change(protocol.kind, CLIENTS, client.0, k)))
 }
 
 /// Returns the goals of each scenario.

@@ -147,7 +147,9 @@ fn protocol(request: &ScenarioRequest<'_>) -> Replica {
 fn update(protocol: &Replica, client: u8, k: u32) -> Update {
     let keys = protocol.kinds.len() as u32;
     let key = (k % keys) as usize;
-    Update(Key(key as u8), change(protocol.kinds[key], client, k / keys))
+    // Values are distinct among four clients. A fifth repeats those of the first.
+    let clients = 4;
+    Update(Key(key as u8), change(protocol.kinds[key], clients, client, k / keys))
 }
 
 /// Simulation settings: every fault except disk loss and clock faults. Clients use any replica that

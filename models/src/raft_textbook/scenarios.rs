@@ -104,34 +104,81 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<RaftTextbook>, String
         .with_invariants(invariants::all()))
 }
 
-/// Returns the steps that precede a scenario, with their description.
-fn prefix(prefix: Prefix, noop: bool) -> (&'static str, Vec<Step<RaftTextbook>>) {
-    let [n0, n1, n2] = [0, 1, 2].map(NodeId);
-    // `last` is the term in which the sender has led and accepted a command, or 0.
-    let request_vote = |term, last: u32| Message::RequestVote {
+type Steps = Vec<Step<RaftTextbook>>;
+
+/// The last entry of a candidate's log.
+#[derive(Clone, Copy)]
+struct LastEntry {
+    term: u32,
+    index: u32,
+}
+
+const EMPTY_LOG: LastEntry = LastEntry { term: 0, index: 0 };
+
+fn deliver(from: NodeId, to: NodeId, message: Message) -> Step<RaftTextbook> {
+    Step::new(to, Act::Deliver { from, message })
+}
+
+fn input(leader: NodeId, input: Input) -> Step<RaftTextbook> {
+    Step::new(leader, Act::Input { client: ClientId(2), input })
+}
+
+fn submit(leader: NodeId, command: &str) -> Steps {
+    vec![input(leader, Input::Command(command.to_string()))]
+}
+
+fn request_vote(term: u32, last: LastEntry) -> Message {
+    Message::RequestVote {
         term: Term(term),
-        last_index: Index(if last == 0 { 0 } else { 1 + u32::from(noop) }),
-        last_term: Term(last),
+        last_index: Index(last.index),
+        last_term: Term(last.term),
+    }
+}
+
+/// Returns the steps in which `leader` wins `term` with the vote of `voter`.
+fn elect(leader: NodeId, voter: NodeId, term: u32, last: LastEntry) -> Steps {
+    vec![
+        Step::new(leader, Act::Timeout(Timer::Election)),
+        deliver(leader, voter, request_vote(term, last)),
+        deliver(voter, leader, Message::Vote { term: Term(term), granted: true }),
+    ]
+}
+
+/// Returns the steps in which `leader` sends `follower` the first `entries` of its log.
+fn replicate(leader: NodeId, follower: NodeId, term: u32, entries: Vec<Entry>) -> Steps {
+    let part = Part { prev_index: Some(0), entries: Some(entries.len() as u32), commit: Some(0) };
+    // The follower's index among the leader's peers.
+    let peer = follower.0 - u8::from(follower > leader);
+    let append = Message::Append {
+        term: Term(term),
+        prev_index: Index(0),
+        prev_term: Term(0),
+        entries: entries.into_iter().collect(),
+        commit: Index(0),
     };
-    let deliver = |from, to, message| Step::new(to, Act::Deliver { from, message });
-    let elect = |leader, voter, term, last| {
-        vec![
-            Step::new(leader, Act::Timeout(Timer::Election)),
-            deliver(leader, voter, request_vote(term, last)),
-            deliver(voter, leader, Message::Vote { term: Term(term), granted: true }),
-        ]
-    };
-    let submit = |leader, command: &str| {
-        let input = Input::Command(command.to_string());
-        vec![Step::new(leader, Act::Input { client: ClientId(2), input })]
-    };
-    let rivals =
-        [elect(n0, n1, 1, 0), submit(n0, "a"), elect(n1, n2, 2, 0), submit(n1, "b")].concat();
+    vec![
+        Step { choices: vec![peer.into()], ..input(leader, Input::Replicate(part)) },
+        deliver(leader, follower, append),
+    ]
+}
+
+/// Returns the steps that precede a scenario, with their description.
+fn prefix(prefix: Prefix, noop: bool) -> (&'static str, Steps) {
+    let [n0, n1, n2] = [0, 1, 2].map(NodeId);
+    let n0_last = LastEntry { term: 1, index: 1 + u32::from(noop) };
+    let rivals = [
+        elect(n0, n1, 1, EMPTY_LOG),
+        submit(n0, "a"),
+        elect(n1, n2, 2, EMPTY_LOG),
+        submit(n1, "b"),
+    ]
+    .concat();
     match prefix {
         Prefix::Rivals => ("n0 leads term 1, n1 term 2, each with an entry of its own", rivals),
         Prefix::Figure8 => (
             "n0 leads term 1, n1 term 2, each with an entry of its own, and n0 term 3",
-            [rivals, vec![deliver(n1, n0, request_vote(2, 0))], elect(n0, n2, 3, 1)].concat(),
+            [rivals, vec![deliver(n1, n0, request_vote(2, EMPTY_LOG))], elect(n0, n2, 3, n0_last)]
+                .concat(),
         ),
         Prefix::StaleAck => (
             "n0 leads term 5, and an acknowledgement from its term 3 is still in flight",
@@ -143,55 +190,33 @@ fn prefix(prefix: Prefix, noop: bool) -> (&'static str, Vec<Step<RaftTextbook>>)
 /// Returns steps after which n0 leads term 5, and an acknowledgement from term 3 is still in flight
 /// to it. That acknowledges index 2, where n0 now has another entry, so a leader that accepts it
 /// commits too early.
-fn stale_acknowledgement(noop: bool) -> Vec<Step<RaftTextbook>> {
+fn stale_acknowledgement(noop: bool) -> Steps {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
-    let deliver = |from, to, message| Step::new(to, Act::Deliver { from, message });
-    let input = |leader, input| Step::new(leader, Act::Input { client: ClientId(2), input });
-    let request_vote = |term, (last_term, last_index)| Message::RequestVote {
-        term: Term(term),
-        last_index: Index(last_index),
-        last_term: Term(last_term),
-    };
-    let elect = |leader, term, last_log| {
-        vec![
-            Step::new(leader, Act::Timeout(Timer::Election)),
-            deliver(leader, n2, request_vote(term, last_log)),
-            deliver(n2, leader, Message::Vote { term: Term(term), granted: true }),
-        ]
-    };
     // A new leader's first entry is the empty one, or else a command.
     let first = if noop { "" } else { "a" };
-    let first_entry =
-        |leader| Vec::from_iter((!noop).then(|| input(leader, Input::Command(first.into()))));
-    // `peer` is the receiver's place among the leader's peers.
-    let replicate = |leader, (peer, to), term, log: &[(u32, &str)]| {
-        let part = Part { prev_index: Some(0), entries: Some(log.len() as u32), commit: Some(0) };
-        let entries = log
-            .iter()
-            .map(|entry| Entry { term: Term(entry.0), command: entry.1.into() })
-            .collect();
-        let term = Term(term);
-        let prev_index = Index(0);
-        let prev_term = Term(0);
-        let commit = Index(0);
-        vec![
-            Step { choices: vec![peer], ..input(leader, Input::Replicate(part)) },
-            deliver(leader, to, Message::Append { term, prev_index, prev_term, entries, commit }),
-        ]
-    };
+    let first_entry = |leader| if noop { Vec::new() } else { submit(leader, first) };
+    let entry = |term, command: &str| Entry { term: Term(term), command: command.into() };
+    let last_of_term_1 = LastEntry { term: 1, index: 2 };
+    let last_of_term_2 = LastEntry { term: 2, index: 1 };
     [
-        elect(n0, 1, (0, 0)),
+        // Term 1: n0 appends two entries, and replicates neither.
+        elect(n0, n2, 1, EMPTY_LOG),
         first_entry(n0),
-        vec![input(n0, Input::Command("b".into())), deliver(n0, n1, request_vote(1, (0, 0)))],
-        elect(n1, 2, (0, 0)),
+        submit(n0, "b"),
+        vec![deliver(n0, n1, request_vote(1, EMPTY_LOG))],
+        // Term 2: n1 appends a conflicting entry at index 1, and n0 steps down.
+        elect(n1, n2, 2, EMPTY_LOG),
         first_entry(n1),
-        vec![deliver(n1, n0, request_vote(2, (0, 0)))],
-        elect(n0, 3, (1, 2)),
-        replicate(n0, (1, n2), 3, &[(1, first), (1, "b")]),
-        vec![deliver(n0, n1, request_vote(3, (1, 2)))],
-        elect(n1, 4, (2, 1)),
-        replicate(n1, (0, n0), 4, &[(2, first)]),
-        elect(n0, 5, (2, 1)),
+        vec![deliver(n1, n0, request_vote(2, EMPTY_LOG))],
+        // Term 3: n0 replicates its two entries to n2, whose acknowledgement stays in flight.
+        elect(n0, n2, 3, last_of_term_1),
+        replicate(n0, n2, 3, vec![entry(1, first), entry(1, "b")]),
+        vec![deliver(n0, n1, request_vote(3, last_of_term_1))],
+        // Term 4: n1 overwrites the log of n0 with its entry from term 2.
+        elect(n1, n2, 4, last_of_term_2),
+        replicate(n1, n0, 4, vec![entry(2, first)]),
+        // Term 5: n0 appends a new entry at index 2.
+        elect(n0, n2, 5, last_of_term_2),
         first_entry(n0),
     ]
     .concat()

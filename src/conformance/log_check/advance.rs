@@ -332,7 +332,7 @@ impl<'a> LogChecker<'a> {
             format!("a line for each `{label}`"),
         );
         let phase = if is_visible { NodePhase::Crashing } else { NodePhase::Started };
-        let mut next = self.apply(run, reaction, (cursor.next_line, phase), (Basis::Unlogged, &[]));
+        let mut next = self.apply(run, reaction, cursor.next_line, phase, Basis::Unlogged, &[]);
         next.cost += cost::UNLOGGED;
         Some(next)
     }
@@ -422,7 +422,7 @@ impl<'a> LogChecker<'a> {
             let ends = (at > first || starts) && (unmatched == 0 || crashes);
             if ends && !continues {
                 if unmatched == 0 {
-                    found.push(self.apply(run, reaction, (at, NodePhase::Started), (basis, &[])));
+                    found.push(self.apply(run, reaction, at, NodePhase::Started, basis, &[]));
                 } else {
                     let sends = |line: usize, effect: usize| {
                         effects[effect].0.is_some()
@@ -435,8 +435,10 @@ impl<'a> LogChecker<'a> {
                         found.push(self.apply(
                             run,
                             reaction,
-                            (at, NodePhase::Crashing),
-                            (basis, line_of),
+                            at,
+                            NodePhase::Crashing,
+                            basis,
+                            line_of,
                         ));
                     }
                 }
@@ -447,8 +449,10 @@ impl<'a> LogChecker<'a> {
                     found.push(self.apply(
                         run,
                         reaction,
-                        (at, NodePhase::Crashing),
-                        (Basis::Undone, &[]),
+                        at,
+                        NodePhase::Crashing,
+                        Basis::Undone,
+                        &[],
                     ));
                 }
             }

@@ -244,8 +244,10 @@ impl<'a> LogChecker<'a> {
         &mut self,
         run: &Explanation,
         reaction: &Reaction,
-        (at, phase): (usize, NodePhase),
-        (basis, line_of): (Basis, &[Option<usize>]),
+        at: usize,
+        phase: NodePhase,
+        basis: Basis,
+        line_of: &[Option<usize>],
     ) -> Explanation {
         let Reaction { cause, step, node, effects } = reaction;
         let me = step.node;

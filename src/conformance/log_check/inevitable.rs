@@ -204,9 +204,11 @@ impl Enumeration<'_, '_> {
     }
 
     fn crashed(&mut self, run: &Explanation, me: NodeId) -> Vec<Explanation> {
-        let position = (run.cursor(me).next_line, run.cursor(me).phase);
+        let cursor = run.cursor(me);
         let reactions = self.checker.react(run, me, &StepCause::new(Act::Crash), None);
-        let after = |reaction| self.checker.apply(run, reaction, position, (Basis::Unlogged, &[]));
+        let after = |reaction| {
+            self.checker.apply(run, reaction, cursor.next_line, cursor.phase, Basis::Unlogged, &[])
+        };
         reactions.iter().map(after).collect()
     }
 
@@ -231,10 +233,17 @@ impl Enumeration<'_, '_> {
             for reaction in self.checker.react(run, me, &cause, None) {
                 // A step that changes no node explains nothing, but the invariant may observe it.
                 let next = self.checker.take_unlogged(run, &reaction, true).or_else(|| {
-                    let position = (cursor.next_line, cursor.phase);
-                    let basis = (Basis::Unlogged, &[][..]);
                     let is_silent = !self.checker.needs_lines(&reaction);
-                    is_silent.then(|| self.checker.apply(run, &reaction, position, basis))
+                    is_silent.then(|| {
+                        self.checker.apply(
+                            run,
+                            &reaction,
+                            cursor.next_line,
+                            cursor.phase,
+                            Basis::Unlogged,
+                            &[],
+                        )
+                    })
                 });
                 self.checker.cuts.order_matters_if(next.is_some());
                 found.extend(next);

@@ -30,7 +30,7 @@ use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
 use crate::simulate::campaign::runner::{Round, Runner, paced_plan};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId, Sampler};
-use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, chain_digest};
+use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, Resumed, chain_digest};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::plan::preset::Plans;
@@ -219,15 +219,17 @@ pub(in crate::simulate) fn simulate(
         && !results.as_allowed
         && !matches!(campaign.plans, Plans::Given(_))
     {
-        return report_legacy_campaign(scenario, (campaign, results), observer);
+        return report_legacy_campaign(scenario, campaign, results, observer);
     }
     let runner = Runner::new(scenario, campaign, sampler)?;
     let mut totals = CampaignTotals::new(scenario, campaign);
     let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     let mut stopped = None;
-    if let Some(results) = campaign.from.as_ref().filter(|_| campaign.guided.is_none()) {
-        stopped =
-            totals.resume(results, &runner, &mut kinds, &observer.interrupt(Duration::ZERO))?;
+    if let Some(results) = campaign.from.as_ref().filter(|_| campaign.guided.is_none())
+        && let Resumed::Interrupted(why) =
+            totals.resume(results, &runner, &mut kinds, &observer.interrupt(Duration::ZERO))?
+    {
+        stopped = Some(why);
     }
     // Failures are recorded as they are found: at a time limit it would be too late.
     let mut failures = Vec::new();
@@ -266,7 +268,8 @@ pub(in crate::simulate) fn simulate(
 /// scenario named none. It cannot be extended, because new runs would sample differently.
 fn report_legacy_campaign(
     scenario: &AnyScenario,
-    (campaign, results): (&Campaign, &CampaignState),
+    campaign: &Campaign,
+    results: &CampaignState,
     observer: &mut dyn Observer,
 ) -> Result<Simulation, String> {
     if !(campaign.is_over(results) || campaign.until == Until::Enough && observer.enough()) {
@@ -435,7 +438,7 @@ impl CampaignTotals {
         }
         let violation = violated.cloned();
         let mut evidence = Evidence { violation, omitted, unreached: missing, covered };
-        qualify_refinements(scenario, (CheckedBy::Simulation, &results.unmoved), &mut evidence);
+        qualify_refinements(scenario, CheckedBy::Simulation, &results.unmoved, &mut evidence);
         evidence
     }
 }

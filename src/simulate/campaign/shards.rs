@@ -14,13 +14,16 @@ use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::Sampler;
-use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, capture_in, chain_digest};
+use crate::simulate::campaign::totals::{
+    CampaignState, CampaignTotals, Resumed, capture_in, chain_digest,
+};
 use crate::system::untyped::AnyScenario;
 
 /// Executes a shard's remaining runs. Returns its state, and the reason if the observer stopped it.
 pub(crate) fn run(
     scenario: &AnyScenario,
-    (shard, sampler): (&Campaign, Sampler),
+    shard: &Campaign,
+    sampler: Sampler,
     on_digest: &mut dyn FnMut(u64),
     observer: &mut dyn Observer,
 ) -> Result<(CampaignState, Option<String>), String> {
@@ -30,7 +33,9 @@ pub(crate) fn run(
     let mut kinds = FailureKinds::new(scenario, usize::MAX);
     if let Some(results) = &shard.from {
         let interrupt = observer.interrupt(Duration::ZERO);
-        if let Some(why) = totals.resume(results, &runner, &mut kinds, &interrupt)? {
+        if let Resumed::Interrupted(why) =
+            totals.resume(results, &runner, &mut kinds, &interrupt)?
+        {
             return Ok((totals.to_save(&kinds), Some(why)));
         }
     }
@@ -163,7 +168,7 @@ mod tests {
         let mut digests = Vec::new();
         let on_digest = &mut |digest| digests.push(digest);
         let (mut shard, _) =
-            run(failing, (campaign, Sampler::Timed), on_digest, &mut NoObserver).expect("a shard");
+            run(failing, campaign, Sampler::Timed, on_digest, &mut NoObserver).expect("a shard");
         let kept = shard.kept.clone();
         shard.kept[0].reason = "another wording".to_string();
         assert_eq!(append(failing, campaign, &shard, &digests).expect("merged").kept, kept);

@@ -90,6 +90,12 @@ pub(super) fn chain_digest(totals: u64, run: u64) -> u64 {
     (totals ^ run).wrapping_mul(0x0100_0000_01b3)
 }
 
+/// Chained to the first run's fingerprint if earlier releases simulated the campaign differently.
+const CORRECTION_SALT: u64 = 1;
+
+/// Chained to the first run's fingerprint if a predicate captures a value.
+const CAPTURE_SALT: u64 = 2;
+
 /// The entry of [`CampaignState::marks`] that counts paced runs and their steps. A field of its own would
 /// break the struct literals of users.
 const PACED_RUNS: &str = "(paced runs)";
@@ -104,6 +110,25 @@ impl CampaignState {
         let (runs, steps) = self.marks.entry(PACED_RUNS.to_string()).or_default();
         *runs += paced.runs;
         *steps += paced.steps;
+    }
+
+    /// Checks that the state has the scenario's goals and counts.
+    fn check_compatible(&self, scenario: &AnyScenario) -> Result<(), String> {
+        let names = |goals: Vec<&str>| goals.join(", ");
+        let saved = names(self.goals.iter().map(|(name, _)| name.as_str()).collect());
+        let current = names(scenario.goals.iter().map(|goal| goal.name).collect());
+        if saved != current {
+            return Err(format!("its goals are `{saved}`, and the scenario's are `{current}`"));
+        }
+        let saved = self.measures.counts.len();
+        let current = scenario.storm.counts.len();
+        if saved != current {
+            return Err(format!(
+                "it has {}, and the scenario {current}",
+                pluralize(saved, "count")
+            ));
+        }
+        Ok(())
     }
 
     /// Returns the total virtual time.
@@ -124,6 +149,14 @@ pub(in crate::simulate) struct CampaignTotals {
     capture: Option<Capture>,
     /// Whether resuming failed because the saved state may be from such a release.
     pub(in crate::simulate) is_outdated: bool,
+}
+
+/// The outcome of resuming a saved campaign.
+pub(super) enum Resumed {
+    /// The repeated runs gave their saved results, so runs may be added.
+    Verified,
+    /// Repeating the runs was interrupted for this reason, so no run may be added.
+    Interrupted(String),
 }
 
 /// Returns how releases up to 0.1.1 simulated a campaign differently, if they did.
@@ -187,8 +220,9 @@ impl CampaignTotals {
     /// run may be one that the correction does not affect. So does a captured value, so that the
     /// state is refused even by a scenario that no longer captures it.
     pub(in crate::simulate) fn stamped(&self, digest: u64) -> u64 {
-        let digest = if self.capture.is_some() { chain_digest(digest, 2) } else { digest };
-        if self.correction.is_some() { chain_digest(digest, 1) } else { digest }
+        let digest =
+            if self.capture.is_some() { chain_digest(digest, CAPTURE_SALT) } else { digest };
+        if self.correction.is_some() { chain_digest(digest, CORRECTION_SALT) } else { digest }
     }
 
     /// Returns the state to save.
@@ -241,7 +275,7 @@ impl CampaignTotals {
     }
 
     /// Resumes from a saved state. The first run and the kept failing runs are repeated to detect a
-    /// changed model. If that is interrupted, returns the reason, and no run may be added.
+    /// changed model.
     ///
     /// # Errors
     ///
@@ -252,27 +286,29 @@ impl CampaignTotals {
         runner: &Runner<'_>,
         kinds: &mut FailureKinds<'_>,
         interrupt: &Interrupt,
-    ) -> Result<Option<String>, String> {
-        let scenario = runner.prepared.scenario;
-        let campaign = runner.campaign;
+    ) -> Result<Resumed, String> {
         if let Some(capture) = self.capture {
             return Err(capture.refusal("a saved campaign"));
         }
-        self.load(results, campaign)?;
-        let names = |goals: Vec<&str>| goals.join(", ");
-        let saved = names(results.goals.iter().map(|(name, _)| name.as_str()).collect());
-        let current = names(scenario.goals.iter().map(|goal| goal.name).collect());
-        if saved != current {
-            return Err(format!("its goals are `{saved}`, and the scenario's are `{current}`"));
+        self.load(results, runner.campaign)?;
+        results.check_compatible(runner.prepared.scenario)?;
+        let mut failures = results.kept.clone();
+        let compared = interrupt.run(|| self.repeat_runs(runner, &mut failures));
+        self.results.goals.clone_from(&results.goals);
+        kinds.resume(&failures);
+        match compared {
+            Ok(unchanged) => unchanged.map(|()| Resumed::Verified),
+            Err(why) => Ok(Resumed::Interrupted(why)),
         }
-        let counts = (results.measures.counts.len(), scenario.storm.counts.len());
-        if counts.0 != counts.1 {
-            return Err(format!(
-                "it has {}, and the scenario {}",
-                pluralize(counts.0, "count"),
-                counts.1
-            ));
-        }
+    }
+
+    /// Checks that the first run and `failures` give their saved results, and updates the reasons.
+    fn repeat_runs(
+        &mut self,
+        runner: &Runner<'_>,
+        failures: &mut [DistinctFailure],
+    ) -> Result<(), String> {
+        let campaign = runner.campaign;
         let repeat = |run| runner.execute(run).1;
         let changed = |run| {
             let run = RunId::of(run);
@@ -281,36 +317,27 @@ impl CampaignTotals {
                  program has changed; name another file"
             )
         };
-        let mut failures = results.kept.clone();
-        let compared = interrupt.run(|| {
-            if results.runs > 0 && self.stamped(repeat(campaign.first).digest) != self.first_digest
-            {
-                self.is_outdated = self.correction.is_some();
-                return Err(match self.correction {
-                    Some(correction) => format!(
-                        "run {} gave a different result when it was repeated: the model or the \
-                         program has changed, or the file is from an earlier release, which \
-                         {correction}; name another file",
-                        campaign.first
-                    ),
-                    None => changed(campaign.first),
-                });
-            }
-            for kept in failures.iter_mut().filter(|kept| kept.invariant != DETERMINISTIC) {
-                let same = repeat(kept.run)
-                    .violation
-                    .filter(|violation| violation.invariant == kept.invariant);
-                // The reason may have been reworded, and later failures are grouped by it.
-                kept.reason = same.ok_or_else(|| changed(kept.run))?.reason;
-            }
-            Ok(())
-        });
-        self.results.goals.clone_from(&results.goals);
-        kinds.resume(&failures);
-        match compared {
-            Ok(unchanged) => unchanged.map(|()| None),
-            Err(why) => Ok(Some(why)),
+        if self.results.runs > 0 && self.stamped(repeat(campaign.first).digest) != self.first_digest
+        {
+            self.is_outdated = self.correction.is_some();
+            return Err(match self.correction {
+                Some(correction) => format!(
+                    "run {} gave a different result when it was repeated: the model or the \
+                     program has changed, or the file is from an earlier release, which \
+                     {correction}; name another file",
+                    campaign.first
+                ),
+                None => changed(campaign.first),
+            });
         }
+        for kept in failures.iter_mut().filter(|kept| kept.invariant != DETERMINISTIC) {
+            let same = repeat(kept.run)
+                .violation
+                .filter(|violation| violation.invariant == kept.invariant);
+            // The reason may have been reworded, and later failures are grouped by it.
+            kept.reason = same.ok_or_else(|| changed(kept.run))?.reason;
+        }
+        Ok(())
     }
 
     /// Adopts a saved state, except for its goals, whose names come from the scenario.
@@ -331,7 +358,8 @@ impl CampaignTotals {
         if let Some(other) = results.kept.iter().find(|kept| !in_range(kept)) {
             let first = campaign.first;
             let run = other.run;
-            return Err(format!("its run {run} failed, which is not among {first} to {end}"));
+            let runs = pluralize(results.runs, "run");
+            return Err(format!("its run {run} failed, but it covers {runs} from run {first}"));
         }
         if results.failures < results.kept.len() as u64
             || results.kept.is_empty() != (results.failures == 0)
@@ -359,7 +387,8 @@ impl CampaignTotals {
 pub(crate) fn from_saved(
     scenario: &AnyScenario,
     campaign: &Campaign,
-    (results, why): (&CampaignState, &str),
+    results: &CampaignState,
+    why: &str,
 ) -> Result<Simulation, String> {
     let mut totals = CampaignTotals::new(scenario, campaign);
     totals.load(results, campaign)?;

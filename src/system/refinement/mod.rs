@@ -166,7 +166,8 @@ pub(crate) fn is_safety_only<P: Protocol>(
 /// never changed its abstract state, which makes the verdict vacuous.
 pub(crate) fn qualify_refinements<P: Protocol>(
     scenario: &Scenario<P>,
-    (by, unchanged): (CheckedBy, &[usize]),
+    by: CheckedBy,
+    unchanged: &[usize],
     evidence: &mut Evidence,
 ) {
     let monitors =

@@ -98,7 +98,9 @@ impl<'a, P: Protocol> RunRefinement<'a, P> {
     /// Checks the loss or, if `is_duplicate` is set, the duplication of a message.
     pub(crate) fn network_fault(
         &mut self,
-        (to, from, message): (NodeId, NodeId, &P::Message),
+        to: NodeId,
+        from: NodeId,
+        message: &P::Message,
         is_duplicate: bool,
         run: RunParts<'_, P>,
     ) {

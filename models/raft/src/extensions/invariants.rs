@@ -55,17 +55,18 @@ impl<S: StateMachine> Past<S> {
         let Some(entries) = self.applied.get(..base.index.0 as usize) else {
             return violated(format!("entries up to {} were never applied", base.index));
         };
-        let term = entries.last().map(|entry| entry.term);
-        if term.is_some_and(|term| term != base.term) {
+        if let Some(Entry { term, .. }) = entries.last()
+            && *term != base.term
+        {
             return violated(format!(
-                "a snapshot says that entry {} is of term {}, but it is of {term:?}",
+                "a snapshot says that entry {} has term {}, but the applied entry has term {term}",
                 base.index, base.term
             ));
         }
         let members = entries.iter().rev().find_map(|entry| entry.payload.members());
         if members != base.members.as_ref() {
             return violated(format!(
-                "a snapshot of entries up to {} names {:?} as members, but they name {members:?}",
+                "a snapshot of entries up to {} has members {:?}, but the log has {members:?}",
                 base.index, base.members
             ));
         }
@@ -78,7 +79,8 @@ impl<S: StateMachine> Past<S> {
         match &state.snapshot {
             Some(snapshot) if *snapshot == expected => Ok(()),
             snapshot => violated(format!(
-                "the snapshot of entries up to {} is {snapshot:?}, but they make {expected:?}",
+                "the snapshot of entries up to {} is {snapshot:?}, but applying them gives \
+                 {expected:?}",
                 base.index
             )),
         }
@@ -94,12 +96,12 @@ pub fn mutual_block<S: StateMachine>() -> Invariant<Raft<S>> {
         "A server that requests pre-votes learns the latest term.",
         |_, nodes| {
             let running = || nodes.iter().filter(|node| node.up).map(|node| &node.state);
-            let latest = running().map(|state| state.term).max();
-            let stuck = |state: &&State<S>| is_pre_candidate(state) && Some(state.term) < latest;
+            let Some(latest) = running().map(|state| state.term).max() else { return Ok(()) };
+            let stuck = |state: &&State<S>| is_pre_candidate(state) && state.term < latest;
             match running().find(stuck) {
                 Some(state) => violated(format!(
-                    "a server asks for pre-votes in term {} and no answer will come, where \
-                     another is in term {latest:?}",
+                    "a server is stuck requesting pre-votes in term {}, while \
+                     another is in term {latest}",
                     state.term
                 )),
                 None => Ok(()),
@@ -119,7 +121,7 @@ pub fn no_unheard_leader<S: StateMachine>() -> Invariant<Raft<S>> {
             Observed::Event { node, event: Event::SteppedDown { term }, state }
                 if state.leads() =>
             {
-                violated(format!("{node} leads term {term} on, and no majority answers it"))
+                violated(format!("{node} still leads term {term}, although no majority responds"))
             }
             _ => Ok(()),
         },

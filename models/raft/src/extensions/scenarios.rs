@@ -353,9 +353,21 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
 /// operator, under every fault except disk loss.
 fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
     let has_operator = request.get("transfer") > 0;
+    // A request function cannot capture the cluster size, so there is one for each size.
+    let by_size = [
+        client_request::<1>,
+        client_request::<2>,
+        client_request::<3>,
+        client_request::<4>,
+        client_request::<5>,
+        client_request::<6>,
+        client_request::<7>,
+        client_request::<8>,
+        client_request::<9>,
+    ];
     SimulationConfig::default()
         .fault_kinds(FaultKinds { clocks: has_leases(request), ..FaultKinds::ALL })
-        .clients(OPERATOR.0 + u8::from(has_operator), client_request)
+        .clients(OPERATOR.0 + u8::from(has_operator), by_size[request.get("nodes") as usize - 1])
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
         .lasts(30.s(), 20.s())
@@ -365,10 +377,14 @@ fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
 }
 
 /// Returns a client's k-th request; every other one is a read.
-fn client_request(_: &Counter, client: ClientId, serial: u32) -> Option<(To, Input<Add>)> {
+fn client_request<const NODES: u8>(
+    _: &Counter,
+    client: ClientId,
+    serial: u32,
+) -> Option<(To, Input<Add>)> {
     let input = match (client, (serial + u32::from(client.0)) % 2) {
-        // The target rotates over n0 to n2, the servers of a default cluster.
-        (OPERATOR, _) => Input::Transfer(NodeId(serial as u8 % 3)),
+        // The target rotates over all servers.
+        (OPERATOR, _) => Input::Transfer(NodeId(serial as u8 % NODES)),
         (_, 0) => {
             Input::Command(Request { client, serial: Serial(serial), command: Add { add: 1 } })
         }

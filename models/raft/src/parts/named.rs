@@ -20,8 +20,8 @@ pub fn nodes_named(
     let nodes = request.list(parameter).into_iter().map(|digit| match digit {
         1.. if digit <= count => Ok(NodeId(first + digit - 1)),
         _ => Err(format!(
-            "`{parameter}` names nodes by digits from 1 to {count} (1 is n{first}), and {digit} is \
-             none: use others, or {hint}"
+            "`{parameter}` names nodes by digits from 1 to {count} (1 is n{first}), but {digit} is \
+             out of range: use others, or {hint}"
         )),
     });
     nodes.collect()

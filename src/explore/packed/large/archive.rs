@@ -30,8 +30,10 @@ const CHECKPOINT: u8 = 2;
 /// last, a damaged length would look like an incomplete record.
 const HEADER_LEN: u64 = 24;
 
+const STATES_EXTENSION: &str = "states";
+
 /// The file extensions: one for the states, and two for the sleep sets.
-const EXTENSIONS: [&str; 3] = ["states", "even", "odd"];
+const EXTENSIONS: [&str; 3] = [STATES_EXTENSION, "even", "odd"];
 
 /// A file of records.
 struct RecordFile {
@@ -134,7 +136,7 @@ impl ArchiveContents {
                     let (block, sleep) = decode_block(rest).ok_or_else(|| damaged(&contents))?;
                     contents.blocks.push((summary.states, offset));
                     summary.add(&block).ok_or_else(|| damaged(&contents))?;
-                    depth = sleep.map_or(depth, |(depth, _)| depth);
+                    depth = sleep.map_or(depth, |location| location.depth);
                 }
                 [CHECKPOINT, rest @ ..] => {
                     let checkpoint: Option<Checkpoint> =
@@ -177,7 +179,7 @@ impl ArchiveContents {
 pub(super) fn archives_in(dir: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|file| file.path());
     let mut paths: Vec<_> = paths
-        .filter(|path| path.extension().is_some_and(|extension| extension == EXTENSIONS[0]))
+        .filter(|path| path.extension().is_some_and(|extension| extension == STATES_EXTENSION))
         .collect();
     paths.shared_sort();
     paths
@@ -188,8 +190,14 @@ pub(super) fn verify(dir: &Path) -> io::Result<()> {
     archives_in(dir).iter().try_for_each(|path| ArchiveContents::scan(path).map(drop))
 }
 
-/// The location of a block's sleep sets: the depth, the offset and the checksum.
-type SleepLocation = Option<(u32, (u64, u64))>;
+/// The location of a block's sleep sets.
+struct SleepLocation {
+    /// The depth of the block, whose parity selects the file.
+    depth: u32,
+    offset: u64,
+    /// The checksum of the record.
+    sum: u64,
+}
 
 /// All states of a search, on disk.
 pub(crate) struct Archive {
@@ -232,7 +240,7 @@ impl Archive {
         let mut archive = Archive::from_files(dir, &|extension| open_or_create(&path(extension)))?;
         sync_dir(dir).map_err(|error| io_context("write to", dir, &error))?;
         let ArchiveContents { end, depth, blocks, checkpoints, summary, digest } =
-            ArchiveContents::scan(&path(EXTENSIONS[0]))?;
+            ArchiveContents::scan(&path(STATES_EXTENSION))?;
         archive.records.end = end;
         archive.has_stale_tail = true;
         let states = summary.states;
@@ -240,7 +248,7 @@ impl Archive {
     }
 
     fn from_files(dir: &Path, open: &dyn Fn(&str) -> io::Result<File>) -> io::Result<Archive> {
-        let [records, even, flags] = EXTENSIONS.map(|extension| {
+        let [records, even, odd] = EXTENSIONS.map(|extension| {
             let file = fs::create_dir_all(dir).and_then(|()| open(extension));
             let file = file.and_then(|file| Ok(RecordFile { end: file.metadata()?.len(), file }));
             file.map_err(|error| io_context("write to", dir, &error))
@@ -248,7 +256,7 @@ impl Archive {
         Ok(Archive {
             dir: dir.to_path_buf(),
             records: records?,
-            sleep: [even?, flags?],
+            sleep: [even?, odd?],
             depth: 0,
             blocks: Vec::new(),
             checkpoints: Vec::new(),
@@ -286,27 +294,25 @@ impl Archive {
 
     fn write(&mut self, mut block: StateBlock, depth: u32) -> io::Result<()> {
         let sleep = std::mem::take(&mut block.sleep);
-        let mut location = SleepLocation::None;
+        let mut location = None;
         if !sleep.is_empty() {
             let file = &mut self.sleep[depth as usize % 2];
             if std::mem::replace(&mut self.depth, depth) != depth {
                 file.end = 0;
             }
-            location = Some((depth, file.append(&sleep)?));
+            let (offset, sum) = file.append(&sleep)?;
+            location = Some(SleepLocation { depth, offset, sum });
         }
-        let mut record = vec![STATES];
-        block.put(&mut record);
-        record.extend(value_part(&location));
-        let offset = self.append(&record)?;
+        let offset = self.append(&encode_block(&block, location))?;
         self.blocks.push((self.states, offset));
         self.states += block.states;
         Ok(())
     }
 
     /// Appends a checkpoint, and syncs the file.
-    pub(super) fn add_checkpoint(&mut self, parts: [&[u8]; 2]) -> io::Result<()> {
+    pub(super) fn add_checkpoint(&mut self, checkpoint: &[u8], miss_log: &[u8]) -> io::Result<()> {
         let digest = self.digest.to_le_bytes();
-        let written = self.append(&[&[CHECKPOINT], &digest[..], parts[0], parts[1]].concat());
+        let written = self.append(&[&[CHECKPOINT], &digest[..], checkpoint, miss_log].concat());
         let synced = written.and_then(|offset| self.records.file.sync_data().map(|()| offset));
         self.checkpoints.push(synced.map_err(|error| io_context("write to", &self.dir, &error))?);
         Ok(())
@@ -338,7 +344,7 @@ impl Archive {
         let (mut block, location) =
             decode_block(&self.record(offset)?[1..]).expect("a checked block");
         // A later level may have overwritten it before the search was killed.
-        if let Some((depth, (offset, sum))) = location.filter(|_| with_sleep)
+        if let Some(SleepLocation { depth, offset, sum }) = location.filter(|_| with_sleep)
             && let Ok(RecordAt::Complete(sleep, found)) =
                 self.sleep[depth as usize % 2].read(offset)
             && found == sum
@@ -359,8 +365,20 @@ impl Archive {
     }
 }
 
-fn decode_block(mut record: &[u8]) -> Option<(StateBlock, SleepLocation)> {
-    Some((StateBlock::try_take(&mut record)?, try_value(&mut record)?))
+/// Returns the record of a block.
+fn encode_block(block: &StateBlock, location: Option<SleepLocation>) -> Vec<u8> {
+    let location = location.map(|SleepLocation { depth, offset, sum }| (depth, (offset, sum)));
+    let mut record = vec![STATES];
+    block.put(&mut record);
+    record.extend(value_part(&location));
+    record
+}
+
+/// Decodes what follows the first byte of a block's record.
+fn decode_block(mut record: &[u8]) -> Option<(StateBlock, Option<SleepLocation>)> {
+    let block = StateBlock::try_take(&mut record)?;
+    let location: Option<_> = try_value(&mut record)?;
+    Some((block, location.map(|(depth, (offset, sum))| SleepLocation { depth, offset, sum })))
 }
 
 /// Opens a file for reading and writing, and creates it if needed.

@@ -155,7 +155,7 @@ impl Core<'_> {
                 .collect(),
             answers: values.tables_digest(&self.tables),
         });
-        self.archive.as_mut().expect("an archive").add_checkpoint([&checkpoint, &miss_log])?;
+        self.archive.as_mut().expect("an archive").add_checkpoint(&checkpoint, &miss_log)?;
         self.saved = self.cursor;
         observer.stored(DiskUse::Saved, self.archive().len());
         Ok(())

@@ -1,0 +1,71 @@
+//! Hints for counterexamples that the scenario may have caused.
+
+use super::Counterexample;
+use crate::protocol::{Act, ClientId, Protocol};
+use crate::scenario::{InvariantKind, Scenario};
+use crate::shape::simplified_debug;
+use crate::system::replay::replay_all;
+
+impl<P: Protocol> Counterexample<P> {
+    /// Returns a hint if the scenario, and not the protocol, may be the cause.
+    pub(crate) fn hint(&self, scenario: &Scenario<P>) -> Option<String> {
+        let hint = self.repeats_inputs(scenario).or_else(|| self.waits_for_timers(scenario));
+        hint.or_else(|| self.discards_messages(scenario))
+    }
+
+    /// Returns a note if the timed run of `converges` starts by losing messages, which no step
+    /// shows.
+    fn discards_messages(&self, scenario: &Scenario<P>) -> Option<String> {
+        let invariant = scenario.find_invariant(&self.invariant)?;
+        if invariant.kind() != InvariantKind::Converges || !scenario.allows_implicit_loss() {
+            return None;
+        }
+        let state = replay_all(scenario, &self.steps).ok()?;
+        (!state.world.is_quiescent()).then(|| {
+            format!(
+                "`{}` assumes that the messages in flight after the last step are lost; \
+                 Invariant::recovers delivers them",
+                self.invariant
+            )
+        })
+    }
+
+    /// Returns a hint if a state counts as quiescent although timers are set.
+    fn waits_for_timers(&self, scenario: &Scenario<P>) -> Option<String> {
+        let invariant = scenario.find_invariant(&self.invariant)?;
+        if invariant.kind() != InvariantKind::Quiescent
+            || scenario.protocol.as_transitions().is_some()
+        {
+            return None;
+        }
+        let state = replay_all(scenario, &self.steps).ok()?;
+        let mut up = scenario.node_ids().zip(&state.world.nodes).filter(|(_, node)| node.up);
+        let (id, timer) =
+            up.find_map(|(id, node)| Some((id, scenario.own_timers(node).next()?)))?;
+        Some(format!(
+            "`{}` waits for messages in flight, but not for timers: {} has set {}, and may \
+             continue when it fires; exempt such a node (Node::has_set), or use \
+             Invariant::recovers",
+            self.invariant,
+            scenario.node_name(id),
+            simplified_debug(timer)
+        ))
+    }
+
+    /// Returns a hint if a client repeats its script, as it does in simulation.
+    fn repeats_inputs(&self, scenario: &Scenario<P>) -> Option<String> {
+        let sent = |client: ClientId| {
+            let is_input =
+                |act: &Act<P>| matches!(act, Act::Input { client: one, .. } if *one == client);
+            self.steps.iter().filter(|step| is_input(&step.act)).count()
+        };
+        let clients =
+            scenario.lanes.iter().zip(0..).map(|(script, client)| (script, ClientId(client)));
+        let mut repeating = clients.filter(|(script, client)| sent(*client) > script.inputs.len());
+        let (_, client) = repeating.next().filter(|_| scenario.repeats())?;
+        Some(format!(
+            "{client} repeats its inputs, as clients do in simulation; if each input may be sent \
+             only once, turn that off (SimulationConfig::repeats)"
+        ))
+    }
+}

@@ -1,0 +1,95 @@
+//! Replays and renders a counterexample in its scenario.
+
+use std::borrow::Cow;
+
+use super::{Counterexample, ViolationKind};
+use crate::explain::liveness::Unrecovered;
+use crate::explain::{RenderedTrace, render, render_run, run_to_itf, to_itf, unrecovered_to_itf};
+use crate::protocol::Protocol;
+use crate::reason_format::matches_recorded;
+use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Scope, Violation};
+use crate::system::Replay;
+use crate::system::replay::{replay, replay_all};
+use crate::system::untyped::untyped_steps;
+
+impl<P: Protocol> Counterexample<P> {
+    /// Returns `scenario` with the file's configuration, cluster size and links.
+    pub fn restore(&self, scenario: Scenario<P>) -> Scenario<P> {
+        let smaller = scenario.with_nodes(self.nodes);
+        let mut restored = smaller.configured(&self.protocol);
+        restored.links = self.links;
+        restored.bug.clone_from(&self.bug);
+        restored.parameters.clone_from(&self.parameters);
+        self.with_recorded_loss(&restored).into_owned()
+    }
+
+    /// Returns the scenario with the message loss that a recovery counterexample was found under.
+    ///
+    /// Like a `Drop` step, that loss replays whatever the scenario allows. Files of no kind were
+    /// written by releases that always assumed it.
+    fn with_recorded_loss<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
+        let mut scenario = Cow::Borrowed(scenario);
+        let is_own = |invariant: &Invariant<P>| {
+            invariant.name == self.invariant && invariant.kind() == InvariantKind::Recovers
+        };
+        if self.kind() != Some(ViolationKind::Recovery { loss: false })
+            && let Some(index) = scenario.invariants.iter().position(is_own)
+            && let Scope::Recovers(rules, _) = &mut scenario.to_mut().invariants[index].scope
+        {
+            rules.despite_loss = true;
+        }
+        scenario
+    }
+
+    /// Replays the steps exactly until the invariant is violated, or repeats the run.
+    pub fn replay(&self, scenario: &Scenario<P>) -> Replay<P> {
+        match &self.run {
+            Some(run) => run.replay(&scenario.erased(), &self.invariant).typed(),
+            None => replay(&self.with_recorded_loss(scenario), &self.steps, self.target()),
+        }
+    }
+
+    /// Returns the invariant to check, or `None` to check all.
+    fn target(&self) -> Option<&str> {
+        (!self.breaks_nothing()).then_some(&self.invariant)
+    }
+
+    /// Returns the continuation in which the system fails to recover after these steps, if any.
+    pub(crate) fn unrecovered(&self, scenario: &Scenario<P>) -> Option<Unrecovered> {
+        let scenario = self.with_recorded_loss(scenario);
+        let system = scenario.erased();
+        let steps = untyped_steps(&self.steps);
+        let state = replay_all(&system, &steps).ok()?;
+        Unrecovered::after(&system, &steps, &state, self.target())
+    }
+
+    /// Returns whether a violation after `steps` steps matches the recorded length and reason.
+    pub fn is_as_recorded(&self, steps: usize, violation: &Violation) -> bool {
+        // A nondeterministic handler gives a different reason each time.
+        let is_impure = |invariant: &str| invariant == DETERMINISTIC;
+        steps == self.length()
+            && (matches_recorded(&violation.reason, &self.reason)
+                || is_impure(&self.invariant) && is_impure(&violation.invariant))
+    }
+
+    /// Renders the trace. For a run, only the end is shown in full.
+    #[doc(alias("story"))]
+    pub fn render(&self, scenario: &Scenario<P>) -> RenderedTrace {
+        match &self.run {
+            Some(run) => render_run(scenario, run, &self.invariant),
+            None => render(&self.with_recorded_loss(scenario), &self.steps, self.target()),
+        }
+    }
+
+    /// Returns its states as [`to_itf`] writes them; of a run, only the last ones. If the system
+    /// loops instead of recovering, `loop` is the index of the first state of the loop.
+    pub fn to_itf(&self, scenario: &Scenario<P>) -> String {
+        match &self.run {
+            Some(run) => run_to_itf(scenario, run, &self.invariant),
+            None => match self.unrecovered(scenario) {
+                Some(lasso) => unrecovered_to_itf(&scenario.erased(), &lasso),
+                None => to_itf(scenario, &self.steps),
+            },
+        }
+    }
+}
