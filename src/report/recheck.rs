@@ -3,7 +3,7 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
-use crate::counterexample::{Counterexample, FoundBy, ViolationKind};
+use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found, Limits, explore};
 use crate::observer::{Observer, ProgressOnly};
 use crate::protocol::Protocol;
@@ -340,10 +340,16 @@ impl<'a> Rechecker<'a> {
 
     /// Returns whether the file violates a temporal property, or the fairness of a specification.
     fn is_liveness(&self) -> bool {
-        let Rechecker { file, declared, .. } = *self;
+        let Rechecker { file, restored, declared, .. } = *self;
+        // An old file has no `violation`, and its reason may have been edited.
+        let is_lasso = || {
+            let original = restored.clone().configured(&file.protocol);
+            LivenessViolation::find(&original, &file.steps, Some(&file.invariant))
+                .is_some_and(|lasso| lasso.prefix.is_some())
+        };
         declared.find_invariant(&file.invariant).is_some_and(|invariant| {
             invariant.kind() == InvariantKind::Temporal
-                || invariant.refinement().is_some() && file.kind() == Some(ViolationKind::Fairness)
+                || invariant.refinement().is_some() && (file.kind().is_some() || is_lasso())
         })
     }
 

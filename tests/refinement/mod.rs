@@ -4,6 +4,7 @@ mod basics;
 mod models;
 #[cfg(thorough)]
 mod random;
+mod saved;
 
 use splitbrain::explore::{Exploration, Limits};
 use splitbrain::{Protocol, Scenario};
