@@ -39,7 +39,7 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
     };
     // Tests of other bugs, settings or engines may share the name, and run at the same time.
     let folder = output_folder();
-    let stem = format!("{}-{}", file.scenario, file.invariant);
+    let stem = file_stem(&file.scenario, &file.invariant);
     let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
     let paths = (1..).map(|n| folder.join(name(n)));
     let path = match file.text().and_then(|json| write_to_first_free(paths, &json)) {
@@ -70,6 +70,12 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
         Err(error) => writeln!(text, "not saved: {error}"),
     };
     text
+}
+
+/// Names the files of a counterexample. Characters that some file systems reserve become `_`.
+fn file_stem(scenario: &str, invariant: &str) -> String {
+    let is_reserved = |ch: char| ch.is_control() || r#"/\<>:"|?*"#.contains(ch);
+    format!("{scenario}-{invariant}").replace(is_reserved, "_")
 }
 
 /// The number of lines that a failure shows of each end of a long trace.
@@ -134,7 +140,12 @@ fn output_folder() -> PathBuf {
 
 #[cfg(test)]
 mod tests {
-    use super::copy_destination;
+    use super::{copy_destination, file_stem};
+
+    #[test]
+    fn names_do_not_become_folders() {
+        assert_eq!(file_stem("/count", "n < 4/2"), "_count-n _ 4_2");
+    }
 
     #[test]
     fn a_copy_does_not_overwrite_another_counterexample() {
