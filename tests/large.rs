@@ -41,7 +41,7 @@ impl Peers for ChannelPeers {
     }
 
     fn send(&self, to: usize, message: Vec<u8>) {
-        self.to[to].send(message).unwrap_or_default();
+        let _ = self.to[to].send(message);
     }
 
     fn receive(&self, from: usize) -> io::Result<Vec<u8>> {

@@ -167,7 +167,7 @@ fn a_true_claim_makes_the_space_smaller_and_is_proved() {
     else {
         panic!("{:?}", reduced.searched.dead_mail);
     };
-    assert!(messages == 2 && checks > 10, "{messages} letters, {checks} checks");
+    assert!(messages == 2 && checks > 10, "{messages} messages, {checks} checks");
     let ObsoleteMessages::Kept { why } = &full.searched.dead_mail else {
         panic!("{:?}", full.searched)
     };
@@ -201,7 +201,7 @@ fn obsolete_messages_are_kept_if_something_else_reads_them() {
     let quiescent = Invariant::quiescent("quiet", "Quiet nodes are quiet.", |_, _| Ok(()));
     for scenario in [
         counters(Claim::True).links(splitbrain::Links::Fifo),
-        counters(Claim::True).constraint("little mail", |_, world| world.mail.len() < 9),
+        counters(Claim::True).constraint("few messages", |_, world| world.mail.len() < 9),
         counters(Claim::True).invariant(quiescent),
     ] {
         let explored = run_search(&scenario, &Limits::default());

@@ -19,29 +19,21 @@ pub(super) enum TypeMismatch {
 impl TypeMismatch {
     /// Compares the types of two values that do not match.
     pub(super) fn detect(logged: &Json, model: &Json, names: &NodeNames) -> Option<TypeMismatch> {
-        let word = scalar(logged).map(|text| normalize(&text));
-        let is = |text: &str| word.as_deref() == Some(text);
-        let expected = |description| {
-            if is("none") {
-                Some(TypeMismatch::UnlessOptional(description))
-            } else {
-                Some(TypeMismatch::Always(description))
-            }
-        };
+        let mismatch = |description| Some(TypeMismatch::for_value(logged, description));
         match (logged, model) {
-            (_, Json::Bool(_)) if !is("true") && !is("false") => expected("true or false"),
-            (Json::Number(_), Json::Number(_)) => None,
-            (_, Json::Number(_)) => expected("a number"),
-            (Json::Null | Json::Bool(_) | Json::String(_), Json::Array(_)) => {
-                expected("a list or its length")
+            (_, Json::Bool(_))
+                if !normalizes_to(logged, "true") && !normalizes_to(logged, "false") =>
+            {
+                mismatch("true or false")
             }
-            (_, Json::Null) if *logged == -1 || *logged == "" => expected("null for no value"),
+            (Json::Number(_), Json::Number(_)) => None,
+            (_, Json::Number(_)) => mismatch("a number"),
+            (Json::Null | Json::Bool(_) | Json::String(_), Json::Array(_)) => {
+                mismatch("a list or its length")
+            }
+            (_, Json::Null) if *logged == -1 || *logged == "" => mismatch("null for no value"),
             (_, Json::String(name)) if NodeId::parse_exact(name).is_some() => {
-                // A word such as `nobody` may be another value of the field.
-                let text = scalar(logged)?;
-                let is_word = !text.is_empty() && text.chars().all(char::is_alphabetic);
-                let is_other = is_word && !logged.is_boolean() || names.node(&text).is_some();
-                (!is_other).then_some(TypeMismatch::Always("a node (see --names)"))
+                TypeMismatch::detect_node(logged, names)
             }
             (Json::Object(_), Json::String(name)) => {
                 let is_same = split_wrapper(logged)
@@ -52,14 +44,37 @@ impl TypeMismatch {
                 Some(TypeMismatch::IfVariant)
             }
             (Json::Object(_), _) => None,
-            _ => {
-                let fields = innermost(model).as_object().filter(|fields| fields.len() > 1)?;
-                // Another name may be another variant, unless it is the value of one of these
-                // fields.
-                let is_variant = logged.as_str().is_some_and(|name| !name.is_empty())
-                    && !fields.values().any(|value| is(&normalize(kind(value))));
-                (!is_variant).then(|| expected("an object with fields"))?
-            }
+            _ => TypeMismatch::detect_object(logged, model),
+        }
+    }
+
+    /// Handles a model value that is a node.
+    fn detect_node(logged: &Json, names: &NodeNames) -> Option<TypeMismatch> {
+        let text = scalar(logged)?;
+        // A word such as `nobody` may be another value of the field.
+        let is_word = !text.is_empty() && text.chars().all(char::is_alphabetic);
+        let may_be_valid = (is_word && !logged.is_boolean()) || names.node(&text).is_some();
+        (!may_be_valid).then_some(TypeMismatch::Always("a node (see --names)"))
+    }
+
+    /// Handles a model value with several fields, where the logged value is not an object.
+    fn detect_object(logged: &Json, model: &Json) -> Option<TypeMismatch> {
+        let fields = innermost(model).as_object().filter(|fields| fields.len() > 1)?;
+        // Another name may be another variant, unless it is the value of one of these fields.
+        let may_name_variant = logged.as_str().is_some_and(|name| !name.is_empty())
+            && !fields.values().any(|value| normalizes_to(logged, &normalize(kind(value))));
+        if may_name_variant {
+            return None;
+        }
+        Some(TypeMismatch::for_value(logged, "an object with fields"))
+    }
+
+    /// Returns the mismatch for a logged value that is not what `description` says.
+    fn for_value(logged: &Json, description: &'static str) -> TypeMismatch {
+        if normalizes_to(logged, "none") {
+            TypeMismatch::UnlessOptional(description)
+        } else {
+            TypeMismatch::Always(description)
         }
     }
 
@@ -79,6 +94,10 @@ impl TypeMismatch {
             TypeMismatch::IfVariant => all(is_variant).then_some("the name of a variant"),
         }
     }
+}
+
+fn normalizes_to(logged: &Json, word: &str) -> bool {
+    scalar(logged).is_some_and(|text| normalize(&text) == word)
 }
 
 fn is_option(printed: &str) -> bool {

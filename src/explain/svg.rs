@@ -86,7 +86,7 @@ impl<'a> Layout<'a> {
         let widest = |node: usize, side: f64| {
             let all = trace.steps.iter().zip(&captions).zip(&sides);
             let matching =
-                all.filter(|((rendered, _), told)| rendered.node == node && **told == side);
+                all.filter(|((rendered, _), placed)| rendered.node == node && **placed == side);
             matching
                 .map(|((_, captions), _)| captions.width() + CAPTION_GAP + 8.0)
                 .fold(34.0, f64::max)

@@ -49,7 +49,7 @@ impl Observer for Stopper {
         assert!(of.is_none() || of_time.is_none());
         assert!(reached <= goals);
         self.polls += 1;
-        (self.polls == self.aborts_after).then(|| "told to".to_string())
+        (self.polls == self.aborts_after).then(|| "requested".to_string())
     }
     fn enough(&mut self) -> bool {
         self.polls == self.enough_after
@@ -73,7 +73,7 @@ fn an_open_ended_campaign_runs_until_its_observer_ends_it_and_then_holds() {
     let mut observer = Stopper { aborts_after: 2, ..Stopper::default() };
     let aborted = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
     assert!(
-        matches!(&aborted.verdict, Verdict::Inconclusive { why: error, .. } if error == "told to")
+        matches!(&aborted.verdict, Verdict::Inconclusive { why: error, .. } if error == "requested")
     );
     assert_eq!(run_campaign(&scenario, &open).runs, 32, "who does not know has enough at once");
 }

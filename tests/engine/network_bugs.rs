@@ -37,13 +37,13 @@ pub fn any_fault<P: Protocol>() -> SimulationConfig<P> {
 ///
 /// The bug: after five tries it treats the number as acknowledged.
 #[data]
-pub struct Parcels {
+pub struct StopAndWait {
     pub tries_five_times: bool,
 }
 
-/// The state of a [`Parcels`] node.
+/// The state of a [`StopAndWait`] node.
 #[data(Default)]
-pub struct Parcel {
+pub struct Transfer {
     number: u32,
     tries: u32,
     /// The lowest missing number, and the higher numbers that have arrived.
@@ -51,52 +51,58 @@ pub struct Parcel {
     beyond: BTreeSet<u32>,
 }
 
-impl Protocol for Parcels {
-    type State = Parcel;
+impl Protocol for StopAndWait {
+    type State = Transfer;
     type Message = Said;
     type Timer = Beat;
     type Input = Nothing;
     type Event = Nothing;
 
-    fn start(&self, out: &mut Outbox<Self>) -> Parcel {
+    fn start(&self, out: &mut Outbox<Self>) -> Transfer {
         out.set_timer(Beat, BEAT);
-        Parcel::default()
+        Transfer::default()
     }
 
-    fn on_timeout(&self, parcel: &mut Parcel, Beat: Beat, out: &mut Outbox<Self>) {
+    fn on_timeout(&self, state: &mut Transfer, Beat: Beat, out: &mut Outbox<Self>) {
         if out.me() == SOURCE {
-            if self.tries_five_times && parcel.tries == 5 {
-                parcel.number += 1;
-                parcel.tries = 0;
+            if self.tries_five_times && state.tries == 5 {
+                state.number += 1;
+                state.tries = 0;
             }
-            parcel.tries += 1;
-            out.send(NodeId(1), Said::Number(parcel.number));
+            state.tries += 1;
+            out.send(NodeId(1), Said::Number(state.number));
         }
         out.set_timer(Beat, BEAT);
     }
 
-    fn on_message(&self, parcel: &mut Parcel, from: NodeId, message: Said, out: &mut Outbox<Self>) {
+    fn on_message(
+        &self,
+        state: &mut Transfer,
+        from: NodeId,
+        message: Said,
+        out: &mut Outbox<Self>,
+    ) {
         match message {
             Said::Number(number) => {
-                if number >= parcel.awaits {
-                    parcel.beyond.insert(number);
+                if number >= state.awaits {
+                    state.beyond.insert(number);
                 }
-                while parcel.beyond.remove(&parcel.awaits) {
-                    parcel.awaits += 1;
+                while state.beyond.remove(&state.awaits) {
+                    state.awaits += 1;
                 }
                 out.send(from, Said::Has(number));
             }
-            Said::Has(number) if number == parcel.number => {
-                parcel.number = number + 1;
-                parcel.tries = 0;
+            Said::Has(number) if number == state.number => {
+                state.number = number + 1;
+                state.tries = 0;
             }
             Said::Has(_) => {}
         }
     }
 }
 
-pub fn parcels(tries_five_times: bool) -> Scenario<Parcels> {
-    Scenario::new("parcels", Parcels { tries_five_times }, 2).simulation(any_fault()).invariant(
+pub fn stop_and_wait(tries_five_times: bool) -> Scenario<StopAndWait> {
+    Scenario::new("parcels", StopAndWait { tries_five_times }, 2).simulation(any_fault()).invariant(
         Invariant::nodes("no-gap", "What the source goes on from has come.", |_, nodes| {
             let (sent, lost) = (nodes[0].state.number, nodes[1].state.awaits);
             require(lost >= sent, format_args!("{lost} never came, and the source is at {sent}"))

@@ -185,7 +185,7 @@ fn found(scenario: &Scenario<Caller>) -> (Verdict, String) {
     assert!(failure.stalls && !failure.replays);
     let effort = Some(Effort::default());
     let report = SimulateReport::of(scenario, &campaign, &simulated, effort, &mut NoObserver);
-    let failure = report.failure.expect("it is told");
+    let failure = report.failure.expect("it is reported");
     let one = failure.counterexample.expect("it has a counterexample");
     assert_eq!((one.nodes, one.invariant.as_str()), (2, "answered"));
     pin(&one.plan.expect("its plan"));

@@ -98,7 +98,7 @@ fn a_message_that_is_not_deliverable_is_refused_with_the_reason() {
     let deliver = |message| splitbrain::Act::Deliver { from: A, message };
     trace.push(Step::new(B, deliver(1)));
     let Replay::WentAnotherWay(detour) = replay(&scenario, &trace, None) else {
-        panic!("the second letter cannot overtake the first on a FIFO link")
+        panic!("the second message cannot overtake the first on a FIFO link")
     };
     assert_eq!(detour.at, 3);
     pin(&detour.why);

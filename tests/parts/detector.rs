@@ -42,7 +42,7 @@ fn a_report_is_missing_while_a_crashed_node_is_not_suspected() {
     ];
     for (reported, down, lacks) in table {
         let nodes = down.iter().map(|&node| NodeId(node));
-        assert_eq!(suspects(reported).lacks(nodes), lacks, "told of {reported:?}, down {down:?}");
+        assert_eq!(suspects(reported).lacks(nodes), lacks, "reported {reported:?}, down {down:?}");
     }
 }
 

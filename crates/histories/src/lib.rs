@@ -1,14 +1,15 @@
 //! Reads the history that the clients of a real system recorded, and checks it for linearizability.
 //!
 //! ```
-//! use splitbrain_histories::objects::{Options, Told, check};
+//! use splitbrain_histories::objects::{HistoryVerdict, Options, check};
 //!
 //! let history = "{:process 0, :type :invoke, :f :write, :value 1}
 //!                {:process 0, :type :ok, :f :write, :value 1}
 //!                {:process 1, :type :invoke, :f :read, :value nil}
 //!                {:process 1, :type :ok, :f :read, :value 0}";
 //! let checked = check(history, &Options::default(), &mut |_states| true)?.expect("not stopped");
-//! assert!(matches!(checked.looked.told, Told::Violated { .. }), "the write had completed");
+//! let verdict = checked.looked.told;
+//! assert!(matches!(verdict, HistoryVerdict::Violated { .. }), "the write had completed");
 //! assert_eq!(checked.answers.checked, 1);
 //! # Ok::<(), splitbrain_histories::Misread>(())
 //! ```

@@ -1,6 +1,6 @@
 //! Message transport between processes over timely, and detection of lost processes.
 //!
-//! One thread, the carrier, talks to timely. It sends heartbeats while the search is busy, so that
+//! The transport thread talks to timely. It sends heartbeats while the search is busy, so that
 //! a socket is silent only when its machine is gone.
 
 use std::io::{self, Read, Write};
@@ -23,14 +23,24 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 /// A process that is silent for this long is considered lost.
 const PEER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The kinds of parcel.
-const MESSAGE: usize = 0;
-const HEARTBEAT: usize = 1;
-const GOODBYE: usize = 2;
+/// The bytes in a frame's header: the sender, the kind and the payload length, each a `u64`.
+const HEADER_LEN: usize = 3 * size_of::<u64>();
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FrameKind {
+    Message,
+    Heartbeat,
+    Goodbye,
+}
+
+impl FrameKind {
+    /// Indexed by discriminant, which is the wire encoding.
+    const ALL: [FrameKind; 3] = [FrameKind::Message, FrameKind::Heartbeat, FrameKind::Goodbye];
+}
 
 struct Frame {
     from: usize,
-    kind: usize,
+    kind: FrameKind,
     bytes: Vec<u8>,
 }
 
@@ -38,16 +48,16 @@ impl Bytesable for Frame {
     fn from_bytes(bytes: timely_bytes::arc::Bytes) -> Frame {
         let (words, _) = bytes.as_chunks::<8>();
         let [from, kind, len] = [0, 1, 2].map(|index| u64::from_le_bytes(words[index]) as usize);
-        Frame { from, kind, bytes: bytes[24..][..len].to_vec() }
+        Frame { from, kind: FrameKind::ALL[kind], bytes: bytes[HEADER_LEN..][..len].to_vec() }
     }
 
     fn length_in_bytes(&self) -> usize {
-        24 + self.bytes.len().next_multiple_of(8)
+        HEADER_LEN + self.bytes.len().next_multiple_of(8)
     }
 
     fn into_bytes<W: Write>(&self, writer: &mut W) {
-        let header =
-            [self.from, self.kind, self.bytes.len()].map(|word| (word as u64).to_le_bytes());
+        let header = [self.from, self.kind as usize, self.bytes.len()]
+            .map(|word| (word as u64).to_le_bytes());
         let padding = &[0; 8][..self.bytes.len().wrapping_neg() % 8];
         for part in [header.as_flattened(), &self.bytes, padding] {
             writer.write_all(part).expect("timely has made room for it");
@@ -55,7 +65,7 @@ impl Bytesable for Frame {
     }
 }
 
-/// A command or notification for the carrier thread.
+/// A command or notification for the transport thread.
 enum Event {
     Send(usize, Frame),
     Lost(usize, io::Error),
@@ -108,8 +118,8 @@ impl TcpPeers {
     }
 
     fn notify(&self, event: Event) {
-        // If the carrier has ended, `receive` says why.
-        self.events.send(event).unwrap_or_default();
+        // If the transport thread has ended, `receive` says why.
+        let _ = self.events.send(event);
         self.transport.unpark();
     }
 }
@@ -125,7 +135,7 @@ impl Peers for TcpPeers {
 
     fn send(&self, to: usize, bytes: Vec<u8>) {
         if !self.failed.load(Ordering::Relaxed) {
-            self.notify(Event::Send(to, Frame { from: self.me, kind: MESSAGE, bytes }));
+            self.notify(Event::Send(to, Frame { from: self.me, kind: FrameKind::Message, bytes }));
         }
     }
 
@@ -133,7 +143,7 @@ impl Peers for TcpPeers {
         let inbox = self.inboxes[from].lock().expect("receiving does not panic");
         let received = (!self.failed.load(Ordering::Relaxed)).then(|| inbox.recv().ok()).flatten();
         let received = received.unwrap_or_else(|| Err("a process is lost".to_string()));
-        self.failed.store(received.is_err(), Ordering::Relaxed);
+        self.failed.fetch_or(received.is_err(), Ordering::Relaxed);
         received.map_err(io::Error::other)
     }
 }
@@ -145,7 +155,10 @@ impl Drop for TcpPeers {
         let me = self.me;
         let others = (0..self.workers()).filter(|process| *process != me);
         for to in others.clone() {
-            self.notify(Event::Send(to, Frame { from: me, kind: GOODBYE, bytes: Vec::new() }));
+            self.notify(Event::Send(
+                to,
+                Frame { from: me, kind: FrameKind::Goodbye, bytes: Vec::new() },
+            ));
         }
         for from in others {
             let Ok(inbox) = self.inboxes[from].get_mut() else { continue };
@@ -155,7 +168,7 @@ impl Drop for TcpPeers {
     }
 }
 
-/// Carries parcels to timely and from it. A process has no inbox once it has said goodbye.
+/// Passes frames to and from timely. A process has no inbox once it has said goodbye.
 fn run_transport(
     mut timely: Allocator,
     hosts: &Hosts,
@@ -171,9 +184,9 @@ fn run_transport(
         timely.receive();
         timely.events().borrow_mut().clear();
         while let Some(Frame { from, kind, bytes }) = incoming.recv() {
-            if let (MESSAGE, Some(inbox)) = (kind, &inboxes[from]) {
-                inbox.send(Ok(bytes)).unwrap_or_default();
-            } else if kind == GOODBYE {
+            if let (FrameKind::Message, Some(inbox)) = (kind, &inboxes[from]) {
+                let _ = inbox.send(Ok(bytes));
+            } else if kind == FrameKind::Goodbye {
                 close(&mut inboxes[from], &format!("{} has left the search", hosts.name(from)));
             }
         }
@@ -191,7 +204,11 @@ fn run_transport(
         if heartbeat.elapsed() >= HEARTBEAT_INTERVAL {
             heartbeat = Clock::now();
             for to in (0..outgoing.len()).filter(|to| *to != me) {
-                outgoing[to].send(Frame { from: me, kind: HEARTBEAT, bytes: Vec::new() });
+                outgoing[to].send(Frame {
+                    from: me,
+                    kind: FrameKind::Heartbeat,
+                    bytes: Vec::new(),
+                });
             }
         }
         timely.release();
@@ -202,11 +219,11 @@ fn run_transport(
 
 fn close(inbox: &mut Option<Sender<Received>>, reason: &str) {
     if let Some(inbox) = inbox.take() {
-        inbox.send(Err(reason.to_string())).unwrap_or_default();
+        let _ = inbox.send(Err(reason.to_string()));
     }
 }
 
-/// A socket that reports its errors to the carrier. Timely would panic on them.
+/// A socket that reports its errors to the transport thread. Timely would panic on them.
 struct WatchedSocket {
     socket: TcpStream,
     process: usize,
@@ -238,7 +255,9 @@ impl Read for WatchedSocket {
                 Err(error) => break error,
             }
         };
-        self.events.send(Event::Lost(self.process, error)).unwrap_or_default();
+        let _ = self.events.send(Event::Lost(self.process, error));
+        // Timely panics on an error or an unexpected end of stream, so there is nothing safe to
+        // return. Its reader thread stays parked until the process exits.
         loop {
             thread::park();
         }

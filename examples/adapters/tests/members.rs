@@ -76,7 +76,7 @@ struct Packet(Vec<u8>);
 
 /// A notification from the crate.
 #[data(Copy, Saved)]
-enum Told {
+enum Change {
     Up(Name),
     Down(Name),
 }
@@ -100,8 +100,8 @@ fn call(member: &mut Replayed<Member>, input: Trigger, out: &mut Outbox<Swim>) {
     }
     while let Some(notification) = runtime.to_notify() {
         match notification {
-            OwnedNotification::MemberUp(name) => out.emit(Told::Up(name)),
-            OwnedNotification::MemberDown(name) => out.emit(Told::Down(name)),
+            OwnedNotification::MemberUp(name) => out.emit(Change::Up(name)),
+            OwnedNotification::MemberDown(name) => out.emit(Change::Down(name)),
             _ => {} // no invariant uses the other notifications
         }
     }
@@ -117,7 +117,7 @@ impl Protocol for Swim {
     type Message = Packet;
     type Timer = Wake;
     type Input = Nothing;
-    type Event = Told;
+    type Event = Change;
 
     fn start(&self, out: &mut Outbox<Self>) -> Replayed<Member> {
         let mut member = Replayed::new((Name(out.me().0), out.choose(3)));
@@ -152,8 +152,8 @@ fn up_before_down() -> Invariant<Swim> {
     let up = BTreeSet::<(NodeId, Name)>::new();
     Invariant::history("up-before-down", "Only a member that was up goes down.", up, |up, seen| {
         match seen {
-            Observed::Event { node, event: Told::Up(name), .. } => up.insert((*node, *name)),
-            Observed::Event { node, event: Told::Down(name), .. }
+            Observed::Event { node, event: Change::Up(name), .. } => up.insert((*node, *name)),
+            Observed::Event { node, event: Change::Down(name), .. }
                 if !up.remove(&(*node, *name)) =>
             {
                 return violated(format!("{node} heard only that {name:?} is down"));

@@ -38,7 +38,7 @@ pub struct Coordinator {
     /// The participants that it has asked, those that have voted, and those sent the decision.
     asked: SmallSet<usize>,
     votes: SmallSet<usize>,
-    told: SmallSet<usize>,
+    notified: SmallSet<usize>,
     decision: Option<Decision>,
 }
 
@@ -96,7 +96,7 @@ impl Transitions for AtomicCommit {
             state.vote(me, enabled);
             if self.forwards {
                 state.forward(me, enabled);
-            } else if participant.decision.is_none() && state.coordinator.told.contains(&me) {
+            } else if participant.decision.is_none() && state.coordinator.notified.contains(&me) {
                 // In ACP_SB it decides as soon as it receives the decision.
                 enabled.add(Action::Decide(me), decide(me, state.coordinator.decision));
             }
@@ -114,7 +114,7 @@ fn decide(me: usize, decision: Option<Decision>) -> impl FnOnce(&mut State) {
 
 impl State {
     fn coordinate(&self, enabled: &mut Enabled<'_, AtomicCommit>) {
-        let Coordinator { asked, votes, told, decision, .. } = &self.coordinator;
+        let Coordinator { asked, votes, notified, decision, .. } = &self.coordinator;
         let is_collecting = decision.is_none() && asked.len() == self.participants.len();
         for (id, participant) in self.participants.iter().enumerate() {
             // It asks each participant for its vote.
@@ -129,8 +129,8 @@ impl State {
                 enabled.add(Action::DetectFault(id), |state| state.coordinator.decision = ABORT);
             }
             // It sends its decision to one after the other.
-            if decision.is_some() && !told.contains(&id) {
-                let send = |state: &mut State| _ = state.coordinator.told.insert(id);
+            if decision.is_some() && !notified.contains(&id) {
+                let send = |state: &mut State| _ = state.coordinator.notified.insert(id);
                 enabled.add(Action::CoordBroadcast(id), send);
             }
         }
@@ -162,7 +162,7 @@ impl State {
         let Participant { heard, forwarded, decision, .. } = &self.participants[me];
         let receive = |heard| move |state: &mut State| state.participants[me].heard = heard;
         // A participant hears the decision from the coordinator, or from another participant.
-        if heard.is_none() && self.coordinator.told.contains(&me) {
+        if heard.is_none() && self.coordinator.notified.contains(&me) {
             enabled.add(Action::PreDecide(me), receive(self.coordinator.decision));
         }
         for (peer, other) in self.participants.iter().enumerate().filter(|(peer, _)| *peer != me) {
@@ -184,7 +184,8 @@ impl State {
         // It aborts if the coordinator has crashed, and no crashed process has sent the decision to
         // a live one.
         let dead = self.participants.iter().filter(|participant| participant.dead);
-        let mut recipients = dead.flat_map(|peer| &peer.forwarded).chain(&self.coordinator.told);
+        let mut recipients =
+            dead.flat_map(|peer| &peer.forwarded).chain(&self.coordinator.notified);
         if decision.is_none()
             && self.coordinator.dead
             && recipients.all(|&id| self.participants[id].dead)

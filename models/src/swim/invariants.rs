@@ -204,7 +204,7 @@ pub(super) fn crash_confirmed() -> Goal<Swim> {
                     let known = nodes[other.index()].state.knows(NodeId::at(index));
                     known.is_some_and(|known| known.status == Status::Dead)
                 };
-                !node.up && members(nodes).all(dead)
+                !node.up && is_unanimous(nodes, dead)
             })
         },
     )
@@ -255,7 +255,7 @@ pub(super) fn departure_known() -> Goal<Swim> {
                 let known = nodes[node.index()].state.knows(subject);
                 known.is_some_and(|known| known.status == Status::Left)
             };
-            nodes[subject.index()].up && !is_member(nodes, subject) && members(nodes).all(left)
+            nodes[subject.index()].up && !is_member(nodes, subject) && is_unanimous(nodes, left)
         })
     })
 }
@@ -276,6 +276,11 @@ fn is_member(nodes: &Nodes<Swim>, id: NodeId) -> bool {
 /// Returns the members that are up.
 fn members(nodes: &Nodes<Swim>) -> impl Iterator<Item = NodeId> {
     (0..nodes.len()).map(NodeId::at).filter(|node| is_member(nodes, *node))
+}
+
+/// Returns whether at least one member is up, and `holds` is true of all that are.
+fn is_unanimous(nodes: &Nodes<Swim>, holds: impl Fn(NodeId) -> bool) -> bool {
+    members(nodes).next().is_some() && members(nodes).all(holds)
 }
 
 /// Returns the records of all running members: the observer, the subject and the record.

@@ -186,7 +186,7 @@ impl<'a> Core<'a> {
             self.findings.unreduced.push(self.initial.len());
         }
         // If no key is wide enough, expanding the first state reports it.
-        self.reserve(values, self.len()).unwrap_or_default();
+        let _ = self.reserve(values, self.len());
         self.mark_reached(reached, 0);
     }
 

@@ -56,9 +56,9 @@ fn with_link(link: Link) -> Plan {
     Plan { network: Some(network), ..baseline() }
 }
 
-fn parcels() -> Subject {
-    let description = "The source gives up on a parcel after five tries.";
-    toy(description, network_bugs::parcels(true), network_bugs::parcels(false))
+fn stop_and_wait() -> Subject {
+    let description = "The source gives up on a message after five tries.";
+    toy(description, network_bugs::stop_and_wait(true), network_bugs::stop_and_wait(false))
 }
 
 fn hears_majority() -> Subject {
@@ -160,7 +160,7 @@ pub(super) fn faults() -> Vec<Row> {
             "flapping",
             "a partition comes and goes",
             baseline().flapping(1.s(), Fault::Isolate(N1), [150.ms(), 50.ms()], 20),
-            parcels(),
+            stop_and_wait(),
         ),
         given(
             "slow-node",
@@ -262,13 +262,13 @@ pub(super) fn faults() -> Vec<Row> {
             "messages are lost in bursts; the control loses as many independently",
             with_link(Link { loss: bursts, ..one() }),
             with_link(Link { loss: Loss::Independent(48_000), ..one() }),
-            parcels(),
+            stop_and_wait(),
         ),
         given(
             "loss",
             "messages are lost independently",
             Plan { loss: 500_000, ..baseline() },
-            parcels(),
+            stop_and_wait(),
         ),
         given(
             "duplication",
@@ -309,7 +309,7 @@ pub(super) fn faults() -> Vec<Row> {
 pub(super) fn kinds() -> Vec<Row> {
     let none = FaultKinds::NONE;
     vec![
-        sampled("loss", "messages are lost", FaultKinds { loss: true, ..none }, parcels()),
+        sampled("loss", "messages are lost", FaultKinds { loss: true, ..none }, stop_and_wait()),
         sampled(
             "duplication",
             "messages arrive twice",

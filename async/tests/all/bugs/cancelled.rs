@@ -21,7 +21,7 @@ struct Messenger {
 
 #[data(Copy, Saved)]
 enum Message {
-    Letter,
+    Payload,
     WhichKey,
     Key,
 }
@@ -46,7 +46,7 @@ impl Service for Messenger {
 }
 
 async fn server(net: Net<Messenger>) {
-    net.send(READER, Message::Letter);
+    net.send(READER, Message::Payload);
     loop {
         if let (reader, Message::WhichKey) = net.recv().await {
             net.send(reader, Message::Key);
@@ -59,14 +59,14 @@ async fn reader(config: Messenger, net: Net<Messenger>) {
         tokio::select! {
             () = read_next(&net), if !config.fixed => {}
             // Here only the receiving can be cancelled.
-            (_, Message::Letter) = net.recv(), if config.fixed => read(&net).await,
+            (_, Message::Payload) = net.recv(), if config.fixed => read(&net).await,
             () = sleep(ms(100)) => net.emit(StillHere),
         }
     }
 }
 
 async fn read_next(net: &Net<Messenger>) {
-    if let (_, Message::Letter) = net.recv().await {
+    if let (_, Message::Payload) = net.recv().await {
         read(net).await;
     }
 }

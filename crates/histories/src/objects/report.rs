@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use splitbrain_invariants::{History, Part, Placement, linearize_together};
+use splitbrain_invariants::{History, Part, Placement, Specification, linearize_together};
 
 use super::Object;
 use super::collections::Collections;
@@ -214,13 +214,21 @@ pub(super) fn check_and_count(
     }
 }
 
-fn check_kind<K: Kind>(
-    object: Object,
+/// The input of a linearizability check, with the details that its report needs.
+struct BuiltHistory<S: Specification> {
+    history: History<S::Operation, S::Output>,
+    operations: Vec<Operation>,
+    answers: Answers,
+    processes: usize,
+}
+
+/// Parses `calls` as operations of `kind`.
+fn build_history<K: Kind>(
     kind: &K,
-    mut atoms: Atoms,
+    atoms: &mut Atoms,
     calls: &Calls,
     should_continue: &mut dyn FnMut(Option<u64>) -> bool,
-) -> Result<(HistoryReport, Answers), ParseError> {
+) -> Result<BuiltHistory<Guarded<K::Spec>>, ParseError> {
     let mut history = History::new();
     let mut answers = Answers::default();
     let mut operations: Vec<Operation> = Vec::new();
@@ -228,9 +236,11 @@ fn check_kind<K: Kind>(
     for &number in &calls.events {
         ParseError::stop_unless(should_continue(None))?;
         let call = &calls.calls[number];
-        if number == operations.len() {
+        // Calls are numbered in order of invocation.
+        let is_invocation = number == operations.len();
+        if is_invocation {
             let key = atoms.intern(call.key.as_ref().unwrap_or(&Datum::Nil));
-            let request = kind.parse_request(call, key, &mut atoms)?;
+            let request = kind.parse_request(call, key, atoms)?;
             let from = history.events();
             let next = processes.len() as u64;
             let process = *processes.entry(&call.process).or_insert(next);
@@ -259,7 +269,7 @@ fn check_kind<K: Kind>(
             });
         } else {
             let answer = match &call.outcome {
-                Completion::Ok(_) => kind.parse_response(call, &mut atoms)?,
+                Completion::Ok(_) => kind.parse_response(call, atoms)?,
                 _ => kind.refusal(),
             };
             answers.count::<K>(call, answer.is_some());
@@ -269,7 +279,7 @@ fn check_kind<K: Kind>(
                 Some(answer) => {
                     operation.answered = Some(match call.outcome {
                         Completion::Refused => "refused".to_string(),
-                        _ => kind.format_output(&answer, &atoms),
+                        _ => kind.format_output(&answer, atoms),
                     });
                     history.answer(number, Some(answer));
                 }
@@ -277,6 +287,19 @@ fn check_kind<K: Kind>(
             }
         }
     }
+    Ok(BuiltHistory { history, operations, answers, processes: processes.len() })
+}
+
+/// Checks `calls` against the specification of `kind`.
+fn check_kind<K: Kind>(
+    object: Object,
+    kind: &K,
+    mut atoms: Atoms,
+    calls: &Calls,
+    should_continue: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<(HistoryReport, Answers), ParseError> {
+    let BuiltHistory { history, operations, answers, processes } =
+        build_history(kind, &mut atoms, calls, should_continue)?;
     let initial = |key: &Atom| Guarded::new(kind.initial(*key));
     let direct = Collections::new(object, &calls.calls, &operations)
         .filter(|_| operations.len() > MAX_SHORT_HISTORY)
@@ -291,18 +314,21 @@ fn check_kind<K: Kind>(
     let count = |end: &dyn Fn(&Completion) -> bool| {
         calls.calls.iter().filter(|call| end(&call.outcome)).count()
     };
-    let verdict = match verdict(kind, &atoms, calls, &operations, parts) {
+    let keys = calls.keyed.then(|| {
+        calls.calls.iter().filter_map(|call| call.key.as_ref()).collect::<BTreeSet<_>>().len()
+    });
+    // On a violation, the direct check returns only the violated key. All others are undecided.
+    let omitted_keys = keys.filter(|_| is_direct).map_or(0, |keys| keys.saturating_sub(1));
+    let verdict = match verdict(kind, &atoms, calls, &operations, parts, omitted_keys) {
         HistoryVerdict::Holds if answers.checked == 0 => {
             HistoryVerdict::Vacuous { ended: count(&|end| matches!(end, Completion::Ok(_))) }
         }
         other => other,
     };
-    let mut report = HistoryReport {
+    let report = HistoryReport {
         object,
-        processes: processes.len(),
-        keys: calls.keyed.then(|| {
-            calls.calls.iter().filter_map(|call| call.key.as_ref()).collect::<BTreeSet<_>>().len()
-        }),
+        processes,
+        keys,
         unknown: count(&|end| *end == Completion::Unknown),
         failed: count(&|end| *end == Completion::Fail),
         skipped: calls.skipped,
@@ -310,19 +336,18 @@ fn check_kind<K: Kind>(
         states,
         told: verdict,
     };
-    if is_direct && let HistoryVerdict::Violated { undecided, .. } = &mut report.told {
-        *undecided = report.keys.map_or(0, |keys| keys - 1);
-    }
     Ok((report, answers))
 }
 
-/// Combines the results of the parts, reporting the violation that completed first.
+/// Combines the results of the parts, reporting the violation that completed first. A violation
+/// counts the `omitted_keys`, which have no part, as undecided.
 fn verdict<K: Kind>(
     kind: &K,
     atoms: &Atoms,
     calls: &Calls,
     operations: &[Operation],
     parts: Vec<Part<Guarded<K::Spec>>>,
+    omitted_keys: usize,
 ) -> HistoryVerdict {
     let name = |key: Atom| calls.keyed.then(|| atoms.value(key).to_string());
     let mut violations = Vec::new();
@@ -352,7 +377,7 @@ fn verdict<K: Kind>(
             placed: failure.placed,
             situations: states.into_iter().collect(),
             others,
-            undecided: undecided.len(),
+            undecided: undecided.len() + omitted_keys,
         };
     }
     match undecided.into_iter().min_by_key(|(_, reached)| *reached) {

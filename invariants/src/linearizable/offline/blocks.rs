@@ -4,11 +4,11 @@
 //! contiguous in any linearization, because another write or append in between would be visible.
 //! The values determine the order within a block. A write that is never read is its own block.
 //!
-//! - A block *lasts* if one of its operations ended before another began. It then covers at least
-//!   the time from its first response to its last invocation, and no other block can take effect
-//!   during that time.
+//! - A block is *extended* if one of its operations ended before another began. It then covers at
+//!   least the time from its first response to its last invocation, and no other block can take
+//!   effect during that time.
 //! - In any other block, all operations are open from the last invocation to the first response. It
-//!   can take effect at any instant of that interval that no lasting block covers.
+//!   can take effect at any instant of that interval that no extended block covers.
 //!
 //! The history is linearizable exactly if these conditions hold, with the blocks in time order.
 
@@ -33,31 +33,37 @@ pub(super) fn by_origins<S: Specification>(
     let origins = initial.origins(&ops)?;
     let times = history.operations().iter();
     // Time 0 is reserved for the initial value.
-    let times = times.map(|op| (op.invoked + 1, op.ended().map_or(usize::MAX, |at| at + 1)));
+    let times = times.map(|op| Interval {
+        start: op.invoked + 1,
+        end: op.ended().map_or(usize::MAX, |at| at + 1),
+    });
     let blocks = Blocks { origins, times: times.collect() };
-    if let Some(order) = blocks.order(usize::MAX)? {
+    if let Some(order) = blocks.order(usize::MAX).ok()? {
         return Some(Placement::Found { order });
     }
-    let ends = blocks.times.iter().enumerate().map(|(number, (_, end))| (*end, number));
+    let ends = blocks.times.iter().enumerate().map(|(number, time)| (time.end, number));
     let mut ends: Vec<(usize, usize)> = ends.filter(|(end, _)| *end < usize::MAX).collect();
     ends.sort_unstable();
     let mut decided = true;
     let explained = ends.partition_point(|(end, _)| {
         let order = blocks.order(end + 1);
-        decided &= order.is_some();
-        order.flatten().is_some()
+        decided &= order.is_ok();
+        matches!(order, Ok(Some(_)))
     });
     if !decided {
         return None;
     }
     let (end, operation) = ends[explained];
-    let placed = blocks.order(end)?.expect("it was explained until then");
+    let placed = blocks.order(end).ok()?.expect("it was explained until then");
     let candidates = blocks.candidates(initial, history, operation, &placed);
     Some(Placement::Impossible(Unplaceable { operation, placed, situations: candidates }))
 }
 
 /// The maximum number of combinations to try when several operations may have produced a value.
 const MAX_COMBINATIONS: usize = 200;
+
+/// No order was found within [`MAX_COMBINATIONS`], and more combinations remain.
+struct TooManyCombinations;
 
 /// Enumerates the combinations of choices among operations that may have produced a value.
 #[derive(Default)]
@@ -89,10 +95,18 @@ impl Choices {
     }
 }
 
+/// When an operation began and ended, counted from 1.
+#[derive(Clone, Copy)]
+struct Interval {
+    start: usize,
+    /// `usize::MAX` if the operation never ended.
+    end: usize,
+}
+
 struct Blocks {
     origins: Origins,
-    /// When each operation began and ended, from 1.
-    times: Vec<(usize, usize)>,
+    /// Indexed by operation number.
+    times: Vec<Interval>,
 }
 
 /// A contiguous sequence of operations in the linearization.
@@ -110,17 +124,16 @@ impl Block {
 }
 
 impl Blocks {
-    /// Returns an order that explains the history before `until`, `Some(None)` if there is none, or
-    /// `None` if there are too many combinations to try.
-    fn order(&self, until: usize) -> Option<Option<Vec<usize>>> {
+    /// Returns an order that explains the history before `until`, or `None` if there is none.
+    fn order(&self, until: usize) -> Result<Option<Vec<usize>>, TooManyCombinations> {
         let mut choices = Choices::default();
         for _ in 0..MAX_COMBINATIONS {
             let order = self.order_with(until, &mut choices);
             if order.is_some() || !choices.advance() {
-                return Some(order);
+                return Ok(order);
             }
         }
-        None
+        Err(TooManyCombinations)
     }
 
     fn order_with(&self, until: usize, choices: &mut Choices) -> Option<Vec<usize>> {
@@ -131,7 +144,7 @@ impl Blocks {
         if extended.windows(2).any(|pair| pair[1].first_end < pair[0].last_start) {
             return None;
         }
-        // Times are doubled, so that a block fits between a lasting block and the next event.
+        // Times are doubled, so that a block fits between an extended block and the next event.
         let mut schedule: Vec<(usize, Vec<usize>)> =
             Vec::with_capacity(extended.len() + others.len());
         for block in &mut others {
@@ -147,7 +160,8 @@ impl Blocks {
         schedule.extend(extended.into_iter().map(|block| (2 * block.first_end, block.operations)));
         schedule.sort_unstable();
         let mut order: Vec<usize> = schedule.into_iter().flat_map(|(_, numbers)| numbers).collect();
-        for &number in self.origins.blind_reads.iter().filter(|read| self.times[**read].1 < until) {
+        for &number in self.origins.blind_reads.iter().filter(|read| self.times[**read].end < until)
+        {
             order.insert(self.earliest(number, &order), number);
         }
         Some(order)
@@ -155,8 +169,8 @@ impl Blocks {
 
     /// Returns the earliest position in `order` that real time allows for an operation.
     fn earliest(&self, number: usize, order: &[usize]) -> usize {
-        let start = self.times[number].0;
-        order.iter().rposition(|op| self.times[*op].1 < start).map_or(0, |before| before + 1)
+        let start = self.times[number].start;
+        order.iter().rposition(|op| self.times[*op].end < start).map_or(0, |before| before + 1)
     }
 
     /// Returns the blocks of the history before `until`, or `None` if the values contradict each
@@ -165,7 +179,7 @@ impl Blocks {
         let links = &self.origins.links;
         let mut readers_of: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for &(number, link) in &self.origins.reads {
-            if self.times[number].1 < until {
+            if self.times[number].end < until {
                 readers_of.entry(link?).or_default().push(number);
             }
         }
@@ -194,9 +208,9 @@ impl Blocks {
             blocks.push(self.block(&chain, &readers_of, &mut used, choices)?);
         }
         for &number in &self.origins.changes {
-            if self.times[number].1 < until && !used.contains(&number) {
-                let (last_start, first_end) = self.times[number];
-                blocks.push(Block { operations: vec![number], first_end, last_start });
+            if self.times[number].end < until && !used.contains(&number) {
+                let Interval { start, end } = self.times[number];
+                blocks.push(Block { operations: vec![number], first_end: end, last_start: start });
             }
         }
         Some(blocks)
@@ -215,7 +229,7 @@ impl Blocks {
         let mut earliest = usize::MAX;
         for (at, link) in chain.iter().enumerate().rev() {
             let readers = readers_of.get(link).into_iter().flatten();
-            earliest = readers.map(|op| self.times[*op].1).fold(earliest, usize::min);
+            earliest = readers.map(|op| self.times[*op].end).fold(earliest, usize::min);
             deadline[at] = earliest;
         }
         let mut block = Block { first_end: usize::MAX, ..Block::default() };
@@ -225,8 +239,8 @@ impl Blocks {
                 block.first_end = 0;
             } else {
                 let possible = |op: &&usize| {
-                    let (start, ended) = self.times[**op];
-                    start < deadline && ended > block.last_start && !used.contains(*op)
+                    let Interval { start, end } = self.times[**op];
+                    start < deadline && end > block.last_start && !used.contains(*op)
                 };
                 let possible: Vec<usize> = producers.iter().filter(possible).copied().collect();
                 let producer = match possible.as_slice() {
@@ -248,12 +262,12 @@ impl Blocks {
     fn add(&self, block: &mut Block, operations: &[usize]) -> Option<()> {
         let mut last_start = block.last_start;
         for &number in operations {
-            let (start, ended) = self.times[number];
-            if ended < block.last_start {
+            let Interval { start, end } = self.times[number];
+            if end < block.last_start {
                 return None;
             }
             last_start = last_start.max(start);
-            block.first_end = block.first_end.min(ended);
+            block.first_end = block.first_end.min(end);
         }
         block.last_start = last_start;
         block.operations.extend_from_slice(operations);
@@ -272,7 +286,7 @@ impl Blocks {
         let mut state = initial.clone();
         let mut candidates: Vec<(S, S::Output)> = Vec::new();
         for at in 0..=placed.len() {
-            if at >= earliest && candidates.iter().all(|(decided, _)| *decided != state) {
+            if at >= earliest && candidates.iter().all(|(seen, _)| *seen != state) {
                 let output = state.clone().apply(&history.operations()[operation].operation);
                 candidates.push((state.clone(), output));
             }

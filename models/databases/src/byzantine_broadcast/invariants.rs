@@ -1,4 +1,7 @@
 //! The invariants and goals. They apply only to honest nodes.
+//!
+//! The properties are those of Byzantine reliable broadcast in Cachin, Guerraoui and Rodrigues,
+//! *Introduction to Reliable and Secure Distributed Programming* (2011).
 
 use std::collections::BTreeSet;
 
@@ -13,6 +16,9 @@ type System = WithByzantine<ByzantineBroadcast>;
 /// behaviour.
 const RECOVERY: RecoveryConfig = RecoveryConfig { overtaken: 1, timeouts: 30 };
 
+/// The echoes of each value when five nodes are split: two honest nodes and the Byzantine sender.
+const ECHOES_PER_HALF: usize = 3;
+
 /// The honest nodes that have delivered, each with its value.
 fn deliveries(nodes: &Nodes<System>) -> impl Iterator<Item = (NodeId, Value)> {
     honest(nodes).filter_map(|(node, process)| Some((node, process.delivered?)))
@@ -23,7 +29,7 @@ fn first_undelivered(nodes: &Nodes<System>) -> Option<NodeId> {
     honest(nodes).find(|(_, process)| process.delivered.is_none()).map(|(node, _)| node)
 }
 
-/// The book's consistency.
+/// No two honest nodes deliver different values. Cachin et al. call this *consistency*.
 pub(super) fn agreement() -> Invariant<System> {
     Invariant::nodes("agreement", "No two honest nodes deliver different values.", |_, nodes| {
         let mut deliveries = deliveries(nodes);
@@ -37,8 +43,11 @@ pub(super) fn agreement() -> Invariant<System> {
     })
 }
 
-/// The book's integrity and no duplication. The monitor stores the values that may be delivered
-/// (all, if the sender is Byzantine) and the nodes that have delivered.
+/// An honest node delivers at most once (*no duplication*), and if the sender is honest, only what
+/// it has broadcast (*integrity*).
+///
+/// The monitor stores the values that may be delivered (all, if the sender is Byzantine) and the
+/// nodes that have delivered.
 pub(super) fn integrity(byzantine_sender: bool) -> Invariant<System> {
     let values = [Value::A, Value::B].into_iter().filter(|_| byzantine_sender);
     Invariant::history(
@@ -61,7 +70,7 @@ pub(super) fn integrity(byzantine_sender: bool) -> Invariant<System> {
     )
 }
 
-/// For scenarios with an honest sender.
+/// If an honest sender broadcasts, every honest node eventually delivers.
 pub(super) fn validity() -> Invariant<System> {
     Invariant::recovers_despite_loss(
         "validity",
@@ -81,7 +90,9 @@ pub(super) fn validity() -> Invariant<System> {
     )
 }
 
-/// With an honest sender it follows from integrity and validity.
+/// If one honest node delivers, all eventually do.
+///
+/// With an honest sender, this follows from integrity and validity.
 pub(super) fn totality() -> Invariant<System> {
     Invariant::recovers_despite_loss(
         "totality",
@@ -96,18 +107,18 @@ pub(super) fn totality() -> Invariant<System> {
     )
 }
 
-/// The normal case.
+/// Every honest node has delivered.
 pub(super) fn all_delivered() -> Goal<System> {
     Goal::nodes("all-delivered", "Every honest node has delivered.", |_, nodes| {
         first_undelivered(nodes).is_none()
     })
 }
 
-/// What amplification is for.
+/// A node delivers through amplification, without a value from the sender.
 pub(super) fn left_out() -> Goal<System> {
     Goal::nodes(
         "left-out",
-        "A node delivers, though the sender has told it nothing.",
+        "A node delivers, though the sender has sent it nothing.",
         |_, nodes| {
             honest(nodes)
                 .any(|(_, process)| process.delivered.is_some() && process.echoed.is_none())
@@ -115,11 +126,11 @@ pub(super) fn left_out() -> Goal<System> {
     )
 }
 
-/// The sender equivocates, without effect.
+/// The sender equivocates, and a node delivers a value other than the one it echoed.
 pub(super) fn outvoted() -> Goal<System> {
     Goal::nodes(
         "outvoted",
-        "A node delivers another value than the sender has told it.",
+        "A node delivers another value than the sender has sent it.",
         |_, nodes| {
             let mut pairs =
                 honest(nodes).filter_map(|(_, process)| process.delivered.zip(process.echoed));
@@ -128,11 +139,11 @@ pub(super) fn outvoted() -> Goal<System> {
     )
 }
 
-/// The closest that the Byzantine sender gets to splitting the nodes.
+/// The Byzantine sender has split the honest nodes into halves, each one echo short of a quorum.
 pub(super) fn one_echo_short() -> Goal<System> {
     Goal::nodes(
         "one-echo-short",
-        "Every honest node has the echoes of its half and of the liar, and none is ready.",
-        |_, nodes| honest(nodes).all(|(_, process)| process.echoes.len() == 3),
+        "Every honest node has the echoes of its half and of the sender, and none is ready.",
+        |_, nodes| honest(nodes).all(|(_, process)| process.echoes.len() == ECHOES_PER_HALF),
     )
 }

@@ -132,7 +132,7 @@ fn split(scenario: Scenario<System>) -> Scenario<System> {
     };
     let halves = [(1, Value::A), (2, Value::A), (3, Value::B), (4, Value::B)];
     scenario
-        .after("the sender has told two nodes A, and two B", halves.map(send_step).to_vec())
+        .after("the sender has sent two nodes A, and two B", halves.map(send_step).to_vec())
         .node_constraint("a node hears only of the value that it has echoed", |_, _, node| {
             node.state.honest().is_none_or(|process| {
                 let mut votes = process.echoes.iter().chain(&process.readies);

@@ -126,7 +126,9 @@ impl Broker {
     /// Advances the high watermark to the offset reached by every member of the current and the
     /// proposed ISR.
     fn advance(&mut self, out: &mut Out) {
-        let Role::Leader { proposed, .. } = &self.role else { unreachable!("followers are told") };
+        let Role::Leader { proposed, .. } = &self.role else {
+            unreachable!("followers are notified")
+        };
         let members = self.partition.isr.iter().chain(proposed.iter().flatten());
         let followers = members.filter(|member| **member != out.me());
         let replicated = followers

@@ -32,7 +32,7 @@ impl Drop for DirLock {
     /// Unlocks explicitly. Closing the file is not enough, because a child process that another
     /// thread is starting may have it open too.
     fn drop(&mut self) {
-        self.0.unlock().unwrap_or_default();
+        let _ = self.0.unlock();
     }
 }
 

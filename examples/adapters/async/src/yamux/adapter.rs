@@ -1,4 +1,4 @@
-//! The adapter, the same for every version: one node sends letters to the other, each on a stream
+//! The adapter, the same for every version: one node sends messages to the other, each on a stream
 //! of its own, and closes the connection after the last.
 
 use std::collections::BTreeSet;
@@ -20,15 +20,15 @@ const RECEIVER: NodeId = NodeId(1);
 
 #[data(Copy, Saved)]
 pub struct Post {
-    /// How many letters are sent.
-    pub letters: u8,
+    /// How many messages are sent.
+    pub messages: u8,
 }
 
 #[data]
 pub enum Event {
     /// This message is written, and its stream closed.
     Sends(u8),
-    /// The connection is closed, and these letters have come.
+    /// The connection is closed, and these messages have come.
     Receives(BTreeSet<u8>),
 }
 
@@ -41,7 +41,7 @@ impl Service for Post {
 
     async fn run(self, net: Net<Post>, (): ()) {
         match net.me() {
-            SENDER => send(self.letters, net).await,
+            SENDER => send(self.messages, net).await,
             _ => receive(net).await,
         }
     }
@@ -93,9 +93,9 @@ async fn read(mut stream: Stream) -> Vec<u8> {
     message
 }
 
-/// A client asks for the given number of letters, one after the other.
+/// A client asks for the given number of messages, one after the other.
 pub fn scenario(messages: u8) -> Scenario<Async<Post>> {
-    Async::scenario("yamux", Post { letters: messages }, 2)
+    Async::scenario("yamux", Post { messages }, 2)
         .names(&["sender", "receiver"])
         .links(Links::Fifo)
         .client((1..=messages).map(|message| (To::Node(SENDER), message)))
