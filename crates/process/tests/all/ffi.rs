@@ -53,3 +53,16 @@ pub fn rdtsc() -> u64 {
     // SAFETY: every x86-64 processor has the instruction.
     unsafe { std::arch::x86_64::_rdtsc() }
 }
+
+pub fn thread_id() -> i32 {
+    // SAFETY: the call has no arguments.
+    unsafe { libc::gettid() }
+}
+
+/// Reads `CLOCK_MONOTONIC`, whose value `Instant` hides.
+pub fn monotonic_time() -> std::time::Duration {
+    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: the structure is writable.
+    assert_eq!(unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut time) }, 0);
+    std::time::Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
+}

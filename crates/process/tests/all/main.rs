@@ -14,6 +14,7 @@ mod pitfalls;
 mod planted;
 mod real_kernel;
 mod real_network;
+mod saved;
 mod semantics;
 
 use splitbrain::testing::Checked;
