@@ -1,7 +1,14 @@
-//! Renders payloads and lost writes for traces.
+//! Renders payloads and file changes for traces.
+
+use std::ops::Range;
+
+use crate::contents::Contents;
+use crate::files::Change;
 
 /// The number of characters of a payload that a trace shows.
 const WIDTH: usize = 100;
+/// The number of lost ranges of a file that a trace shows.
+const MAX_RANGES: usize = 4;
 
 /// Renders text in quotes, and anything else in hexadecimal.
 pub(crate) fn raw(bytes: &[u8]) -> String {
@@ -38,14 +45,57 @@ fn http1(bytes: &[u8]) -> Option<String> {
 }
 
 /// Describes what a power failure does to the unsynced changes to `target`. If it loses none, the
-/// text is empty.
-pub(crate) fn loss(target: &str, (lost, unsynced): (usize, usize), is_torn: bool) -> String {
+/// text is empty. `torn` is what survives of a torn write.
+pub(crate) fn loss(
+    target: &str,
+    (lost, unsynced): (usize, usize),
+    torn: Option<&Change>,
+) -> String {
     let amount = match (lost, unsynced) {
         (0, _) => return String::new(),
         (_, 1) => "the unsynced change".to_string(),
         _ => format!("the last {lost} of {unsynced} unsynced changes"),
     };
-    format!("to lose {amount} to {target}{}", if is_torn { ", with a torn write" } else { "" })
+    let rest = torn.map_or(String::new(), |part| format!(", except for {}", change(part)));
+    format!("to lose {amount} to {target}{rest}")
+}
+
+/// Describes the ranges that a file loses out of order, and its `length` if that is an earlier one.
+pub(crate) fn lost_sectors(path: &str, ranges: &[Range<usize>], length: Option<usize>) -> String {
+    let shown = ranges.iter().take(MAX_RANGES);
+    let mut parts: Vec<_> = shown.map(|range| extent(range.start, range.len())).collect();
+    if ranges.len() > MAX_RANGES {
+        parts.push(format!("{} more", ranges.len() - MAX_RANGES));
+    }
+    parts.extend(length.map(|length| format!("the growth beyond {}", size(length))));
+    if parts.is_empty() { String::new() } else { format!("to lose {} of {path}", parts.join(", ")) }
+}
+
+fn size(bytes: usize) -> String {
+    format!("{bytes} byte{}", if bytes == 1 { "" } else { "s" })
+}
+
+fn extent(offset: usize, length: usize) -> String {
+    format!("{} at offset {offset}", size(length))
+}
+
+/// Describes a change, without the file that it belongs to.
+pub(crate) fn change(change: &Change) -> String {
+    match change {
+        Change::Write { offset, bytes, .. } => extent(*offset, bytes.0.len()),
+        Change::Resize { length, .. } => format!("a length of {length}"),
+        Change::Relink { remove: Some((_, old)), add: Some(((_, new), _)) } => {
+            format!("the rename of {old} to {new}")
+        }
+        Change::Relink { remove: Some((_, name)), .. } => format!("the removal of {name}"),
+        Change::Relink { add: Some(((_, name), _)), .. } => format!("the creation of {name}"),
+        Change::Relink { .. } | Change::Create { .. } => "a new file".to_string(),
+    }
+}
+
+/// Renders the contents of a small file, and the size of a large one.
+pub(crate) fn file(contents: &Contents) -> String {
+    if contents.len() <= WIDTH { raw(contents.as_slice()) } else { size(contents.len()) }
 }
 
 #[cfg(test)]

@@ -1,21 +1,22 @@
-//! A file system as plain data, and what a crash leaves of it.
+//! A file system as plain data.
 //!
 //! A node applies each [`Change`] to its own [`Image`] and reports it. The harness applies it to
-//! [`Files`], which also knows what is durable.
+//! [`Files`](crate::disk::Files), which also knows what is durable.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use splitbrain::data;
 
+use crate::contents::Contents;
 use crate::packet::Bytes;
 
 pub(crate) const ROOT: u32 = 1;
 
 #[data(Saved)]
 pub(crate) enum Inode {
-    File { bytes: Bytes, read_only: bool },
+    File { contents: Contents, read_only: bool },
     Directory(BTreeMap<String, u32>),
 }
 
@@ -43,6 +44,16 @@ pub(crate) enum Change {
         remove: Option<Name>,
         add: Option<(Name, u32)>,
     },
+}
+
+impl Change {
+    /// Returns the file whose contents change, if any.
+    pub fn file(&self) -> Option<u32> {
+        match self {
+            Change::Write { inode, .. } | Change::Resize { inode, .. } => Some(*inode),
+            Change::Create { .. } | Change::Relink { .. } => None,
+        }
+    }
 }
 
 /// The inodes of a file system, by number.
@@ -88,7 +99,11 @@ impl Image {
             if image.child(parent, last).is_some() {
                 return Err(format!("the input file `{path}` exists already"));
             }
-            image.add(parent, last, Inode::File { bytes: Bytes(bytes), read_only: true });
+            image.add(
+                parent,
+                last,
+                Inode::File { contents: Contents::new(&bytes), read_only: true },
+            );
         }
         Ok(image)
     }
@@ -116,9 +131,9 @@ impl Image {
         }
     }
 
-    pub fn bytes(&self, inode: u32) -> Option<&[u8]> {
+    pub fn contents(&self, inode: u32) -> Option<&Contents> {
         match self.inode(inode) {
-            Inode::File { bytes, .. } => Some(&bytes.0),
+            Inode::File { contents, .. } => Some(contents),
             Inode::Directory(_) => None,
         }
     }
@@ -147,13 +162,21 @@ impl Image {
         paths
     }
 
+    /// Removes the inodes that no path leads to.
+    pub fn remove_orphans(&mut self) {
+        let reachable: BTreeSet<u32> = self.walk().into_values().chain([ROOT]).collect();
+        self.0.retain(|inode, _| reachable.contains(inode));
+    }
+
     fn inode_mut(&mut self, inode: u32) -> &mut Inode {
         Arc::make_mut(self.0.get_mut(&inode).expect("an inode is created before it is changed"))
     }
 
-    fn file_mut(&mut self, inode: u32) -> &mut Vec<u8> {
-        let Inode::File { bytes, .. } = self.inode_mut(inode) else { unreachable!("a directory") };
-        &mut bytes.0
+    pub fn file_mut(&mut self, inode: u32) -> &mut Contents {
+        let Inode::File { contents, .. } = self.inode_mut(inode) else {
+            unreachable!("not a file")
+        };
+        contents
     }
 
     fn directory_mut(&mut self, inode: u32) -> &mut BTreeMap<String, u32> {
@@ -167,16 +190,14 @@ impl Image {
                 let empty = if *is_directory {
                     Inode::Directory(BTreeMap::new())
                 } else {
-                    Inode::File { bytes: Bytes::default(), read_only: false }
+                    Inode::File { contents: Contents::default(), read_only: false }
                 };
                 self.0.insert(*inode, Arc::new(empty));
             }
             Change::Write { inode, offset, bytes: Bytes(bytes) } => {
-                let (file, end) = (self.file_mut(*inode), offset + bytes.len());
-                file.resize(file.len().max(end), 0);
-                file[*offset..end].copy_from_slice(bytes);
+                self.file_mut(*inode).write(*offset, bytes);
             }
-            Change::Resize { inode, length } => self.file_mut(*inode).resize(*length, 0),
+            Change::Resize { inode, length } => self.file_mut(*inode).resize(*length),
             Change::Relink { remove, add } => {
                 if let Some((directory, name)) = remove {
                     self.directory_mut(*directory).remove(name);
@@ -186,114 +207,6 @@ impl Image {
                 }
             }
         }
-    }
-}
-
-/// The key of the log that all directories share. No inode has this number.
-const DIRECTORIES: u32 = 0;
-
-/// Decides what a power failure leaves of one log of unsynced changes.
-pub(crate) trait PowerFailure {
-    /// Returns how many of `changes` survive, and whether the next one is torn. `name` names the
-    /// log, for traces.
-    fn survivors(&mut self, changes: usize, name: &dyn Fn() -> String) -> (usize, bool);
-    /// Returns how many of the `bytes` of a torn write reach the disk.
-    fn tear(&mut self, bytes: usize) -> usize;
-}
-
-/// A node's disk.
-#[data]
-pub(crate) struct Files {
-    /// What the process sees.
-    pub current: Image,
-    durable: Image,
-    /// The changes that are not durable, in order: a log for each file, and one for directories.
-    unsynced: BTreeMap<u32, Vec<Change>>,
-    /// The `fsync` calls in progress, oldest first: a log, and how many of its changes they cover.
-    syncs: Vec<(u32, usize)>,
-}
-
-impl Files {
-    pub fn new(image: Image) -> Files {
-        let (unsynced, syncs) = Default::default();
-        Files { current: image.clone(), durable: image, unsynced, syncs }
-    }
-
-    pub fn change(&mut self, change: Change) {
-        self.current.apply(&change);
-        let log = match change {
-            Change::Create { .. } => return self.durable.apply(&change),
-            Change::Write { inode, .. } | Change::Resize { inode, .. } => inode,
-            Change::Relink { .. } => DIRECTORIES,
-        };
-        self.unsynced.entry(log).or_default().push(change);
-    }
-
-    pub fn is_syncing(&self) -> bool {
-        !self.syncs.is_empty()
-    }
-
-    /// Starts an `fsync`. That of a directory covers all directory changes up to its own last one.
-    pub fn start_sync(&mut self, inode: u32) {
-        let log = if self.current.entries(inode).is_some() { DIRECTORIES } else { inode };
-        let is_covered = |change: &Change| match change {
-            Change::Relink { remove, add } => {
-                let mut names = remove.iter().chain(add.iter().map(|(name, _)| name));
-                names.any(|(directory, _)| *directory == inode)
-            }
-            _ => true,
-        };
-        let last = self.unsynced.get(&log).and_then(|changes| changes.iter().rposition(is_covered));
-        self.syncs.push((log, last.map_or(0, |last| last + 1)));
-    }
-
-    pub fn pending_syncs(&self) -> usize {
-        self.syncs.len()
-    }
-
-    /// Names what the pending `fsync` with this index covers, for traces.
-    pub fn name_of_sync(&self, index: usize) -> String {
-        self.name_of(self.syncs[index].0)
-    }
-
-    /// Completes the pending `fsync` with this index.
-    pub fn finish_sync(&mut self, index: usize) {
-        let (log, covered) = self.syncs.remove(index);
-        let mut changes = self.unsynced.remove(&log).unwrap_or_default();
-        changes.drain(..covered).for_each(|change| self.durable.apply(&change));
-        if !changes.is_empty() {
-            self.unsynced.insert(log, changes);
-        }
-        for (_, remaining) in self.syncs.iter_mut().filter(|(other, _)| *other == log) {
-            *remaining = remaining.saturating_sub(covered);
-        }
-    }
-
-    /// Handles the end of the process. Its writes stay, synced or not.
-    pub fn cancel_syncs(&mut self) {
-        self.syncs.clear();
-    }
-
-    fn name_of(&self, log: u32) -> String {
-        let path = self.current.walk().into_iter().find(|(_, inode)| *inode == log);
-        let fallback = if log == DIRECTORIES { "directories" } else { "a removed file" };
-        path.map_or(fallback.to_string(), |(path, _)| path)
-    }
-
-    pub fn lose_power(&mut self, failure: &mut dyn PowerFailure) {
-        for (log, changes) in std::mem::take(&mut self.unsynced) {
-            let (kept, is_torn) = failure.survivors(changes.len(), &|| self.name_of(log));
-            changes[..kept].iter().for_each(|change| self.durable.apply(change));
-            if is_torn && let Change::Write { inode, offset, bytes: Bytes(bytes) } = &changes[kept]
-            {
-                let bytes = Bytes(bytes[..failure.tear(bytes.len())].to_vec());
-                self.durable.apply(&Change::Write { inode: *inode, offset: *offset, bytes });
-            }
-        }
-        let mut reachable: Vec<u32> = self.durable.walk().into_values().chain([ROOT]).collect();
-        reachable.sort_unstable();
-        self.durable.0.retain(|inode, _| reachable.binary_search(inode).is_ok());
-        *self = Files::new(self.durable.clone());
     }
 }
 

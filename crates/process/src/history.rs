@@ -148,7 +148,8 @@ impl Pool {
         process.receive(&mut step.reply)?;
         let reply: Reply = wire::decode(&step.reply);
         // Repeating a step that never ends would only cost the time limit again.
-        *step.is_confirmed.get_mut() = matches!(reply.end, Some(ExitReason::Spun(_)));
+        *step.is_confirmed.get_mut() =
+            matches!(reply.end, Some(ExitReason::Spun(_) | ExitReason::BusyWait { .. }));
         let history = match cached {
             Some(cached) => cached.0.confirm(&step.reply).map(|()| cached.clone())?,
             None => History(Arc::new(step)),

@@ -54,16 +54,24 @@
 #![cfg_attr(not(supported), allow(dead_code))]
 
 // In the test program.
+mod assumptions;
+mod crash_points;
+mod disk;
+mod exit;
 mod history;
 mod machine;
+mod power_failure;
 mod protocol;
 mod transport;
 
 // On both sides.
+mod contents;
 mod describe;
 mod files;
 mod packet;
 mod program;
+mod random;
+mod settings;
 mod wire;
 
 // In a node.

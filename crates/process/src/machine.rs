@@ -6,24 +6,29 @@ use std::fmt;
 use std::sync::Arc;
 
 use splitbrain::engine::Choices;
-use splitbrain::invariants::interrupt::abandon;
 use splitbrain::settings::Delay;
 use splitbrain::{NodeId, Span, data};
 
-use crate::files::{Files, Image, PowerFailure, ROOT};
+use crate::disk::Files;
+use crate::files::{Image, ROOT};
 use crate::history::{self, History};
 use crate::packet::{Body, Connection, Segment};
-use crate::protocol::{Settings, Timer};
+use crate::power_failure::{PowerFailure, Recovery};
+use crate::protocol::Timer;
+use crate::settings::{Model, Settings};
 use crate::transport::Transport;
-use crate::wire::{Boot, Effect, Entry, ExitReason, Reply, Request, Stimulus};
-use crate::{describe, sys};
+use crate::wire::{Boot, Effect, Entry, Reply, Request, Stimulus};
+use crate::{crash_points, describe, exit};
 
 /// The period of acknowledgements, and the unit of retransmission timeouts.
 const TCP_TICK: Span = Span::millis(100);
 /// The longest time for which a node refuses connections when it restarts after a kill.
 const MAX_BOOT_DELAY: Span = Span::millis(500);
-/// The longest time that an `fsync` takes. Random crashes need a fair chance to interrupt one.
-const MAX_SYNC_DELAY: Span = Span::millis(50);
+/// The shortest time that an `fsync` takes, unless the longest is less.
+const MIN_SYNC_DELAY: Span = Span::micros(100);
+/// A simulation stalls one in this many steps of a new process. Each stall adds as many again, so
+/// that a busy process is hardly slowed.
+const STALL_ODDS: u32 = 4;
 
 /// The state of a node, as invariants and goals see it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,6 +51,18 @@ pub struct Machine {
     is_ticking: bool,
     /// Why the node is down, if it is.
     crash: Option<Crash>,
+    stall: Option<Arc<Stall>>,
+    /// The number of times that this process has stalled in a simulation.
+    stalls: u32,
+    /// The time from which the monotonic clock counts.
+    powered_on: u64,
+}
+
+/// The rest of a step that has stalled at a crash point.
+#[data]
+struct Stall {
+    effects: Vec<Effect>,
+    exits: bool,
 }
 
 #[data(Copy)]
@@ -77,14 +94,15 @@ impl Machine {
     pub fn file(&self, path: &str) -> Option<&[u8]> {
         let image = &self.files.current;
         let mut names = path.split('/').filter(|name| !name.is_empty());
-        image.bytes(names.try_fold(ROOT, |directory, name| image.child(directory, name))?)
+        let inode = names.try_fold(ROOT, |directory, name| image.child(directory, name))?;
+        Some(image.contents(inode)?.as_slice())
     }
 
     /// Returns all files by absolute path, including unsynced writes.
     pub fn files(&self) -> BTreeMap<String, &[u8]> {
         let image = &self.files.current;
         let all = image.walk().into_iter();
-        all.filter_map(|(path, inode)| Some((path, image.bytes(inode)?))).collect()
+        all.filter_map(|(path, inode)| Some((path, image.contents(inode)?.as_slice()))).collect()
     }
 
     /// Returns whether the process has started, and has neither exited nor crashed.
@@ -112,10 +130,14 @@ impl Machine {
             late_deliveries: 0,
             is_ticking: false,
             crash: None,
+            stall: None,
+            stalls: 0,
+            powered_on: 0,
         };
         machine.read_time(choices);
         // A wiped disk cannot count incarnations.
         machine.incarnation = machine.now;
+        machine.powered_on = machine.now;
         machine
     }
 
@@ -131,7 +153,7 @@ impl Machine {
 
     /// Starts the process.
     pub(crate) fn boot(&mut self, program: Vec<u8>, context: &mut Context<'_>) {
-        let Settings { hosts, buffer, cpu_seconds, .. } = context.settings;
+        let Settings { hosts, buffer, cpu_seconds, model, .. } = context.settings;
         let boot = Boot {
             program,
             me: context.me,
@@ -141,18 +163,60 @@ impl Machine {
             files: self.files.current.clone(),
             buffer: *buffer,
             cpu_seconds: *cpu_seconds,
+            model: *model,
+            powered_on: if *model == Model::V1 { 0 } else { self.powered_on },
         };
         self.run(Stimulus::Boot(Box::new(boot)), 0, context);
     }
 
     /// Ends the process. A kill closes its connections, and a power failure is silent.
-    pub(crate) fn crash(&mut self, crash: Crash) {
+    pub(crate) fn crash(&mut self, crash: Crash, context: &mut Context<'_>) {
+        for effect in self.stall.take().iter().flat_map(|stall| &stall.effects) {
+            if let Effect::Segment(_, connection, Segment::Abort) = effect {
+                self.resets.push(*connection);
+            }
+        }
+        self.stalls = 0;
+        // A power failure can lose the same changes at the restart.
+        if crash == Crash::Kill {
+            self.undo_changes(context.choices);
+        }
+        self.confirm_changes();
         match crash {
             Crash::Kill => self.end_process(),
             Crash::PowerFailure => (self.history, self.resets) = (None, Vec::new()),
         }
         (self.deadline, self.late_deliveries, self.crash) = (None, 0, Some(crash));
         self.incarnation += 1;
+    }
+
+    /// Lets a kill come before any of the file changes that no output has followed.
+    fn undo_changes(&mut self, choices: &mut Choices) {
+        let tentative @ 1.. = self.files.tentative_changes() else { return };
+        let files = Arc::make_mut(&mut self.files);
+        if let Some(first) = files.undo(choices.choose(tentative as u32 + 1) as usize) {
+            choices.describe(|| {
+                let change = describe::change(&first);
+                match first.file() {
+                    Some(inode) => format!("to stop before {} gets {change}", files.name_of(inode)),
+                    None => format!("to stop before {change}"),
+                }
+            });
+        }
+    }
+
+    fn confirm_changes(&mut self) {
+        if self.files.tentative_changes() > 0 {
+            Arc::make_mut(&mut self.files).undo(0);
+        }
+    }
+
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.stall.is_some()
+    }
+
+    pub(crate) fn accepts_inputs(&self) -> bool {
+        self.is_running() && self.stall.as_ref().is_none_or(|stall| self.is_timed && !stall.exits)
     }
 
     pub(crate) fn is_down(&self) -> bool {
@@ -167,9 +231,11 @@ impl Machine {
     }
 
     /// Applies a power failure: connections vanish, and unsynced writes may be lost.
-    pub(crate) fn lose_power(&mut self, failure: &mut dyn PowerFailure, settings: &Settings) {
+    pub(crate) fn lose_power(&mut self, recovery: &mut dyn Recovery, settings: &Settings) {
         self.transport.lose_power(settings.buffer);
-        Arc::make_mut(&mut self.files).lose_power(failure);
+        self.powered_on = self.now;
+        let mut failure = PowerFailure::new(recovery, settings, self.is_timed);
+        Arc::make_mut(&mut self.files).lose_power(&mut failure);
     }
 
     /// Starts the process after a delay. Until then, the node refuses connections.
@@ -184,12 +250,13 @@ impl Machine {
     }
 
     /// Returns whether a packet has to wait for an earlier one. A simulation buffers it instead,
-    /// because the earlier one may be lost.
+    /// because the earlier one may be lost. In a search, a packet also waits for the end of a stall.
     pub(crate) fn defers(&self, body: &Body) -> bool {
-        !self.is_timed && self.transport.is_early(body)
+        !self.is_timed && (self.is_stalled() || self.transport.is_early(body))
     }
 
     pub(crate) fn receive(&mut self, from: NodeId, body: Body, context: &mut Context<'_>) {
+        self.resume(context);
         let (connection, server, tcp) = match body {
             Body::Udp(datagram) => {
                 return self.deliver(Stimulus::Datagram(from, datagram), context);
@@ -210,6 +277,7 @@ impl Machine {
     /// Passes a stimulus to the process, if there is one. Without times, it may also come just
     /// before any wake-up that the next timeout would skip to.
     pub(crate) fn deliver(&mut self, stimulus: Stimulus, context: &mut Context<'_>) {
+        self.resume(context);
         if !self.is_running() {
             return;
         }
@@ -235,6 +303,7 @@ impl Machine {
     /// the wake-ups before it, this step includes those that have no effect. So a counterexample
     /// needs one step for a timeout that a program counts in ticks.
     pub(crate) fn wake(&mut self, context: &mut Context<'_>) {
+        self.resume(context);
         let due = self.now.max(self.deadline.take().unwrap_or(0));
         self.read_time(context.choices);
         let is_on_time =
@@ -249,6 +318,10 @@ impl Machine {
 
     /// Completes any one of the pending `fsync` calls.
     pub(crate) fn finish_sync(&mut self, context: &mut Context<'_>) {
+        self.resume(context);
+        if !self.is_running() {
+            return;
+        }
         let mut index = 0;
         if let pending @ 2.. = self.files.pending_syncs() {
             index = context.choices.choose(pending as u32) as usize;
@@ -256,7 +329,7 @@ impl Machine {
         }
         Arc::make_mut(&mut self.files).finish_sync(index);
         if self.files.is_syncing() {
-            context.actions.push(sync_timer());
+            context.actions.push(Action::Set(Timer::Fsync, disk_delay(context.settings)));
         }
         self.deliver(Stimulus::Synced(index), context);
     }
@@ -285,78 +358,109 @@ impl Machine {
         let (history, reply) = self.request(stimulus, late, context);
         (self.history, self.now, self.resets) = (Some(history), reply.now, reply.resets);
         if let Some(end) = &reply.end {
-            check_end(end, &reply.effects, &context.settings.hosts[context.me.index()]);
+            exit::check(end, &reply.effects, &context.settings.hosts[context.me.index()]);
         }
-        let actions = &mut context.actions;
-        for effect in reply.effects {
-            match effect {
-                Effect::Segment(to, connection, it) => self.transport.send(to, connection, it),
-                Effect::Datagram(to, it) => actions.push(Action::Send(to, Body::Udp(it))),
-                Effect::Event(json) => actions.push(Action::Emit(json)),
-                Effect::Log(line) => actions.push(Action::Log(line)),
-                Effect::Change(change) => Arc::make_mut(&mut self.files).change(change),
-                Effect::Sync(inode) => {
-                    actions.extend((!self.files.is_syncing()).then(sync_timer));
-                    Arc::make_mut(&mut self.files).start_sync(inode);
-                }
-            }
+        let mut effects = reply.effects;
+        let exits = reply.end.is_some();
+        if let Some(index) = self.choose_stall(&effects, exits, context) {
+            let effects = crash_points::withhold(&mut effects, index);
+            self.stall = Some(Arc::new(Stall { effects, exits }));
+            context.actions.push(Action::Set(Timer::Boot, disk_delay(context.settings)));
         }
-        if reply.end.is_some() {
-            self.end_process();
-            actions.push(Action::Cancel(Timer::Fsync));
-        }
+        self.apply(effects, exits && !self.is_stalled(), context);
         if std::mem::replace(&mut self.deadline, reply.deadline) != reply.deadline {
-            actions.push(match reply.deadline {
+            context.actions.push(match reply.deadline {
                 Some(at) => Action::Set(Timer::Wake, Span::micros(at - self.now).into()),
                 None => Action::Cancel(Timer::Wake),
             });
         }
     }
-}
 
-fn sync_timer() -> Action {
-    Action::Set(Timer::Fsync, (Span::micros(100)..MAX_SYNC_DELAY).into())
-}
+    /// Returns the index of the effect before which the step stalls, if it does.
+    fn choose_stall(
+        &mut self,
+        effects: &[Effect],
+        exits: bool,
+        context: &mut Context<'_>,
+    ) -> Option<usize> {
+        let Context { choices, settings, .. } = context;
+        let points = crash_points::stall_points(effects, exits);
+        let searched @ 1.. = points.len().min(settings.crash_points.into()) else { return None };
+        choices.describe(String::new);
+        let index = if !self.is_timed {
+            let choice = choices.choose(searched as u32 + 1).checked_sub(1)?;
+            choice as usize * points.len() / searched
+        } else if choices.sample(STALL_ODDS * (self.stalls + 1)) == 1 {
+            self.stalls += 1;
+            choices.sample(points.len() as u32) as usize
+        } else {
+            return None;
+        };
+        choices.describe(|| "to stall between two system calls".to_string());
+        Some(points[index])
+    }
 
-/// Returns only if the process exited normally. A bug is a panic of the handler, and anything that
-/// the harness cannot do abandons the check.
-fn check_end(end: &ExitReason, effects: &[Effect], host: &str) {
-    match end {
-        ExitReason::Exited => {}
-        ExitReason::Failed(error) => {
-            // A step that panics has no events, so its last log lines go into the reason.
-            let lines = effects.iter().filter_map(|effect| match effect {
-                Effect::Log(line) => Some(format!("; after log {line:?}")),
-                _ => None,
-            });
-            panic!("{error}{}", lines.rev().take(3).collect::<String>())
+    /// Finishes the stalled step, if there is one. Any stimulus does this first.
+    pub(crate) fn resume(&mut self, context: &mut Context<'_>) {
+        if let Some(Stall { effects, exits }) = self.stall.take().map(Arc::unwrap_or_clone) {
+            context.actions.push(Action::Cancel(Timer::Boot));
+            self.apply(effects, exits, context);
         }
-        ExitReason::Signal(11) => {
-            panic!("the process has a stack overflow or a segmentation fault")
+    }
+
+    fn apply(&mut self, effects: Vec<Effect>, exits: bool, context: &mut Context<'_>) {
+        let Context { actions, settings, .. } = context;
+        self.confirm_changes();
+        let may_undo = !exits && settings.crash_points > 0;
+        let last_output = effects.iter().rposition(Effect::is_output);
+        for (index, effect) in effects.into_iter().enumerate() {
+            match effect {
+                Effect::Segment(to, connection, it) => self.transport.send(to, connection, it),
+                Effect::Datagram(to, it) => actions.push(Action::Send(to, Body::Udp(it))),
+                Effect::Event(json) => actions.push(Action::Emit(json)),
+                Effect::Log(line) => actions.push(Action::Log(line)),
+                Effect::Change(change) if may_undo && Some(index) > last_output => {
+                    Arc::make_mut(&mut self.files).change_tentatively(change);
+                }
+                Effect::Change(change) => Arc::make_mut(&mut self.files).change(change),
+                Effect::Sync(inode) => {
+                    if !self.files.is_syncing() {
+                        actions.push(Action::Set(Timer::Fsync, disk_delay(settings)));
+                    }
+                    Arc::make_mut(&mut self.files).start_sync(inode);
+                }
+                Effect::Appended(..) => {}
+            }
         }
-        ExitReason::Signal(signal) => panic!("the process was killed by signal {signal}"),
-        ExitReason::Spun(seconds) => panic!(
-            "the process computed for {seconds} s without waiting, so a task may never yield \
-             (the limit is `Process::cpu_seconds`)"
-        ),
-        ExitReason::Unsupported { what, stack } => {
-            let callers = match sys::callers(stack) {
-                callers if callers.is_empty() => "an unknown function".to_string(),
-                callers => callers.join(", from "),
-            };
-            abandon(format!("{host} needs {what}, which is not simulated; called from {callers}"))
+        if exits {
+            self.end_process();
+            actions.push(Action::Cancel(Timer::Fsync));
         }
     }
 }
 
+fn disk_delay(settings: &Settings) -> Delay {
+    (MIN_SYNC_DELAY.min(settings.disk_latency)..settings.disk_latency).into()
+}
+
 impl fmt::Debug for Machine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let files = self.files();
-        let files = fmt_map(files.iter().map(|(path, bytes)| (path, describe::raw(bytes))));
+        let image = &self.files.current;
+        let paths = image.walk();
+        let files = fmt_map(
+            paths
+                .iter()
+                .filter_map(|(path, inode)| Some((path, describe::file(image.contents(*inode)?)))),
+        );
+        let unsynced = fmt_map(paths.iter().filter_map(|(path, inode)| {
+            let changes = Vec::from_iter(self.files.unsynced(*inode).iter().map(describe::change));
+            (!changes.is_empty()).then(|| (path, format!("[{}]", changes.join(", "))))
+        }));
         f.debug_struct("Machine")
             .field("running", &self.is_running())
             .field("clock", &format_args!("{}", self.clock()))
             .field("files", &format_args!("{files}"))
+            .field("unsynced", &format_args!("{unsynced}"))
             .finish()
     }
 }

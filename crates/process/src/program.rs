@@ -136,6 +136,7 @@ impl<P: Program> Host<P> {
 }
 
 fn forward_inputs() {
+    sys::mark_internal_thread();
     loop {
         let input = sys::next_input();
         let mut inbox = INBOX.lock().expect("a panic ends the node");

@@ -2,36 +2,18 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::{Data, RuntimeHooks, Written};
+use splitbrain::engine::{Choices, Data, RuntimeHooks, Written};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, data};
 
-use crate::describe;
-use crate::files::{Image, PowerFailure};
+use crate::assumptions;
+use crate::files::Image;
 use crate::machine::{Action, Context, Crash, Machine};
 use crate::packet::Packet;
+use crate::power_failure::Recovery;
 use crate::program::{Output, Program, entry_point, from_json};
-use crate::wire::{Stimulus, WAKEUPS_PER_STEP};
-
-/// What searches and simulations both assume, by topic. `docs/unmodified-programs.md` explains each
-/// item. The size of socket buffers is a setting, so `assumes` adds it.
-const ASSUMPTIONS: [&str; 7] = [
-    "(threads) switches only at system calls, even in a spin loop; instant computing, except in \
-     busy loops",
-    "(time) no clock offset, drift or jumps; no direct `rdtsc`, `rdrand` or vDSO",
-    "(process) all nodes first start at once; a constant pid; no signals or descriptor limits; a \
-     fallback for optional calls, such as `splice` and `copy_file_range`",
-    "(panics) caught ones count; `resume_unwind` and the main thread's thread-local destructors do \
-     not; a panic hook calls the one it took",
-    "(crashes) a node crashes only while all its threads wait; a killed node is silent until it \
-     restarts, then refuses connections until its process starts; peers notice a wipe only by \
-     sending",
-    "(files) no disk errors or full disks; directory changes, and each file's writes, reach the \
-     disk in order; constant permissions and timestamps; no /proc or /sys, and few devices",
-    "(network) no keepalive, TCP timeout, MTU or ICMP errors; a reset discards no written data; \
-     `SO_REUSEADDR` on every TCP socket; unlimited accept queues; a waiting reader runs at once; \
-     any write to a nearly full pipe may be split",
-];
+use crate::settings::Settings;
+use crate::wire::Stimulus;
 
 /// The default limit of searches for a shorter counterexample, or for a saved violation.
 const DEFAULT_STATE_LIMIT: usize = 20_000;
@@ -42,15 +24,7 @@ const DEFAULT_STATE_LIMIT: usize = 20_000;
 pub struct Process<P: Program> {
     /// The program.
     pub program: P,
-    settings: Settings,
-}
-
-#[data(Saved)]
-pub(crate) struct Settings {
-    pub hosts: Vec<String>,
-    pub late_deliveries: u8,
-    pub buffer: u32,
-    pub cpu_seconds: u32,
+    pub(crate) settings: Settings,
 }
 
 /// A timer of a node. [`Scenario::timer`] counts only [`Wake`](Timer::Wake).
@@ -60,7 +34,7 @@ pub enum Timer {
     Wake,
     /// One of the pending `fsync` calls completes.
     Fsync,
-    /// A killed process starts again.
+    /// A killed process starts again, or one that has stalled between two system calls continues.
     Boot,
     /// TCP acknowledges and retransmits. Only simulations set it.
     Tcp,
@@ -86,41 +60,7 @@ impl<P: Program> Process<P> {
             Image::new(program.files(host)).unwrap_or_else(|error| panic!("{error}"));
         }
         let hosts = hosts.iter().map(ToString::to_string).collect();
-        let settings = Settings { hosts, late_deliveries: 1, buffer: 256 << 10, cpu_seconds: 10 };
-        Process { program, settings }
-    }
-
-    /// Sets how often, in a search, a packet, an input or the end of an `fsync` may reach each
-    /// process just before one of its wake-ups instead of at once. The default is 1.
-    ///
-    /// With 0 there are fewer states, but a short sleep that a packet starts always ends before a
-    /// longer one that is already running.
-    pub fn late_deliveries(&mut self, deliveries: u8) -> &mut Self {
-        self.settings.late_deliveries = deliveries;
-        self
-    }
-
-    /// Sets how many unread bytes a connection holds in each direction before writes block, and a
-    /// UDP socket before it drops datagrams. A datagram counts as 768 bytes more than its payload.
-    /// The default is 256 KiB. Pipes always hold 64 KiB.
-    ///
-    /// # Panics
-    /// If `bytes` is 0.
-    pub fn socket_buffer(&mut self, bytes: u32) -> &mut Self {
-        assert!(bytes > 0, "a socket buffer holds at least 1 byte");
-        self.settings.buffer = bytes;
-        self
-    }
-
-    /// Sets how much CPU time a node may use in one step before it is killed, which violates
-    /// `no-panic`. The default is 10 seconds.
-    ///
-    /// # Panics
-    /// If `seconds` is 0.
-    pub fn cpu_seconds(&mut self, seconds: u32) -> &mut Self {
-        assert!(seconds > 0, "a step needs at least 1 second of CPU time");
-        self.settings.cpu_seconds = seconds;
-        self
+        Process { program, settings: Settings::new(hosts) }
     }
 
     /// Runs `f` on the machine, and copies its effects to the outbox.
@@ -187,20 +127,18 @@ fn check_hosts(hosts: &[&str]) {
     }
 }
 
-impl<P: Program> PowerFailure for Outbox<Process<P>> {
-    fn survivors(&mut self, changes: usize, name: &dyn Fn() -> String) -> (usize, bool) {
+impl<P: Program> Recovery for Outbox<Process<P>> {
+    fn survivors(&mut self, changes: usize) -> (usize, bool) {
         let mut disk = Disk::new();
         (0..changes).for_each(|_| self.persist(&mut disk, ()));
         let disk = self.recover(&disk);
         let kept = disk.readable().count();
         let is_torn = disk.records().last() == Some(&Written::Torn);
-        self.choices().describe(|| describe::loss(&name(), (changes - kept, changes), is_torn));
         (kept, is_torn)
     }
 
-    fn tear(&mut self, bytes: usize) -> usize {
-        // Exploration samples only 0, which is the middle.
-        (bytes / 2 + self.choices().sample(bytes as u32) as usize) % bytes
+    fn choices(&mut self) -> &mut Choices {
+        Outbox::choices(self)
     }
 }
 
@@ -261,6 +199,7 @@ impl<P: Program> Protocol for Process<P> {
         match timer {
             Timer::Wake => self.handle(machine, out, Machine::wake),
             Timer::Fsync => self.handle(machine, out, Machine::finish_sync),
+            Timer::Boot if machine.is_stalled() => self.handle(machine, out, Machine::resume),
             Timer::Boot => self.boot(machine, out),
             Timer::Tcp => self.handle(machine, out, |it, _| it.tick()),
         }
@@ -273,7 +212,7 @@ impl<P: Program> Protocol for Process<P> {
     }
 
     fn accepts(&self, _: NodeId, machine: &Machine, _: &P::Input) -> bool {
-        machine.is_running()
+        machine.accepts_inputs()
     }
 
     fn defers(&self, _: NodeId, machine: &Machine, _: NodeId, packet: &Packet<P>) -> bool {
@@ -294,26 +233,21 @@ impl<P: Program> Protocol for Process<P> {
         Some(action.to_string())
     }
 
+    fn action_at(&self, machine: &Machine, timer: &Timer) -> Option<String> {
+        let continues = *timer == Timer::Boot && machine.is_stalled();
+        if continues { Some("the process continues".to_string()) } else { self.action(timer) }
+    }
+
     fn runtime(&self) -> &dyn RuntimeHooks<Self> {
         self
     }
 
     fn leaves_out(&self) -> Option<String> {
-        Some(format!(
-            "a wiped node reuses the identities of its connections; \
-             one order of threads, tasks, `select!` branches and directory entries; \
-             one sequence of random numbers; no split reads or writes; writes of different steps \
-             are never merged for a waiting reader; no retransmission of a dropped segment; \
-             writes torn only in the middle; a timeout covers up to \
-             {WAKEUPS_PER_STEP} wake-ups that have no effect; a node's clock advances only by its \
-             own timers; late deliveries per process: at most {}, each 1 ms before a wake-up",
-            self.settings.late_deliveries
-        ))
+        Some(assumptions::search_bounds(&self.settings))
     }
 
     fn assumes(&self) -> Option<String> {
-        let (topics, bytes) = (ASSUMPTIONS.join(". "), self.settings.buffer);
-        Some(format!("{topics}; buffers of {bytes} bytes despite `SO_SNDBUF` and `SO_RCVBUF`"))
+        Some(assumptions::shared(&self.settings))
     }
 }
 
@@ -329,7 +263,12 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
             (Crash::Kill, "a kill")
         };
         out.choices().describe(|| text.to_string());
-        self.handle(machine, out, |it, _| it.crash(crash));
+        self.handle(machine, out, |machine, context| machine.crash(crash, context));
+    }
+
+    fn scheduled_like(&self, saved: &Self) -> Option<Self> {
+        let settings = self.settings.with_choices_like(&saved.settings);
+        Some(Process { program: self.program.clone(), settings })
     }
 
     fn affordable_states(&self) -> Option<usize> {

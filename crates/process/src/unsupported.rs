@@ -2,7 +2,7 @@
 
 use std::io::{self, PipeReader, PipeWriter};
 
-use crate::wire::{Effect, Entry};
+use crate::wire::{Effect, Entry, Stack};
 
 pub(crate) fn spawn(_: Entry) -> io::Result<(PipeWriter, PipeReader)> {
     let error = "splitbrain-process needs Linux on x86-64, dynamically linked with glibc; \
@@ -10,7 +10,7 @@ pub(crate) fn spawn(_: Entry) -> io::Result<(PipeWriter, PipeReader)> {
     Err(io::Error::new(io::ErrorKind::Unsupported, error))
 }
 
-pub(crate) fn callers(_: &[isize]) -> Vec<String> {
+pub(crate) fn callers(_: &Stack) -> Vec<String> {
     Vec::new()
 }
 
@@ -21,3 +21,5 @@ pub(crate) fn report(_: Effect) {
 pub(crate) fn next_input() -> Vec<u8> {
     unreachable!("no node runs on this target")
 }
+
+pub(crate) fn mark_internal_thread() {}

@@ -5,10 +5,11 @@ use std::io::{self, Read};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::NodeId;
+use splitbrain::{NodeId, data};
 
 use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
+use crate::settings::Model;
 
 /// The function that a node runs, given its program as JSON, its id, and the host names.
 pub(crate) type Entry = fn(&[u8], NodeId, &[String]);
@@ -28,6 +29,9 @@ pub(crate) struct Boot {
     pub files: Image,
     pub buffer: u32,
     pub cpu_seconds: u32,
+    pub model: Model,
+    /// The time from which the monotonic clock counts.
+    pub powered_on: u64,
 }
 
 #[derive(Serialize, Deserialize, Debug)]
@@ -56,7 +60,7 @@ pub(crate) struct Request {
     pub stimulus: Stimulus,
 }
 
-#[derive(Serialize, Deserialize, Debug)]
+#[data(Saved)]
 pub(crate) enum Effect {
     Segment(NodeId, Connection, Segment),
     Datagram(NodeId, Datagram),
@@ -65,7 +69,23 @@ pub(crate) enum Effect {
     Change(Change),
     /// An `fsync` of this inode starts.
     Sync(u32),
+    /// At this point, a write has appended this many bytes to the connection's last segment.
+    Appended(Connection, usize),
 }
+
+impl Effect {
+    /// Returns whether another node or an invariant can observe the effect as it happens.
+    pub fn is_output(&self) -> bool {
+        !matches!(self, Effect::Change(_) | Effect::Sync(_))
+    }
+}
+
+/// Return addresses relative to the anchor, innermost first and padded with zeros. It needs no heap.
+/// The arrays are nested because serde supports only short ones.
+pub(crate) type Stack = [[i32; 16]; 3];
+
+/// The name of a thread, padded with zeros.
+pub(crate) type ThreadName = [u8; 16];
 
 /// Why a process is gone.
 #[derive(Serialize, Deserialize, Debug)]
@@ -80,8 +100,15 @@ pub(crate) enum ExitReason {
     /// The program needs something that is not simulated. `stack` holds its return addresses.
     Unsupported {
         what: String,
-        stack: Vec<isize>,
+        stack: Stack,
     },
+    /// A thread used up the CPU time of a step, but may have waited for another thread or for time.
+    BusyWait {
+        thread: ThreadName,
+        stack: Stack,
+    },
+    /// The allocator made a system call while the kernel was allocating.
+    Reentered(Stack),
 }
 
 #[derive(Serialize, Deserialize, Debug, Default)]

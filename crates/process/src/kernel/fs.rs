@@ -6,11 +6,13 @@ use super::descriptors::Object;
 use super::locks::{RangeLock, RangeLocks};
 use super::threads::PendingSync;
 use super::{Kernel, Result, Stop, errno, unsupported};
+use crate::contents::Contents;
 use crate::files::{Change, Image, Inode, Name, ROOT};
 use crate::packet::Bytes;
+use crate::settings::Model;
 use crate::wire::Effect;
 
-/// Files are held in memory, and are not sparse.
+/// An invariant may ask for a whole file as one slice.
 const MAX_FILE_SIZE: usize = 1 << 30;
 
 /// A path, and the directory descriptor that it is relative to.
@@ -82,12 +84,28 @@ impl Kernel {
         self.fs.image.entries(inode).is_some()
     }
 
+    fn is_removed(&self, directory: u32) -> bool {
+        let image = &self.fs.image;
+        self.model != Model::V1
+            && directory != ROOT
+            && image.entries(directory).is_some_and(|entries| entries.is_empty())
+            && image.parents(directory).next().is_none()
+    }
+
+    /// Checks that two inodes are on one file system. As on many machines, `/tmp` is its own.
+    fn check_same_mount(&self, from: u32, to: u32) -> Result<()> {
+        let tmp =
+            self.fs.image.child(ROOT, "tmp").filter(|_| self.model != Model::V1 && from != to);
+        let crosses = tmp.is_some_and(|tmp| self.is_within(from, tmp) != self.is_within(to, tmp));
+        if crosses { errno(EXDEV) } else { Ok(()) }
+    }
+
     fn is_read_only(&self, inode: u32) -> bool {
         matches!(self.fs.image.inode(inode), Inode::File { read_only: true, .. })
     }
 
     fn size(&self, inode: u32) -> usize {
-        self.fs.image.bytes(inode).map_or(0, <[u8]>::len)
+        self.fs.image.contents(inode).map_or(0, Contents::len)
     }
 
     fn resolve_path(&mut self, (base, path): Path<'_>) -> Result<ResolvedPath> {
@@ -110,6 +128,7 @@ impl Kernel {
                     name: None,
                     inode: image.parents(directory).next().or(Some(ROOT)),
                 },
+                _ if directory == start && self.is_removed(start) => return errno(ENOENT),
                 _ if name.len() > 255 => return errno(ENAMETOOLONG),
                 _ => ResolvedPath {
                     name: Some((directory, name.into())),
@@ -166,10 +185,8 @@ impl Kernel {
     pub fn read_file(&mut self, fd: i32, buffer: &mut [u8], position: Option<usize>) -> Result {
         self.accessible(fd, O_WRONLY)?;
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
-        let bytes = self.fs.image.bytes(inode).ok_or(Stop::Errno(EISDIR))?;
-        let bytes = bytes.get(position.unwrap_or(offset)..).unwrap_or_default();
-        let length = bytes.len().min(buffer.len());
-        buffer[..length].copy_from_slice(&bytes[..length]);
+        let contents = self.fs.image.contents(inode).ok_or(Stop::Errno(EISDIR))?;
+        let length = contents.read(position.unwrap_or(offset), buffer);
         self.file(fd)?.offset += if position.is_none() { length } else { 0 };
         Ok(length)
     }
@@ -431,6 +448,7 @@ impl Kernel {
         let ResolvedPath { name: Some(name), inode: None } = self.resolve_path(to)? else {
             return errno(EEXIST);
         };
+        self.check_same_mount(inode, name.0)?;
         if self.is_directory(inode) {
             return errno(EPERM);
         }
@@ -450,6 +468,7 @@ impl Kernel {
         let (from, to) = (self.resolve_path(from)?, self.resolve_path(to)?);
         let inode = from.existing()?;
         let (Some(old), Some(new)) = (from.name, to.name) else { return errno(EBUSY) };
+        self.check_same_mount(old.0, new.0)?;
         match to.inode {
             Some(_) if flags != 0 => return errno(EEXIST),
             _ if self.is_within(new.0, inode) => return errno(EINVAL),

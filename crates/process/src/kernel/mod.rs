@@ -17,6 +17,9 @@ use std::collections::VecDeque;
 use splitbrain::NodeId;
 
 use crate::files::Change;
+use crate::packet::Connection;
+use crate::random::Random;
+use crate::settings::Model;
 use crate::wire::{Boot, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP};
 
 /// The most log lines and events in one step.
@@ -44,27 +47,6 @@ pub(crate) fn unsupported<T>(feature: impl Into<String>) -> Result<T> {
     Err(Stop::Unsupported(feature.into()))
 }
 
-/// The SplitMix64 generator. Saved traces depend on its output, so it must never change.
-#[derive(Default)]
-struct Random(u64);
-
-impl Random {
-    fn from_seeds(parts: [u64; 3]) -> Random {
-        parts.into_iter().fold(Random(0), |mut random, part| Random(random.next() ^ part))
-    }
-
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ mixed >> 31
-    }
-
-    fn below(&mut self, n: usize) -> usize {
-        (self.next() % n as u64) as usize
-    }
-}
-
 /// What a step still does when all threads wait.
 enum Continuation {
     Nothing,
@@ -80,6 +62,7 @@ pub(crate) struct Kernel {
     /// Microseconds since the start of the run.
     pub now: u64,
     pub threads: threads::Threads,
+    pub model: Model,
     incarnation: u64,
     seed: u32,
     buffer: usize,
@@ -94,6 +77,8 @@ pub(crate) struct Kernel {
     /// The unfinished line of stdout and stderr.
     line: Vec<u8>,
     effects: Vec<Effect>,
+    /// Each [`Effect::Appended`] of the step, with the number of `effects` before it.
+    appends: Vec<(usize, Effect)>,
     /// The number of log lines and events among the effects.
     output_lines: usize,
     /// The approximate size of the effects. TCP data is left out, because windows limit it.
@@ -109,7 +94,8 @@ impl Kernel {
             me: boot.me,
             names: boot.names,
             now,
-            threads: threads::Threads::new(),
+            threads: threads::Threads::new(boot.model),
+            model: boot.model,
             incarnation: boot.incarnation,
             seed: boot.seed,
             buffer: boot.buffer as usize,
@@ -121,6 +107,7 @@ impl Kernel {
             inputs: VecDeque::new(),
             line: Vec::new(),
             effects: Vec::new(),
+            appends: Vec::new(),
             output_lines: 0,
             output_bytes: 0,
             continuation: Continuation::Nothing,
@@ -185,9 +172,25 @@ impl Kernel {
         if !self.line.is_empty() {
             self.log(b"\n");
         }
+        self.insert_appends();
         let deadline = self.threads.deadline().filter(|_| end.is_none());
         let (effects, resets) = (self.take_effects(), self.resets_on_exit());
         Reply { effects, now: self.now, deadline, wakeups: self.wakeups, resets, end }
+    }
+
+    /// Records that a write has added `length` bytes to an earlier segment of this step.
+    fn note_append(&mut self, connection: Connection, length: usize) {
+        self.appends.push((self.effects.len(), Effect::Appended(connection, length)));
+    }
+
+    /// Merges `appends` into the effects. Until now, they would have slowed the search for a
+    /// connection's last segment.
+    fn insert_appends(&mut self) {
+        if !self.appends.is_empty() {
+            self.appends.extend(self.effects.drain(..).enumerate());
+            self.appends.sort_by_key(|(index, _)| *index);
+            self.effects.extend(self.appends.drain(..).map(|(_, effect)| effect));
+        }
     }
 
     pub fn report(&mut self, effect: Effect) {
@@ -213,6 +216,7 @@ impl Kernel {
             return None;
         };
         self.effects.clear();
+        self.appends.clear();
         self.line.clear();
         Some(format!("a step with more than {limit}"))
     }

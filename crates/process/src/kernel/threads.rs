@@ -1,9 +1,19 @@
 //! Decides which thread runs. Exactly one does, until it waits or is preempted at a system call.
 
-use super::{Kernel, Result, Stop, errno};
+use super::{Kernel, Result, Stop, errno, unsupported};
+use crate::settings::Model;
+use crate::wire::ThreadName;
 
 /// The id of the process and of its first thread.
 pub(crate) const PID: usize = 1000;
+/// The ids of further threads start above the largest pid of Linux, because glibc still knows the
+/// first thread by the real pid of the origin.
+const MAX_REAL_PID: usize = 1 << 22;
+/// A thread wakes other spinning threads at once for this many spins in a row. After that, it does
+/// so with a delay, which grows as the pauses of a busy thread do.
+const PROMPT_SPINS: u32 = 4;
+/// The most spins in a row. Each costs milliseconds of real time.
+const MAX_SPINS: u32 = 200;
 /// After this many polls or yields in one step, each further one waits for a millisecond. Otherwise
 /// a busy loop would never see time pass or a packet arrive.
 const BUSY_POLLS: u32 = 1000;
@@ -26,6 +36,8 @@ pub(crate) enum Wait {
     Io,
     Futex(usize),
     Time,
+    /// For another thread to run, which may end the loop that this one spins in.
+    Spin,
 }
 
 /// What `sys` needs to resume and to end a thread.
@@ -65,6 +77,11 @@ pub(crate) struct Thread {
     ticket: u64,
     /// The number of calls since the thread last waited of its own accord.
     calls: u64,
+    /// The number of times that it has been interrupted in a spin loop since then.
+    spins: u32,
+    pub name: Option<ThreadName>,
+    /// Whether the thread belongs to this crate, and not to the program.
+    pub is_internal: bool,
 }
 
 pub(crate) struct Threads {
@@ -75,10 +92,15 @@ pub(crate) struct Threads {
     tickets: u64,
 }
 
+pub(crate) fn thread_name(text: &[u8]) -> ThreadName {
+    std::array::from_fn(|index| text.get(index).copied().unwrap_or(0))
+}
+
 impl Threads {
-    pub(super) fn new() -> Threads {
+    pub(super) fn new(model: Model) -> Threads {
         let all = vec![Thread { id: PID, ..Thread::default() }];
-        Threads { all, current: 0, last_id: PID, polls: 0, tickets: 0 }
+        let last_id = if model == Model::V1 { PID } else { MAX_REAL_PID };
+        Threads { all, current: 0, last_id, polls: 0, tickets: 0 }
     }
 
     pub(super) fn begin_step(&mut self) {
@@ -109,6 +131,26 @@ impl Threads {
 
     pub(super) fn deadline(&self) -> Option<u64> {
         self.all.iter().filter_map(|thread| thread.call.deadline).min()
+    }
+
+    fn spinners(&mut self) -> impl Iterator<Item = &mut Thread> {
+        self.all.iter_mut().filter(|thread| thread.wait == Some(Wait::Spin))
+    }
+
+    /// Lets the spinning threads try again if the thread `id` has blocked or ended.
+    pub fn wake_spinners(&mut self, id: usize) {
+        if self.find(id).is_none_or(|thread| thread.wait.is_some_and(|wait| wait != Wait::Spin)) {
+            self.spinners().for_each(|thread| thread.wait = None);
+        }
+    }
+
+    /// Returns whether another thread of the program may ever run without the current one's help.
+    fn others_may_run(&self) -> bool {
+        self.all.iter().enumerate().any(|(index, thread)| {
+            let is_parked = matches!(thread.wait, Some(Wait::Futex(_) | Wait::Time))
+                && thread.call.deadline.is_none();
+            index != self.current && !thread.is_internal && !is_parked
+        })
     }
 
     /// Lets the threads that wait for I/O repeat their calls.
@@ -155,6 +197,38 @@ impl Kernel {
         result
     }
 
+    /// Returns the seed of the point at which to interrupt the current thread if it spins, or `None`
+    /// if that would be of no use.
+    pub fn spin_seed(&self) -> Option<u32> {
+        let thread = self.threads.all.get(self.threads.current)?;
+        (self.model != Model::V1 && self.threads.others_may_run()).then_some(thread.spins)
+    }
+
+    /// Returns the name of the current thread, if it may be computing only because other threads
+    /// or the clock stand still.
+    pub fn busy_waiter(&self, reads_clock: bool) -> Option<ThreadName> {
+        let thread = self.threads.all.get(self.threads.current)?;
+        let default = thread_name(if thread.id == PID { b"main" } else { b"<unnamed>" });
+        (reads_clock || self.spin_seed().is_some()).then(|| thread.name.unwrap_or(default))
+    }
+
+    /// Blocks a thread that was interrupted in a spin loop until another one has run.
+    pub fn wait_in_spin(&mut self) -> Result<()> {
+        let Thread { call, spins, .. } = *self.threads.current();
+        if call.has_waited {
+            return Ok(());
+        }
+        if spins == MAX_SPINS {
+            return unsupported(format!("a thread that spins {MAX_SPINS} times without blocking"));
+        }
+        let doublings = spins.checked_sub(PROMPT_SPINS).map(u64::from);
+        let delay = doublings.map_or(0, |doublings| MICROS_PER_MILLI << doublings.min(BUSY_PAUSES));
+        for other in self.threads.spinners() {
+            other.call.deadline.get_or_insert(self.now + delay);
+        }
+        self.wait(Wait::Spin, None)
+    }
+
     /// Makes a runnable thread the current one. Returns `false` if all threads wait.
     pub fn pick_thread(&mut self) -> bool {
         let Threads { all, current, .. } = &mut self.threads;
@@ -193,6 +267,7 @@ impl Kernel {
         thread.wait = Some(wait);
         thread.ticket = ticket;
         thread.calls = 0;
+        thread.spins = if wait == Wait::Spin { thread.spins + 1 } else { 0 };
         Err(Stop::Blocked)
     }
 

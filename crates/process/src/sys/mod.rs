@@ -4,6 +4,9 @@
 //!   program that stops before `main`.
 //! - `filter`: the seccomp filter, and the few real system calls that pass it.
 //! - `node`: the life of a node's process, and its threads.
+//! - `signals`: its signal handlers and its limit on CPU time.
+//! - `spin`: interrupts spin loops.
+//! - `allocator`: detects memory allocators that may read the clock.
 //! - `symbols`: functions of libc that this crate replaces.
 //! - `calls`: decodes system calls for the simulated kernel.
 //! - `memory`: the pointers that they pass.
@@ -14,7 +17,7 @@
 //!    threads of a node are stacks that `node` switches between. So `fork` is safe in the origin,
 //!    and the statics of `node` have no concurrent access.
 //! 2. **One borrow of the kernel.** Only `node::with_node` lends it, never twice at once and never
-//!    across a switch of threads.
+//!    across a switch of threads. A signal handler may read it while it is not lent.
 //! 3. **Arguments are trusted.** A pointer in a system call is valid for what the manual page says
 //!    the call does with it. A program that breaks this crashes its node instead of getting
 //!    `EFAULT`. Only `calls` dereferences arguments, and it keeps no reference after the call.
@@ -26,14 +29,17 @@
 
 #![allow(non_upper_case_globals, reason = "libc's names of system calls are matched on")]
 
+mod allocator;
 mod calls;
 mod filter;
 mod memory;
 mod node;
 mod origin;
+mod signals;
+mod spin;
 mod symbols;
 
-pub(crate) use node::{next_input, report};
+pub(crate) use node::{mark_internal_thread, next_input, report};
 pub(crate) use origin::spawn;
 
 /// The address that code addresses are relative to when they cross between processes.
@@ -42,10 +48,10 @@ fn anchor() -> usize {
 }
 
 /// Names the innermost functions of a node's stack that are not part of `std` or of this crate.
-pub(crate) fn callers(stack: &[isize]) -> Vec<String> {
+pub(crate) fn callers(stack: &crate::wire::Stack) -> Vec<String> {
     let mut names = Vec::new();
-    for offset in stack {
-        backtrace::resolve(anchor().wrapping_add_signed(*offset) as *mut _, |symbol| {
+    for offset in stack.as_flattened().iter().take_while(|offset| **offset != 0) {
+        backtrace::resolve(anchor().wrapping_add_signed(*offset as isize) as *mut _, |symbol| {
             names.extend(symbol.name().map(|name| format!("{name:#}")));
         });
     }

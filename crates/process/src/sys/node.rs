@@ -1,4 +1,4 @@
-//! The life of a node's process: its signal handlers, its threads, and its link to the harness.
+//! The life of a node's process: its threads, and its link to the harness.
 //!
 //! Threads are simulated. glibc prepares a stack and thread-local storage as usual, but its `clone`
 //! is trapped, and this module switches between the stacks. That is deterministic, and much faster
@@ -8,17 +8,20 @@ use std::arch::{asm, naked_asm};
 use std::io::{BufReader, BufWriter, Write};
 use std::ptr::null_mut;
 use std::sync::atomic::{
-    AtomicBool, AtomicI32, AtomicPtr, AtomicU32, AtomicU64, Ordering::Relaxed,
+    AtomicBool, AtomicI32, AtomicPtr, AtomicU64,
+    Ordering::{Relaxed, SeqCst},
+    compiler_fence,
 };
 
 use libc::*;
 
 use super::filter::{self, RealFd, real_syscall};
 use super::memory::Pointer;
-use super::{anchor, calls};
+use super::{allocator, anchor, calls, signals, spin};
 use crate::kernel::threads::{Call, Registers};
 use crate::kernel::{self, Kernel, Stop};
-use crate::wire::{self, Effect, Entry, ExitReason, Reply, Request, Stimulus};
+use crate::settings::Model;
+use crate::wire::{self, Effect, Entry, ExitReason, Reply, Request, Stack, Stimulus};
 
 /// The pipes to the harness. The buffers have fixed sizes, so that the heap does not depend on how
 /// requests are batched.
@@ -40,9 +43,10 @@ static IS_NODE: AtomicBool = AtomicBool::new(false);
 static NOW: AtomicU64 = AtomicU64::new(0);
 /// The pipe for replies, for signal handlers.
 static REPLIES: AtomicI32 = AtomicI32::new(-1);
-/// The seconds of CPU time that this step has used, and their limit.
-static CPU_SECONDS: AtomicU32 = AtomicU32::new(0);
-static CPU_LIMIT: AtomicU32 = AtomicU32::new(u32::MAX);
+/// The time from which the monotonic clock counts.
+static POWERED_ON: AtomicU64 = AtomicU64::new(0);
+/// Whether, in this step, a clock read could not pause because it may have been the allocator's.
+static HAS_SKIPPED_PAUSE: AtomicBool = AtomicBool::new(false);
 /// Whether user code may write the thread pointer without a system call.
 static HAS_FSGSBASE: AtomicBool = AtomicBool::new(false);
 
@@ -54,13 +58,22 @@ pub(super) fn now() -> u64 {
     NOW.load(Relaxed)
 }
 
+pub(super) fn uptime() -> u64 {
+    now() - POWERED_ON.load(Relaxed)
+}
+
+pub(super) fn has_skipped_pause() -> bool {
+    HAS_SKIPPED_PAUSE.load(Relaxed)
+}
+
 impl Link {
     fn receive(&mut self) -> Request {
         let is_open = !self.requests.buffer().is_empty() || self.replies.flush().is_ok();
         if !is_open || wire::read_frame(&mut self.requests, &mut self.frame).is_err() {
             filter::exit();
         }
-        CPU_SECONDS.store(0, Relaxed);
+        signals::reset_cpu_time();
+        HAS_SKIPPED_PAUSE.store(false, Relaxed);
         wire::decode(&self.frame)
     }
 
@@ -75,22 +88,12 @@ impl Link {
 
 /// Installs what all nodes inherit from the origin.
 pub(super) fn prepare() {
-    const SIGNAL_STACK: usize = 64 << 10;
-    let ss_sp = vec![0u8; SIGNAL_STACK].leak().as_mut_ptr().cast();
-    let trap = (SIGSYS, on_trap as *const () as usize, SA_SIGINFO | SA_NODEFER);
-    let fatal = [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGPROF];
-    let fatal = fatal.map(|signal| (signal, on_signal as *const () as usize, SA_ONSTACK));
-    // SAFETY: the stack is leaked, zeroed structures are valid, and each handler has the signature
-    // that its flags require.
-    unsafe {
-        sigaltstack(&stack_t { ss_sp, ss_flags: 0, ss_size: SIGNAL_STACK }, null_mut());
-        for (signal, handler, flags) in fatal.into_iter().chain([trap]) {
-            let mut action: sigaction = std::mem::zeroed();
-            (action.sa_sigaction, action.sa_flags) = (handler, flags | SA_RESTART);
-            sigaction(signal, &action, null_mut());
-        }
-        HAS_FSGSBASE.store(getauxval(AT_HWCAP2) & 2 != 0, Relaxed);
-    }
+    signals::install();
+    allocator::probe();
+    // The unwinder makes a system call on first use, which a signal handler could not.
+    stack();
+    // SAFETY: the call takes no pointer.
+    HAS_FSGSBASE.store(unsafe { getauxval(AT_HWCAP2) } & 2 != 0, Relaxed);
     install_panic_hook();
 }
 
@@ -131,10 +134,6 @@ fn short_path(location: &std::panic::Location<'_>) -> String {
 /// Runs a node in a new fork of the origin.
 pub(super) fn run(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
     REPLIES.store(replies.0, Relaxed);
-    let second = timeval { tv_sec: 1, tv_usec: 0 };
-    let timer = itimerval { it_interval: second, it_value: second };
-    // SAFETY: the timer is readable, and the old value is not requested.
-    unsafe { real_syscall(SYS_setitimer, [ITIMER_PROF as usize, &raw const timer as usize, 0]) };
     let (requests, replies) = (BufReader::new(requests), BufWriter::new(replies));
     let mut link = Link { requests, replies, frame: Vec::new() };
     let Request { at, stimulus: Stimulus::Boot(mut boot), .. } = link.receive() else {
@@ -143,7 +142,8 @@ pub(super) fn run(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
     let program = std::mem::take(&mut boot.program);
     let me = boot.me;
     let names = boot.names.clone();
-    CPU_LIMIT.store(boot.cpu_seconds, Relaxed);
+    signals::start_timer(boot.cpu_seconds);
+    POWERED_ON.store(boot.powered_on, Relaxed);
     NOW.store(at, Relaxed);
     let mut kernel = Kernel::new(*boot, at);
     // SAFETY: on x86-64, the first word of the thread control block is its own address.
@@ -159,19 +159,33 @@ pub(super) fn run(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
 fn with_node<T>(f: impl FnOnce(&mut Node) -> T) -> T {
     let node = NODE.load(Relaxed);
     NODE.store(null_mut(), Relaxed);
+    // The fences keep the borrow between the two stores, as a signal handler sees them.
+    compiler_fence(SeqCst);
+    spin::reset();
     // SAFETY: the node is leaked, and taking the pointer out makes this borrow the only one
     // (invariants 1 and 2).
     let Some(borrowed) = (unsafe { node.as_mut() }) else {
-        let what = "a system call from within the memory allocator".to_string();
-        end_abruptly(ExitReason::Unsupported { what, stack: stack() })
+        end_abruptly(ExitReason::Reentered(stack()))
     };
     let result = f(borrowed);
+    compiler_fence(SeqCst);
     NODE.store(node, Relaxed);
     result
 }
 
 pub(super) fn with_kernel<T>(f: impl FnOnce(&mut Kernel) -> T) -> T {
     with_node(|node| f(&mut node.kernel))
+}
+
+/// Reads the kernel in a signal handler, unless the interrupted code has borrowed it.
+pub(super) fn inspect_kernel<T>(f: impl FnOnce(&Kernel) -> T) -> Option<T> {
+    // SAFETY: the node is leaked, and the pointer is null during a borrow (invariant 2). None can
+    // start before the handler returns (invariant 1).
+    unsafe { NODE.load(Relaxed).as_ref() }.map(|node| f(&node.kernel))
+}
+
+pub(crate) fn mark_internal_thread() {
+    with_kernel(|kernel| kernel.threads.current().is_internal = true);
 }
 
 /// Reports the effects of the step and why the process ends, and exits.
@@ -189,7 +203,7 @@ pub(super) fn end(end: ExitReason) -> ! {
 }
 
 /// Reports why the process ends without the kernel, and without allocating.
-fn end_abruptly(end: ExitReason) -> ! {
+pub(super) fn end_abruptly(end: ExitReason) -> ! {
     let mut buffer = [0; 4096];
     let reply = Reply { end: Some(end), now: now(), ..Reply::default() };
     let length = postcard::to_slice(&reply, &mut buffer[4..]).map_or(0, |bytes| bytes.len());
@@ -201,7 +215,7 @@ fn end_abruptly(end: ExitReason) -> ! {
 }
 
 /// Returns the return addresses that lie in the executable, relative to the anchor.
-fn stack() -> Vec<isize> {
+pub(super) fn stack() -> Stack {
     let file_of = |address: usize| {
         // SAFETY: `dladdr` accepts any address, and all zeros is a valid `Dl_info`.
         unsafe {
@@ -210,37 +224,33 @@ fn stack() -> Vec<isize> {
             info.dli_fbase
         }
     };
-    let (executable, mut stack) = (file_of(anchor()), Vec::new());
+    let executable = file_of(anchor());
+    let mut stack = Stack::default();
+    let mut slots = stack.as_flattened_mut().iter_mut();
     // SAFETY: there is one real thread (invariant 1).
     unsafe {
         backtrace::trace_unsynchronized(|frame| {
-            if file_of(frame.ip() as usize) == executable {
-                stack.push((frame.ip() as usize).wrapping_sub(anchor()) as isize);
+            if file_of(frame.ip() as usize) == executable
+                && let Some(slot) = slots.next()
+            {
+                *slot = (frame.ip() as usize).wrapping_sub(anchor()) as i32;
             }
-            stack.len() < 48
+            slots.len() > 0
         });
     }
     stack
 }
 
-extern "C" fn on_signal(signal: c_int) {
-    let limit = CPU_LIMIT.load(Relaxed);
-    match signal {
-        // The first tick comes after less than a second of this step.
-        SIGPROF if CPU_SECONDS.fetch_add(1, Relaxed) < limit => {}
-        SIGPROF => end_abruptly(ExitReason::Spun(limit)),
-        _ => end_abruptly(ExitReason::Signal(signal)),
-    }
-}
-
-extern "C" fn on_trap(_: c_int, _: *mut siginfo_t, context: *mut c_void) {
+pub(super) extern "C" fn on_trap(_: c_int, _: *mut siginfo_t, context: *mut c_void) {
     // SAFETY: the kernel passes the context of the interrupted code, which lies on this stack.
-    let registers = unsafe { &mut (*context.cast::<ucontext_t>()).uc_mcontext.gregs };
+    let context = unsafe { &mut (*context.cast::<ucontext_t>()).uc_mcontext };
+    let registers = &mut context.gregs;
     let arguments = [REG_RDI, REG_RSI, REG_RDX, REG_R10, REG_R8, REG_R9];
     let arguments = arguments.map(|register| registers[register as usize] as usize);
     registers[REG_RAX as usize] = match registers[REG_RAX as usize] {
         SYS_clone if arguments[0] & CLONE_THREAD as usize != 0 => {
-            start_thread(registers, arguments)
+            // SAFETY: the floating-point state is part of that context.
+            start_thread(registers, unsafe { &*context.fpregs }, arguments)
         }
         number => calls::handle_syscall(number, arguments),
     } as i64;
@@ -282,11 +292,16 @@ fn limit_output() {
 }
 
 /// Counts a call, and lets time pass if the thread has made many without waiting.
-pub(super) fn pause_if_busy() {
-    // An allocator may read the time while the kernel is borrowed.
-    if !NODE.load(Relaxed).is_null()
-        && let Some(micros) = with_kernel(Kernel::count_call)
+pub(super) fn pause_if_busy(is_clock_read: bool) {
+    if is_clock_read && NODE.load(Relaxed).is_null() {
+        return allocator::note_clock_read();
+    }
+    if is_clock_read
+        && allocator::may_read_clock()
+        && with_kernel(|kernel| kernel.model != Model::V1)
     {
+        HAS_SKIPPED_PAUSE.store(true, Relaxed);
+    } else if let Some(micros) = with_kernel(Kernel::count_call) {
         call(|kernel| kernel.pause_thread(micros)).expect("a pause cannot fail");
     }
 }
@@ -299,6 +314,7 @@ pub(crate) fn next_input() -> Vec<u8> {
 fn reschedule(me: usize) {
     let mut discarded = 0;
     let (next, registers, saved) = with_node(|Node { kernel, link }| {
+        kernel.threads.wake_spinners(me);
         while !kernel.pick_thread() {
             if !kernel.continue_step() {
                 link.send(&kernel.finish_step(None));
@@ -328,14 +344,16 @@ fn reschedule(me: usize) {
     }
 }
 
-/// Pushes the callee-saved registers, stores the stack pointer in `from`, and does the reverse with
-/// `to`.
+/// Pushes the callee-saved registers and the floating-point control words, stores the stack pointer
+/// in `from`, and does the reverse with `to`.
 #[unsafe(naked)]
 unsafe extern "C" fn switch_stacks(from: *mut usize, to: usize) {
     naked_asm!(
         "push rbp; push rbx; push r12; push r13; push r14; push r15",
+        "push rax; stmxcsr [rsp]; fnstcw [rsp + 4]",
         "mov [rdi], rsp",
         "mov rsp, rsi",
+        "ldmxcsr [rsp]; fldcw [rsp + 4]; pop rax",
         "pop r15; pop r14; pop r13; pop r12; pop rbx; pop rbp",
         "ret",
     )
@@ -350,6 +368,7 @@ unsafe extern "C" fn enter_thread() {
 /// Handles the `clone` of `pthread_create`.
 fn start_thread(
     registers: &[i64; 23],
+    floats: &_libc_fpstate,
     [flags, stack, parent_tid, tid, tls, _]: [usize; 6],
 ) -> isize {
     let needed = (CLONE_VM | CLONE_SETTLS | CLONE_PARENT_SETTID | CLONE_CHILD_CLEARTID) as usize;
@@ -359,6 +378,7 @@ fn start_thread(
     }
     let value = |register: c_int| registers[register as usize] as usize;
     let frame = [
+        &[floats.mxcsr as usize | usize::from(floats.cwd) << u32::BITS],
         [REG_R15, REG_R14, REG_R13, REG_R12, REG_RBX, REG_RBP].map(value).as_slice(),
         &[enter_thread as *const () as usize],
         &[REG_RDI, REG_RSI, REG_RDX, REG_R8, REG_R9, REG_R10, REG_RIP].map(value),

@@ -12,6 +12,7 @@ use std::ffi::CStr;
 use std::io::{self, PipeReader, PipeWriter, Write};
 use std::net::Shutdown;
 use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
@@ -151,7 +152,9 @@ pub(super) extern "C" fn serve() -> ! {
         getpid() as isize
     };
     node::prepare();
-    let filtered = filter::install();
+    let filtered = check_one_thread().and_then(|()| {
+        filter::install().map_err(|error| format!("a machine without seccomp filters ({error})"))
+    });
     // The loop does not allocate, so every node starts with the same heap.
     loop {
         // SAFETY: `with_message` passes a valid message.
@@ -160,7 +163,7 @@ pub(super) extern "C" fn serve() -> ! {
         let [requests, replies] = pipes.map(RealFd);
         match (received, &filtered) {
             (..=0, _) => filter::exit(),
-            (_, Err(error)) => refuse(requests, replies, &error.to_string()),
+            (_, Err(what)) => refuse(requests, replies, what.clone()),
             // SAFETY: there is one thread (invariant 1), and no call takes a pointer. The offset is
             // that of an `Entry` in this executable (invariant 4).
             (_, Ok(())) => unsafe {
@@ -180,13 +183,20 @@ pub(super) extern "C" fn serve() -> ! {
     }
 }
 
+/// Checks invariant 1, which a constructor may have broken.
+fn check_one_thread() -> Result<(), String> {
+    /// The directory has two links, and one for each thread.
+    const LINKS: u64 = 3;
+    let has_more = std::fs::metadata("/proc/self/task").is_ok_and(|tasks| tasks.nlink() > LINKS);
+    if has_more { Err("a thread that starts before `main`".to_string()) } else { Ok(()) }
+}
+
 /// Answers the first request in place of a node that must not run.
-fn refuse(mut requests: RealFd, mut replies: RealFd, error: &str) {
+fn refuse(mut requests: RealFd, mut replies: RealFd, what: String) {
     let mut frame = Vec::new();
     // If the harness is gone, nobody needs the answer.
     let _ = wire::read_frame(&mut requests, &mut frame);
-    let what = format!("a machine without seccomp filters ({error})");
-    let end = Some(ExitReason::Unsupported { what, stack: Vec::new() });
+    let end = Some(ExitReason::Unsupported { what, stack: Default::default() });
     frame.clear();
     wire::encode(&Reply { end, ..Reply::default() }, &mut frame);
     let _ = replies.write_all(&frame);

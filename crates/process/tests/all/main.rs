@@ -10,12 +10,15 @@ mod ffi;
 #[path = "../../../../tests/golden.rs"]
 mod golden;
 mod isolation;
+mod kills;
 mod pitfalls;
 mod planted;
+mod power_failures;
 mod real_kernel;
 mod real_network;
 mod saved;
 mod semantics;
+mod spinning;
 
 use splitbrain::testing::Checked;
 use splitbrain::{Goal, Invariant, Observed, Scenario, violated};

@@ -109,7 +109,7 @@ fn each_bug_is_found_shrunk_and_replayed_in_a_fresh_process() {
             let (file, text) = (checked.assert_violates("kept"), crate::rendered_steps(&checked));
             assert_eq!(file.length(), shortest, "{bug:?} by {engine}:\n{text}");
             assert!(text.contains(r#"log "issued 1""#) && text.contains(r#""1\n""#), "{text}");
-            let expected = ["(choosing a power failure)", "(choosing to lose the "];
+            let expected = ["(choosing a power failure)", "(choosing to lose "];
             assert!(
                 bug == Bug::WritesInPlace || expected.iter().all(|it| text.contains(it)),
                 "{text}"

@@ -6,6 +6,7 @@ use super::{Pointer, REALTIME_START, gather, scatter, unknown};
 use crate::kernel::fs::{Path, Status};
 use crate::kernel::locks::RangeLock;
 use crate::kernel::{Kernel, Result, errno, unsupported};
+use crate::settings::Model;
 
 const BLOCK_SIZE: usize = 4096;
 /// The time that every file reports for everything, in seconds.
@@ -45,7 +46,7 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_newfstatat => Ok(write_stat(&kernel.status(path_at(a, b)?, d as i32)?, c)),
         // The standard library probes for the call with null pointers.
         SYS_statx if e == 0 => errno(EFAULT),
-        SYS_statx => Ok(write_statx(&kernel.status(path_at(a, b)?, c as i32)?, e)),
+        SYS_statx => Ok(write_statx(&kernel.status(path_at(a, b)?, c as i32)?, e, kernel.model)),
         SYS_access => access(&kernel.status(cwd_path(a)?, 0)?, b),
         SYS_faccessat => access(&kernel.status(path_at(a, b)?, 0)?, c),
         SYS_readlink => kernel.status(cwd_path(a)?, 0).and(errno(EINVAL)),
@@ -118,7 +119,7 @@ fn write_stat(status: &Status, dest: usize) -> usize {
     0
 }
 
-fn write_statx(status: &Status, dest: usize) -> usize {
+fn write_statx(status: &Status, dest: usize, model: Model) -> usize {
     Pointer(dest).fill(|it: &mut statx| {
         (it.stx_mask, it.stx_dev_minor) = (STATX_BASIC_STATS, 1);
         (it.stx_ino, it.stx_mode) = (status.inode.into(), status.mode as _);
@@ -126,6 +127,10 @@ fn write_statx(status: &Status, dest: usize) -> usize {
         (it.stx_size, it.stx_blksize) = (status.size as _, BLOCK_SIZE as _);
         it.stx_blocks = status.size.div_ceil(512) as _;
         [it.stx_atime.tv_sec, it.stx_mtime.tv_sec, it.stx_ctime.tv_sec] = [TIMESTAMP; 3];
+        if model != Model::V1 {
+            it.stx_mask |= STATX_BTIME;
+            it.stx_btime.tv_sec = TIMESTAMP;
+        }
     });
     0
 }

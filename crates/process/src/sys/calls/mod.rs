@@ -8,8 +8,9 @@ use libc::*;
 
 use super::memory::Pointer;
 use super::node;
+use super::spin::SYS_SPIN;
 use crate::kernel::descriptors::MAX_OPEN_FILES;
-use crate::kernel::threads::{PID, Wait};
+use crate::kernel::threads::{PID, Wait, thread_name};
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::wire::ExitReason;
 
@@ -17,13 +18,13 @@ pub(super) use net::encode_address;
 
 /// The wall clock at the start of a run, in microseconds: 2024-01-01.
 const REALTIME_START: u64 = 1_704_067_200_000_000;
-/// The monotonic clock then. It is large so that programs can subtract from it.
+/// The monotonic clock at power-on. It is large so that programs can subtract from it.
 const MONOTONIC_START: u64 = 1_000_000_000_000;
 
 /// Returns the result of a system call, or the negative error number.
 pub(super) fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
     let [a, b, c, ..] = arguments;
-    node::pause_if_busy();
+    node::pause_if_busy(matches!(number, SYS_clock_gettime | SYS_gettimeofday | SYS_time));
     // These do not borrow the kernel.
     match number {
         SYS_clock_gettime => Pointer(b).write(split_micros(clock(a as i32), 1000)),
@@ -55,7 +56,7 @@ fn clock(id: clockid_t) -> u64 {
         CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_TAI => REALTIME_START + node::now(),
         // Computing takes no time.
         CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID => 0,
-        _ => MONOTONIC_START + node::now(),
+        _ => MONOTONIC_START + node::uptime(),
     }
 }
 
@@ -81,6 +82,7 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         SYS_futex => return futex(kernel, arguments),
         SYS_getrandom => return Ok(kernel.fill_random(Pointer(a).slice_mut(b))),
         SYS_sched_yield => kernel.yield_thread()?,
+        SYS_SPIN => kernel.wait_in_spin()?,
         SYS_nanosleep => kernel.wait(Wait::Time, read_duration(a, 1000))?,
         SYS_clock_nanosleep => {
             let start = if b as i32 == TIMER_ABSTIME { clock(a as i32) } else { 0 };
@@ -118,7 +120,10 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         SYS_sigaltstack => Pointer(b).fill(|it: &mut stack_t| it.ss_flags = SS_DISABLE),
         // Hints to a real scheduler, and names for debuggers.
         SYS_set_robust_list | SYS_rseq | SYS_sched_setaffinity | SYS_setpriority => {}
-        SYS_prctl if matches!(a as i32, PR_SET_NAME | PR_SET_VMA) => {}
+        SYS_prctl if a as i32 == PR_SET_VMA => {}
+        SYS_prctl if a as i32 == PR_SET_NAME => {
+            kernel.threads.current().name = Some(thread_name(Pointer(b).c_str().to_bytes()));
+        }
         // An old kernel lacks these, so callers fall back to calls that are simulated.
         SYS_clone3 | SYS_membarrier | SYS_copy_file_range | SYS_splice | SYS_faccessat2
         | SYS_openat2 => return errno(ENOSYS),

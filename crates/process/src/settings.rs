@@ -1,0 +1,141 @@
+//! The settings of a [`Process`]. They are saved with each counterexample.
+
+use splitbrain::{Span, data};
+
+use crate::program::Program;
+use crate::protocol::Process;
+
+/// The version of the kernel model. It gives the choices in a saved trace their meaning.
+#[data(Copy, Saved)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Model {
+    /// The version of files that name none. Writes survive in order and are torn at any byte, a
+    /// crash never cuts a step, and a spinning thread never yields.
+    V1,
+    V2,
+}
+
+#[data(Saved)]
+#[serde(default = "Settings::v1")]
+pub(crate) struct Settings {
+    pub hosts: Vec<String>,
+    pub late_deliveries: u8,
+    pub buffer: u32,
+    pub cpu_seconds: u32,
+    pub model: Model,
+    pub sector_size: usize,
+    pub lost_sectors: u8,
+    pub crash_points: u8,
+    pub disk_latency: Span,
+}
+
+impl Settings {
+    pub fn new(hosts: Vec<String>) -> Settings {
+        Settings {
+            hosts,
+            model: Model::V2,
+            sector_size: 512,
+            lost_sectors: 1,
+            crash_points: 8,
+            ..Settings::v1()
+        }
+    }
+
+    /// Returns the values of the settings that a saved file lacks.
+    fn v1() -> Settings {
+        Settings {
+            hosts: Vec::new(),
+            late_deliveries: 1,
+            buffer: 256 << 10,
+            cpu_seconds: 10,
+            model: Model::V1,
+            sector_size: 1,
+            lost_sectors: 0,
+            crash_points: 0,
+            disk_latency: Span::millis(50),
+        }
+    }
+
+    /// Returns these settings with the model and the search bounds of `saved`.
+    pub fn with_choices_like(&self, saved: &Settings) -> Settings {
+        let Settings { model, late_deliveries, lost_sectors, crash_points, .. } = *saved;
+        let sector_size = if model == self.model { self.sector_size } else { saved.sector_size };
+        Settings { model, late_deliveries, lost_sectors, crash_points, sector_size, ..self.clone() }
+    }
+}
+
+impl<P: Program> Process<P> {
+    /// Sets how often, in a search, a packet, an input or the end of an `fsync` may reach each
+    /// process just before one of its wake-ups instead of at once. The default is 1.
+    ///
+    /// With 0 there are fewer states, but a short sleep that a packet starts always ends before a
+    /// longer one that is already running.
+    pub fn late_deliveries(&mut self, deliveries: u8) -> &mut Self {
+        self.settings.late_deliveries = deliveries;
+        self
+    }
+
+    /// Sets how many unread bytes a connection holds in each direction before writes block, and a
+    /// UDP socket before it drops datagrams. A datagram counts as 768 bytes more than its payload.
+    /// The default is 256 KiB. Pipes always hold 64 KiB.
+    ///
+    /// # Panics
+    /// If `bytes` is 0.
+    pub fn socket_buffer(&mut self, bytes: u32) -> &mut Self {
+        assert!(bytes > 0, "a socket buffer holds at least 1 byte");
+        self.settings.buffer = bytes;
+        self
+    }
+
+    /// Sets how much CPU time a node may use in one step before it is killed, which violates
+    /// `no-panic`. The default is 10 seconds.
+    ///
+    /// # Panics
+    /// If `seconds` is 0.
+    pub fn cpu_seconds(&mut self, seconds: u32) -> &mut Self {
+        assert!(seconds > 0, "a step needs at least 1 second of CPU time");
+        self.settings.cpu_seconds = seconds;
+        self
+    }
+
+    /// Sets the size of the aligned blocks that a disk writes atomically. The default is 512. With 1,
+    /// a power failure can tear a write at any byte.
+    ///
+    /// # Panics
+    /// If `bytes` is 0.
+    pub fn sector_size(&mut self, bytes: u32) -> &mut Self {
+        assert!(bytes > 0, "a sector has at least 1 byte");
+        self.settings.sector_size = bytes as usize;
+        self
+    }
+
+    /// Sets how many unsynced sectors or file lengths a power failure in a search may lose although
+    /// later writes to the same file survive. The default is 1. A simulation loses any number.
+    ///
+    /// With 0, the writes to each file reach the disk in order, also in a simulation.
+    pub fn lost_sectors(&mut self, sectors: u8) -> &mut Self {
+        self.settings.lost_sectors = sectors;
+        self
+    }
+
+    /// Sets before how many outputs of a step, evenly spaced, a search lets the process stall so
+    /// that a crash can come there. The default is 8. A simulation stalls before any output.
+    ///
+    /// With 0, a node crashes only while all its threads wait, also in a simulation. Use that for
+    /// fewer states if no node crashes.
+    pub fn crash_points(&mut self, points: u8) -> &mut Self {
+        self.settings.crash_points = points;
+        self
+    }
+
+    /// Sets the longest time that an `fsync`, or a stall at a [crash point](Self::crash_points),
+    /// takes in a simulation. The default is 50 ms, so that random crashes often interrupt one.
+    ///
+    /// # Panics
+    /// If `max` is zero.
+    pub fn disk_latency(&mut self, max: Span) -> &mut Self {
+        assert!(max > Span::ZERO, "an `fsync` takes at least 1 microsecond");
+        self.settings.disk_latency = max;
+        self
+    }
+}

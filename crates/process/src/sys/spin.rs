@@ -1,0 +1,139 @@
+//! Interrupts a thread that spins without system calls, at a point that is the same in every run.
+//!
+//! A CPU timer notices that the thread has not entered the kernel for a while, and single-steps it.
+//! If the sequence of its register values is periodic, it makes no progress, so the number of rounds
+//! that it has run does not matter. It is then stepped to an instruction in the outermost function
+//! of the cycle, which is outside the allocator, and yields there.
+
+use std::arch::naked_asm;
+use std::hash::BuildHasher;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+
+use libc::*;
+use rustc_hash::FxBuildHasher;
+
+use super::memory::Pointer;
+use crate::random::Random;
+
+/// The number of the system call with which a spinning thread yields. Linux has no such call.
+pub(super) const SYS_SPIN: c_long = 0x5b1a;
+/// The flag that raises `SIGTRAP` after each instruction.
+const TRAP_FLAG: i64 = 0x100;
+/// The bytes below the stack pointer that a function may use.
+const RED_ZONE: usize = 128;
+/// A trace is periodic if it has this many instructions and this many periods.
+const MIN_STEPS: usize = 256;
+const MIN_PERIODS: usize = 3;
+const MAX_STEPS: usize = 1 << 20;
+/// The ticks, since the thread last entered the kernel, during which it is traced. They are spaced
+/// out, because a long computation nearly stands still meanwhile.
+const TRACED_TICKS: [std::ops::Range<u32>; 3] = [2..6, 10..50, 150..550];
+
+/// The number of ticks since the kernel was last entered.
+static IDLE_TICKS: AtomicU32 = AtomicU32::new(0);
+/// Only the handlers of `SIGPROF` and `SIGTRAP` lock it, and neither interrupts the other. It starts
+/// as zeros, so it takes no memory until it is used.
+static TRACE: Mutex<Trace> = Mutex::new(Trace {
+    states: [0; MAX_STEPS],
+    borders: [0; MAX_STEPS],
+    length: 0,
+    seed: 0,
+    target: (0, 0, 0),
+});
+
+struct Trace {
+    /// A hash of the registers after each instruction.
+    states: [u64; MAX_STEPS],
+    /// The failure function of Knuth, Morris and Pratt for `states`, which gives their period.
+    borders: [u32; MAX_STEPS],
+    length: usize,
+    /// Varies the target, in case the thread holds a lock at some instructions.
+    seed: u32,
+    /// The greatest stack pointer, rank of the instruction, and state so far.
+    target: (i64, u64, u64),
+}
+
+impl Trace {
+    /// Adds a state, and returns whether the trace is periodic.
+    fn push(&mut self, state: u64) -> bool {
+        let mut border = self.length;
+        while border > 0 {
+            border = self.borders[border - 1] as usize;
+            if self.states[border] == state {
+                border += 1;
+                break;
+            }
+        }
+        self.states[self.length] = state;
+        self.borders[self.length] = border as u32;
+        self.length += 1;
+        self.length >= MIN_STEPS.max(MIN_PERIODS * (self.length - border))
+    }
+}
+
+/// Records that the thread has entered the kernel, which ends any trace.
+pub(super) fn reset() {
+    IDLE_TICKS.store(0, Relaxed);
+}
+
+/// Handles a tick of the CPU timer, and returns whether the thread was being traced. `seed` returns
+/// `None` if the thread should not be interrupted.
+pub(super) fn on_tick(context: &mut mcontext_t, seed: impl FnOnce() -> Option<u32>) -> bool {
+    let ticks = IDLE_TICKS.fetch_add(1, Relaxed) + 1;
+    let flags = &mut context.gregs[REG_EFL as usize];
+    let was_traced = *flags & TRAP_FLAG != 0;
+    if TRACED_TICKS.iter().any(|traced| traced.start == ticks)
+        && let Some(seed) = seed()
+        && let Ok(mut trace) = TRACE.try_lock()
+    {
+        trace.length = 0;
+        trace.seed = seed;
+        trace.target = Default::default();
+        *flags |= TRAP_FLAG;
+    }
+    was_traced
+}
+
+/// Handles the trap after an instruction.
+pub(super) fn on_step(context: &mut mcontext_t) {
+    let ticks = IDLE_TICKS.load(Relaxed);
+    let registers = &mut context.gregs;
+    registers[REG_EFL as usize] &= !TRAP_FLAG;
+    let Ok(mut trace) = TRACE.try_lock() else { return };
+    if trace.length == MAX_STEPS || !TRACED_TICKS.iter().any(|traced| traced.contains(&ticks)) {
+        return;
+    }
+    // SAFETY: the kernel has saved the vector registers in the frame of this signal.
+    let vectors = unsafe { &raw const (*context.fpregs)._xmm };
+    let vectors = Pointer(vectors as usize).slice::<u8>(size_of::<[_libc_xmmreg; 16]>());
+    let state = FxBuildHasher.hash_one((&registers[..=REG_RIP as usize], vectors));
+    let instruction = registers[REG_RIP as usize];
+    let relative = (instruction as u64).wrapping_sub(super::anchor() as u64);
+    let rank = Random::from_seeds([trace.seed.into(), relative, 0]).next();
+    let position = (registers[REG_RSP as usize], rank, state);
+    trace.target = trace.target.max(position);
+    if trace.push(state) && position == trace.target {
+        // This handler runs on the signal stack, which all threads share, so it cannot switch
+        // threads itself. The thread's own stack is unused below the red zone.
+        registers[REG_RSP as usize] -= (RED_ZONE + size_of::<usize>()) as i64;
+        Pointer(registers[REG_RSP as usize] as usize).write(instruction);
+        registers[REG_RIP as usize] = yield_and_return as *const () as i64;
+    } else {
+        registers[REG_EFL as usize] |= TRAP_FLAG;
+    }
+}
+
+/// Makes the call [`SYS_SPIN`], and returns across the red zone with all registers unchanged.
+#[unsafe(naked)]
+unsafe extern "C" fn yield_and_return() {
+    naked_asm!(
+        "push rax; push rcx; push r11",
+        "mov eax, {number}",
+        "syscall",
+        "pop r11; pop rcx; pop rax",
+        "ret {red_zone}",
+        number = const SYS_SPIN,
+        red_zone = const RED_ZONE,
+    )
+}
