@@ -37,14 +37,22 @@ fn threads(settings: &Settings) -> String {
     )
 }
 
-fn time(_: &Settings) -> String {
-    "(time) no clock offset, drift or jumps; no direct `rdtsc`, `rdrand` or vDSO".into()
+fn time(settings: &Settings) -> String {
+    let Settings { clock_offset, clock_drift, clock_jumps, clock_jump, .. } = *settings;
+    let faults = match (clock_offset.as_micros(), clock_drift, clock_jumps) {
+        (0, 0, 0) => "no clock offset, drift or jumps".to_string(),
+        _ => format!(
+            "a clock offset of 0 or ±{clock_offset}; a drift of 0 or ±{clock_drift} ppm; jumps of \
+             ±{clock_jump} per node: at most {clock_jumps}, which affect no wait in progress"
+        ),
+    };
+    format!("(time) {faults}; no direct `rdtsc`, `rdrand` or vDSO")
 }
 
 fn crashes(settings: &Settings) -> String {
     let points = match settings.crash_points {
         0 => "a node crashes only while all its threads wait",
-        _ => "none within a system call, or between consecutive log lines and events",
+        _ => "none within a system call, or between consecutive stores, log lines or events",
     };
     format!(
         "(crashes) {points}; a killed node is silent until it restarts, then refuses connections \
@@ -54,15 +62,19 @@ fn crashes(settings: &Settings) -> String {
 
 fn files(settings: &Settings) -> String {
     let Settings { sector_size, disk_latency, .. } = settings;
+    let errors = match settings.disk_errors {
+        0 => "no disk errors or full disks".to_string(),
+        errors => format!("disk errors per node: at most {errors}, only from writes and syncs"),
+    };
     let ordered = match settings.lost_sectors {
         0 => "directory changes, and each file's writes, reach the disk in order",
         _ => "directory changes reach the disk in order, and a truncation before later writes",
     };
     format!(
-        "(files) no disk errors or full disks; atomic {sector_size}-byte sectors, which are zeros \
+        "(files) {errors}; atomic {sector_size}-byte sectors, which are zeros \
          until written; {ordered}; any sync covers its whole file, and is simulated with a latency \
          of up to {disk_latency}; a durable /tmp; constant permissions and timestamps; no /proc or \
-         /sys, and few devices"
+         /sys, and few devices; no `SIGBUS` past the end of a mapped file"
     )
 }
 

@@ -15,7 +15,8 @@ const DIRECTORIES: u32 = 0;
 #[data]
 struct Tail {
     before: Image,
-    changes: Vec<Change>,
+    /// Each group is kept or undone as a whole.
+    groups: Vec<Vec<Change>>,
 }
 
 /// A node's disk.
@@ -39,40 +40,34 @@ impl Files {
 
     pub fn change(&mut self, change: Change) {
         self.current.apply(&change);
-        let log = match change {
-            Change::Create { .. } => return self.durable.apply(&change),
-            Change::Write { inode, .. } | Change::Resize { inode, .. } => inode,
-            Change::Relink { .. } => DIRECTORIES,
-        };
+        let Some(log) = log_for(&change) else { return self.durable.apply(&change) };
         self.unsynced.entry(log).or_default().push(change);
     }
 
-    /// Makes a change that [`Files::undo`] can take back.
-    pub fn change_tentatively(&mut self, change: Change) {
-        let new = || Tail { before: self.current.clone(), changes: Vec::new() };
-        self.tail.get_or_insert_with(new).changes.push(change.clone());
-        self.change(change);
+    /// Makes a group of changes that [`Files::undo`] can take back.
+    pub fn change_tentatively(&mut self, group: Vec<Change>) {
+        let new = || Tail { before: self.current.clone(), groups: Vec::new() };
+        self.tail.get_or_insert_with(new).groups.push(group.clone());
+        group.into_iter().for_each(|change| self.change(change));
     }
 
-    /// Returns the number of tentative changes. A new inode counts together with its name.
+    /// Returns the number of tentative groups.
     pub fn tentative_changes(&self) -> usize {
-        let changes = self.tail.iter().flat_map(|tail| &tail.changes);
-        changes.filter(|change| !matches!(change, Change::Create { .. })).count()
+        self.tail.as_ref().map_or(0, |tail| tail.groups.len())
     }
 
-    /// Takes back the last `count` tentative changes, and confirms the others. Returns the first
+    /// Takes back the last `count` tentative groups, and confirms the others. Returns the first
     /// change that was taken back.
     pub fn undo(&mut self, count: usize) -> Option<Change> {
-        let Tail { before, mut changes } = self.tail.take().filter(|_| count > 0)?;
+        let Tail { before, groups } = self.tail.take().filter(|_| count > 0)?;
+        let (kept, undone) = groups.split_at(groups.len() - count);
         let mut first = None;
-        for _ in 0..count {
-            let change = changes.pop().expect("a tentative change");
-            changes.pop_if(|previous| matches!(previous, Change::Create { .. }));
-            first = self.unsynced.entry(change.file().unwrap_or(DIRECTORIES)).or_default().pop();
+        for log in undone.iter().flatten().rev().filter_map(log_for) {
+            first = self.unsynced.get_mut(&log).and_then(Vec::pop);
         }
         self.unsynced.retain(|_, changes| !changes.is_empty());
         self.current = before;
-        changes.iter().for_each(|change| self.current.apply(change));
+        kept.iter().flatten().for_each(|change| self.current.apply(change));
         first
     }
 
@@ -108,11 +103,22 @@ impl Files {
         self.name_of(self.syncs[index].0)
     }
 
-    /// Completes the pending `fsync` with this index.
-    pub fn finish_sync(&mut self, index: usize) {
+    /// Completes the pending `fsync` with this index. If it `fails`, the data that it covers stays
+    /// readable but never reaches the disk, because Linux marks those pages as clean.
+    pub fn finish_sync(&mut self, index: usize, fails: bool) {
         let (log, covered) = self.syncs.remove(index);
+        if fails && log == DIRECTORIES {
+            return;
+        }
         let mut changes = self.unsynced.remove(&log).unwrap_or_default();
-        changes.drain(..covered).for_each(|change| self.durable.apply(&change));
+        for change in changes.drain(..covered) {
+            match change {
+                Change::Write { inode, offset, bytes } if fails => {
+                    self.durable.file_mut(inode).grow(offset + bytes.0.len())
+                }
+                _ => self.durable.apply(&change),
+            }
+        }
         if !changes.is_empty() {
             self.unsynced.insert(log, changes);
         }
@@ -127,9 +133,7 @@ impl Files {
     }
 
     pub fn name_of(&self, log: u32) -> String {
-        let path = self.current.walk().into_iter().find(|(_, inode)| *inode == log);
-        let fallback = if log == DIRECTORIES { "directories" } else { "a removed file" };
-        path.map_or(fallback.to_string(), |(path, _)| path)
+        if log == DIRECTORIES { "directories".to_string() } else { self.current.describe(log) }
     }
 
     pub fn lose_power(&mut self, failure: &mut PowerFailure<'_>) {
@@ -147,4 +151,9 @@ impl Files {
         durable.remove_orphans();
         *self = Files::new(durable);
     }
+}
+
+/// Returns the log of a change. A new inode needs none, because only its name makes it visible.
+fn log_for(change: &Change) -> Option<u32> {
+    (!matches!(change, Change::Create { .. })).then(|| change.file().unwrap_or(DIRECTORIES))
 }

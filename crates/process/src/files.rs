@@ -18,6 +18,7 @@ pub(crate) const ROOT: u32 = 1;
 pub(crate) enum Inode {
     File { contents: Contents, read_only: bool },
     Directory(BTreeMap<String, u32>),
+    Symlink(String),
 }
 
 /// A name in a directory.
@@ -25,10 +26,10 @@ pub(crate) type Name = (u32, String);
 
 #[data(Saved)]
 pub(crate) enum Change {
-    /// Allocates an empty inode without a name.
+    /// Allocates an inode without a name.
     Create {
         inode: u32,
-        is_directory: bool,
+        content: Inode,
     },
     Write {
         inode: u32,
@@ -47,6 +48,10 @@ pub(crate) enum Change {
 }
 
 impl Change {
+    pub fn bytes_written(&self) -> usize {
+        if let Change::Write { bytes, .. } = self { bytes.0.len() } else { 0 }
+    }
+
     /// Returns the file whose contents change, if any.
     pub fn file(&self) -> Option<u32> {
         match self {
@@ -127,14 +132,14 @@ impl Image {
     pub fn entries(&self, inode: u32) -> Option<&BTreeMap<String, u32>> {
         match self.inode(inode) {
             Inode::Directory(entries) => Some(entries),
-            Inode::File { .. } => None,
+            Inode::File { .. } | Inode::Symlink(_) => None,
         }
     }
 
     pub fn contents(&self, inode: u32) -> Option<&Contents> {
         match self.inode(inode) {
             Inode::File { contents, .. } => Some(contents),
-            Inode::Directory(_) => None,
+            Inode::Directory(_) | Inode::Symlink(_) => None,
         }
     }
 
@@ -162,6 +167,12 @@ impl Image {
         paths
     }
 
+    /// Names a file for traces.
+    pub fn describe(&self, inode: u32) -> String {
+        let found = self.walk().into_iter().find(|(_, other)| *other == inode);
+        found.map_or("a removed file".to_string(), |(path, _)| path)
+    }
+
     /// Removes the inodes that no path leads to.
     pub fn remove_orphans(&mut self) {
         let reachable: BTreeSet<u32> = self.walk().into_values().chain([ROOT]).collect();
@@ -186,13 +197,8 @@ impl Image {
 
     pub fn apply(&mut self, change: &Change) {
         match change {
-            Change::Create { inode, is_directory } => {
-                let empty = if *is_directory {
-                    Inode::Directory(BTreeMap::new())
-                } else {
-                    Inode::File { contents: Contents::default(), read_only: false }
-                };
-                self.0.insert(*inode, Arc::new(empty));
+            Change::Create { inode, content } => {
+                drop(self.0.insert(*inode, Arc::new(content.clone())))
             }
             Change::Write { inode, offset, bytes: Bytes(bytes) } => {
                 self.file_mut(*inode).write(*offset, bytes);

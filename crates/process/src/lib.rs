@@ -55,6 +55,7 @@
 
 // In the test program.
 mod assumptions;
+mod clock;
 mod crash_points;
 mod disk;
 mod exit;

@@ -42,6 +42,13 @@ pub trait Program: Data + Serialize + DeserializeOwned {
         Vec::new()
     }
 
+    /// Returns what [`std::env::args`] yields after the name of the program, up to 256 arguments. It
+    /// is called in the node before each [`run`](Program::run).
+    fn arguments(&self, host: &Host<Self>) -> Vec<String> {
+        let _ = host;
+        Vec::new()
+    }
+
     /// Describes the payload of a packet for traces. Return `None` for the built-in rendering.
     ///
     /// `port` is the server's port for TCP, and the destination port for UDP. A TCP payload may
@@ -97,6 +104,12 @@ impl<P: Program> Host<P> {
         &self.names
     }
 
+    /// Returns how often this node has restarted since its disk was new. To model a rolling upgrade,
+    /// run the new version if it is not 0.
+    pub fn restarts(&self) -> u32 {
+        sys::restarts()
+    }
+
     /// Returns the IP address of a node: 192.0.2.1 for the first, and so on.
     pub fn address(&self, node: NodeId) -> Ipv4Addr {
         address(node)
@@ -149,7 +162,10 @@ fn forward_inputs() {
 
 /// The [`Entry`](crate::wire::Entry) of a program.
 pub(crate) fn entry_point<P: Program>(program: &[u8], me: NodeId, names: &[String]) {
-    from_json::<P>(program).run(Host { me, names: names.into(), program: PhantomData });
+    let program = from_json::<P>(program);
+    let host = Host { me, names: names.into(), program: PhantomData };
+    sys::set_arguments(program.arguments(&host));
+    program.run(host);
 }
 
 fn to_json<T: Serialize>(value: &T) -> Vec<u8> {

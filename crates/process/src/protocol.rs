@@ -155,7 +155,11 @@ impl<P: Program> Protocol for Process<P> {
             abandon(format!("the cluster has {nodes} nodes, but {} host names", hosts.len()));
         }
         let image = Image::new(self.program.files(&hosts[out.me().index()]));
-        let mut machine = Machine::new(image.unwrap_or_else(|error| abandon(error)), out.choices());
+        let mut machine = Machine::new(
+            image.unwrap_or_else(|error| abandon(error)),
+            &self.settings,
+            out.choices(),
+        );
         self.boot(&mut machine, out);
         machine
     }

@@ -2,8 +2,12 @@
 
 use splitbrain::{Span, data};
 
+use crate::clock::MILLION;
 use crate::program::Program;
 use crate::protocol::Process;
+
+/// The largest offset of a wall clock, and the largest sum of its jumps: ten years.
+const MAX_CLOCK_ERROR: Span = Span::millis(10 * 365 * 24 * 3600 * 1000);
 
 /// The version of the kernel model. It gives the choices in a saved trace their meaning.
 #[data(Copy, Saved)]
@@ -27,6 +31,11 @@ pub(crate) struct Settings {
     pub lost_sectors: u8,
     pub crash_points: u8,
     pub disk_latency: Span,
+    pub disk_errors: u8,
+    pub clock_offset: Span,
+    pub clock_drift: u32,
+    pub clock_jumps: u8,
+    pub clock_jump: Span,
 }
 
 impl Settings {
@@ -53,6 +62,11 @@ impl Settings {
             lost_sectors: 0,
             crash_points: 0,
             disk_latency: Span::millis(50),
+            disk_errors: 0,
+            clock_offset: Span::ZERO,
+            clock_drift: 0,
+            clock_jumps: 0,
+            clock_jump: Span::ZERO,
         }
     }
 
@@ -136,6 +150,49 @@ impl<P: Program> Process<P> {
     pub fn disk_latency(&mut self, max: Span) -> &mut Self {
         assert!(max > Span::ZERO, "an `fsync` takes at least 1 microsecond");
         self.settings.disk_latency = max;
+        self
+    }
+
+    /// Sets how many writes and syncs may fail on each node. The default is 0.
+    ///
+    /// A write fails with `EIO`, or writes half of its bytes so that the next fails with `ENOSPC`. A
+    /// sync fails with `EIO`; its data stays readable, but no later sync makes it durable.
+    pub fn disk_errors(&mut self, errors: u8) -> &mut Self {
+        self.settings.disk_errors = errors;
+        self
+    }
+
+    /// Lets the wall clock of each node be exact, or ahead or behind by `offset`.
+    ///
+    /// # Panics
+    /// If `offset` is more than ten years.
+    pub fn clock_offset(&mut self, offset: Span) -> &mut Self {
+        assert!(offset <= MAX_CLOCK_ERROR, "a clock offset is at most ten years");
+        self.settings.clock_offset = offset;
+        self
+    }
+
+    /// Lets the clocks and timers of each node be exact, or fast or slow by `ppm` parts per million.
+    /// This matters in simulations: a search does not order the timers of different nodes.
+    ///
+    /// # Panics
+    /// If `ppm` is more than 500,000.
+    pub fn clock_drift(&mut self, ppm: u32) -> &mut Self {
+        assert!(ppm <= MILLION / 2, "a clock drifts by at most 500,000 ppm");
+        self.settings.clock_drift = ppm;
+        self
+    }
+
+    /// Lets the wall clock of each node jump forward or back by `distance`, up to `jumps` times.
+    /// The monotonic clock and waits in progress are not affected.
+    ///
+    /// # Panics
+    /// If the jumps add up to more than ten years.
+    pub fn clock_jumps(&mut self, jumps: u8, distance: Span) -> &mut Self {
+        let total = Span::micros(distance.as_micros().saturating_mul(jumps.into()));
+        assert!(total <= MAX_CLOCK_ERROR, "clock jumps add up to at most ten years");
+        self.settings.clock_jumps = jumps;
+        self.settings.clock_jump = distance;
         self
     }
 }

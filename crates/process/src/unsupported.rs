@@ -23,3 +23,9 @@ pub(crate) fn next_input() -> Vec<u8> {
 }
 
 pub(crate) fn mark_internal_thread() {}
+
+pub(crate) fn set_arguments(_: Vec<String>) {}
+
+pub(crate) fn restarts() -> u32 {
+    unreachable!("no node runs on this target")
+}

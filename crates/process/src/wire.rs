@@ -32,6 +32,7 @@ pub(crate) struct Boot {
     pub model: Model,
     /// The time from which the monotonic clock counts.
     pub powered_on: u64,
+    pub restarts: u32,
 }
 
 #[derive(Serialize, Deserialize, Debug)]
@@ -43,6 +44,8 @@ pub(crate) enum Stimulus {
     Input(Vec<u8>),
     /// The pending `fsync` with this index completes. The oldest has index 0.
     Synced(usize),
+    /// It fails instead.
+    SyncFailed(usize),
     /// The node's deadline has come. If the request is earlier than that, the clock goes from one
     /// deadline to the next until the node has an effect: tokio wakes up several times on the way
     /// to one timeout.
@@ -58,6 +61,16 @@ pub(crate) struct Request {
     /// If not 0, the stimulus comes just before the node's wake-up of this number.
     pub late: u8,
     pub stimulus: Stimulus,
+    /// How far the wall clock is ahead, in microseconds.
+    pub clock_offset: i64,
+    /// The index of a file write of this step that fails, and its error.
+    pub write_error: Option<(u32, DiskError)>,
+}
+
+#[data(Copy, Saved)]
+pub(crate) enum DiskError {
+    Io,
+    NoSpace,
 }
 
 #[data(Saved)]
@@ -67,6 +80,9 @@ pub(crate) enum Effect {
     Event(Vec<u8>),
     Log(String),
     Change(Change),
+    /// Changes that a kill does not separate: those of one system call, or the stores to mappings
+    /// between two calls.
+    Changes(Vec<Change>),
     /// An `fsync` of this inode starts.
     Sync(u32),
     /// At this point, a write has appended this many bytes to the connection's last segment.
@@ -76,7 +92,7 @@ pub(crate) enum Effect {
 impl Effect {
     /// Returns whether another node or an invariant can observe the effect as it happens.
     pub fn is_output(&self) -> bool {
-        !matches!(self, Effect::Change(_) | Effect::Sync(_))
+        !matches!(self, Effect::Change(_) | Effect::Changes(_) | Effect::Sync(_))
     }
 }
 
@@ -121,6 +137,8 @@ pub(crate) struct Reply {
     pub wakeups: u8,
     /// The connections that are reset, and not just closed, if the process ends now.
     pub resets: Vec<Connection>,
+    /// The path of the file that got the error of [`Request::write_error`], if any did.
+    pub failed_write: Option<String>,
     pub end: Option<ExitReason>,
 }
 

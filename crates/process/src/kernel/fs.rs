@@ -1,4 +1,9 @@
-//! Paths and open files. There are no symbolic links, owners, permissions or timestamps.
+//! Paths and open files. There are no owners, permissions or timestamps.
+
+mod errors;
+mod mappings;
+
+use std::collections::BTreeMap;
 
 use libc::*;
 
@@ -13,7 +18,9 @@ use crate::settings::Model;
 use crate::wire::Effect;
 
 /// An invariant may ask for a whole file as one slice.
-const MAX_FILE_SIZE: usize = 1 << 30;
+pub(crate) const MAX_FILE_SIZE: usize = 1 << 30;
+/// The most symbolic links that Linux follows in one path.
+const MAX_SYMLINKS: u32 = 40;
 
 /// A path, and the directory descriptor that it is relative to.
 pub(crate) type Path<'a> = (i32, &'a str);
@@ -22,13 +29,26 @@ pub(super) struct FileSystem {
     image: Image,
     directory: u32,
     syncs_started: u64,
-    /// The numbers of the `fsync` calls in progress, oldest first.
-    syncing: Vec<u64>,
+    /// The numbers and inodes of the `fsync` calls in progress, oldest first.
+    syncing: Vec<(u64, u32)>,
+    pub errors: errors::DiskErrors,
+    mapped: BTreeMap<u32, mappings::MappedFile>,
 }
 
 impl FileSystem {
     pub fn new(image: Image) -> FileSystem {
-        FileSystem { image, directory: ROOT, syncs_started: 0, syncing: Vec::new() }
+        FileSystem {
+            image,
+            directory: ROOT,
+            syncs_started: 0,
+            syncing: Vec::new(),
+            errors: Default::default(),
+            mapped: BTreeMap::new(),
+        }
+    }
+
+    pub fn fail_sync(&mut self, index: usize) {
+        self.errors.fail_sync(self.syncing.remove(index).1);
     }
 
     pub fn finish_sync(&mut self, index: usize) {
@@ -45,6 +65,8 @@ pub(super) struct OpenFile {
     lock: i32,
     /// These are independent of `lock`.
     ranges: RangeLocks,
+    /// The number of the file's failed syncs that this description need not report.
+    reported_errors: u32,
 }
 
 pub(crate) struct Status {
@@ -69,6 +91,7 @@ impl ResolvedPath {
 
 impl Kernel {
     fn change(&mut self, change: Change) {
+        self.invalidate_mapping(&change);
         self.fs.image.apply(&change);
         self.report(Effect::Change(change));
     }
@@ -108,16 +131,42 @@ impl Kernel {
         self.fs.image.contents(inode).map_or(0, Contents::len)
     }
 
-    fn resolve_path(&mut self, (base, path): Path<'_>) -> Result<ResolvedPath> {
+    fn link_target(&self, inode: u32) -> Option<&str> {
+        if let Inode::Symlink(target) = self.fs.image.inode(inode) { Some(target) } else { None }
+    }
+
+    /// Resolves a path to a directory entry, which may be a symbolic link.
+    fn resolve_path(&mut self, path: Path<'_>) -> Result<ResolvedPath> {
+        self.resolve_from_base(path, false)
+    }
+
+    /// Resolves a path, and a link at its end if `follows` is set or a slash comes after it.
+    fn follow_path(&mut self, path: Path<'_>, follows: bool) -> Result<ResolvedPath> {
+        self.resolve_from_base(path, follows || path.1.ends_with('/'))
+    }
+
+    fn resolve_from_base(&mut self, (base, path): Path<'_>, follows: bool) -> Result<ResolvedPath> {
         let start = match base {
             _ if path.is_empty() => return errno(ENOENT),
             _ if path.starts_with('/') => ROOT,
             AT_FDCWD => self.fs.directory,
             _ => self.file(base).map_err(|_| Stop::Errno(ENOTDIR))?.inode,
         };
+        self.walk_path(start, path, follows, &mut 0)
+    }
+
+    /// `links` counts the symbolic links followed so far.
+    fn walk_path(
+        &self,
+        start: u32,
+        path: &str,
+        follows: bool,
+        links: &mut u32,
+    ) -> Result<ResolvedPath> {
         let image = &self.fs.image;
         let mut resolved = ResolvedPath { name: None, inode: Some(start) };
-        for name in path.split('/').filter(|name| !name.is_empty()) {
+        let mut names = path.split('/').filter(|name| !name.is_empty()).peekable();
+        while let Some(name) = names.next() {
             let directory = resolved.existing()?;
             if !self.is_directory(directory) {
                 return errno(ENOTDIR);
@@ -135,6 +184,19 @@ impl Kernel {
                     inode: image.child(directory, name),
                 },
             };
+            if (follows || names.peek().is_some())
+                && let Some(target) = resolved.inode.and_then(|inode| self.link_target(inode))
+            {
+                *links += 1;
+                if *links > MAX_SYMLINKS {
+                    return errno(ELOOP);
+                }
+                if device(target).is_some() {
+                    return unsupported("a symbolic link to a device");
+                }
+                let start = if target.starts_with('/') { ROOT } else { directory };
+                resolved = self.walk_path(start, target, true, links)?;
+            }
         }
         match resolved.inode {
             Some(inode) if path.ends_with('/') && !self.is_directory(inode) => errno(ENOTDIR),
@@ -142,11 +204,13 @@ impl Kernel {
         }
     }
 
-    fn create(&mut self, resolved: ResolvedPath, is_directory: bool) -> Result<u32> {
+    fn create(&mut self, resolved: ResolvedPath, content: Inode) -> Result<u32> {
         let ResolvedPath { name: Some(name), inode: None } = resolved else { return errno(EEXIST) };
         let inode = self.fs.image.next_inode();
-        self.change(Change::Create { inode, is_directory });
-        self.change(Change::Relink { remove: None, add: Some((name, inode)) });
+        let link = Change::Relink { remove: None, add: Some((name, inode)) };
+        let changes = vec![Change::Create { inode, content }, link];
+        changes.iter().for_each(|change| self.fs.image.apply(change));
+        self.report(Effect::Changes(changes));
         Ok(inode)
     }
 
@@ -162,13 +226,25 @@ impl Kernel {
         if flags & O_TMPFILE == O_TMPFILE {
             return errno(EOPNOTSUPP);
         }
-        let (resolved, creates) = (self.resolve_path(path)?, flags & O_CREAT != 0);
+        let creates = flags & O_CREAT != 0;
+        let is_exclusive = creates && flags & O_EXCL != 0;
+        let resolved = self.follow_path(path, flags & O_NOFOLLOW == 0 && !is_exclusive)?;
         let inode = match resolved.inode {
-            Some(inode) if !creates || flags & O_EXCL == 0 => inode,
+            Some(inode) if !is_exclusive => inode,
             None if !creates => return errno(ENOENT),
             None if path.1.ends_with('/') => return errno(EISDIR),
-            _ => self.create(resolved, false)?,
+            _ => self.create(
+                resolved,
+                Inode::File { contents: Contents::default(), read_only: false },
+            )?,
         };
+        if self.link_target(inode).is_some() && flags & O_DIRECTORY == 0 {
+            return if flags & O_PATH == 0 {
+                errno(ELOOP)
+            } else {
+                unsupported("`O_PATH` on a symbolic link")
+            };
+        }
         let writes = flags & O_ACCMODE != O_RDONLY || flags & O_TRUNC != 0;
         match self.is_directory(inode) {
             true if writes || creates => return errno(EISDIR),
@@ -178,7 +254,15 @@ impl Kernel {
             _ => {}
         }
         let ranges = RangeLocks::default();
-        let file = OpenFile { inode, offset: 0, last_listed: None, lock: LOCK_UN, ranges };
+        let reported_errors = self.fs.errors.failed_syncs(inode);
+        let file = OpenFile {
+            inode,
+            offset: 0,
+            last_listed: None,
+            lock: LOCK_UN,
+            ranges,
+            reported_errors,
+        };
         Ok(self.table.open(Object::File(file), status_flags))
     }
 
@@ -191,7 +275,7 @@ impl Kernel {
         Ok(length)
     }
 
-    pub fn write_file(&mut self, fd: i32, bytes: &[u8], position: Option<usize>) -> Result {
+    pub fn write_file(&mut self, fd: i32, mut bytes: &[u8], position: Option<usize>) -> Result {
         let flags = self.table.get(self.accessible(fd, O_RDONLY)?).flags;
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         if self.threads.current().call.sync.is_none() && !bytes.is_empty() {
@@ -199,6 +283,7 @@ impl Kernel {
             let offset =
                 if flags & O_APPEND != 0 { self.size(inode) } else { position.unwrap_or(offset) };
             check_size(offset.saturating_add(bytes.len()))?;
+            bytes = &bytes[..self.admit_write(inode, bytes.len())?];
             self.change(Change::Write { inode, offset, bytes: Bytes(bytes.to_vec()) });
             if position.is_none() {
                 self.file(fd)?.offset = offset + bytes.len();
@@ -233,14 +318,32 @@ impl Kernel {
         if self.threads.current().call.sync.is_none() {
             self.table.id(fd)?;
             let inode = self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode;
+            self.start_sync(inode, result);
+        }
+        let result = self.await_sync()?;
+        // Another thread may have closed the descriptor.
+        if let Ok(&mut OpenFile { inode, .. }) = self.file(fd) {
+            let failures = self.fs.errors.failed_syncs(inode);
+            errors::report_once(&mut self.file(fd)?.reported_errors, failures)?;
+        }
+        Ok(result)
+    }
+
+    /// Starts the sync of the current call, unless it has.
+    fn start_sync(&mut self, inode: u32, result: usize) {
+        if self.threads.current().call.sync.is_none() {
             self.fs.syncs_started += 1;
-            self.fs.syncing.push(self.fs.syncs_started);
+            self.fs.syncing.push((self.fs.syncs_started, inode));
             self.threads.current().call.sync =
                 Some(PendingSync { number: self.fs.syncs_started, result });
             self.report(Effect::Sync(inode));
         }
+    }
+
+    fn await_sync(&mut self) -> Result {
+        let is_pending = |number| self.fs.syncing.iter().any(|(other, _)| *other == number);
         match self.threads.current().call.sync {
-            Some(pending) if !self.fs.syncing.contains(&pending.number) => Ok(pending.result),
+            Some(sync) if !is_pending(sync.number) => Ok(sync.result),
             _ => self.wait_for_io(),
         }
     }
@@ -382,8 +485,12 @@ impl Kernel {
                 }
             }
             (_, name) if device(name).is_some() => return special(S_IFCHR),
-            _ => self.resolve_path(path)?.existing()?,
+            _ => self.follow_path(path, flags & AT_SYMLINK_NOFOLLOW == 0)?.existing()?,
         };
+        if let Some(target) = self.link_target(inode) {
+            let links = self.fs.image.parents(inode).count();
+            return Ok(Status { inode, mode: S_IFLNK | 0o777, links, size: target.len() });
+        }
         let (mode, links) = if self.is_directory(inode) {
             (S_IFDIR | 0o755, 1)
         } else {
@@ -394,13 +501,13 @@ impl Kernel {
     }
 
     /// Passes the next entries of a directory to `add`, until it returns `false`.
-    pub fn list(&mut self, fd: i32, mut add: impl FnMut(&str, u32, bool) -> bool) -> Result<()> {
+    pub fn list(&mut self, fd: i32, mut add: impl FnMut(&str, u32, u8) -> bool) -> Result<()> {
         let file = self.file(fd)?;
         let inode = file.inode;
         let mut dots = file.offset;
         let mut last_listed = file.last_listed.clone();
         let entries = self.fs.image.entries(inode).ok_or(Stop::Errno(ENOTDIR))?;
-        while dots < 2 && add([".", ".."][dots], inode, true) {
+        while dots < 2 && add([".", ".."][dots], inode, DT_DIR) {
             dots += 1;
         }
         let mut entries: Vec<_> = entries.iter().map(|it| (self.rank(it.0), it.0, it.1)).collect();
@@ -408,7 +515,12 @@ impl Kernel {
         for (rank, name, child) in entries {
             if dots == 2 && last_listed.as_ref().is_none_or(|last| (rank, name) > (last.0, &last.1))
             {
-                if !add(name, *child, self.is_directory(*child)) {
+                let kind = match self.fs.image.inode(*child) {
+                    Inode::File { .. } => DT_REG,
+                    Inode::Directory(_) => DT_DIR,
+                    Inode::Symlink(_) => DT_LNK,
+                };
+                if !add(name, *child, kind) {
                     break;
                 }
                 last_listed = Some((rank, name.clone()));
@@ -421,7 +533,26 @@ impl Kernel {
 
     pub fn make_directory(&mut self, path: Path<'_>) -> Result {
         let resolved = self.resolve_path(path)?;
-        self.create(resolved, true).map(|_| 0)
+        self.create(resolved, Inode::Directory(BTreeMap::new())).map(|_| 0)
+    }
+
+    pub fn make_symlink(&mut self, target: &str, path: Path<'_>) -> Result {
+        let resolved = self.resolve_path(path)?;
+        if target.is_empty() || resolved.inode.is_none() && path.1.ends_with('/') {
+            return errno(ENOENT);
+        }
+        self.create(resolved, Inode::Symlink(target.into())).map(|_| 0)
+    }
+
+    pub fn read_link(&mut self, path: Path<'_>, buffer: &mut [u8]) -> Result {
+        if device(path.1).is_some() || buffer.is_empty() {
+            return errno(EINVAL);
+        }
+        let inode = self.follow_path(path, false)?.existing()?;
+        let target = self.link_target(inode).ok_or(Stop::Errno(EINVAL))?.as_bytes();
+        let length = target.len().min(buffer.len());
+        buffer[..length].copy_from_slice(&target[..length]);
+        Ok(length)
     }
 
     /// Checks that `inode` may give way to a directory or to a file.
@@ -443,8 +574,8 @@ impl Kernel {
         Ok(0)
     }
 
-    pub fn link(&mut self, from: Path<'_>, to: Path<'_>) -> Result {
-        let inode = self.resolve_path(from)?.existing()?;
+    pub fn link(&mut self, from: Path<'_>, to: Path<'_>, flags: i32) -> Result {
+        let inode = self.follow_path(from, flags & AT_SYMLINK_FOLLOW != 0)?.existing()?;
         let ResolvedPath { name: Some(name), inode: None } = self.resolve_path(to)? else {
             return errno(EEXIST);
         };
@@ -483,7 +614,7 @@ impl Kernel {
     }
 
     pub fn change_directory(&mut self, path: &str) -> Result {
-        let inode = self.resolve_path((AT_FDCWD, path))?.existing()?;
+        let inode = self.follow_path((AT_FDCWD, path), true)?.existing()?;
         if !self.is_directory(inode) {
             return errno(ENOTDIR);
         }

@@ -20,7 +20,9 @@ use crate::files::Change;
 use crate::packet::Connection;
 use crate::random::Random;
 use crate::settings::Model;
-use crate::wire::{Boot, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP};
+use crate::wire::{
+    Boot, DiskError, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP,
+};
 
 /// The most log lines and events in one step.
 const LINES_PER_STEP: usize = 50_000;
@@ -63,6 +65,7 @@ pub(crate) struct Kernel {
     pub now: u64,
     pub threads: threads::Threads,
     pub model: Model,
+    pub restarts: u32,
     incarnation: u64,
     seed: u32,
     buffer: usize,
@@ -96,6 +99,7 @@ impl Kernel {
             now,
             threads: threads::Threads::new(boot.model),
             model: boot.model,
+            restarts: boot.restarts,
             incarnation: boot.incarnation,
             seed: boot.seed,
             buffer: boot.buffer as usize,
@@ -115,7 +119,12 @@ impl Kernel {
         }
     }
 
-    pub fn begin_step(&mut self, Request { at, late, stimulus }: Request) {
+    pub fn plan_write_error(&mut self, error: Option<(u32, DiskError)>) {
+        self.fs.errors.planned = error;
+    }
+
+    pub fn begin_step(&mut self, Request { at, late, stimulus, write_error, .. }: Request) {
+        self.plan_write_error(write_error);
         self.now = self.now.max(at);
         // Seeded by the time, so that removing a step from a trace does not change the others.
         self.decisions = Random::from_seeds([self.seed.into(), at, 0]);
@@ -136,6 +145,7 @@ impl Kernel {
             Stimulus::Datagram(from, datagram) => self.receive_datagram(from, datagram),
             Stimulus::Input(input) => self.inputs.push_back(input),
             Stimulus::Synced(index) => self.fs.finish_sync(index),
+            Stimulus::SyncFailed(index) => self.fs.fail_sync(index),
             Stimulus::Timer if self.threads.deadline().is_some_and(|at| at > self.now) => {
                 self.continuation = Continuation::UntilEffect(u64::MAX);
             }
@@ -175,7 +185,8 @@ impl Kernel {
         self.insert_appends();
         let deadline = self.threads.deadline().filter(|_| end.is_none());
         let (effects, resets) = (self.take_effects(), self.resets_on_exit());
-        Reply { effects, now: self.now, deadline, wakeups: self.wakeups, resets, end }
+        let failed_write = self.fs.errors.failed_write.take();
+        Reply { effects, now: self.now, deadline, wakeups: self.wakeups, resets, failed_write, end }
     }
 
     /// Records that a write has added `length` bytes to an earlier segment of this step.
@@ -197,7 +208,8 @@ impl Kernel {
         let payload = match &effect {
             Effect::Event(json) => json.len(),
             Effect::Datagram(_, datagram) => datagram.bytes.0.len(),
-            Effect::Change(Change::Write { bytes, .. }) => bytes.0.len(),
+            Effect::Change(change) => change.bytes_written(),
+            Effect::Changes(changes) => changes.iter().map(Change::bytes_written).sum(),
             // `log` has counted the bytes of a line.
             _ => 0,
         };

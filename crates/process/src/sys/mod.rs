@@ -7,6 +7,7 @@
 //! - `signals`: its signal handlers and its limit on CPU time.
 //! - `spin`: interrupts spin loops.
 //! - `allocator`: detects memory allocators that may read the clock.
+//! - `arguments`: the command line of a node.
 //! - `symbols`: functions of libc that this crate replaces.
 //! - `calls`: decodes system calls for the simulated kernel.
 //! - `memory`: the pointers that they pass.
@@ -30,6 +31,7 @@
 #![allow(non_upper_case_globals, reason = "libc's names of system calls are matched on")]
 
 mod allocator;
+mod arguments;
 mod calls;
 mod filter;
 mod memory;
@@ -39,7 +41,8 @@ mod signals;
 mod spin;
 mod symbols;
 
-pub(crate) use node::{mark_internal_thread, next_input, report};
+pub(crate) use arguments::set_arguments;
+pub(crate) use node::{mark_internal_thread, next_input, report, restarts};
 pub(crate) use origin::spawn;
 
 /// The address that code addresses are relative to when they cross between processes.

@@ -8,7 +8,7 @@ use std::arch::{asm, naked_asm};
 use std::io::{BufReader, BufWriter, Write};
 use std::ptr::null_mut;
 use std::sync::atomic::{
-    AtomicBool, AtomicI32, AtomicPtr, AtomicU64,
+    AtomicBool, AtomicI32, AtomicI64, AtomicPtr, AtomicU64,
     Ordering::{Relaxed, SeqCst},
     compiler_fence,
 };
@@ -43,6 +43,8 @@ static IS_NODE: AtomicBool = AtomicBool::new(false);
 static NOW: AtomicU64 = AtomicU64::new(0);
 /// The pipe for replies, for signal handlers.
 static REPLIES: AtomicI32 = AtomicI32::new(-1);
+/// How far the wall clock is ahead, in microseconds.
+static CLOCK_OFFSET: AtomicI64 = AtomicI64::new(0);
 /// The time from which the monotonic clock counts.
 static POWERED_ON: AtomicU64 = AtomicU64::new(0);
 /// Whether, in this step, a clock read could not pause because it may have been the allocator's.
@@ -56,6 +58,14 @@ pub(super) fn is_node() -> bool {
 
 pub(super) fn now() -> u64 {
     NOW.load(Relaxed)
+}
+
+pub(super) fn clock_offset() -> i64 {
+    CLOCK_OFFSET.load(Relaxed)
+}
+
+pub(crate) fn restarts() -> u32 {
+    with_kernel(|kernel| kernel.restarts)
 }
 
 pub(super) fn uptime() -> u64 {
@@ -74,7 +84,9 @@ impl Link {
         }
         signals::reset_cpu_time();
         HAS_SKIPPED_PAUSE.store(false, Relaxed);
-        wire::decode(&self.frame)
+        let request: Request = wire::decode(&self.frame);
+        CLOCK_OFFSET.store(request.clock_offset, Relaxed);
+        request
     }
 
     fn send(&mut self, reply: &Reply) {
@@ -136,7 +148,7 @@ pub(super) fn run(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
     REPLIES.store(replies.0, Relaxed);
     let (requests, replies) = (BufReader::new(requests), BufWriter::new(replies));
     let mut link = Link { requests, replies, frame: Vec::new() };
-    let Request { at, stimulus: Stimulus::Boot(mut boot), .. } = link.receive() else {
+    let Request { at, stimulus: Stimulus::Boot(mut boot), write_error, .. } = link.receive() else {
         filter::exit()
     };
     let program = std::mem::take(&mut boot.program);
@@ -146,6 +158,7 @@ pub(super) fn run(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
     POWERED_ON.store(boot.powered_on, Relaxed);
     NOW.store(at, Relaxed);
     let mut kernel = Kernel::new(*boot, at);
+    kernel.plan_write_error(write_error);
     // SAFETY: on x86-64, the first word of the thread control block is its own address.
     unsafe { asm!("mov {}, fs:0", out(reg) kernel.threads.current().registers.tls) };
     NODE.store(Box::into_raw(Box::new(Node { kernel, link })), Relaxed);
@@ -196,7 +209,7 @@ pub(super) fn end(end: ExitReason) -> ! {
         end_abruptly(ExitReason::Unsupported { what, stack: stack() });
     }
     with_node(|Node { kernel, link }| {
-        link.send(&kernel.finish_step(Some(end)));
+        link.send(&calls::reconciled(kernel, |kernel| kernel.finish_step(Some(end))));
         let _ = link.replies.flush();
     });
     filter::exit()
@@ -263,7 +276,8 @@ pub(super) fn call<T>(mut attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>)
     }
     loop {
         let (result, me) = with_kernel(|kernel| {
-            let (result, thread) = (attempt(kernel), kernel.threads.current());
+            let result = calls::reconciled(kernel, &mut attempt);
+            let thread = kernel.threads.current();
             if !matches!(result, Err(Stop::Blocked)) {
                 thread.call = Call::default();
             }
@@ -280,7 +294,7 @@ pub(super) fn call<T>(mut attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>)
 }
 
 pub(crate) fn report(effect: Effect) {
-    with_kernel(|kernel| kernel.report(effect));
+    with_kernel(|kernel| calls::reconciled(kernel, |kernel| kernel.report(effect)));
     limit_output();
 }
 
@@ -398,7 +412,7 @@ pub(super) fn exit_thread() -> ! {
         let me = kernel.threads.current().id;
         let tid = kernel.threads.current().registers.clear_tid;
         Pointer(tid).write(0i32);
-        kernel.wake_futex(tid, usize::MAX);
+        calls::reconciled(kernel, |kernel| kernel.wake_futex(tid, usize::MAX));
         (me, kernel.threads.exit())
     });
     if has_others {

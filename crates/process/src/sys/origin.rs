@@ -22,7 +22,7 @@ use std::sync::LazyLock;
 use libc::*;
 
 use super::filter::{self, RealFd, real_syscall};
-use super::{anchor, node};
+use super::{anchor, arguments, node};
 use crate::wire::{self, Entry, ExitReason, Reply};
 
 /// The `argv[0]` that makes a program the origin.
@@ -56,6 +56,7 @@ fn start() -> io::Result<Origin> {
     let (parent_socket, child_socket) = UnixStream::pair()?;
     let mut command = Command::new("/proc/self/exe");
     command.arg0(NAME.to_string_lossy().as_ref()).env_clear().env("LD_BIND_NOW", "1");
+    command.args([""; arguments::MAX_ARGUMENTS]);
     command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
     command.stdin(OwnedFd::from(child_socket)).stdout(Stdio::null()).process_group(0);
     // Fixed addresses keep hashers that are seeded with one, such as ahash, the same from test run
@@ -137,7 +138,8 @@ pub(crate) fn spawn(entry: Entry) -> io::Result<(PipeWriter, PipeReader)> {
 }
 
 /// The `main` function of the origin. The socket to the harness is its stdin.
-pub(super) extern "C" fn serve() -> ! {
+pub(super) extern "C" fn serve(_: c_int, argv: usize) -> ! {
+    arguments::remember(argv);
     // SAFETY: there is one thread (invariant 1), and the calls get valid arguments.
     let origin = unsafe {
         clearenv();

@@ -21,7 +21,7 @@ enum Action {
     Prepare,
     /// Reports an error if `Prepare` came first, and otherwise makes an unsupported call.
     FailIfPrepared,
-    Symlink,
+    Chown,
     Spawn,
     Ipv6,
     OpenDirect,
@@ -47,8 +47,8 @@ enum Action {
 struct Obedient;
 
 #[inline(never)]
-fn make_link() {
-    let _ = std::hint::black_box(std::os::unix::fs::symlink("/a", "/b"));
+fn change_owner() {
+    let _ = std::hint::black_box(std::os::unix::fs::chown("/a", None, None));
 }
 
 fn bind_shared() -> rustix::io::Result<std::os::fd::OwnedFd> {
@@ -78,7 +78,7 @@ impl Program for Obedient {
                 Action::Nothing => {}
                 Action::Prepare => is_prepared = true,
                 Action::FailIfPrepared if is_prepared => host.emit(Err("prepared".into())),
-                Action::FailIfPrepared | Action::Symlink => make_link(),
+                Action::FailIfPrepared | Action::Chown => change_owner(),
                 Action::Spawn => drop(std::process::Command::new("/absent").status()),
                 Action::Ipv6 => drop(std::net::UdpSocket::bind("[::1]:0")),
                 Action::OpenDirect => {
@@ -138,12 +138,12 @@ fn inconclusive_reason(verdict: Verdict) -> String {
 #[test]
 fn an_unsupported_call_is_inconclusive_in_both_engines_and_names_its_caller() {
     with_inputs(&[Action::Nothing]).explore().assert_holds();
-    let scenario = with_inputs(&[Action::Nothing, Action::Symlink]);
+    let scenario = with_inputs(&[Action::Nothing, Action::Chown]);
     for checked in [scenario.explore(), scenario.simulate(4, 1)] {
         assert!(checked.counterexample.is_none());
         let reason = inconclusive_reason(checked.verdict);
         // The outer callers depend on inlining.
-        let (start, _) = reason.split_once("`all::failures::make_link`").expect(&reason);
+        let (start, _) = reason.split_once("`all::failures::change_owner`").expect(&reason);
         pin(start.trim_end());
     }
     for (input, what) in [(Action::Spawn, "a needs"), (Action::Ipv6, "an IPv6 socket")] {
@@ -179,17 +179,17 @@ fn a_step_with_endless_output_is_inconclusive() {
 #[test]
 fn an_unsupported_call_is_inconclusive_in_a_search_on_two_threads() {
     let inputs =
-        [Action::Nothing, Action::Nothing, Action::Prepare, Action::Nothing, Action::Symlink];
+        [Action::Nothing, Action::Nothing, Action::Prepare, Action::Nothing, Action::Chown];
     let scenario = crate::scenario(Obedient, &["a", "b"]).client(inputs.map(|it| (To::Any, it)));
     let limits = Limits { threads: 2, ..Limits::default() };
     let explored = explore(&scenario, &limits, &mut NoObserver).unwrap();
-    assert!(inconclusive_reason(explored.evidence.verdict()).contains("`symlink`"));
+    assert!(inconclusive_reason(explored.evidence.verdict()).contains("`chown`"));
 }
 
 #[test]
 fn a_replay_that_meets_an_unsupported_call_has_no_result() {
-    let replayed = || replay(&with_inputs(&[]), &steps(&[Action::Symlink]), None);
-    assert!(Interrupt::default().run(replayed).unwrap_err().contains("`symlink`"));
+    let replayed = || replay(&with_inputs(&[]), &steps(&[Action::Chown]), None);
+    assert!(Interrupt::default().run(replayed).unwrap_err().contains("`chown`"));
     assert!(std::panic::catch_unwind(replayed).is_err(), "without an interrupt, it unwinds");
 }
 

@@ -1,10 +1,13 @@
 //! The calls of these tests that have no safe wrapper.
 
+use std::alloc::{GlobalAlloc, Layout, System};
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::ptr::null_mut;
+use std::sync::OnceLock;
 
-use rustix::mm::{MapFlags, ProtFlags, mmap, munmap};
+use rustix::mm::{MapFlags, MsyncFlags, ProtFlags, mmap, msync, munmap};
 
 /// Reads a file through a private mapping. No other thread may use the file.
 pub fn read_mapped(file: &File) -> io::Result<Vec<u8>> {
@@ -65,4 +68,94 @@ pub fn monotonic_time() -> std::time::Duration {
     // SAFETY: the structure is writable.
     assert_eq!(unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut time) }, 0);
     std::time::Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
+}
+
+/// A shared, writable mapping of a range of a file. Offsets are those of the file.
+pub struct Mapping {
+    address: *mut u8,
+    pub range: Range<usize>,
+}
+
+impl Mapping {
+    pub fn new(file: &File, range: Range<usize>) -> io::Result<Mapping> {
+        let protection = ProtFlags::READ | ProtFlags::WRITE;
+        let offset = range.start as u64;
+        // SAFETY: the kernel chooses an unused address.
+        let address =
+            unsafe { mmap(null_mut(), range.len(), protection, MapFlags::SHARED, file, offset) };
+        Ok(Mapping { address: address?.cast(), range })
+    }
+
+    fn pointer(&self, offset: usize) -> *mut u8 {
+        assert!(self.range.contains(&offset));
+        self.address.wrapping_add(offset - self.range.start)
+    }
+
+    pub fn load(&self, offset: usize) -> u8 {
+        // SAFETY: the byte is mapped.
+        unsafe { self.pointer(offset).read_volatile() }
+    }
+
+    pub fn store(&self, offset: usize, byte: u8) {
+        // SAFETY: the byte is mapped, and nothing refers to it.
+        unsafe { self.pointer(offset).write_volatile(byte) }
+    }
+
+    pub fn sync(&self, waits: bool) -> io::Result<()> {
+        let flags = if waits { MsyncFlags::SYNC } else { MsyncFlags::ASYNC };
+        // SAFETY: the range is mapped.
+        Ok(unsafe { msync(self.address.cast(), self.range.len(), flags) }?)
+    }
+}
+
+impl Drop for Mapping {
+    fn drop(&mut self) {
+        // SAFETY: nothing refers to the mapping.
+        unsafe { munmap(self.address.cast(), self.range.len()) }.unwrap();
+    }
+}
+
+pub fn system_info() -> libc::sysinfo {
+    // SAFETY: all zeros is a valid `sysinfo`, and it is writable.
+    unsafe {
+        let mut info = std::mem::zeroed();
+        assert_eq!(libc::sysinfo(&raw mut info), 0);
+        info
+    }
+}
+
+/// Sets the floating-point rounding mode, and returns the previous one. The thread must not compute
+/// with floats while the mode is not 0.
+pub fn replace_rounding_mode(mode: i32) -> i32 {
+    unsafe extern "C" {
+        safe fn fegetround() -> i32;
+        safe fn fesetround(mode: i32) -> i32;
+    }
+    let previous = fegetround();
+    assert_eq!(fesetround(mode), 0);
+    previous
+}
+
+/// A function that each allocation calls. Only nodes set it.
+pub static ALLOCATION_HOOK: OnceLock<fn()> = OnceLock::new();
+
+struct HookedAllocator;
+
+#[global_allocator]
+static ALLOCATOR: HookedAllocator = HookedAllocator;
+
+// SAFETY: each call is passed to the system's allocator.
+unsafe impl GlobalAlloc for HookedAllocator {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        if let Some(hook) = ALLOCATION_HOOK.get() {
+            hook();
+        }
+        // SAFETY: the contract is the same.
+        unsafe { System.alloc(layout) }
+    }
+
+    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
+        // SAFETY: the contract is the same.
+        unsafe { System.dealloc(pointer, layout) }
+    }
 }

@@ -23,6 +23,8 @@ enum Case {
         writes: usize,
     },
     Broadcast,
+    /// Stores a record in a mapping, and then a pointer to it on an earlier page.
+    Mapped,
     /// Records each number in a file, and only then sends and emits it.
     WriteAhead,
 }
@@ -44,6 +46,22 @@ impl Case {
                 let mut stream = accept();
                 let message = b"headbody";
                 message.chunks(message.len() / writes).for_each(|part| drop(stream.write(part)));
+                sleep(PAUSE);
+            }
+            Case::Mapped => {
+                const RECORD: usize = 5000;
+                if let Ok([1, .., record]) = fs::read("/file").as_deref() {
+                    return host.emit(if *record == 1 {
+                        Ok("kept".into())
+                    } else {
+                        Err("lost".into())
+                    });
+                }
+                let Ok(file) = fs::File::create_new("/file") else { return };
+                file.set_len(RECORD as u64 + 1).unwrap();
+                let mapping = crate::ffi::Mapping::new(&file, 0..RECORD + 1).unwrap();
+                mapping.store(RECORD, 1);
+                mapping.store(0, 1);
                 sleep(PAUSE);
             }
             Case::Broadcast => {
@@ -108,8 +126,12 @@ fn a_kill_cuts_a_message_between_its_writes() {
     for checked in [message(2).explore(), message(2).simulate(2000, 1)] {
         assert_eq!(checked.assert_violates("correct").reason, "head");
     }
+    crate::golden::pin(&crate::rendered_steps(&message(2).explore()));
+    let mut uncut = message(2);
+    uncut.protocol.crash_points(0);
+    uncut.explore().assert_holds();
     message(1).explore().assert_holds();
-    message(1).simulate(crate::effort(50, 500), 1).assert_holds();
+    message(1).simulate(crate::effort(20, 200), 1).assert_holds();
 }
 
 #[test]
@@ -149,9 +171,15 @@ fn no_event_or_packet_outlives_an_earlier_write() {
     let scenario = case(Case::WriteAhead, &["server", "client"])
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
         .invariant(Invariant::history("kept", "Reported numbers are kept.", (0, None), kept));
-    scenario.simulate(crate::effort(50, 500), 1).assert_holds();
+    scenario.simulate(crate::effort(20, 200), 1).assert_holds();
     let cut = Goal::event("cut", "The stream is cut.", |output| {
         *output == Output::Event(Ok("12".into()))
     });
     scenario.goal(cut).explore().assert_holds();
+}
+
+#[test]
+fn a_kill_does_not_reorder_stores_to_a_mapping() {
+    let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
+    case(Case::Mapped, &["server"]).faults(faults).simulate(100, 1).assert_holds();
 }

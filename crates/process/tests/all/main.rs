@@ -4,7 +4,9 @@
 
 mod boundary;
 mod determinism;
+mod environment;
 mod failures;
+mod faults;
 #[allow(unsafe_code, reason = "mappings, C functions and `rdtsc` have no safe interface")]
 mod ffi;
 #[path = "../../../../tests/golden.rs"]

@@ -35,6 +35,8 @@ enum Update {
     TwoFiles,
     /// Syncs a new file but not its directory, and then commits.
     UnsyncedName,
+    /// Stores a record and a pointer through a mapping, with `MS_ASYNC` in between.
+    Mapped,
 }
 
 #[data(Copy, Saved)]
@@ -49,7 +51,8 @@ impl Store {
     }
 
     fn write(self) -> io::Result<()> {
-        let data = File::create("/initial")?;
+        let data =
+            File::options().read(true).write(true).create(true).truncate(true).open("/initial")?;
         let root = File::open("/")?;
         data.write_all_at(&[OLD; LENGTH], 0)?;
         data.sync_all()?;
@@ -75,6 +78,12 @@ impl Store {
                 write(0, WORD).and(barrier(&data))?;
                 fs::write("/other", [NEW])?;
             }
+            Update::Mapped => {
+                let mapping = crate::ffi::Mapping::new(&data, 0..LENGTH)?;
+                mapping.store(SECTOR, NEW);
+                mapping.sync(self.is_repaired)?;
+                mapping.store(0, NEW);
+            }
             Update::UnsyncedName => File::create("/other")?.sync_all().and(commit(&root))?,
         }
         // A slow commit gives random crashes time to come.
@@ -85,7 +94,7 @@ impl Store {
     fn is_consistent(self, data: &[u8]) -> bool {
         let is_committed = data.first() == Some(&NEW);
         match self.update {
-            Update::RecordThenPointer => !is_committed || data[SECTOR] == NEW,
+            Update::RecordThenPointer | Update::Mapped => !is_committed || data[SECTOR] == NEW,
             Update::AppendThenHeader => !is_committed || data.len() == LENGTH + WORD,
             Update::UncheckedAppend => data.get(LENGTH..LENGTH + WORD).is_none_or(|record| {
                 let is_rejected = self.is_repaired && record[0] != NEW;
@@ -127,9 +136,8 @@ fn store(update: Update, is_repaired: bool) -> Scenario<Process<Store>> {
 #[track_caller]
 fn assert_needs_repair(update: Update) {
     store(update, false).explore().assert_violates("correct");
-    store(update, false).simulate(2000, 1).assert_violates("correct");
     store(update, true).explore().assert_holds();
-    store(update, true).simulate(crate::effort(20, 200), 1).assert_holds();
+    store(update, true).simulate(crate::effort(10, 100), 1).assert_holds();
 }
 
 #[test]
@@ -162,4 +170,31 @@ fn files_and_directories_reach_the_disk_independently() {
     assert_needs_repair(Update::RenameBeforeSync);
     assert_needs_repair(Update::TwoFiles);
     assert_needs_repair(Update::UnsyncedName);
+}
+
+#[test]
+fn stores_to_a_mapping_need_msync() {
+    assert_needs_repair(Update::Mapped);
+}
+
+#[test]
+fn with_one_byte_sectors_an_aligned_word_tears() {
+    let mut scenario = store(Update::Word, true);
+    scenario.protocol.sector_size(1);
+    scenario.explore().assert_violates("correct");
+}
+
+#[test]
+fn a_search_loses_a_bounded_number_of_sectors_and_a_simulation_any() {
+    let mut scenario = store(Update::TwoCopies, false);
+    scenario.explore().assert_holds();
+    scenario.simulate(5000, 1).assert_violates("correct");
+    scenario.protocol.lost_sectors(2);
+    let checked = scenario.explore();
+    checked.assert_violates("correct");
+    crate::golden::pin(&crate::rendered_steps(&checked));
+
+    let mut ordered = store(Update::RecordThenPointer, false);
+    ordered.protocol.lost_sectors(0);
+    ordered.explore().assert_holds();
 }

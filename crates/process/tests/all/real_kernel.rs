@@ -8,21 +8,22 @@ use std::net::{Shutdown, TcpListener, TcpStream, UdpSocket};
 use std::os::fd::AsFd;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::os::unix::net::UnixStream;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nix::fcntl::{FcntlArg, fcntl};
 use rustix::event::{PollFd, PollFlags, Timespec};
-use rustix::fs::FallocateFlags;
+use rustix::fs::{AtFlags, FallocateFlags, Timestamps};
 use splitbrain::{NodeId, RawNode, data};
 use splitbrain_process::{Host, Output, Process, Program, Timer};
 
-use crate::ffi::read_mapped;
+use crate::ffi::{Mapping, read_mapped};
 
 #[data(Copy, Saved)]
 enum Layer {
     Files,
     Locks,
+    Mappings,
     Tcp,
     Udp,
     Pair,
@@ -67,13 +68,15 @@ impl Script {
 
     fn files(&mut self, root: &Path) {
         const NAMES: [&str; 8] = ["a", "b", "d", "e", "d/a", "d/e", "d/e/a", "d/../b"];
+        let root = &root.canonicalize().unwrap();
+        let relative = |path: PathBuf| path.strip_prefix(root).unwrap_or(&path).to_owned();
         let mut open: [Option<File>; 3] = Default::default();
         for _ in 0..150 {
             let names = [(); 2].map(|()| NAMES[self.below(8) as usize]);
             let [path, target] = names.map(|name| root.join(name));
             let (slot, offset, bytes) =
                 (self.below(3) as usize, self.below(20), self.random.bytes());
-            match (self.below(26), &mut open[slot]) {
+            match (self.below(33), &mut open[slot]) {
                 (0, _) => self.record(("mkdir", names), fs::create_dir(path)),
                 (1, _) => self.record(("rmdir", names), fs::remove_dir(path)),
                 (2, _) => self.record(("unlink", names), fs::remove_file(path)),
@@ -92,12 +95,34 @@ impl Script {
                         fs::metadata(path).map(|it| it.is_file().then(|| (it.len(), it.nlink())));
                     self.record(("stat", names), status);
                 }
+                (26, _) => {
+                    // No target starts with `..` or is the root, so no path leaves the folder.
+                    let target = if offset < 5 { &target } else { Path::new(names[1]) };
+                    self.record(("symlink", names), std::os::unix::fs::symlink(target, path));
+                }
+                (27, _) => self.record(("readlink", names), fs::read_link(path).map(relative)),
+                (28, _) => self.record(("realpath", names), fs::canonicalize(path).map(relative)),
+                (29, _) => {
+                    let status = fs::symlink_metadata(path);
+                    self.record(
+                        ("lstat", names),
+                        status.map(|status| status.mode() & libc::S_IFMT),
+                    );
+                }
+                (30, _) => self.record(("utimensat", names), set_times(&path, offset)),
+                (31, _) if offset < 5 => {
+                    self.record(("remove all", names), fs::remove_dir_all(root.join("e")))
+                }
                 (8..=10, _) | (_, None) => {
                     let flags = [2, 4, 4, 4, 6].map(|n| self.below(n) == 0);
                     let mut options = OpenOptions::new();
                     options.read(flags[0] || flags[1]).write(!flags[1]).create(!flags[1]);
                     options.append(flags[2]).truncate(flags[3]).create_new(flags[4]);
-                    options.custom_flags(if offset == 0 { libc::O_SYNC } else { 0 });
+                    options.custom_flags(match offset {
+                        0 => libc::O_SYNC,
+                        1..4 => libc::O_NOFOLLOW,
+                        _ => 0,
+                    });
                     let opened = options.open(path).map(|file| {
                         // Offsets in a directory depend on the file system.
                         open[slot] = file.metadata().unwrap().is_file().then_some(file);
@@ -124,7 +149,37 @@ impl Script {
                     let (first, second) = buffer.split_at_mut(1);
                     file.read_vectored(&mut [first, second].map(IoSliceMut::new))
                 }),
+                (32, Some(file)) => {
+                    self.record("futimens", file.set_modified(std::time::UNIX_EPOCH))
+                }
                 (_, Some(file)) => self.record("position", file.stream_position()),
+            }
+        }
+    }
+
+    /// Mixes two shared mappings of a sparse file with system calls, around the ends of pages.
+    fn mappings(&mut self, root: &Path) {
+        const PAGE: usize = 4096;
+        let path = root.join("a");
+        let file = File::create_new(&path).unwrap();
+        let map = |page: usize| Mapping::new(&file, page * PAGE..4 * PAGE).unwrap();
+        self.record("read-only", Mapping::new(&File::open(&path).unwrap(), 0..1).map(drop));
+        self.record("unaligned", Mapping::new(&file, 1..2).map(drop));
+        let mut mappings = [0, 1].map(map);
+        for _ in 0..60 {
+            let mapping = &mut mappings[self.below(2) as usize];
+            let offset = (1 + self.below(3)) * PAGE as u64 + self.below(6) - 3;
+            let bytes = self.random.bytes();
+            let is_mapped =
+                (mapping.range.start as u64..file.metadata().unwrap().len()).contains(&offset);
+            match self.below(12) {
+                0 => self.record("truncate", file.set_len(offset)),
+                1 | 2 => self.record("pwrite", file.write_at(&bytes, offset)),
+                3 => *mapping = map(self.below(2) as usize),
+                4 => self.record("msync", mapping.sync(bytes.len() == 1)),
+                5..=7 if is_mapped => mapping.store(offset as usize, bytes[0]),
+                8 | 9 if is_mapped => self.record("load", Ok(mapping.load(offset as usize))),
+                _ => self.read("pread", |buffer| file.read_at(buffer, offset)),
             }
         }
     }
@@ -239,6 +294,14 @@ pub fn poll(fd: impl AsFd) -> PollFlags {
     entries[0].revents()
 }
 
+fn set_times(path: &Path, variant: u64) -> io::Result<()> {
+    let tv_nsec = [0, -1, libc::UTIME_NOW, libc::UTIME_OMIT][variant as usize % 4];
+    let time = Timespec { tv_sec: 1, tv_nsec };
+    let times = Timestamps { last_access: time, last_modification: time };
+    let flags = if variant < 10 { AtFlags::SYMLINK_NOFOLLOW } else { AtFlags::empty() };
+    Ok(rustix::fs::utimensat(rustix::fs::CWD, path, &times, flags)?)
+}
+
 fn allocate(file: &File, offset: u64) -> io::Result<()> {
     Ok(rustix::fs::fallocate(file, FallocateFlags::empty(), offset, 4)?)
 }
@@ -258,6 +321,7 @@ fn results(layer: Layer, seed: u64, root: &Path, pause: Duration) -> Vec<String>
     match layer {
         Layer::Files => script.files(root),
         Layer::Locks => script.locks(root),
+        Layer::Mappings => script.mappings(root),
         Layer::Tcp => script.tcp(),
         Layer::Udp => script.udp(),
         Layer::Pair => script.pair(),
@@ -320,6 +384,11 @@ fn compare(layer: Layer) {
 #[test]
 fn files_behave_like_real_ones() {
     compare(Layer::Files);
+}
+
+#[test]
+fn shared_mappings_behave_like_real_ones() {
+    compare(Layer::Mappings);
 }
 
 #[test]

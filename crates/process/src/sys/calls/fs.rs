@@ -2,7 +2,7 @@
 
 use libc::*;
 
-use super::{Pointer, REALTIME_START, gather, scatter, unknown};
+use super::{Pointer, REALTIME_START, gather, mappings, scatter, unknown};
 use crate::kernel::fs::{Path, Status};
 use crate::kernel::locks::RangeLock;
 use crate::kernel::{Kernel, Result, errno, unsupported};
@@ -33,15 +33,20 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_ftruncate => kernel.truncate(fd, b as isize),
         SYS_fallocate => kernel.allocate(fd, b as i32, c.saturating_add(d)),
         SYS_flock => kernel.lock(fd, b as i32),
+        SYS_mmap if d as i32 & MAP_SHARED != 0 => mappings::map(kernel, arguments),
         SYS_mmap => map(kernel, arguments),
+        SYS_msync => mappings::sync(kernel, a, b, c as i32),
         // Hints, and permissions, which are not stored. `sync_file_range` guarantees nothing.
         SYS_fadvise64 | SYS_readahead | SYS_sync_file_range | SYS_fchmod => {
             kernel.flags(fd).map(|_| 0)
         }
         SYS_chmod => kernel.status(cwd_path(a)?, 0).map(|_| 0),
+        SYS_utimensat if b == 0 => set_times(kernel, (fd, ""), c, AT_EMPTY_PATH),
+        SYS_utimensat => set_times(kernel, path_at(a, b)?, c, d as i32),
         SYS_umask => Ok(0o022),
 
-        SYS_stat | SYS_lstat => Ok(write_stat(&kernel.status(cwd_path(a)?, 0)?, b)),
+        SYS_lstat => Ok(write_stat(&kernel.status(cwd_path(a)?, AT_SYMLINK_NOFOLLOW)?, b)),
+        SYS_stat => Ok(write_stat(&kernel.status(cwd_path(a)?, 0)?, b)),
         SYS_fstat => Ok(write_stat(&kernel.status((fd, ""), AT_EMPTY_PATH)?, b)),
         SYS_newfstatat => Ok(write_stat(&kernel.status(path_at(a, b)?, d as i32)?, c)),
         // The standard library probes for the call with null pointers.
@@ -49,8 +54,10 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_statx => Ok(write_statx(&kernel.status(path_at(a, b)?, c as i32)?, e, kernel.model)),
         SYS_access => access(&kernel.status(cwd_path(a)?, 0)?, b),
         SYS_faccessat => access(&kernel.status(path_at(a, b)?, 0)?, c),
-        SYS_readlink => kernel.status(cwd_path(a)?, 0).and(errno(EINVAL)),
-        SYS_readlinkat => kernel.status(path_at(a, b)?, 0).and(errno(EINVAL)),
+        SYS_readlink => kernel.read_link(cwd_path(a)?, Pointer(b).slice_mut(c)),
+        SYS_readlinkat => kernel.read_link(path_at(a, b)?, Pointer(c).slice_mut(d)),
+        SYS_symlink => kernel.make_symlink(cwd_path(a)?.1, cwd_path(b)?),
+        SYS_symlinkat => kernel.make_symlink(cwd_path(a)?.1, path_at(b, c)?),
 
         SYS_getdents64 => list(kernel, fd, Pointer(b).slice_mut(c as u32 as usize)),
         SYS_mkdir => kernel.make_directory(cwd_path(a)?),
@@ -58,8 +65,8 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_rmdir => kernel.remove(cwd_path(a)?, true),
         SYS_unlink => kernel.remove(cwd_path(a)?, false),
         SYS_unlinkat => kernel.remove(path_at(a, b)?, c as i32 & AT_REMOVEDIR != 0),
-        SYS_link => kernel.link(cwd_path(a)?, cwd_path(b)?),
-        SYS_linkat => kernel.link(path_at(a, b)?, path_at(c, d)?),
+        SYS_link => kernel.link(cwd_path(a)?, cwd_path(b)?, 0),
+        SYS_linkat => kernel.link(path_at(a, b)?, path_at(c, d)?, e as i32),
         SYS_rename => kernel.rename(cwd_path(a)?, cwd_path(b)?, 0),
         SYS_renameat => kernel.rename(path_at(a, b)?, path_at(c, d)?, 0),
         SYS_renameat2 => kernel.rename(path_at(a, b)?, path_at(c, d)?, e as u32),
@@ -104,6 +111,18 @@ fn path_at<'a>(directory: usize, path: usize) -> Result<Path<'a>> {
     path.map_or_else(|_| unsupported("a path that is not UTF-8"), |it| Ok((directory as i32, it)))
 }
 
+/// Checks the arguments of `utimensat`. Timestamps are not stored.
+fn set_times(kernel: &mut Kernel, path: Path<'_>, times: usize, flags: i32) -> Result {
+    const NANOS_PER_SECOND: i64 = 1_000_000_000;
+    let times = Pointer(times).read::<[timespec; 2]>();
+    let nanos = times.map_or([UTIME_NOW; 2], |times| times.map(|time| time.tv_nsec));
+    if nanos != [UTIME_OMIT; 2] {
+        kernel.status(path, flags)?;
+    }
+    let is_valid = |nanos| matches!(nanos, 0..NANOS_PER_SECOND | UTIME_NOW | UTIME_OMIT);
+    if nanos.into_iter().all(is_valid) { Ok(0) } else { errno(EINVAL) }
+}
+
 fn access(status: &Status, mode: usize) -> Result {
     if (mode as u32) << 6 & !status.mode == 0 { Ok(0) } else { errno(EACCES) }
 }
@@ -139,7 +158,7 @@ fn write_statx(status: &Status, dest: usize, model: Model) -> usize {
 fn list(kernel: &mut Kernel, fd: i32, buffer: &mut [u8]) -> Result {
     const NAME_OFFSET: usize = 19;
     let (mut used, mut is_full) = (0, false);
-    kernel.list(fd, |name, inode, is_directory| {
+    kernel.list(fd, |name, inode, kind| {
         let length = (NAME_OFFSET + name.len() + 1).next_multiple_of(8);
         let Some(record) = buffer.get_mut(used..used + length) else {
             is_full = true;
@@ -148,7 +167,7 @@ fn list(kernel: &mut Kernel, fd: i32, buffer: &mut [u8]) -> Result {
         record.fill(0);
         record[..4].copy_from_slice(&inode.to_le_bytes());
         record[16..18].copy_from_slice(&(length as u16).to_le_bytes());
-        record[18] = if is_directory { DT_DIR } else { DT_REG };
+        record[18] = kind;
         record[NAME_OFFSET..NAME_OFFSET + name.len()].copy_from_slice(name.as_bytes());
         used += length;
         true
@@ -161,9 +180,6 @@ fn map(
     kernel: &mut Kernel,
     [address, length, protection, flags, fd, offset]: [usize; 6],
 ) -> Result {
-    if flags as i32 & MAP_SHARED != 0 {
-        return unsupported("a shared `mmap` of a file");
-    }
     if kernel.flags(fd as i32)? & O_ACCMODE == O_WRONLY {
         return errno(EACCES);
     }

@@ -2,6 +2,7 @@
 //! have the rest. A call that no table knows is unsupported.
 
 mod fs;
+mod mappings;
 mod net;
 
 use libc::*;
@@ -14,12 +15,15 @@ use crate::kernel::threads::{PID, Wait, thread_name};
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::wire::ExitReason;
 
+pub(super) use mappings::reconciled;
 pub(super) use net::encode_address;
 
 /// The wall clock at the start of a run, in microseconds: 2024-01-01.
 const REALTIME_START: u64 = 1_704_067_200_000_000;
 /// The monotonic clock at power-on. It is large so that programs can subtract from it.
 const MONOTONIC_START: u64 = 1_000_000_000_000;
+/// The memory that every node reports, whatever the real machine has. Half of it is free.
+const MEMORY_BYTES: u64 = 8 << 30;
 
 /// Returns the result of a system call, or the negative error number.
 pub(super) fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
@@ -53,7 +57,9 @@ pub(super) fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
 /// Reads a clock, in microseconds.
 fn clock(id: clockid_t) -> u64 {
     match id {
-        CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_TAI => REALTIME_START + node::now(),
+        CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_TAI => {
+            (REALTIME_START + node::now()).saturating_add_signed(node::clock_offset())
+        }
         // Computing takes no time.
         CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID => 0,
         _ => MONOTONIC_START + node::uptime(),
@@ -105,6 +111,13 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
             for (field, text) in fields.into_iter().zip(texts) {
                 field[..64].iter_mut().zip(text.bytes()).for_each(|(to, byte)| *to = byte as _);
             }
+        }),
+        SYS_sysinfo => Pointer(a).fill(|info: &mut sysinfo| {
+            info.uptime = split_micros(clock(CLOCK_BOOTTIME), 1)[0] as i64;
+            info.totalram = MEMORY_BYTES;
+            info.freeram = MEMORY_BYTES / 2;
+            info.mem_unit = 1;
+            info.procs = 1;
         }),
         SYS_prlimit64 => resource_limit(b as u32, Pointer(c), Pointer(d))?,
         // Rust programs start with this signal ignored. By default, it would kill the process.

@@ -1,6 +1,9 @@
 //! The state of a node: its process, disk and TCP connections. Nothing here is generic, so it is
 //! compiled with this crate's optimisation level and not with the test's.
 
+mod effects;
+mod faults;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -9,6 +12,7 @@ use splitbrain::engine::Choices;
 use splitbrain::settings::Delay;
 use splitbrain::{NodeId, Span, data};
 
+use crate::clock::Clock;
 use crate::disk::Files;
 use crate::files::{Image, ROOT};
 use crate::history::{self, History};
@@ -17,8 +21,8 @@ use crate::power_failure::{PowerFailure, Recovery};
 use crate::protocol::Timer;
 use crate::settings::{Model, Settings};
 use crate::transport::Transport;
-use crate::wire::{Boot, Effect, Entry, Reply, Request, Stimulus};
-use crate::{crash_points, describe, exit};
+use crate::wire::{Boot, Entry, Reply, Request, Stimulus};
+use crate::{describe, exit};
 
 /// The period of acknowledgements, and the unit of retransmission timeouts.
 const TCP_TICK: Span = Span::millis(100);
@@ -26,9 +30,6 @@ const TCP_TICK: Span = Span::millis(100);
 const MAX_BOOT_DELAY: Span = Span::millis(500);
 /// The shortest time that an `fsync` takes, unless the longest is less.
 const MIN_SYNC_DELAY: Span = Span::micros(100);
-/// A simulation stalls one in this many steps of a new process. Each stall adds as many again, so
-/// that a busy process is hardly slowed.
-const STALL_ODDS: u32 = 4;
 
 /// The state of a node, as invariants and goals see it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -51,18 +52,17 @@ pub struct Machine {
     is_ticking: bool,
     /// Why the node is down, if it is.
     crash: Option<Crash>,
-    stall: Option<Arc<Stall>>,
+    stall: Option<Arc<effects::Stall>>,
     /// The number of times that this process has stalled in a simulation.
     stalls: u32,
     /// The time from which the monotonic clock counts.
     powered_on: u64,
-}
-
-/// The rest of a step that has stalled at a crash point.
-#[data]
-struct Stall {
-    effects: Vec<Effect>,
-    exits: bool,
+    restarts: u32,
+    clock: Clock,
+    /// The number of disk errors so far.
+    disk_errors: u8,
+    /// A simulation takes one in this many opportunities for a disk error or a clock jump.
+    fault_odds: u32,
 }
 
 #[data(Copy)]
@@ -91,6 +91,7 @@ pub(crate) struct Context<'a> {
 
 impl Machine {
     /// Returns the contents of the file at the absolute `path`, including unsynced writes.
+    /// Symbolic links are not followed.
     pub fn file(&self, path: &str) -> Option<&[u8]> {
         let image = &self.files.current;
         let mut names = path.split('/').filter(|name| !name.is_empty());
@@ -110,13 +111,13 @@ impl Machine {
         self.history.is_some()
     }
 
-    /// Returns the node's clock: the time since the start of the run.
+    /// Returns the node's clock: the time since the start of the run, without clock faults.
     pub fn clock(&self) -> Span {
         Span::micros(self.now)
     }
 
     /// Creates a machine with a new disk and no process.
-    pub(crate) fn new(image: Image, choices: &mut Choices) -> Machine {
+    pub(crate) fn new(image: Image, settings: &Settings, choices: &mut Choices) -> Machine {
         let is_timed = choices.is_simulated();
         let mut machine = Machine {
             history: None,
@@ -133,6 +134,10 @@ impl Machine {
             stall: None,
             stalls: 0,
             powered_on: 0,
+            restarts: 0,
+            clock: Clock::new(settings, choices),
+            disk_errors: 0,
+            fault_odds: 1,
         };
         machine.read_time(choices);
         // A wiped disk cannot count incarnations.
@@ -164,51 +169,22 @@ impl Machine {
             buffer: *buffer,
             cpu_seconds: *cpu_seconds,
             model: *model,
-            powered_on: if *model == Model::V1 { 0 } else { self.powered_on },
+            powered_on: if *model == Model::V1 { 0 } else { self.clock.to_local(self.powered_on) },
+            restarts: self.restarts,
         };
+        self.sample_fault_rate(context);
         self.run(Stimulus::Boot(Box::new(boot)), 0, context);
     }
 
     /// Ends the process. A kill closes its connections, and a power failure is silent.
     pub(crate) fn crash(&mut self, crash: Crash, context: &mut Context<'_>) {
-        for effect in self.stall.take().iter().flat_map(|stall| &stall.effects) {
-            if let Effect::Segment(_, connection, Segment::Abort) = effect {
-                self.resets.push(*connection);
-            }
-        }
-        self.stalls = 0;
-        // A power failure can lose the same changes at the restart.
-        if crash == Crash::Kill {
-            self.undo_changes(context.choices);
-        }
-        self.confirm_changes();
+        self.cut_step(crash, context);
         match crash {
             Crash::Kill => self.end_process(),
             Crash::PowerFailure => (self.history, self.resets) = (None, Vec::new()),
         }
         (self.deadline, self.late_deliveries, self.crash) = (None, 0, Some(crash));
         self.incarnation += 1;
-    }
-
-    /// Lets a kill come before any of the file changes that no output has followed.
-    fn undo_changes(&mut self, choices: &mut Choices) {
-        let tentative @ 1.. = self.files.tentative_changes() else { return };
-        let files = Arc::make_mut(&mut self.files);
-        if let Some(first) = files.undo(choices.choose(tentative as u32 + 1) as usize) {
-            choices.describe(|| {
-                let change = describe::change(&first);
-                match first.file() {
-                    Some(inode) => format!("to stop before {} gets {change}", files.name_of(inode)),
-                    None => format!("to stop before {change}"),
-                }
-            });
-        }
-    }
-
-    fn confirm_changes(&mut self) {
-        if self.files.tentative_changes() > 0 {
-            Arc::make_mut(&mut self.files).undo(0);
-        }
     }
 
     pub(crate) fn is_stalled(&self) -> bool {
@@ -227,6 +203,7 @@ impl Machine {
     /// simulation, power can also fail after a kill, which `lost_power` reports.
     pub(crate) fn restart(&mut self, lost_power: impl FnOnce() -> bool) -> bool {
         self.is_ticking = false;
+        self.restarts += 1;
         self.crash.take() == Some(Crash::PowerFailure) || self.is_timed && lost_power()
     }
 
@@ -286,7 +263,7 @@ impl Machine {
             && self.deadline.is_some()
             && self.late_deliveries < context.settings.late_deliveries
         {
-            let (_, timeout) = self.request(Stimulus::Timer, 0, context);
+            let (_, timeout) = self.send(&self.request(Stimulus::Timer, 0), context);
             late = context.choices.choose(u32::from(timeout.wakeups) + 1) as u8;
             self.late_deliveries += u8::from(late > 0);
             context.choices.describe(|| match late {
@@ -309,7 +286,7 @@ impl Machine {
         let is_on_time =
             self.is_timed && context.choices.time(Span::micros(due)).as_micros() == due;
         let stimulus = if is_on_time && self.now > due {
-            Stimulus::TimersUntil(std::mem::replace(&mut self.now, due))
+            Stimulus::TimersUntil(self.clock.to_local(std::mem::replace(&mut self.now, due)))
         } else {
             Stimulus::Timer
         };
@@ -327,11 +304,13 @@ impl Machine {
             index = context.choices.choose(pending as u32) as usize;
             context.choices.describe(|| format!("the fsync of {}", self.files.name_of_sync(index)));
         }
-        Arc::make_mut(&mut self.files).finish_sync(index);
+        let fails = self.choose_sync_error(index, context);
+        Arc::make_mut(&mut self.files).finish_sync(index, fails);
         if self.files.is_syncing() {
             context.actions.push(Action::Set(Timer::Fsync, disk_delay(context.settings)));
         }
-        self.deliver(Stimulus::Synced(index), context);
+        let stimulus = if fails { Stimulus::SyncFailed(index) } else { Stimulus::Synced(index) };
+        self.deliver(stimulus, context);
     }
 
     pub(crate) fn tick(&mut self) {
@@ -348,93 +327,35 @@ impl Machine {
         }
     }
 
-    fn request(&self, stimulus: Stimulus, late: u8, context: &Context<'_>) -> (History, Reply) {
-        let request = Request { at: self.now, late, stimulus };
+    fn request(&self, stimulus: Stimulus, late: u8) -> Request {
+        let at = self.clock.to_local(self.now);
+        Request { at, late, stimulus, clock_offset: self.clock.offset, write_error: None }
+    }
+
+    fn send(&self, request: &Request, context: &Context<'_>) -> (History, Reply) {
         let use_cache = context.choices.moment().is_none();
-        history::step(context.entry, self.history.as_ref(), &request, use_cache)
+        history::step(context.entry, self.history.as_ref(), request, use_cache)
     }
 
     fn run(&mut self, stimulus: Stimulus, late: u8, context: &mut Context<'_>) {
-        let (history, reply) = self.request(stimulus, late, context);
-        (self.history, self.now, self.resets) = (Some(history), reply.now, reply.resets);
+        // A late delivery relies on the wake-ups that the process has without a jump.
+        if late == 0 {
+            self.choose_clock_jump(context);
+        }
+        let (history, reply) = self.send_with_write_error(self.request(stimulus, late), context);
+        self.history = Some(history);
+        self.now = self.now.max(self.clock.to_global(reply.now));
+        self.resets = reply.resets;
         if let Some(end) = &reply.end {
             exit::check(end, &reply.effects, &context.settings.hosts[context.me.index()]);
         }
-        let mut effects = reply.effects;
-        let exits = reply.end.is_some();
-        if let Some(index) = self.choose_stall(&effects, exits, context) {
-            let effects = crash_points::withhold(&mut effects, index);
-            self.stall = Some(Arc::new(Stall { effects, exits }));
-            context.actions.push(Action::Set(Timer::Boot, disk_delay(context.settings)));
-        }
-        self.apply(effects, exits && !self.is_stalled(), context);
-        if std::mem::replace(&mut self.deadline, reply.deadline) != reply.deadline {
-            context.actions.push(match reply.deadline {
+        self.apply_or_stall(reply.effects, reply.end.is_some(), context);
+        let deadline = reply.deadline.map(|at| self.clock.to_global(at));
+        if std::mem::replace(&mut self.deadline, deadline) != deadline {
+            context.actions.push(match deadline {
                 Some(at) => Action::Set(Timer::Wake, Span::micros(at - self.now).into()),
                 None => Action::Cancel(Timer::Wake),
             });
-        }
-    }
-
-    /// Returns the index of the effect before which the step stalls, if it does.
-    fn choose_stall(
-        &mut self,
-        effects: &[Effect],
-        exits: bool,
-        context: &mut Context<'_>,
-    ) -> Option<usize> {
-        let Context { choices, settings, .. } = context;
-        let points = crash_points::stall_points(effects, exits);
-        let searched @ 1.. = points.len().min(settings.crash_points.into()) else { return None };
-        choices.describe(String::new);
-        let index = if !self.is_timed {
-            let choice = choices.choose(searched as u32 + 1).checked_sub(1)?;
-            choice as usize * points.len() / searched
-        } else if choices.sample(STALL_ODDS * (self.stalls + 1)) == 1 {
-            self.stalls += 1;
-            choices.sample(points.len() as u32) as usize
-        } else {
-            return None;
-        };
-        choices.describe(|| "to stall between two system calls".to_string());
-        Some(points[index])
-    }
-
-    /// Finishes the stalled step, if there is one. Any stimulus does this first.
-    pub(crate) fn resume(&mut self, context: &mut Context<'_>) {
-        if let Some(Stall { effects, exits }) = self.stall.take().map(Arc::unwrap_or_clone) {
-            context.actions.push(Action::Cancel(Timer::Boot));
-            self.apply(effects, exits, context);
-        }
-    }
-
-    fn apply(&mut self, effects: Vec<Effect>, exits: bool, context: &mut Context<'_>) {
-        let Context { actions, settings, .. } = context;
-        self.confirm_changes();
-        let may_undo = !exits && settings.crash_points > 0;
-        let last_output = effects.iter().rposition(Effect::is_output);
-        for (index, effect) in effects.into_iter().enumerate() {
-            match effect {
-                Effect::Segment(to, connection, it) => self.transport.send(to, connection, it),
-                Effect::Datagram(to, it) => actions.push(Action::Send(to, Body::Udp(it))),
-                Effect::Event(json) => actions.push(Action::Emit(json)),
-                Effect::Log(line) => actions.push(Action::Log(line)),
-                Effect::Change(change) if may_undo && Some(index) > last_output => {
-                    Arc::make_mut(&mut self.files).change_tentatively(change);
-                }
-                Effect::Change(change) => Arc::make_mut(&mut self.files).change(change),
-                Effect::Sync(inode) => {
-                    if !self.files.is_syncing() {
-                        actions.push(Action::Set(Timer::Fsync, disk_delay(settings)));
-                    }
-                    Arc::make_mut(&mut self.files).start_sync(inode);
-                }
-                Effect::Appended(..) => {}
-            }
-        }
-        if exits {
-            self.end_process();
-            actions.push(Action::Cancel(Timer::Fsync));
         }
     }
 }

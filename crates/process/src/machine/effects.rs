@@ -1,0 +1,146 @@
+//! Applies the effects of a step, so that a crash can cut them at any [crash point](crash_points).
+
+use std::sync::Arc;
+
+use splitbrain::data;
+use splitbrain::engine::Choices;
+
+use super::{Action, Context, Crash, Machine, disk_delay};
+use crate::files::Change;
+use crate::packet::{Body, Segment};
+use crate::protocol::Timer;
+use crate::wire::Effect;
+use crate::{crash_points, describe};
+
+/// A simulation stalls one in this many steps of a new process. Each stall adds as many again, so
+/// that a busy process is hardly slowed.
+const STALL_ODDS: u32 = 4;
+
+/// The rest of a step that has stalled at a crash point.
+#[data]
+pub(super) struct Stall {
+    effects: Vec<Effect>,
+    pub exits: bool,
+}
+
+impl Machine {
+    pub(super) fn apply_or_stall(
+        &mut self,
+        mut effects: Vec<Effect>,
+        exits: bool,
+        context: &mut Context<'_>,
+    ) {
+        if let Some(index) = self.choose_stall(&effects, exits, context) {
+            let effects = crash_points::withhold(&mut effects, index);
+            self.stall = Some(Arc::new(Stall { effects, exits }));
+            context.actions.push(Action::Set(Timer::Boot, disk_delay(context.settings)));
+        }
+        self.apply(effects, exits && !self.is_stalled(), context);
+    }
+
+    /// Returns the index of the effect before which the step stalls, if it does.
+    fn choose_stall(
+        &mut self,
+        effects: &[Effect],
+        exits: bool,
+        context: &mut Context<'_>,
+    ) -> Option<usize> {
+        let Context { choices, settings, .. } = context;
+        let points = crash_points::stall_points(effects, exits);
+        let searched @ 1.. = points.len().min(settings.crash_points.into()) else { return None };
+        choices.describe(String::new);
+        let index = if !self.is_timed {
+            let choice = choices.choose(searched as u32 + 1).checked_sub(1)?;
+            choice as usize * points.len() / searched
+        } else if choices.sample(STALL_ODDS * (self.stalls + 1)) == 1 {
+            self.stalls += 1;
+            choices.sample(points.len() as u32) as usize
+        } else {
+            return None;
+        };
+        choices.describe(|| "to stall between two system calls".to_string());
+        Some(points[index])
+    }
+
+    /// Finishes the stalled step, if there is one. Any stimulus does this first.
+    pub(crate) fn resume(&mut self, context: &mut Context<'_>) {
+        if let Some(Stall { effects, exits }) = self.stall.take().map(Arc::unwrap_or_clone) {
+            context.actions.push(Action::Cancel(Timer::Boot));
+            self.apply(effects, exits, context);
+        }
+    }
+
+    fn apply(&mut self, effects: Vec<Effect>, exits: bool, context: &mut Context<'_>) {
+        let Context { actions, settings, .. } = context;
+        self.confirm_changes();
+        let may_undo = !exits && settings.crash_points > 0;
+        let last_output = effects.iter().rposition(Effect::is_output);
+        for (index, effect) in effects.into_iter().enumerate() {
+            let is_tentative = may_undo && Some(index) > last_output;
+            match effect {
+                Effect::Segment(to, connection, it) => self.transport.send(to, connection, it),
+                Effect::Datagram(to, it) => actions.push(Action::Send(to, Body::Udp(it))),
+                Effect::Event(json) => actions.push(Action::Emit(json)),
+                Effect::Log(line) => actions.push(Action::Log(line)),
+                Effect::Change(change) => self.change_files(vec![change], is_tentative),
+                Effect::Changes(group) => self.change_files(group, is_tentative),
+                Effect::Sync(inode) => {
+                    if !self.files.is_syncing() {
+                        actions.push(Action::Set(Timer::Fsync, disk_delay(settings)));
+                    }
+                    Arc::make_mut(&mut self.files).start_sync(inode);
+                }
+                Effect::Appended(..) => {}
+            }
+        }
+        if exits {
+            self.end_process();
+            actions.push(Action::Cancel(Timer::Fsync));
+        }
+    }
+
+    fn change_files(&mut self, group: Vec<Change>, is_tentative: bool) {
+        let files = Arc::make_mut(&mut self.files);
+        if is_tentative {
+            files.change_tentatively(group);
+        } else {
+            group.into_iter().for_each(|change| files.change(change));
+        }
+    }
+
+    /// Discards the effects of the last step that the crash has come before.
+    pub(super) fn cut_step(&mut self, crash: Crash, context: &mut Context<'_>) {
+        for effect in self.stall.take().iter().flat_map(|stall| &stall.effects) {
+            if let Effect::Segment(_, connection, Segment::Abort) = effect {
+                self.resets.push(*connection);
+            }
+        }
+        self.stalls = 0;
+        // A power failure can lose the same changes at the restart.
+        if crash == Crash::Kill {
+            self.undo_changes(context.choices);
+        }
+        self.confirm_changes();
+    }
+
+    /// Lets a kill come before any of the file changes that no output has followed.
+    fn undo_changes(&mut self, choices: &mut Choices) {
+        let tentative @ 1.. = self.files.tentative_changes() else { return };
+        let files = Arc::make_mut(&mut self.files);
+        if let Some(first) = files.undo(choices.choose(tentative as u32 + 1) as usize) {
+            choices.describe(|| {
+                let change = describe::change(&first);
+                match first.file() {
+                    Some(inode) => format!("to stop before {} gets {change}", files.name_of(inode)),
+                    None => format!("to stop before {change}"),
+                }
+            });
+        }
+    }
+
+    fn confirm_changes(&mut self) {
+        if self.files.tentative_changes() > 0 {
+            Arc::make_mut(&mut self.files).undo(0);
+        }
+    }
+}
