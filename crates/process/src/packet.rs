@@ -2,9 +2,10 @@
 
 use std::fmt;
 use std::marker::PhantomData;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use serde::de::{Error, Visitor};
+use serde::ser::SerializeStruct;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use splitbrain::{NodeId, data};
 
@@ -14,6 +15,40 @@ use crate::program::Program;
 /// Returns the address of a node, in a range that is reserved for documentation (RFC 5737).
 pub(crate) fn address(node: NodeId) -> Ipv4Addr {
     Ipv4Addr::new(192, 0, 2, node.0.wrapping_add(1))
+}
+
+/// Returns the IPv6 address of a node, in the range for documentation (RFC 3849).
+pub(crate) fn ipv6_address(node: NodeId) -> Ipv6Addr {
+    Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, u16::from(node.0) + 1)
+}
+
+pub(crate) fn node_ip(node: NodeId, is_ipv6: bool) -> IpAddr {
+    if is_ipv6 { ipv6_address(node).into() } else { address(node).into() }
+}
+
+/// Implements `Serialize` so that JSON omits each optional field that has its default value, as
+/// in older saved traces. `skip_serializing_if` would also omit it in postcard, which needs it.
+macro_rules! serialize_fields {
+    ($name:ident: $($field:ident),*; optional: $($optional:ident),*) => {
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                let $name { $($field,)* $($optional,)* } = self;
+                let needs_all = !serializer.is_human_readable();
+                $(let $optional = (needs_all || !is_default($optional)).then_some($optional);)*
+                let count = [$(stringify!($field)),*].len() $(+ $optional.iter().len())*;
+                let mut fields = serializer.serialize_struct(stringify!($name), count)?;
+                $(fields.serialize_field(stringify!($field), $field)?;)*
+                $(if let Some(value) = $optional {
+                    fields.serialize_field(stringify!($optional), value)?;
+                })*
+                fields.end()
+            }
+        }
+    };
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// A payload. In JSON it is a string with one character per byte, so text stays readable.
@@ -64,7 +99,8 @@ impl<'de> Deserialize<'de> for Bytes {
 }
 
 /// Identifies a TCP connection for the whole run, whatever ports it reuses.
-#[data(Copy, Saved)]
+#[data(Copy)]
+#[derive(Deserialize)]
 pub(crate) struct Connection {
     pub client: NodeId,
     /// The incarnation of the client that opened it.
@@ -73,7 +109,11 @@ pub(crate) struct Connection {
     pub number: u32,
     /// The server's port.
     pub port: u16,
+    #[serde(default)]
+    pub is_ipv6: bool,
 }
+
+serialize_fields!(Connection: client, incarnation, number, port; optional: is_ipv6);
 
 /// What one end of a connection says to the other. Segments arrive in order, each once.
 #[data(Saved)]
@@ -94,12 +134,20 @@ pub(crate) enum Segment {
     Abort,
 }
 
-#[data(Saved)]
+#[data]
+#[derive(Deserialize)]
 pub(crate) struct Datagram {
     pub from_port: u16,
     pub to_port: u16,
     pub bytes: Bytes,
+    #[serde(default)]
+    pub is_ipv6: bool,
+    /// The DSCP and ECN bits, which IPv4 calls the type of service.
+    #[serde(default)]
+    pub traffic_class: u8,
 }
+
+serialize_fields!(Datagram: from_port, to_port, bytes; optional: is_ipv6, traffic_class);
 
 /// What a TCP packet carries besides its connection.
 #[data(Saved)]
@@ -159,7 +207,7 @@ fn fmt_body(
     custom: fn(u16, &[u8]) -> Option<String>,
     f: &mut fmt::Formatter<'_>,
 ) -> fmt::Result {
-    let (Connection { number, port, .. }, tcp) = match body {
+    let (Connection { number, port, is_ipv6, .. }, tcp) = match body {
         Body::Udp(Datagram { to_port, bytes: Bytes(bytes), .. }) => {
             let text = custom(*to_port, bytes).unwrap_or_else(|| describe::raw(bytes));
             return write!(f, "udp {text}");
@@ -168,6 +216,7 @@ fn fmt_body(
     };
     write!(f, "#{number} ")?;
     match tcp {
+        Tcp::Segment(_, Segment::Connect { .. }) if is_ipv6 => write!(f, "SYN to IPv6 port {port}"),
         Tcp::Segment(_, Segment::Connect { .. }) => write!(f, "SYN to port {port}"),
         Tcp::Segment(_, Segment::Accept) => f.write_str("SYN-ACK"),
         Tcp::Segment(_, Segment::Data { bytes: Bytes(bytes), note }) => {

@@ -5,10 +5,13 @@ use libc::{
 };
 
 use super::fs::OpenFile;
+use super::locks::{LockTable, Owner};
 use super::poll::Interest;
 use super::sockets::Socket;
 use super::threads::Wait;
+use super::timers::TimerFd;
 use super::{Kernel, Result, Stop, errno, unsupported};
+use crate::settings::Model;
 
 /// The limit on descriptors.
 pub(crate) const MAX_OPEN_FILES: usize = 1 << 16;
@@ -24,6 +27,7 @@ pub(super) enum Object {
     Epoll(Vec<Interest>),
     /// An `eventfd`.
     EventFd(u64),
+    Timer(TimerFd),
     Socket(Box<Socket>),
     File(OpenFile),
 }
@@ -33,9 +37,24 @@ pub(super) struct Description {
     pub flags: i32,
 }
 
+/// What the descriptor of a call referred to when the call began.
+#[derive(Clone, Copy)]
+struct Reference {
+    thread: usize,
+    fd: i32,
+    id: Id,
+    flags: i32,
+}
+
+#[derive(Default)]
 pub(super) struct Table {
     descriptors: Vec<Option<Id>>,
     pub descriptions: Vec<Option<Description>>,
+    pub locks: LockTable,
+    /// The reference of the call that is running.
+    running: Option<Reference>,
+    /// The references of blocked calls, which keep their descriptions open.
+    blocked: Vec<Reference>,
 }
 
 /// Puts `value` into the first free slot from `min` on, and returns its index.
@@ -48,7 +67,7 @@ fn insert<T>(slots: &mut Vec<Option<T>>, min: usize, value: T) -> usize {
 
 impl Table {
     pub fn new() -> Table {
-        let mut table = Table { descriptors: Vec::new(), descriptions: Vec::new() };
+        let mut table = Table::default();
         table.open(Object::Null, O_RDONLY);
         table.open(Object::Log, O_WRONLY);
         table.open(Object::Log, O_WRONLY);
@@ -70,6 +89,11 @@ impl Table {
     }
 
     pub fn id(&self, fd: i32) -> Result<Id> {
+        if let Some(reference) = self.running
+            && reference.fd == fd
+        {
+            return Ok(reference.id);
+        }
         self.descriptors.get(fd as usize).copied().flatten().ok_or(Stop::Errno(EBADF))
     }
 
@@ -83,9 +107,38 @@ impl Table {
 }
 
 impl Kernel {
+    /// Makes one attempt at a call on `fd` that may block. As on Linux, the call keeps its
+    /// description and its blocking mode, even if another thread closes or changes `fd`.
+    pub fn with_description(
+        &mut self,
+        fd: i32,
+        attempt: impl FnOnce(&mut Kernel) -> Result,
+    ) -> Result {
+        if self.model == Model::V1 {
+            return attempt(self);
+        }
+        let thread = self.threads.current().id;
+        let resumed = self.table.blocked.iter().position(|reference| reference.thread == thread);
+        let reference = match resumed {
+            Some(index) => self.table.blocked.swap_remove(index),
+            None => Reference { thread, fd, id: self.table.id(fd)?, flags: self.flags(fd)? },
+        };
+        self.table.running = Some(reference);
+        let result = attempt(self);
+        self.table.running = None;
+        if matches!(result, Err(Stop::Blocked)) {
+            self.table.blocked.push(reference);
+        } else if self.table.id(fd).ok() != Some(reference.id) {
+            self.release_if_unused(reference.id);
+        }
+        result
+    }
+
     /// Returns whether a call on this description waits until it is ready.
     pub(super) fn blocks(&self, id: Id, may_wait: bool) -> bool {
-        may_wait && self.table.get(id).flags & O_NONBLOCK == 0
+        let running = self.table.running.filter(|reference| reference.id == id);
+        let flags = running.map_or(self.table.get(id).flags, |reference| reference.flags);
+        may_wait && flags & O_NONBLOCK == 0
     }
 
     /// Turns `EAGAIN` into waiting, unless the descriptor or the call is non-blocking. Then it
@@ -117,7 +170,8 @@ impl Kernel {
         match &mut self.table.get_mut(id).object {
             Object::Log | Object::Null => Ok(0),
             Object::Random => Ok(self.fill_random(buffer)),
-            Object::Socket(_) => Ok(self.receive(fd, buffer, 0)?.0.min(buffer.len())),
+            Object::Socket(_) if buffer.is_empty() && self.model != Model::V1 => Ok(0),
+            Object::Socket(_) => Ok(self.receive(fd, buffer, 0)?.length.min(buffer.len())),
             Object::File(_) => self.read_file(fd, buffer, None),
             Object::EventFd(0) if buffer.len() >= 8 => {
                 self.or_block(id, (true, None), errno(EAGAIN))
@@ -125,6 +179,12 @@ impl Kernel {
             Object::EventFd(count) if buffer.len() >= 8 => {
                 buffer[..8].copy_from_slice(&std::mem::take(count).to_ne_bytes());
                 Ok(8)
+            }
+            Object::Timer(_) => {
+                let count = buffer.first_chunk_mut().ok_or(Stop::Errno(EINVAL))?;
+                let result = self.read_timer(fd);
+                *count = self.or_block(id, (true, None), result)?.to_ne_bytes();
+                Ok(count.len())
             }
             Object::EventFd(_) | Object::Epoll(_) => errno(EINVAL),
         }
@@ -135,14 +195,14 @@ impl Kernel {
         match (&mut self.table.get_mut(id).object, bytes.first_chunk()) {
             (Object::Log, _) => self.log(bytes),
             (Object::Null | Object::Random, _) => {}
-            (Object::Socket(_), _) => return self.send(fd, bytes, None, 0),
+            (Object::Socket(_), _) => return self.send(fd, bytes, None, &[], 0),
             (Object::File(_), _) => return self.write_file(fd, bytes, None),
             (Object::EventFd(count), Some(amount)) => {
                 *count = count.saturating_add(u64::from_ne_bytes(*amount));
                 self.wake(id, EPOLLIN);
                 return Ok(8);
             }
-            (Object::EventFd(_) | Object::Epoll(_), _) => return errno(EINVAL),
+            (Object::EventFd(_) | Object::Epoll(_) | Object::Timer(_), _) => return errno(EINVAL),
         }
         Ok(bytes.len())
     }
@@ -150,10 +210,17 @@ impl Kernel {
     pub fn close(&mut self, fd: i32) -> Result {
         let id = self.table.id(fd)?;
         self.table.descriptors[fd as usize] = None;
-        if !self.table.descriptors.contains(&Some(id)) {
+        // Closing any descriptor of a file releases the locks that the process has on it.
+        self.unlock_ranges(id, Owner::Process);
+        self.release_if_unused(id);
+        Ok(0)
+    }
+
+    fn release_if_unused(&mut self, id: Id) {
+        let is_in_call = self.table.blocked.iter().any(|reference| reference.id == id);
+        if !is_in_call && !self.table.descriptors.contains(&Some(id)) {
             self.release(id);
         }
-        Ok(0)
     }
 
     /// Frees a description that has no descriptor.
@@ -161,7 +228,12 @@ impl Kernel {
         if let Object::Socket(_) = self.table.get(id).object {
             self.close_socket(id);
         }
-        self.table.descriptions[id] = None;
+        self.unlock_ranges(id, Owner::Description(id));
+        if let Some(Description { object: Object::Timer(_), .. }) =
+            self.table.descriptions[id].take()
+        {
+            self.update_timers();
+        }
         for description in self.table.descriptions.iter_mut().flatten() {
             if let Object::Epoll(interests) = &mut description.object {
                 interests.retain(|interest| interest.id != id);

@@ -3,8 +3,9 @@
 use libc::*;
 
 use super::descriptors::{Description, Id, Object};
-use super::sockets::State;
+use super::sockets::{Domain, State};
 use super::{Kernel, Result, errno, unsupported};
+use crate::settings::Model;
 
 /// A descriptor in an `epoll` set.
 #[derive(Clone, Copy)]
@@ -22,19 +23,44 @@ pub(super) struct Interest {
 /// The cause of an edge that concerns every interest, such as the end of a connection.
 pub(super) const STATE_CHANGE: i32 = EPOLLHUP;
 
+pub(super) fn events_if(condition: bool, events: i32) -> i32 {
+    if condition { events } else { 0 }
+}
+
 impl Kernel {
+    /// Adds the events that Linux reports together with `EPOLLIN` and `EPOLLOUT` for a description.
+    fn with_synonyms(&self, id: Id, events: i32) -> i32 {
+        let writable = match &self.table.get(id).object {
+            _ if self.model == Model::V1 => return events,
+            Object::EventFd(_) | Object::Timer(_) => return events,
+            Object::Socket(socket) if socket.is_udp() || socket.domain == Domain::Unix => {
+                EPOLLWRNORM | EPOLLWRBAND
+            }
+            _ => EPOLLWRNORM,
+        };
+        events
+            | events_if(events & EPOLLIN != 0, EPOLLRDNORM)
+            | events_if(events & EPOLLOUT != 0, writable)
+    }
+
     /// Notes that a description may have become ready. It is an edge only for the interests that
     /// include `event`: a spurious edge would hide that a program has missed a real one.
     pub(super) fn wake(&mut self, id: Id, event: i32) {
+        let event = self.with_synonyms(id, event);
         for description in self.table.descriptions.iter_mut().flatten() {
             let Object::Epoll(interests) = &mut description.object else { continue };
-            let has_edge = |it: &Interest| {
-                it.id == id && it.events & EPOLLONESHOT == 0 && (it.events | EPOLLHUP) & event != 0
+            let has_edge = |entry: &Interest| {
+                entry.id == id
+                    && entry.events & EPOLLONESHOT == 0
+                    && (entry.events | EPOLLHUP) & event != 0
             };
-            interests.iter_mut().for_each(|it| it.is_armed |= has_edge(it));
+            interests.iter_mut().for_each(|entry| entry.is_armed |= has_edge(entry));
             // A one-shot interest is armed only by `epoll_ctl`.
-            let should_queue = |it: &Interest| {
-                it.id == id && it.is_armed && !it.is_queued && (it.events | EPOLLHUP) & event != 0
+            let should_queue = |entry: &Interest| {
+                entry.id == id
+                    && entry.is_armed
+                    && !entry.is_queued
+                    && (entry.events | EPOLLHUP) & event != 0
             };
             while let Some(index) = interests.iter().position(should_queue) {
                 interests[index].is_queued = true;
@@ -46,23 +72,21 @@ impl Kernel {
 
     fn readiness(&self, id: Id) -> i32 {
         let Description { object, flags } = self.table.get(id);
-        match object {
+        let events = match object {
             Object::Socket(socket) => match (&socket.state, flags & O_ACCMODE) {
                 (State::Stream(pipe), mode @ (O_RDONLY | O_WRONLY)) => pipe.pipe_readiness(mode),
                 _ => socket.readiness(),
             },
             Object::EventFd(0) | Object::Log => EPOLLOUT,
+            Object::Timer(timer) => events_if(timer.has_expired, EPOLLIN),
             Object::Epoll(interests) => {
-                if interests.iter().any(|it| self.pending(it) != 0) {
-                    EPOLLIN
-                } else {
-                    0
-                }
+                events_if(interests.iter().any(|entry| self.pending(entry) != 0), EPOLLIN)
             }
             Object::EventFd(_) | Object::Null | Object::Random | Object::File(_) => {
                 EPOLLIN | EPOLLOUT
             }
-        }
+        };
+        self.with_synonyms(id, events)
     }
 
     /// Returns the events that `epoll_wait` would report for an interest.
@@ -105,7 +129,7 @@ impl Kernel {
         let mut interest = Interest { id, fd, events, token, is_armed: true, is_queued: false };
         interest.is_queued = self.pending(&interest) != 0;
         let interests = self.interests(self.table.id(epoll)?)?;
-        match (op, interests.iter().position(|it| (it.id, it.fd) == (id, fd))) {
+        match (op, interests.iter().position(|entry| (entry.id, entry.fd) == (id, fd))) {
             (EPOLL_CTL_ADD, None) => interests.push(interest),
             (EPOLL_CTL_ADD, Some(_)) => return errno(EEXIST),
             (EPOLL_CTL_MOD, Some(index)) if interests[index].is_queued => {
@@ -129,6 +153,9 @@ impl Kernel {
         ready: &mut [epoll_event],
         timeout: Option<u64>,
     ) -> Result {
+        if ready.is_empty() && self.model != Model::V1 {
+            return errno(EINVAL);
+        }
         let epoll = self.table.id(fd)?;
         let mut interests = std::mem::take(self.interests(epoll)?);
         let (mut count, mut visited) = (0, 0);

@@ -3,18 +3,20 @@
 //! The harness delivers segments in order and once. Within a node they arrive immediately.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use libc::*;
 use splitbrain::NodeId;
 
+use super::addresses::{Address, Route};
 use super::descriptors::{Id, Object};
 use super::http2::Http2;
-use super::poll::STATE_CHANGE;
-use super::sockets::{Socket, State, overlap, with_source};
+use super::poll::{STATE_CHANGE, events_if};
+use super::sockets::{Domain, Socket, State};
 use super::threads::Wait;
 use super::{Kernel, Result, Stop, errno};
-use crate::packet::{Bytes, Connection, Segment, address};
+use crate::packet::{Bytes, Connection, Segment, node_ip};
+use crate::settings::Model;
 use crate::wire::Effect;
 
 /// The default capacity of a pipe on Linux.
@@ -26,6 +28,13 @@ struct Endpoint {
     connection: Connection,
     is_client: bool,
     peer: NodeId,
+}
+
+impl Endpoint {
+    /// Returns the other end of a connection within this node.
+    fn opposite(self) -> Endpoint {
+        Endpoint { is_client: !self.is_client, ..self }
+    }
 }
 
 #[derive(Default)]
@@ -46,9 +55,17 @@ enum Phase {
     Broken,
 }
 
+/// A `connect` whose result no call of `connect` has returned yet.
+#[derive(Clone, Copy)]
+struct Attempt {
+    /// The socket's address before the attempt.
+    bound: Option<SocketAddr>,
+}
+
 pub(super) struct Stream {
     end: Endpoint,
     phase: Phase,
+    attempt: Option<Attempt>,
     /// Whether it is a pipe or a socket pair.
     pub is_pair: bool,
     pub inbox: VecDeque<u8>,
@@ -69,16 +86,15 @@ impl Stream {
     }
 
     pub fn readiness(&self) -> i32 {
-        let when = |condition: bool, events| if condition { events } else { 0 };
         let is_eof = self.has_received_fin || self.is_read_shut;
         match self.phase {
             Phase::Connecting => 0,
             Phase::Broken => EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLHUP,
             Phase::Open => {
-                when(!self.inbox.is_empty(), EPOLLIN)
-                    | when(is_eof, EPOLLIN | EPOLLRDHUP)
-                    | when(self.window > 0 || self.has_sent_fin, EPOLLOUT)
-                    | when(is_eof && self.has_sent_fin, EPOLLHUP)
+                events_if(!self.inbox.is_empty(), EPOLLIN)
+                    | events_if(is_eof, EPOLLIN | EPOLLRDHUP)
+                    | events_if(self.window > 0 || self.has_sent_fin, EPOLLOUT)
+                    | events_if(is_eof && self.has_sent_fin, EPOLLHUP)
             }
         }
     }
@@ -94,10 +110,11 @@ impl Stream {
 }
 
 impl Kernel {
-    fn new_stream(end: Endpoint, phase: Phase, is_pair: bool, capacity: usize) -> State {
-        State::Stream(Stream {
+    fn new_stream(end: Endpoint, phase: Phase, is_pair: bool, capacity: usize) -> Stream {
+        Stream {
             end,
             phase,
+            attempt: None,
             is_pair,
             inbox: VecDeque::new(),
             capacity,
@@ -106,68 +123,88 @@ impl Kernel {
             has_sent_fin: false,
             has_received_fin: false,
             is_read_shut: false,
-        })
+        }
     }
 
-    fn new_connection(&mut self, port: u16) -> Connection {
+    fn new_connection(&mut self, to: SocketAddr) -> Connection {
         self.net.connections += 1;
         let client = self.me;
         let incarnation = self.incarnation;
         let number = self.net.connections;
-        Connection { client, incarnation, number, port }
+        Connection { client, incarnation, number, port: to.port(), is_ipv6: to.is_ipv6() }
     }
 
     /// Opens the two ends of a socket pair or a pipe, with these flags.
     pub fn open_pair(&mut self, flags: [i32; 2]) -> [i32; 2] {
+        let is_pipe = flags[0] & O_ACCMODE != O_RDWR;
+        let domain = if is_pipe { Domain::Pipe } else { Domain::Unix };
+        let ids = flags
+            .map(|flags| self.table.add_description(Socket::object(domain, State::Fresh), flags));
+        self.join_pair(ids, if is_pipe { PIPE_CAPACITY } else { self.buffer });
+        ids.map(|id| self.table.attach(id) as i32)
+    }
+
+    /// Connects two Unix sockets, or the ends of a pipe.
+    pub(super) fn join_pair(&mut self, ids: [Id; 2], capacity: usize) {
         self.net.ports += 1;
         // Pairs have numbers of their own, so that traces count only connections.
-        let (client, number) = (self.me, self.net.ports as u32);
-        let connection = Connection { client, incarnation: u64::MAX, number, port: 0 };
-        let capacity = if flags[0] & O_ACCMODE == O_RDWR { self.buffer } else { PIPE_CAPACITY };
-        [0, 1].map(|side| {
-            let end = Endpoint { connection, is_client: side == 0, peer: self.me };
-            let object = Socket::object(Self::new_stream(end, Phase::Open, true, capacity));
-            let id = self.table.add_description(object, flags[side]);
+        let number = self.net.ports as u32;
+        let connection =
+            Connection { client: self.me, incarnation: u64::MAX, number, port: 0, is_ipv6: false };
+        for id in ids {
+            let end = Endpoint { connection, is_client: id == ids[0], peer: self.me };
+            self.socket_at(id).state =
+                State::Stream(Self::new_stream(end, Phase::Open, true, capacity));
             self.net.endpoints.insert(end, id);
-            self.table.attach(id) as i32
-        })
+        }
+    }
+
+    /// Returns the other end of a connection between Unix sockets, if it is open.
+    fn unix_peer(&mut self, end: Endpoint) -> Option<Id> {
+        let id = *self.net.endpoints.get(&end.opposite())?;
+        (self.model != Model::V1 && self.socket_at(id).domain == Domain::Unix).then_some(id)
     }
 
     pub fn listen(&mut self, fd: i32) -> Result {
-        match self.socket(fd)?.state {
+        let socket = self.socket(fd)?;
+        match socket.state {
             State::Fresh => {
-                self.ensure_bound(fd)?;
+                if socket.domain != Domain::Unix {
+                    self.ensure_bound(fd)?;
+                } else if socket.unix.binding.is_none() {
+                    return errno(EINVAL);
+                }
                 self.socket(fd)?.state = State::Listening(VecDeque::new());
                 Ok(0)
             }
             State::Listening(_) => Ok(0),
             State::Stream(_) => errno(EINVAL),
-            State::Udp { .. } => errno(EOPNOTSUPP),
+            State::Udp(_) => errno(EOPNOTSUPP),
         }
     }
 
-    pub fn accept(&mut self, fd: i32, flags: i32) -> Result<(usize, Option<SocketAddrV4>)> {
+    pub fn accept(&mut self, fd: i32, flags: i32) -> Result<(usize, Option<Address>)> {
         let (listener, socket) = (self.table.id(fd)?, self.socket(fd)?);
         let State::Listening(queue) = &mut socket.state else { return errno(EINVAL) };
         let (next, timeout) = (queue.pop_front(), socket.receive_timeout);
         let Some(id) = next else { return self.or_block(listener, (true, timeout), errno(EAGAIN)) };
         self.table.get_mut(id).flags |= flags & O_NONBLOCK;
-        Ok((self.table.attach(id), self.socket_at(id).peer))
+        Ok((self.table.attach(id), self.socket_at(id).last_peer()))
     }
 
-    pub(super) fn connect_stream(&mut self, fd: i32, to: SocketAddrV4) -> Result {
+    pub(super) fn connect_stream(&mut self, fd: i32, to: SocketAddr) -> Result {
         let id = self.table.id(fd)?;
         let has_waited = self.threads.current().call.has_waited;
         let is_new = matches!(self.socket(fd)?.state, State::Fresh);
         if is_new {
-            let (peer, source, ip) = self.route(id, *to.ip())?;
-            let from = with_source(self.ensure_bound(fd)?, source);
-            let to = SocketAddrV4::new(ip, to.port());
-            let end =
-                Endpoint { connection: self.new_connection(to.port()), is_client: true, peer };
-            let state = Self::new_stream(end, Phase::Connecting, false, self.buffer);
+            let attempt = Some(Attempt { bound: self.socket_at(id).local });
+            let Route { node: peer, from, to } = self.route(fd, None, to)?;
+            let end = Endpoint { connection: self.new_connection(to), is_client: true, peer };
+            let stream = Self::new_stream(end, Phase::Connecting, false, self.buffer);
             let socket = self.socket_at(id);
-            (socket.state, socket.local, socket.peer) = (state, Some(from), Some(to));
+            socket.state = State::Stream(Stream { attempt, ..stream });
+            socket.local = Some(from);
+            socket.peer = Some(to);
             self.net.endpoints.insert(end, id);
             if peer == self.me {
                 self.handle_connect(Endpoint { is_client: false, ..end }, from, to)
@@ -175,41 +212,53 @@ impl Kernel {
                 self.transmit(end, Segment::Connect { from_port: from.port() })
             }
         }
-        let blocks = self.table.get(id).flags & O_NONBLOCK == 0;
+        let blocks = self.blocks(id, true);
+        let is_v1 = self.model == Model::V1;
         let socket = self.socket_at(id);
-        let State::Stream(Stream { phase, .. }) = socket.state else { return errno(EISCONN) };
-        match phase {
+        let State::Stream(stream) = &mut socket.state else { return errno(EISCONN) };
+        match stream.phase {
             _ if is_new && !blocks => errno(EINPROGRESS),
             Phase::Connecting if blocks => {
                 let timeout = socket.send_timeout;
                 self.wait(Wait::Io, timeout).and(errno(EINPROGRESS))
             }
             Phase::Connecting => errno(EALREADY),
-            Phase::Open if is_new || has_waited => Ok(0),
-            Phase::Open => errno(EISCONN),
-            Phase::Broken => socket.take_error().and(errno(ECONNABORTED)),
+            Phase::Open if is_v1 && !is_new && !has_waited => errno(EISCONN),
+            Phase::Open => stream.attempt.take().map_or(errno(EISCONN), |_| Ok(0)),
+            Phase::Broken => {
+                if !is_v1 {
+                    socket.local = stream.attempt.ok_or(Stop::Errno(EISCONN))?.bound;
+                    socket.peer = None;
+                    socket.state = State::Fresh;
+                }
+                socket.take_error().and(errno(ECONNABORTED))
+            }
         }
     }
 
-    fn handle_connect(&mut self, end: Endpoint, from: SocketAddrV4, to: SocketAddrV4) {
-        let listener = self.find_socket(|it| {
-            matches!(it.state, State::Listening(_)) && it.local.is_some_and(|it| overlap(it, to))
+    fn handle_connect(&mut self, end: Endpoint, from: SocketAddr, to: SocketAddr) {
+        let listener = self.find_socket(|socket| {
+            matches!(socket.state, State::Listening(_)) && socket.is_bound_to(to)
         });
         let Some(listener) = listener else { return self.transmit(end, Segment::Abort) };
-        let state = Self::new_stream(end, Phase::Open, false, self.buffer);
+        let state = State::Stream(Self::new_stream(end, Phase::Open, false, self.buffer));
         let object = self.socket_at(listener).accepted(state, [to, from]);
         let id = self.table.add_description(object, O_RDWR);
         self.net.endpoints.insert(end, id);
+        self.queue_connection(listener, id);
+        self.transmit(end, Segment::Accept);
+    }
+
+    pub(super) fn queue_connection(&mut self, listener: Id, id: Id) {
         if let State::Listening(queue) = &mut self.socket_at(listener).state {
             queue.push_back(id);
         }
         self.wake(listener, EPOLLIN);
-        self.transmit(end, Segment::Accept);
     }
 
     fn transmit(&mut self, end: Endpoint, segment: Segment) {
         if end.peer == self.me {
-            return self.handle_segment(Endpoint { is_client: !end.is_client, ..end }, segment);
+            return self.handle_segment(end.opposite(), segment);
         }
         // The writes of one step travel together.
         let last = self.effects.iter_mut().rev().find_map(|effect| match effect {
@@ -218,7 +267,8 @@ impl Kernel {
         });
         match (last, segment) {
             (Some(Segment::Data { bytes, .. }), Segment::Data { bytes: more, .. }) => {
-                bytes.0.extend(more.0);
+                bytes.0.extend(&more.0);
+                self.note_append(end.connection, more.0.len());
             }
             (_, segment) => self.report(Effect::Segment(end.peer, end.connection, segment)),
         }
@@ -240,8 +290,13 @@ impl Kernel {
         let Some(&id) = self.net.endpoints.get(&end) else {
             return match segment {
                 Segment::Connect { from_port } => {
-                    let to = SocketAddrV4::new(address(self.me), end.connection.port);
-                    self.handle_connect(end, SocketAddrV4::new(address(end.peer), from_port), to);
+                    let Connection { port, is_ipv6, .. } = end.connection;
+                    let from = SocketAddr::new(node_ip(end.peer, is_ipv6), from_port);
+                    self.handle_connect(
+                        end,
+                        from,
+                        SocketAddr::new(node_ip(self.me, is_ipv6), port),
+                    );
                 }
                 Segment::Accept | Segment::Data { .. } => self.transmit(end, Segment::Abort),
                 Segment::Window(_) | Segment::Finish | Segment::Abort => {}
@@ -283,10 +338,13 @@ impl Kernel {
 
     pub(super) fn read_stream(&mut self, id: Id, buffer: &mut [u8], peek: bool) -> Result {
         let socket = self.socket_at(id);
-        let State::Stream(stream) = &mut socket.state else { return errno(ENOTCONN) };
+        let State::Stream(stream) = &mut socket.state else {
+            return errno(if socket.domain == Domain::Unix { EINVAL } else { ENOTCONN });
+        };
         if stream.inbox.is_empty() {
-            let is_closed = stream.phase == Phase::Broken || stream.is_read_shut;
-            if stream.has_received_fin {
+            let is_closed =
+                stream.phase == Phase::Broken || stream.is_read_shut || stream.has_received_fin;
+            if stream.has_received_fin && !stream.is_pair {
                 return Ok(0);
             }
             socket.take_error()?;
@@ -335,8 +393,13 @@ impl Kernel {
         let may_split = self.table.get(id).flags & O_NONBLOCK != 0;
         let split = self.split_point(bytes.len()).filter(|_| may_split);
         let socket = self.socket_at(id);
-        socket.take_error()?;
-        let State::Stream(stream) = &mut socket.state else { return errno(EPIPE) };
+        let is_unix = socket.domain == Domain::Unix;
+        if !is_unix {
+            socket.take_error()?;
+        }
+        let State::Stream(stream) = &mut socket.state else {
+            return errno(if is_unix { ENOTCONN } else { EPIPE });
+        };
         if stream.phase == Phase::Broken || stream.has_sent_fin {
             return errno(EPIPE);
         }
@@ -360,7 +423,16 @@ impl Kernel {
 
     pub fn shut_down(&mut self, fd: i32, how: i32) -> Result {
         let id = self.table.id(fd)?;
-        let stream = match &mut self.socket(fd)?.state {
+        let model = self.model;
+        let socket = self.socket(fd)?;
+        let stream = match &mut socket.state {
+            State::Udp(udp) if model != Model::V1 => {
+                // This takes effect even if the call fails.
+                udp.shut_down(how);
+                let result = socket.peer_address().map(|_| 0);
+                self.wake(id, STATE_CHANGE);
+                return result;
+            }
             State::Stream(stream) if stream.is_connected() || stream.is_pair => stream,
             State::Listening(_) => return super::unsupported("`shutdown` of a listener"),
             _ => {
@@ -372,6 +444,14 @@ impl Kernel {
         let end = stream.end;
         if how != SHUT_RD && !std::mem::replace(&mut stream.has_sent_fin, true) {
             self.transmit(end, Segment::Finish);
+        }
+        // Unlike with TCP, the peer can then no longer write.
+        if how != SHUT_WR
+            && let Some(peer) = self.unix_peer(end)
+            && let State::Stream(stream) = &mut self.socket_at(peer).state
+        {
+            stream.has_sent_fin = true;
+            self.wake(peer, STATE_CHANGE);
         }
         self.wake(id, STATE_CHANGE);
         Ok(0)
@@ -389,14 +469,20 @@ impl Kernel {
             }
             State::Stream(stream) => {
                 self.net.endpoints.remove(&stream.end);
+                let reset_peer =
+                    self.unix_peer(stream.end).filter(|_| resets || !stream.inbox.is_empty());
                 let resets = resets || stream.is_pair || !stream.inbox.is_empty();
                 if stream.is_connected() && resets {
                     self.transmit(stream.end, Segment::Abort);
                 } else if stream.is_connected() && !stream.has_sent_fin {
                     self.transmit(stream.end, Segment::Finish);
                 }
+                if let Some(peer) = reset_peer {
+                    self.socket_at(peer).error = ECONNRESET;
+                    self.wake(peer, STATE_CHANGE);
+                }
             }
-            State::Fresh | State::Udp { .. } => {}
+            State::Fresh | State::Udp(_) => {}
         }
     }
 
@@ -415,11 +501,11 @@ impl Kernel {
                 resets.push(stream.end.connection);
             }
         };
-        for it in (0..self.table.descriptions.len()).filter_map(socket) {
-            if let State::Listening(queue) = &it.state {
-                queue.iter().filter_map(|id| socket(*id)).for_each(|it| add(&it.state));
-            } else if it.resets_on_close || it.unread() > 0 {
-                add(&it.state);
+        for open in (0..self.table.descriptions.len()).filter_map(socket) {
+            if let State::Listening(queue) = &open.state {
+                queue.iter().filter_map(|id| socket(*id)).for_each(|queued| add(&queued.state));
+            } else if open.resets_on_close || open.unread() > 0 {
+                add(&open.state);
             }
         }
         resets

@@ -4,28 +4,59 @@
 //! that the filter would see. The others only save the cost of a trap.
 
 use std::ffi::CStr;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use libc::*;
 
 use super::memory::Pointer;
 use super::{calls, node, origin};
+use crate::kernel::addresses::{Address, loopback, to_ipv6, wildcard};
+
+/// The id of the user and of the group that a node runs as.
+pub(super) const USER_ID: u32 = 1000;
+
+/// The next definition of a replaced function.
+struct Original {
+    /// The name, which ends with a NUL.
+    name: &'static str,
+    address: AtomicUsize,
+}
+
+impl Original {
+    /// Returns the address, or 0 if there is no such function. Only the first call looks it up.
+    fn resolve(&self) -> usize {
+        if self.address.load(Relaxed) == 0 {
+            // SAFETY: the name ends with a NUL.
+            let address = unsafe { dlsym(RTLD_NEXT, self.name.as_ptr().cast()) };
+            self.address.store(address as usize, Relaxed);
+        }
+        self.address.load(Relaxed)
+    }
+}
+
+/// Declares the originals of all replaced functions.
+macro_rules! originals {
+    ($($name:ident)*) => {
+        mod originals {
+            use super::{AtomicUsize, Original};
+
+            $(pub static $name: Original =
+                Original { name: concat!(stringify!($name), "\0"), address: AtomicUsize::new(0) };)*
+            pub static ALL: &[&Original] = &[$(&$name),*];
+        }
+    };
+}
 
 /// Calls the next definition of a function, which takes at most seven integers or pointers.
 macro_rules! original {
     ($name:ident($($argument:expr),*)) => {{
-        static ADDRESS: AtomicUsize = AtomicUsize::new(0);
-        // SAFETY: the name ends with a NUL, and libc defines it. In the System V ABI, integers and
+        type Function = unsafe extern "C" fn(usize, ...) -> isize;
+        let address = originals::$name.resolve();
+        assert!(address != 0, concat!("libc does not define `", stringify!($name), "`"));
+        // SAFETY: this is the address of libc's function. In the System V ABI, integers and
         // pointers are passed alike, and surplus arguments are ignored.
-        unsafe {
-            if ADDRESS.load(Relaxed) == 0 {
-                let name = concat!(stringify!($name), "\0");
-                ADDRESS.store(dlsym(RTLD_NEXT, name.as_ptr().cast()) as usize, Relaxed);
-            }
-            type Function = unsafe extern "C" fn(usize, ...) -> isize;
-            std::mem::transmute::<usize, Function>(ADDRESS.load(Relaxed))($($argument),*)
-        }
+        unsafe { std::mem::transmute::<usize, Function>(address)($($argument),*) }
     }};
 }
 
@@ -39,9 +70,10 @@ fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
     result.max(-1)
 }
 
-/// Defines functions that are thin wrappers of a system call with this many arguments.
+/// Defines functions that are thin wrappers of a system call with this many arguments. The
+/// replaced functions in brackets are defined separately.
 macro_rules! wrappers {
-    ($($name:ident: $number:ident / $count:literal,)*) => {$(
+    ([$($other:ident)*] $($name:ident: $number:ident / $count:literal,)*) => {$(
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name(
             a: usize, b: usize, c: usize, d: usize, e: usize, f: usize,
@@ -53,10 +85,13 @@ macro_rules! wrappers {
             arguments[$count..].fill(0);
             handle_syscall($number, arguments)
         }
-    )*};
+    )*
+        originals!($($name)* $($other)*);
+    };
 }
 
 wrappers! {
+    [syscall sched_getcpu timespec_get clock getaddrinfo getpwuid_r __libc_start_main]
     clock_gettime: SYS_clock_gettime / 2,
     gettimeofday: SYS_gettimeofday / 2,
     time: SYS_time / 1,
@@ -138,30 +173,81 @@ unsafe extern "C" fn getaddrinfo(name: usize, service: usize, hints: usize, list
         return original!(getaddrinfo(name, service, hints, list));
     }
     let hints = Pointer(hints).read::<addrinfo>();
-    let ip = match Pointer(name).c_str().to_string_lossy() {
-        _ if name == 0 && hints.is_some_and(|it| it.ai_flags & AI_PASSIVE != 0) => {
-            Some(Ipv4Addr::UNSPECIFIED)
+    let (family, flags) = hints.map_or((AF_UNSPEC, 0), |hints| (hints.ai_family, hints.ai_flags));
+    let wants_ipv6 = family == AF_INET6;
+    let text = Pointer(name).c_str().to_string_lossy();
+    let ip = match text.parse() {
+        _ if name == 0 && flags & AI_PASSIVE != 0 => Some(wildcard(wants_ipv6)),
+        _ if name == 0 => Some(loopback(wants_ipv6)),
+        Ok(ip @ IpAddr::V4(_)) if wants_ipv6 => {
+            (flags & AI_V4MAPPED != 0).then(|| to_ipv6(ip).into())
         }
-        _ if name == 0 => Some(Ipv4Addr::LOCALHOST),
-        name => node::with_kernel(|kernel| kernel.resolve(&name)),
+        Ok(IpAddr::V6(_)) if family == AF_INET => None,
+        Ok(ip) => Some(ip),
+        Err(_) => node::with_kernel(|kernel| kernel.resolve(&text, wants_ipv6)),
     };
     let Some(ip) = ip else { return EAI_NONAME as isize };
     let port =
         if service == 0 { Ok(0) } else { Pointer(service).c_str().to_string_lossy().parse() };
     let Ok(port) = port else { return EAI_SERVICE as isize };
+    let bytes = calls::encode_address(&Address::Ip(SocketAddr::new(ip, port)));
     // glibc's `freeaddrinfo` expects the entry and its address in one allocation.
     // SAFETY: the call takes no pointer.
-    let entry = unsafe { malloc(size_of::<addrinfo>() + size_of::<sockaddr_in>()) } as usize;
+    let entry = unsafe { malloc(size_of::<addrinfo>() + bytes.len()) } as usize;
     if entry == 0 {
         return EAI_MEMORY as isize;
     }
     let address = entry + size_of::<addrinfo>();
-    Pointer(address).write(calls::encode_address(SocketAddrV4::new(ip, port)));
-    Pointer(entry).fill(|it: &mut addrinfo| {
-        (it.ai_family, it.ai_socktype) = (AF_INET, hints.map_or(SOCK_STREAM, |it| it.ai_socktype));
-        (it.ai_addr, it.ai_addrlen) = (address as _, size_of::<sockaddr_in>() as _);
+    Pointer(address).slice_mut(bytes.len()).copy_from_slice(&bytes);
+    Pointer(entry).fill(|info: &mut addrinfo| {
+        info.ai_family = if ip.is_ipv6() { AF_INET6 } else { AF_INET };
+        info.ai_socktype = hints.map_or(SOCK_STREAM, |hints| hints.ai_socktype);
+        info.ai_addr = address as _;
+        info.ai_addrlen = bytes.len() as _;
     });
     Pointer(list).write(entry);
+    0
+}
+
+/// Looks up a user. A node without `/etc/passwd` knows only its own, whose home is `/`.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn getpwuid_r(
+    id: usize,
+    entry: usize,
+    buffer: usize,
+    size: usize,
+    result: usize,
+) -> isize {
+    if !node::is_node()
+        || node::with_kernel(|kernel| kernel.status((AT_FDCWD, "/etc/passwd"), 0).is_ok())
+    {
+        return original!(getpwuid_r(id, entry, buffer, size, result));
+    }
+    Pointer(result).write(0usize);
+    if id as u32 != USER_ID {
+        return 0;
+    }
+    let texts = [c"user", c"x", c"", c"/", c"/bin/sh"].map(CStr::to_bytes_with_nul);
+    if size < texts.iter().map(|text| text.len()).sum() {
+        return ERANGE as isize;
+    }
+    let mut end = buffer;
+    let [pw_name, pw_passwd, pw_gecos, pw_dir, pw_shell] = texts.map(|text| {
+        let start = end;
+        Pointer(start).slice_mut(text.len()).copy_from_slice(text);
+        end += text.len();
+        start as *mut c_char
+    });
+    Pointer(entry).write(passwd {
+        pw_name,
+        pw_passwd,
+        pw_uid: USER_ID,
+        pw_gid: USER_ID,
+        pw_gecos,
+        pw_dir,
+        pw_shell,
+    });
+    Pointer(result).write(entry);
     0
 }
 
@@ -177,6 +263,10 @@ unsafe extern "C" fn __libc_start_main(
     c: usize,
     d: usize,
 ) -> isize {
+    // A later first call might come from a signal handler, where `dlsym` is not safe.
+    for original in originals::ALL {
+        original.resolve();
+    }
     let name: &CStr = Pointer(Pointer(arguments).read().unwrap_or(0)).c_str();
     let main = if name == origin::NAME { origin::serve as *const () as usize } else { main };
     original!(__libc_start_main(main, count, arguments, a, b, c, d))

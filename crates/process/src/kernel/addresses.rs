@@ -1,0 +1,147 @@
+//! Socket addresses, host names and routes.
+//!
+//! Within the kernel, an IPv4-mapped address is always stored as an IPv4 address.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use libc::{EAFNOSUPPORT, EINVAL, ENETUNREACH};
+use splitbrain::NodeId;
+
+use super::sockets::{Domain, Socket};
+use super::{Kernel, Result, Stop, errno, unsupported};
+use crate::packet::node_ip;
+
+/// An address as the program sees it.
+#[derive(Clone)]
+pub(crate) enum Address {
+    Ip(SocketAddr),
+    Unix(UnixName),
+}
+
+#[derive(Clone, PartialEq, Eq, Default)]
+pub(crate) enum UnixName {
+    #[default]
+    Unnamed,
+    Path(String),
+    Abstract(Vec<u8>),
+}
+
+/// The node that a packet reaches, and the addresses that it has there.
+pub(super) struct Route {
+    pub node: NodeId,
+    pub from: SocketAddr,
+    pub to: SocketAddr,
+}
+
+pub(crate) fn loopback(is_ipv6: bool) -> IpAddr {
+    if is_ipv6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::LOCALHOST.into() }
+}
+
+pub(crate) fn wildcard(is_ipv6: bool) -> IpAddr {
+    if is_ipv6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() }
+}
+
+pub(crate) fn to_ipv6(ip: IpAddr) -> Ipv6Addr {
+    match ip {
+        IpAddr::V4(ip) => ip.to_ipv6_mapped(),
+        IpAddr::V6(ip) => ip,
+    }
+}
+
+/// Returns whether a socket that is bound to `local` receives what is sent to `to`.
+pub(super) fn covers(local: SocketAddr, is_dual_stack: bool, to: SocketAddr) -> bool {
+    let has_version = local.is_ipv6() == to.is_ipv6() || local.is_ipv6() && is_dual_stack;
+    local == to || local.port() == to.port() && local.ip().is_unspecified() && has_version
+}
+
+impl Socket {
+    pub(super) fn is_bound_to(&self, to: SocketAddr) -> bool {
+        self.local.is_some_and(|local| covers(local, self.is_dual_stack(), to))
+    }
+
+    pub(super) fn unbound_address(&self) -> SocketAddr {
+        SocketAddr::new(wildcard(self.domain == Domain::Ipv6), 0)
+    }
+
+    /// Converts an address to the socket's family.
+    pub(super) fn export(&self, mut address: SocketAddr) -> Address {
+        if self.domain == Domain::Ipv6 {
+            address.set_ip(to_ipv6(address.ip()).into());
+        }
+        Address::Ip(address)
+    }
+
+    /// Checks the family of an address from the program, and converts it to the kernel's form.
+    pub(super) fn import(&self, address: &Address) -> Result<SocketAddr> {
+        match (self.domain, address) {
+            (Domain::Ipv4, Address::Ip(address @ SocketAddr::V4(_)))
+            | (Domain::Ipv6, Address::Ip(address @ SocketAddr::V6(_))) => {
+                Ok(SocketAddr::new(address.ip().to_canonical(), address.port()))
+            }
+            (Domain::Ipv6, Address::Ip(_)) => errno(EINVAL),
+            _ => errno(EAFNOSUPPORT),
+        }
+    }
+
+    /// Like `import`, but an IPv6 socket may send datagrams to a plain IPv4 address.
+    pub(super) fn import_destination(&self, address: &Address) -> Result<SocketAddr> {
+        match address {
+            Address::Ip(address @ SocketAddr::V4(_)) if self.is_udp() => Ok(*address),
+            _ => self.import(address),
+        }
+    }
+}
+
+impl Kernel {
+    /// Returns the address of a host name.
+    pub fn resolve(&self, name: &str, is_ipv6: bool) -> Option<IpAddr> {
+        let node = self.names.iter().position(|host| host.eq_ignore_ascii_case(name));
+        let known = node.map(|node| node_ip(NodeId::at(node), is_ipv6));
+        known.or((name == "localhost").then_some(loopback(is_ipv6)))
+    }
+
+    pub(super) fn is_local(&self, ip: IpAddr) -> bool {
+        ip.is_loopback() || ip == node_ip(self.me, ip.is_ipv6())
+    }
+
+    /// Finds the route to `to`, and binds an ephemeral port if the socket has none. `source`
+    /// overrides the address that the socket is bound to.
+    pub(super) fn route(
+        &mut self,
+        fd: i32,
+        source: Option<IpAddr>,
+        mut to: SocketAddr,
+    ) -> Result<Route> {
+        let is_ipv6 = to.is_ipv6();
+        if to.ip().is_multicast() || to.ip() == Ipv4Addr::BROADCAST {
+            return unsupported("multicast or broadcast");
+        }
+        if to.ip().is_unspecified() {
+            to.set_ip(loopback(is_ipv6));
+        }
+        let socket = self.socket(fd)?;
+        let bound = socket.local.unwrap_or(socket.unbound_address()).ip();
+        if is_ipv6 && bound.is_ipv4() {
+            return errno(EAFNOSUPPORT);
+        }
+        if !is_ipv6 && bound.is_ipv6() && !(bound.is_unspecified() && socket.is_dual_stack()) {
+            return errno(ENETUNREACH);
+        }
+        let (node, default_source) = if to.ip().is_loopback() {
+            (self.me, loopback(is_ipv6))
+        } else {
+            let mut nodes = (0..self.names.len()).map(NodeId::at);
+            let node = nodes.find(|node| node_ip(*node, is_ipv6) == to.ip());
+            (node.ok_or(Stop::Errno(ENETUNREACH))?, node_ip(self.me, is_ipv6))
+        };
+        let source = source.unwrap_or(if bound.is_unspecified() { default_source } else { bound });
+        if node != self.me && source.is_loopback() {
+            return if is_ipv6 {
+                unsupported("a packet from ::1 to another host")
+            } else {
+                errno(EINVAL)
+            };
+        }
+        Ok(Route { node, from: SocketAddr::new(source, self.ensure_bound(fd)?), to })
+    }
+}

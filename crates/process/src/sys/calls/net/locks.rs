@@ -1,0 +1,51 @@
+//! Decodes the `fcntl` commands for byte-range locks.
+
+use libc::*;
+
+use crate::kernel::locks::{Owner, RangeLock};
+use crate::kernel::threads::PID;
+use crate::kernel::{Kernel, Result, errno, unsupported};
+use crate::settings::Model;
+use crate::sys::memory::Pointer;
+
+pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: Pointer) -> Result {
+    let Some(mut lock) = argument.read::<flock>() else { return errno(EFAULT) };
+    let is_of_process = matches!(command, F_GETLK | F_SETLK | F_SETLKW);
+    if is_of_process && kernel.model == Model::V1 {
+        if command == F_GETLK {
+            argument.write(F_UNLCK as c_short);
+        }
+        return Ok(0);
+    }
+    let owner = if is_of_process { Owner::Process } else { kernel.description_owner(fd)? };
+    let l_pid = if is_of_process { 0 } else { lock.l_pid };
+    let request = kernel.range_request(fd, &flock { l_pid, ..lock })?;
+    match (command, request.kind) {
+        (F_GETLK, F_UNLCK) => return errno(EINVAL),
+        // The result depends on the version of Linux.
+        (F_OFD_GETLK, F_UNLCK) => return unsupported("`F_OFD_GETLK` with `F_UNLCK`"),
+        (F_GETLK | F_OFD_GETLK, _) => {}
+        _ => {
+            return kernel.lock_range(
+                fd,
+                owner,
+                request,
+                matches!(command, F_SETLKW | F_OFD_SETLKW),
+            );
+        }
+    }
+    match kernel.range_conflict(fd, owner, &request)? {
+        Some((holder, RangeLock { kind, bytes })) => {
+            lock = flock {
+                l_type: kind as _,
+                l_whence: SEEK_SET as _,
+                l_start: bytes.start as _,
+                l_len: if bytes.end == u64::MAX { 0 } else { (bytes.end - bytes.start) as _ },
+                l_pid: if holder == Owner::Process { PID as _ } else { -1 },
+            };
+        }
+        None => lock.l_type = F_UNLCK as _,
+    }
+    argument.write(lock);
+    Ok(0)
+}
