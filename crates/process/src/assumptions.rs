@@ -10,7 +10,8 @@ const PANICS: &str = "(panics) caught ones count; `resume_unwind` and the main t
      thread-local destructors do not; a panic hook calls the one it took";
 const NETWORK: &str = "(network) no keepalive, TCP timeout, MTU or ICMP errors; a reset discards no written data; \
      `SO_REUSEADDR` on every TCP socket; unlimited accept queues; a waiting reader runs at once; \
-     any write to a nearly full pipe may be split";
+     any write to a nearly full pipe may be split; no Nagle delay, coalesced datagrams or congestion \
+     marks; no `EINTR` after a pause; a host name always resolves at once, to one address";
 
 /// Returns what searches and simulations both assume, by topic.
 pub(crate) fn shared(settings: &Settings) -> String {

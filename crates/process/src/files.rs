@@ -19,6 +19,7 @@ pub(crate) enum Inode {
     File { contents: Contents, read_only: bool },
     Directory(BTreeMap<String, u32>),
     Symlink(String),
+    Socket,
 }
 
 /// A name in a directory.
@@ -132,14 +133,14 @@ impl Image {
     pub fn entries(&self, inode: u32) -> Option<&BTreeMap<String, u32>> {
         match self.inode(inode) {
             Inode::Directory(entries) => Some(entries),
-            Inode::File { .. } | Inode::Symlink(_) => None,
+            Inode::File { .. } | Inode::Symlink(_) | Inode::Socket => None,
         }
     }
 
     pub fn contents(&self, inode: u32) -> Option<&Contents> {
         match self.inode(inode) {
             Inode::File { contents, .. } => Some(contents),
-            Inode::Directory(_) | Inode::Symlink(_) => None,
+            Inode::Directory(_) | Inode::Symlink(_) | Inode::Socket => None,
         }
     }
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use libc::*;
 
 use super::descriptors::Object;
-use super::locks::{RangeLock, RangeLocks};
+use super::locks::RangeLock;
 use super::threads::PendingSync;
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::contents::Contents;
@@ -57,14 +57,12 @@ impl FileSystem {
 }
 
 pub(super) struct OpenFile {
-    inode: u32,
+    pub inode: u32,
     offset: usize,
     /// In a directory, the rank and name last listed. Unlike an index, they survive removals.
     last_listed: Option<(u64, String)>,
     /// `LOCK_SH`, `LOCK_EX` or `LOCK_UN`.
     lock: i32,
-    /// These are independent of `lock`.
-    ranges: RangeLocks,
     /// The number of the file's failed syncs that this description need not report.
     reported_errors: u32,
 }
@@ -96,7 +94,7 @@ impl Kernel {
         self.report(Effect::Change(change));
     }
 
-    fn file(&mut self, fd: i32) -> Result<&mut OpenFile> {
+    pub(super) fn file(&mut self, fd: i32) -> Result<&mut OpenFile> {
         match &mut self.table.get_mut(self.table.id(fd)?).object {
             Object::File(file) => Ok(file),
             _ => errno(ESPIPE),
@@ -245,6 +243,9 @@ impl Kernel {
                 unsupported("`O_PATH` on a symbolic link")
             };
         }
+        if *self.fs.image.inode(inode) == Inode::Socket && flags & O_DIRECTORY == 0 {
+            return errno(ENXIO);
+        }
         let writes = flags & O_ACCMODE != O_RDONLY || flags & O_TRUNC != 0;
         match self.is_directory(inode) {
             true if writes || creates => return errno(EISDIR),
@@ -253,16 +254,8 @@ impl Kernel {
             false if flags & O_TRUNC != 0 => self.resize(inode, 0)?,
             _ => {}
         }
-        let ranges = RangeLocks::default();
         let reported_errors = self.fs.errors.failed_syncs(inode);
-        let file = OpenFile {
-            inode,
-            offset: 0,
-            last_listed: None,
-            lock: LOCK_UN,
-            ranges,
-            reported_errors,
-        };
+        let file = OpenFile { inode, offset: 0, last_listed: None, lock: LOCK_UN, reported_errors };
         Ok(self.table.open(Object::File(file), status_flags))
     }
 
@@ -440,31 +433,6 @@ impl Kernel {
         }
     }
 
-    /// Returns a lock of another description of the same file that conflicts with `request`.
-    pub fn range_conflict(&mut self, fd: i32, request: &RangeLock) -> Result<Option<RangeLock>> {
-        let inode = self.file(fd)?.inode;
-        let own = self.table.get(self.table.id(fd)?);
-        let mut others = self.table.descriptions.iter().flatten();
-        Ok(others.find_map(|other| match &other.object {
-            Object::File(it) if it.inode == inode && !std::ptr::eq(other, own) => {
-                it.ranges.conflict(request).cloned()
-            }
-            _ => None,
-        }))
-    }
-
-    pub fn lock_range(&mut self, fd: i32, request: RangeLock, blocking: bool) -> Result {
-        if request.kind != F_UNLCK {
-            self.accessible(fd, if request.kind == F_WRLCK { O_RDONLY } else { O_WRONLY })?;
-        }
-        if self.range_conflict(fd, &request)?.is_some() {
-            return if blocking { self.wait_for_io() } else { errno(EAGAIN) };
-        }
-        self.file(fd)?.ranges.set(request);
-        self.threads.notify();
-        Ok(0)
-    }
-
     /// Returns the status of a path, or of its descriptor if the path is empty and `flags` allow
     /// it.
     pub fn status(&mut self, path: Path<'_>, flags: i32) -> Result<Status> {
@@ -493,6 +461,8 @@ impl Kernel {
         }
         let (mode, links) = if self.is_directory(inode) {
             (S_IFDIR | 0o755, 1)
+        } else if *self.fs.image.inode(inode) == Inode::Socket {
+            (S_IFSOCK | 0o755, self.fs.image.parents(inode).count())
         } else {
             let permissions = if self.is_read_only(inode) { 0o444 } else { 0o644 };
             (S_IFREG | permissions, self.fs.image.parents(inode).count())
@@ -519,6 +489,7 @@ impl Kernel {
                     Inode::File { .. } => DT_REG,
                     Inode::Directory(_) => DT_DIR,
                     Inode::Symlink(_) => DT_LNK,
+                    Inode::Socket => DT_SOCK,
                 };
                 if !add(name, *child, kind) {
                     break;
@@ -534,6 +505,11 @@ impl Kernel {
     pub fn make_directory(&mut self, path: Path<'_>) -> Result {
         let resolved = self.resolve_path(path)?;
         self.create(resolved, Inode::Directory(BTreeMap::new())).map(|_| 0)
+    }
+
+    pub(super) fn make_socket_file(&mut self, path: &str) -> Result<u32> {
+        let resolved = self.resolve_path((AT_FDCWD, path))?;
+        self.create(resolved, Inode::Socket)
     }
 
     pub fn make_symlink(&mut self, target: &str, path: Path<'_>) -> Result {

@@ -3,14 +3,20 @@
 //!
 //! A step applies one [`Request`], runs threads until all of them wait, and ends with a [`Reply`].
 
+pub(crate) mod addresses;
+pub(crate) mod control;
 pub(crate) mod descriptors;
 pub(crate) mod fs;
 mod http2;
 pub(crate) mod locks;
+pub(crate) mod options;
 mod poll;
 pub(crate) mod sockets;
 mod tcp;
 pub(crate) mod threads;
+mod timers;
+mod udp;
+mod unix;
 
 use std::collections::VecDeque;
 

@@ -25,7 +25,7 @@ const BUSY_CALLS: u64 = 100_000;
 const BUSY_PAUSES: u64 = 10;
 const MICROS_PER_MILLI: u64 = 1000;
 /// A timeout of at least this many microseconds, over a century, never expires.
-const INFINITE_TIMEOUT: u64 = 1 << 52;
+pub(super) const INFINITE_TIMEOUT: u64 = 1 << 52;
 /// Seeds with this bit preempt a thread at one in `PREEMPT_ONE_IN` system calls.
 const PREEMPT_SEED_BIT: u32 = 4;
 const PREEMPT_ONE_IN: usize = 4;
@@ -90,6 +90,8 @@ pub(crate) struct Threads {
     last_id: usize,
     polls: u32,
     tickets: u64,
+    /// When the next `timerfd` expires.
+    pub next_timer: Option<u64>,
 }
 
 pub(crate) fn thread_name(text: &[u8]) -> ThreadName {
@@ -100,7 +102,7 @@ impl Threads {
     pub(super) fn new(model: Model) -> Threads {
         let all = vec![Thread { id: PID, ..Thread::default() }];
         let last_id = if model == Model::V1 { PID } else { MAX_REAL_PID };
-        Threads { all, current: 0, last_id, polls: 0, tickets: 0 }
+        Threads { all, current: 0, last_id, polls: 0, tickets: 0, next_timer: None }
     }
 
     pub(super) fn begin_step(&mut self) {
@@ -130,7 +132,7 @@ impl Threads {
     }
 
     pub(super) fn deadline(&self) -> Option<u64> {
-        self.all.iter().filter_map(|thread| thread.call.deadline).min()
+        self.all.iter().filter_map(|thread| thread.call.deadline).chain(self.next_timer).min()
     }
 
     fn spinners(&mut self) -> impl Iterator<Item = &mut Thread> {
@@ -231,6 +233,7 @@ impl Kernel {
 
     /// Makes a runnable thread the current one. Returns `false` if all threads wait.
     pub fn pick_thread(&mut self) -> bool {
+        self.expire_timers();
         let Threads { all, current, .. } = &mut self.threads;
         let count = all.len();
         let offset = if self.seed == 0 || count == 1 { 1 } else { self.decisions.below(count) };

@@ -23,7 +23,7 @@ enum Action {
     FailIfPrepared,
     Chown,
     Spawn,
-    Ipv6,
+    UnixDatagram,
     OpenDirect,
     SetDirect,
     PunchHole,
@@ -80,7 +80,7 @@ impl Program for Obedient {
                 Action::FailIfPrepared if is_prepared => host.emit(Err("prepared".into())),
                 Action::FailIfPrepared | Action::Chown => change_owner(),
                 Action::Spawn => drop(std::process::Command::new("/absent").status()),
-                Action::Ipv6 => drop(std::net::UdpSocket::bind("[::1]:0")),
+                Action::UnixDatagram => drop(std::os::unix::net::UnixDatagram::unbound()),
                 Action::OpenDirect => {
                     drop(File::options().read(true).custom_flags(libc::O_DIRECT).open("/"))
                 }
@@ -146,7 +146,7 @@ fn an_unsupported_call_is_inconclusive_in_both_engines_and_names_its_caller() {
         let (start, _) = reason.split_once("`all::failures::change_owner`").expect(&reason);
         pin(start.trim_end());
     }
-    for (input, what) in [(Action::Spawn, "a needs"), (Action::Ipv6, "an IPv6 socket")] {
+    for (input, what) in [(Action::Spawn, "a needs"), (Action::UnixDatagram, "a Unix socket")] {
         let reason = inconclusive_reason(with_inputs(&[input]).explore().verdict);
         assert!(reason.contains(what), "{reason}");
     }

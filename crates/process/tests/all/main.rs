@@ -18,6 +18,7 @@ mod planted;
 mod power_failures;
 mod real_kernel;
 mod real_network;
+mod real_sockets;
 mod saved;
 mod semantics;
 mod spinning;

@@ -4,7 +4,6 @@ use libc::*;
 
 use super::{Pointer, REALTIME_START, gather, mappings, scatter, unknown};
 use crate::kernel::fs::{Path, Status};
-use crate::kernel::locks::RangeLock;
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::settings::Model;
 
@@ -81,29 +80,6 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         }
         _ => unknown(number),
     }
-}
-
-/// Answers the `fcntl` commands for the locks of open file descriptions.
-pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: usize) -> Result {
-    let Some(mut lock) = Pointer(argument).read::<flock>() else { return errno(EFAULT) };
-    let request = kernel.range_request(fd, &lock)?;
-    if command != F_OFD_GETLK {
-        return kernel.lock_range(fd, request, command == F_OFD_SETLKW);
-    }
-    if request.kind == F_UNLCK {
-        // The result depends on the version of Linux.
-        return unsupported("`F_OFD_GETLK` with `F_UNLCK`");
-    }
-    match kernel.range_conflict(fd, &request)? {
-        Some(RangeLock { kind, bytes }) => {
-            let length = if bytes.end == u64::MAX { 0 } else { bytes.end - bytes.start };
-            (lock.l_type, lock.l_whence, lock.l_pid) = (kind as _, SEEK_SET as _, -1);
-            (lock.l_start, lock.l_len) = (bytes.start as _, length as _);
-        }
-        None => lock.l_type = F_UNLCK as _,
-    }
-    Pointer(argument).write(lock);
-    Ok(0)
 }
 
 fn path_at<'a>(directory: usize, path: usize) -> Result<Path<'a>> {

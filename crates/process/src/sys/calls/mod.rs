@@ -139,7 +139,7 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         }
         // An old kernel lacks these, so callers fall back to calls that are simulated.
         SYS_clone3 | SYS_membarrier | SYS_copy_file_range | SYS_splice | SYS_faccessat2
-        | SYS_openat2 => return errno(ENOSYS),
+        | SYS_openat2 | SYS_pidfd_open => return errno(ENOSYS),
         SYS_clone | SYS_fork | SYS_vfork | SYS_execve => return unsupported("a child process"),
         _ => return net::dispatch(kernel, number, arguments),
     }
