@@ -8,9 +8,9 @@ const PROCESS: &str = "(process) all nodes first start at once; a constant pid; 
      descriptor limits; a fallback for optional calls, such as `splice` and `copy_file_range`";
 const PANICS: &str = "(panics) caught ones count; `resume_unwind` and the main thread's \
      thread-local destructors do not; a panic hook calls the one it took";
-const NETWORK: &str = "(network) no keepalive, TCP timeout, MTU or ICMP errors; a reset discards no written data; \
-     `SO_REUSEADDR` on every TCP socket; unlimited accept queues; a waiting reader runs at once; \
-     any write to a nearly full pipe may be split";
+const NETWORK: &str = "(network) no keepalive, TCP timeout, MTU or ICMP errors; a reset discards \
+     no written data; `SO_REUSEADDR` on every TCP socket; unlimited accept queues; a waiting \
+     reader runs at once; any write to a nearly full pipe may be split";
 
 /// Returns what searches and simulations both assume, by topic.
 pub(crate) fn shared(settings: &Settings) -> String {
@@ -87,10 +87,11 @@ pub(crate) fn search_bounds(settings: &Settings) -> String {
          one sequence of random numbers; no split reads or writes; writes of different steps \
          are never merged for a waiting reader; no retransmission of a dropped segment; \
          writes torn only in the middle; sectors or lengths lost out of order per power failure: \
-         at most {lost_sectors}, each the first, middle or last of a write, in a file with no torn \
-         write; crash points before the outputs of a step: at most {crash_points}; a timeout covers \
-         up to {WAKEUPS_PER_STEP} wake-ups that have no effect; a node's clock advances only by its \
-         own timers; late deliveries per process: at most {late_deliveries}, each 1 ms before a \
-         wake-up"
+         at most {lost_sectors}, each the first, middle or last of a write, with no torn write \
+         and no last writes lost in other files; \
+         crash points before the outputs of a step: at most {crash_points}; a timeout \
+         covers up to {WAKEUPS_PER_STEP} wake-ups that have no effect; a node's clock advances \
+         only by its own timers; late deliveries per process: at most {late_deliveries}, \
+         each 1 ms before a wake-up"
     )
 }

@@ -29,6 +29,14 @@ impl Clock {
         Clock { drift, offset, jumps: 0 }
     }
 
+    /// Lists the faults that the clocks have, for traces.
+    pub fn faults(self) -> impl Iterator<Item = String> {
+        let direction = if self.offset > 0 { "ahead" } else { "behind" };
+        let offset = format!("clock {} {direction}", Span::micros(self.offset.unsigned_abs()));
+        let drift = format!("drift of {:+} ppm", self.drift);
+        (self.offset != 0).then_some(offset).into_iter().chain((self.drift != 0).then_some(drift))
+    }
+
     pub fn may_jump(self, settings: &Settings) -> bool {
         self.jumps < settings.clock_jumps
     }

@@ -1,8 +1,8 @@
 //! The places within a step at which a node can crash.
 //!
 //! The engines crash a node only between steps, and an output cannot be taken back. So a step may
-//! *stall* before an output: its remaining effects wait for a timer, and a crash discards them. File
-//! changes need no stall, because a kill can undo those that no output has followed.
+//! *stall* before an output: its remaining effects wait for a timer, and a crash discards them.
+//! File changes need no stall, because a kill can undo those that no output has followed.
 
 use std::collections::BTreeMap;
 

@@ -45,21 +45,35 @@ pub(crate) struct PowerFailure<'a> {
     is_simulated: bool,
     /// The number of updates that a search may still lose out of order.
     budget: u8,
+    /// Whether an earlier file has lost its last changes.
+    has_cut_file: bool,
 }
 
 impl<'a> PowerFailure<'a> {
     pub fn new(recovery: &'a mut dyn Recovery, settings: &'a Settings, is_simulated: bool) -> Self {
-        PowerFailure { recovery, settings, is_simulated, budget: settings.lost_sectors }
+        PowerFailure {
+            recovery,
+            settings,
+            is_simulated,
+            budget: settings.lost_sectors,
+            has_cut_file: false,
+        }
     }
 
     /// Applies what survives of the changes to one file, or to directories. `name` is for traces.
     pub fn apply(&mut self, durable: &mut Image, changes: &[Change], name: &dyn Fn() -> String) {
-        let (kept, is_torn) = self.recovery.survivors(changes.len());
+        // A search combines a loss out of order only with the longest prefixes of other files.
+        // Otherwise the numbers of outcomes would multiply.
+        let keeps_all = self.budget < self.settings.lost_sectors;
+        let (kept, is_torn) =
+            if keeps_all { (changes.len(), false) } else { self.recovery.survivors(changes.len()) };
         let torn = if is_torn { self.tear(&changes[kept]) } else { None };
         let counts = (changes.len() - kept, changes.len());
         self.recovery.choices().describe(|| describe::loss(&name(), counts, torn.as_ref()));
         let prefix = changes[..kept].iter().chain(&torn);
-        let reorders = self.settings.model != Model::V1 && (self.is_simulated || !is_torn);
+        let reorders = self.settings.model != Model::V1
+            && (self.is_simulated || !is_torn && !self.has_cut_file);
+        self.has_cut_file |= kept < changes.len() && changes[0].file().is_some();
         let Some(inode) = changes[0].file().filter(|_| reorders) else {
             return prefix.for_each(|change| durable.apply(change));
         };

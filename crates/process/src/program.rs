@@ -42,8 +42,8 @@ pub trait Program: Data + Serialize + DeserializeOwned {
         Vec::new()
     }
 
-    /// Returns what [`std::env::args`] yields after the name of the program, up to 256 arguments. It
-    /// is called in the node before each [`run`](Program::run).
+    /// Returns what [`std::env::args`] yields after the name of the program, up to 256 arguments.
+    /// It is called in the node before each [`run`](Program::run).
     fn arguments(&self, host: &Host<Self>) -> Vec<String> {
         let _ = host;
         Vec::new()
@@ -104,8 +104,8 @@ impl<P: Program> Host<P> {
         &self.names
     }
 
-    /// Returns how often this node has restarted since its disk was new. To model a rolling upgrade,
-    /// run the new version if it is not 0.
+    /// Returns how often this node has restarted since its disk was new. To model a rolling
+    /// upgrade, run the new version if it is not 0.
     pub fn restarts(&self) -> u32 {
         sys::restarts()
     }

@@ -112,8 +112,8 @@ impl<P: Program> Process<P> {
         self
     }
 
-    /// Sets the size of the aligned blocks that a disk writes atomically. The default is 512. With 1,
-    /// a power failure can tear a write at any byte.
+    /// Sets the size of the aligned blocks that a disk writes atomically. The default is 512. With
+    /// 1, a power failure can tear a write at any byte.
     ///
     /// # Panics
     /// If `bytes` is 0.
@@ -155,8 +155,8 @@ impl<P: Program> Process<P> {
 
     /// Sets how many writes and syncs may fail on each node. The default is 0.
     ///
-    /// A write fails with `EIO`, or writes half of its bytes so that the next fails with `ENOSPC`. A
-    /// sync fails with `EIO`; its data stays readable, but no later sync makes it durable.
+    /// A write fails with `EIO`, or writes half of its bytes so that the next fails with `ENOSPC`.
+    /// A sync fails with `EIO`; its data stays readable, but no later sync makes it durable.
     pub fn disk_errors(&mut self, errors: u8) -> &mut Self {
         self.settings.disk_errors = errors;
         self
@@ -172,8 +172,8 @@ impl<P: Program> Process<P> {
         self
     }
 
-    /// Lets the clocks and timers of each node be exact, or fast or slow by `ppm` parts per million.
-    /// This matters in simulations: a search does not order the timers of different nodes.
+    /// Lets the clocks and timers of each node be exact, or fast or slow by `ppm` parts per
+    /// million. This matters in simulations: a search does not order the timers of different nodes.
     ///
     /// # Panics
     /// If `ppm` is more than 500,000.

@@ -96,8 +96,8 @@ impl Effect {
     }
 }
 
-/// Return addresses relative to the anchor, innermost first and padded with zeros. It needs no heap.
-/// The arrays are nested because serde supports only short ones.
+/// Return addresses relative to the anchor, innermost first and padded with zeros. It needs no
+/// heap. The arrays are nested because serde supports only short ones.
 pub(crate) type Stack = [[i32; 16]; 3];
 
 /// The name of a thread, padded with zeros.

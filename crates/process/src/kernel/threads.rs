@@ -9,11 +9,11 @@ pub(crate) const PID: usize = 1000;
 /// The ids of further threads start above the largest pid of Linux, because glibc still knows the
 /// first thread by the real pid of the origin.
 const MAX_REAL_PID: usize = 1 << 22;
-/// A thread wakes other spinning threads at once for this many spins in a row. After that, it does
-/// so with a delay, which grows as the pauses of a busy thread do.
-const PROMPT_SPINS: u32 = 4;
-/// The most spins in a row. Each costs milliseconds of real time.
-const MAX_SPINS: u32 = 200;
+/// A spinning thread tries again as soon as another has run, this many times in a row. After that,
+/// it also waits for a delay, which grows as the pauses of a busy thread do.
+const PROMPT_SPINS: u32 = 3;
+/// The most spins in a row. Each costs at least milliseconds of real time.
+const MAX_SPINS: u32 = 32;
 /// After this many polls or yields in one step, each further one waits for a millisecond. Otherwise
 /// a busy loop would never see time pass or a packet arrive.
 const BUSY_POLLS: u32 = 1000;
@@ -77,7 +77,7 @@ pub(crate) struct Thread {
     ticket: u64,
     /// The number of calls since the thread last waited of its own accord.
     calls: u64,
-    /// The number of times that it has been interrupted in a spin loop since then.
+    /// The number of times that it has been interrupted in a spin loop since its last system call.
     spins: u32,
     pub name: Option<ThreadName>,
     /// Whether the thread belongs to this crate, and not to the program.
@@ -133,14 +133,16 @@ impl Threads {
         self.all.iter().filter_map(|thread| thread.call.deadline).min()
     }
 
-    fn spinners(&mut self) -> impl Iterator<Item = &mut Thread> {
-        self.all.iter_mut().filter(|thread| thread.wait == Some(Wait::Spin))
-    }
-
-    /// Lets the spinning threads try again if the thread `id` has blocked or ended.
-    pub fn wake_spinners(&mut self, id: usize) {
-        if self.find(id).is_none_or(|thread| thread.wait.is_some_and(|wait| wait != Wait::Spin)) {
-            self.spinners().for_each(|thread| thread.wait = None);
+    /// Lets the other spinning threads try again if the thread `id` has blocked or ended.
+    pub fn wake_spinners(&mut self, id: usize, now: u64) {
+        if self.find(id).is_some_and(|thread| thread.wait.is_none()) {
+            return;
+        }
+        let spinners = self.all.iter_mut().filter(|thread| thread.wait == Some(Wait::Spin));
+        for thread in spinners.filter(|thread| thread.id != id) {
+            let doublings = thread.spins.checked_sub(PROMPT_SPINS + 1).map(u64::from);
+            let delay = doublings.map_or(0, |count| MICROS_PER_MILLI << count.min(BUSY_PAUSES));
+            thread.call.deadline.get_or_insert(now + delay);
         }
     }
 
@@ -197,11 +199,11 @@ impl Kernel {
         result
     }
 
-    /// Returns the seed of the point at which to interrupt the current thread if it spins, or `None`
-    /// if that would be of no use.
+    /// Returns the seed of the point at which to interrupt the current thread if it spins, or
+    /// `None` if that would be of no use.
     pub fn spin_seed(&self) -> Option<u32> {
-        let thread = self.threads.all.get(self.threads.current)?;
-        (self.model != Model::V1 && self.threads.others_may_run()).then_some(thread.spins)
+        (self.model != Model::V1 && self.threads.others_may_run())
+            .then_some(self.threads.tickets as u32)
     }
 
     /// Returns the name of the current thread, if it may be computing only because other threads
@@ -214,17 +216,15 @@ impl Kernel {
 
     /// Blocks a thread that was interrupted in a spin loop until another one has run.
     pub fn wait_in_spin(&mut self) -> Result<()> {
-        let Thread { call, spins, .. } = *self.threads.current();
+        let Thread { call, calls, spins, .. } = *self.threads.current();
         if call.has_waited {
             return Ok(());
         }
-        if spins == MAX_SPINS {
-            return unsupported(format!("a thread that spins {MAX_SPINS} times without blocking"));
-        }
-        let doublings = spins.checked_sub(PROMPT_SPINS).map(u64::from);
-        let delay = doublings.map_or(0, |doublings| MICROS_PER_MILLI << doublings.min(BUSY_PAUSES));
-        for other in self.threads.spinners() {
-            other.call.deadline.get_or_insert(self.now + delay);
+        // The interruption itself counts as one call.
+        if calls > 1 {
+            self.threads.current().spins = 0;
+        } else if spins == MAX_SPINS {
+            return unsupported(format!("a thread that spins {MAX_SPINS} times in a row"));
         }
         self.wait(Wait::Spin, None)
     }

@@ -78,8 +78,12 @@ impl Machine {
         for (index, effect) in effects.into_iter().enumerate() {
             let is_tentative = may_undo && Some(index) > last_output;
             match effect {
-                Effect::Segment(to, connection, it) => self.transport.send(to, connection, it),
-                Effect::Datagram(to, it) => actions.push(Action::Send(to, Body::Udp(it))),
+                Effect::Segment(to, connection, segment) => {
+                    self.transport.send(to, connection, segment)
+                }
+                Effect::Datagram(to, datagram) => {
+                    actions.push(Action::Send(to, Body::Udp(datagram)))
+                }
                 Effect::Event(json) => actions.push(Action::Emit(json)),
                 Effect::Log(line) => actions.push(Action::Log(line)),
                 Effect::Change(change) => self.change_files(vec![change], is_tentative),

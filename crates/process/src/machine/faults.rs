@@ -7,8 +7,8 @@ use crate::files::Change;
 use crate::history::History;
 use crate::wire::{DiskError, Effect, Reply, Request};
 
-/// A simulation takes one in 2, 4, 8 and so on of the opportunities for a fault. There are this many
-/// rates, so that faults come early in some runs and late in others.
+/// A simulation takes one in 2, 4, 8 and so on of the opportunities for a fault. There are this
+/// many rates, so that faults come early in some runs and late in others.
 const FAULT_RATES: u32 = 8;
 /// Likewise, it fails one of the first 1, 2, 4 and so on writes of a step.
 const WRITE_RANGES: u32 = 10;

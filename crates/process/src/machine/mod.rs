@@ -227,7 +227,8 @@ impl Machine {
     }
 
     /// Returns whether a packet has to wait for an earlier one. A simulation buffers it instead,
-    /// because the earlier one may be lost. In a search, a packet also waits for the end of a stall.
+    /// because the earlier one may be lost. In a search, a packet also waits for the end of a
+    /// stall.
     pub(crate) fn defers(&self, body: &Body) -> bool {
         !self.is_timed && (self.is_stalled() || self.transport.is_early(body))
     }
@@ -377,9 +378,14 @@ impl fmt::Debug for Machine {
             let changes = Vec::from_iter(self.files.unsynced(*inode).iter().map(describe::change));
             (!changes.is_empty()).then(|| (path, format!("[{}]", changes.join(", "))))
         }));
+        // A trace shows the state after a first start, but not the choices that led to it.
+        let mut faults = Vec::from_iter(self.clock.faults());
+        faults.extend((0..self.disk_errors).map(|_| "disk error".to_string()));
+        faults.extend(self.is_stalled().then(|| "stall".to_string()));
         f.debug_struct("Machine")
             .field("running", &self.is_running())
             .field("clock", &format_args!("{}", self.clock()))
+            .field("faults", &format_args!("[{}]", faults.join(", ")))
             .field("files", &format_args!("{files}"))
             .field("unsynced", &format_args!("{unsynced}"))
             .finish()

@@ -328,7 +328,7 @@ pub(crate) fn next_input() -> Vec<u8> {
 fn reschedule(me: usize) {
     let mut discarded = 0;
     let (next, registers, saved) = with_node(|Node { kernel, link }| {
-        kernel.threads.wake_spinners(me);
+        kernel.threads.wake_spinners(me, kernel.now);
         while !kernel.pick_thread() {
             if !kernel.continue_step() {
                 link.send(&kernel.finish_step(None));

@@ -1,12 +1,13 @@
 //! Interrupts a thread that spins without system calls, at a point that is the same in every run.
 //!
 //! A CPU timer notices that the thread has not entered the kernel for a while, and single-steps it.
-//! If the sequence of its register values is periodic, it makes no progress, so the number of rounds
-//! that it has run does not matter. It is then stepped to an instruction in the outermost function
-//! of the cycle, which is outside the allocator, and yields there.
+//! If the sequence of its register values is periodic, it makes no progress, so the number of
+//! rounds that it has run does not matter. It is then stepped to an instruction in the outermost
+//! function of the cycle, which is outside the allocator, and yields there.
 
 use std::arch::naked_asm;
 use std::hash::BuildHasher;
+use std::ops::Range;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
@@ -24,21 +25,26 @@ const TRAP_FLAG: i64 = 0x100;
 const RED_ZONE: usize = 128;
 /// A trace is periodic if it has this many instructions and this many periods.
 const MIN_STEPS: usize = 256;
-const MIN_PERIODS: usize = 3;
+const MIN_PERIODS: usize = 2;
+/// A trace of this many instructions may not fit into the first of the traced ticks.
+const LONG_TRACE: usize = 4096;
 const MAX_STEPS: usize = 1 << 20;
 /// The ticks, since the thread last entered the kernel, during which it is traced. They are spaced
 /// out, because a long computation nearly stands still meanwhile.
-const TRACED_TICKS: [std::ops::Range<u32>; 3] = [2..6, 10..50, 150..550];
+const TRACED_TICKS: [Range<u32>; 3] = [2..6, 10..50, 150..550];
+/// The same once the process has had a long cycle, which is likely to come again.
+const EAGER_TICKS: [Range<u32>; 2] = [2..140, 150..550];
 
 /// The number of ticks since the kernel was last entered.
 static IDLE_TICKS: AtomicU32 = AtomicU32::new(0);
-/// Only the handlers of `SIGPROF` and `SIGTRAP` lock it, and neither interrupts the other. It starts
-/// as zeros, so it takes no memory until it is used.
+/// Only the handlers of `SIGPROF` and `SIGTRAP` lock it, and neither interrupts the other. It
+/// starts as zeros, so it takes no memory until it is used.
 static TRACE: Mutex<Trace> = Mutex::new(Trace {
     states: [0; MAX_STEPS],
     borders: [0; MAX_STEPS],
     length: 0,
     seed: 0,
+    is_eager: false,
     target: (0, 0, 0),
 });
 
@@ -50,11 +56,16 @@ struct Trace {
     length: usize,
     /// Varies the target, in case the thread holds a lock at some instructions.
     seed: u32,
+    is_eager: bool,
     /// The greatest stack pointer, rank of the instruction, and state so far.
     target: (i64, u64, u64),
 }
 
 impl Trace {
+    fn windows(&self) -> &'static [Range<u32>] {
+        if self.is_eager { &EAGER_TICKS } else { &TRACED_TICKS }
+    }
+
     /// Adds a state, and returns whether the trace is periodic.
     fn push(&mut self, state: u64) -> bool {
         let mut border = self.length;
@@ -83,9 +94,9 @@ pub(super) fn on_tick(context: &mut mcontext_t, seed: impl FnOnce() -> Option<u3
     let ticks = IDLE_TICKS.fetch_add(1, Relaxed) + 1;
     let flags = &mut context.gregs[REG_EFL as usize];
     let was_traced = *flags & TRAP_FLAG != 0;
-    if TRACED_TICKS.iter().any(|traced| traced.start == ticks)
+    if let Ok(mut trace) = TRACE.try_lock()
+        && trace.windows().iter().any(|traced| traced.start == ticks)
         && let Some(seed) = seed()
-        && let Ok(mut trace) = TRACE.try_lock()
     {
         trace.length = 0;
         trace.seed = seed;
@@ -101,7 +112,7 @@ pub(super) fn on_step(context: &mut mcontext_t) {
     let registers = &mut context.gregs;
     registers[REG_EFL as usize] &= !TRAP_FLAG;
     let Ok(mut trace) = TRACE.try_lock() else { return };
-    if trace.length == MAX_STEPS || !TRACED_TICKS.iter().any(|traced| traced.contains(&ticks)) {
+    if trace.length == MAX_STEPS || !trace.windows().iter().any(|traced| traced.contains(&ticks)) {
         return;
     }
     // SAFETY: the kernel has saved the vector registers in the frame of this signal.
@@ -114,6 +125,7 @@ pub(super) fn on_step(context: &mut mcontext_t) {
     let position = (registers[REG_RSP as usize], rank, state);
     trace.target = trace.target.max(position);
     if trace.push(state) && position == trace.target {
+        trace.is_eager |= trace.length > LONG_TRACE;
         // This handler runs on the signal stack, which all threads share, so it cannot switch
         // threads itself. The thread's own stack is unused below the red zone.
         registers[REG_RSP as usize] -= (RED_ZONE + size_of::<usize>()) as i64;

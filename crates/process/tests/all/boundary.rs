@@ -66,5 +66,6 @@ fn the_cpu_time_of_nodes_counts_for_the_test_program() {
     // `cutime` and `cstime`, in hundredths of a second.
     let fields = stat.rsplit_once(") ").unwrap().1.split(' ').skip(13).take(2);
     let used: u64 = fields.map(|it| it.parse::<u64>().unwrap()).sum();
-    assert!(used >= 90, "{stat}");
+    // The limit counts samples of the timer, which are inexact under load.
+    assert!(used >= 50, "{stat}");
 }

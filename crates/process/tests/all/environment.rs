@@ -36,6 +36,10 @@ fn assert_like_linux(root: &Path) {
     let created = rustix::fs::openat(&directory, "file", OFlags::CREATE, Mode::RUSR);
     assert_eq!(created.unwrap_err(), rustix::io::Errno::NOENT);
 
+    assert_eq!(rustix::fs::statfs(root.join("removed")).err(), Some(rustix::io::Errno::NOENT));
+    let disk = rustix::fs::fstatfs(File::open(root).unwrap()).unwrap();
+    assert!(disk.f_bsize > 0 && disk.f_namelen > 0 && disk.f_bavail <= disk.f_blocks);
+
     let info = ffi::system_info();
     assert!(info.uptime > 0 && info.mem_unit == 1 && (1..info.totalram).contains(&info.freeram));
 
@@ -119,7 +123,7 @@ fn pin_inconclusive(program: Case) {
 }
 
 #[test]
-fn removed_directories_sysinfo_and_rounding_modes_are_as_on_linux() {
+fn removed_directories_statistics_and_rounding_modes_are_as_on_linux() {
     assert_like_linux(tempfile::tempdir().unwrap().path());
     case(Case::LikeLinux).explore().assert_holds();
 }

@@ -29,8 +29,8 @@ impl DiskErrors {
     }
 }
 
-/// Fails if a file has had more `failures` than one of its descriptions has `reported`. As on Linux,
-/// each description reports an error once.
+/// Fails if a file has had more `failures` than one of its descriptions has `reported`. As on
+/// Linux, each description reports an error once.
 pub(super) fn report_once(reported: &mut u32, failures: u32) -> Result<()> {
     if std::mem::replace(reported, failures) == failures { Ok(()) } else { errno(EIO) }
 }

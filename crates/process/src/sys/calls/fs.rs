@@ -9,6 +9,9 @@ use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::settings::Model;
 
 const BLOCK_SIZE: usize = 4096;
+/// The blocks and the inodes that every file system reports. Half of each are free.
+const CAPACITY: u64 = 1 << 26;
+const MAX_NAME_LENGTH: i64 = 255;
 /// The time that every file reports for everything, in seconds.
 const TIMESTAMP: i64 = (REALTIME_START / 1_000_000) as i64;
 
@@ -52,6 +55,8 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         // The standard library probes for the call with null pointers.
         SYS_statx if e == 0 => errno(EFAULT),
         SYS_statx => Ok(write_statx(&kernel.status(path_at(a, b)?, c as i32)?, e, kernel.model)),
+        SYS_statfs => kernel.status(cwd_path(a)?, 0).map(|_| write_statfs(b)),
+        SYS_fstatfs => kernel.flags(fd).map(|_| write_statfs(b)),
         SYS_access => access(&kernel.status(cwd_path(a)?, 0)?, b),
         SYS_faccessat => access(&kernel.status(path_at(a, b)?, 0)?, c),
         SYS_readlink => kernel.read_link(cwd_path(a)?, Pointer(b).slice_mut(c)),
@@ -134,6 +139,17 @@ fn write_stat(status: &Status, dest: usize) -> usize {
         (it.st_size, it.st_blksize) = (status.size as _, BLOCK_SIZE as _);
         it.st_blocks = status.size.div_ceil(512) as _;
         [it.st_atime, it.st_mtime, it.st_ctime] = [TIMESTAMP; 3];
+    });
+    0
+}
+
+fn write_statfs(dest: usize) -> usize {
+    Pointer(dest).fill(|status: &mut statfs| {
+        status.f_type = EXT4_SUPER_MAGIC;
+        status.f_namelen = MAX_NAME_LENGTH;
+        [status.f_bsize, status.f_frsize] = [BLOCK_SIZE as _; 2];
+        [status.f_blocks, status.f_files] = [CAPACITY; 2];
+        [status.f_bfree, status.f_bavail, status.f_ffree] = [CAPACITY / 2; 3];
     });
     0
 }

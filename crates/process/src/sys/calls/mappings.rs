@@ -15,7 +15,8 @@ use crate::kernel::{Kernel, Result, errno, unsupported};
 
 /// Runs `f` with the files and their memory in agreement, before and afterwards.
 pub(in crate::sys) fn reconciled<T>(kernel: &mut Kernel, f: impl FnOnce(&mut Kernel) -> T) -> T {
-    // The blocks are never unmapped, no file is larger than its block, and the program is suspended.
+    // The blocks are never unmapped, no file is larger than its block, and the program is
+    // suspended.
     kernel.collect_stores(|address, length| Pointer(address).slice(length));
     let result = f(kernel);
     kernel.refresh_mappings(|address, length| Pointer(address).slice_mut(length));
@@ -78,8 +79,8 @@ pub(super) fn sync(kernel: &mut Kernel, address: usize, length: usize, flags: i3
     }
 }
 
-/// Returns whether `address` shows the byte of a block at `original`. Another mapping may have taken
-/// the address since it did.
+/// Returns whether `address` shows the byte of a block at `original`. Another mapping may have
+/// taken the address since it did.
 fn is_view(address: usize, original: usize) -> bool {
     let view = address as *const u8;
     let original = original as *mut u8;
