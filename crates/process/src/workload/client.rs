@@ -1,5 +1,7 @@
 //! The `main` function of a client.
 
+#![allow(clippy::disallowed_types, reason = "in a node, `Instant` reads the virtual clock")]
+
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;

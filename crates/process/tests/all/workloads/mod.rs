@@ -162,7 +162,7 @@ fn a_crash_of_a_client_is_inconclusive() {
 }
 
 #[test]
-#[ignore = "takes about a minute"]
+#[ignore = "takes minutes"]
 fn correct_services_hold_in_many_runs() {
     fn holds<S: Service>(service: S) {
         Workload::new(service).clients(3).scenario("many", &["s1"]).simulate(60, 2).assert_holds();
