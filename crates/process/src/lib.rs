@@ -74,6 +74,7 @@ mod program;
 mod random;
 mod settings;
 mod wire;
+pub mod workload;
 
 // In a node.
 #[cfg(supported)]

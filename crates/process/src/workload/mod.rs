@@ -48,6 +48,11 @@ pub trait Service: Data + Serialize + DeserializeOwned {
         Vec::new()
     }
 
+    /// Returns the command line of a server or client, as [`Program::arguments`].
+    fn arguments(&self, _host: &Host<Workload<Self>>) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Describes a packet for traces, as [`Program::describe`].
     fn describe(_port: u16, _payload: &[u8]) -> Option<String> {
         None
@@ -244,6 +249,10 @@ impl<S: Service> Program for Workload<S> {
 
     fn files(&self, host: &str) -> Vec<(String, Vec<u8>)> {
         self.service.files(host)
+    }
+
+    fn arguments(&self, host: &Host<Self>) -> Vec<String> {
+        self.service.arguments(host)
     }
 
     fn describe(port: u16, payload: &[u8]) -> Option<String> {

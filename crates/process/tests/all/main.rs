@@ -22,6 +22,7 @@ mod real_sockets;
 mod saved;
 mod semantics;
 mod spinning;
+mod workloads;
 
 use splitbrain::testing::Checked;
 use splitbrain::{Goal, Invariant, Observed, Scenario, violated};
