@@ -5,10 +5,11 @@ use std::io::{self, Read};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::NodeId;
+use splitbrain::{NodeId, data};
 
 use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
+use crate::settings::Model;
 
 /// The function that a node runs, given its program as JSON, its id, and the host names.
 pub(crate) type Entry = fn(&[u8], NodeId, &[String]);
@@ -28,6 +29,10 @@ pub(crate) struct Boot {
     pub files: Image,
     pub buffer: u32,
     pub cpu_seconds: u32,
+    pub model: Model,
+    /// The time from which the monotonic clock counts.
+    pub powered_on: u64,
+    pub restarts: u32,
 }
 
 #[derive(Serialize, Deserialize, Debug)]
@@ -39,6 +44,8 @@ pub(crate) enum Stimulus {
     Input(Vec<u8>),
     /// The pending `fsync` with this index completes. The oldest has index 0.
     Synced(usize),
+    /// It fails instead.
+    SyncFailed(usize),
     /// The node's deadline has come. If the request is earlier than that, the clock goes from one
     /// deadline to the next until the node has an effect: tokio wakes up several times on the way
     /// to one timeout.
@@ -54,18 +61,47 @@ pub(crate) struct Request {
     /// If not 0, the stimulus comes just before the node's wake-up of this number.
     pub late: u8,
     pub stimulus: Stimulus,
+    /// How far the wall clock is ahead, in microseconds.
+    pub clock_offset: i64,
+    /// The index of a file write of this step that fails, and its error.
+    pub write_error: Option<(u32, DiskError)>,
 }
 
-#[derive(Serialize, Deserialize, Debug)]
+#[data(Copy, Saved)]
+pub(crate) enum DiskError {
+    Io,
+    NoSpace,
+}
+
+#[data(Saved)]
 pub(crate) enum Effect {
     Segment(NodeId, Connection, Segment),
     Datagram(NodeId, Datagram),
     Event(Vec<u8>),
     Log(String),
     Change(Change),
+    /// Changes that a kill does not separate: those of one system call, or the stores to mappings
+    /// between two calls.
+    Changes(Vec<Change>),
     /// An `fsync` of this inode starts.
     Sync(u32),
+    /// At this point, a write has appended this many bytes to the connection's last segment.
+    Appended(Connection, usize),
 }
+
+impl Effect {
+    /// Returns whether another node or an invariant can observe the effect as it happens.
+    pub fn is_output(&self) -> bool {
+        !matches!(self, Effect::Change(_) | Effect::Changes(_) | Effect::Sync(_))
+    }
+}
+
+/// Return addresses relative to the anchor, innermost first and padded with zeros. It needs no
+/// heap. The arrays are nested because serde supports only short ones.
+pub(crate) type Stack = [[i32; 16]; 3];
+
+/// The name of a thread, padded with zeros.
+pub(crate) type ThreadName = [u8; 16];
 
 /// Why a process is gone.
 #[derive(Serialize, Deserialize, Debug)]
@@ -80,8 +116,15 @@ pub(crate) enum ExitReason {
     /// The program needs something that is not simulated. `stack` holds its return addresses.
     Unsupported {
         what: String,
-        stack: Vec<isize>,
+        stack: Stack,
     },
+    /// A thread used up the CPU time of a step, but may have waited for another thread or for time.
+    BusyWait {
+        thread: ThreadName,
+        stack: Stack,
+    },
+    /// The allocator made a system call while the kernel was allocating.
+    Reentered(Stack),
 }
 
 #[derive(Serialize, Deserialize, Debug, Default)]
@@ -94,6 +137,8 @@ pub(crate) struct Reply {
     pub wakeups: u8,
     /// The connections that are reset, and not just closed, if the process ends now.
     pub resets: Vec<Connection>,
+    /// The path of the file that got the error of [`Request::write_error`], if any did.
+    pub failed_write: Option<String>,
     pub end: Option<ExitReason>,
 }
 

@@ -1,17 +1,26 @@
-//! Paths and open files. There are no symbolic links, owners, permissions or timestamps.
+//! Paths and open files. There are no owners, permissions or timestamps.
+
+mod errors;
+mod mappings;
+
+use std::collections::BTreeMap;
 
 use libc::*;
 
 use super::descriptors::Object;
-use super::locks::{RangeLock, RangeLocks};
+use super::locks::RangeLock;
 use super::threads::PendingSync;
 use super::{Kernel, Result, Stop, errno, unsupported};
+use crate::contents::Contents;
 use crate::files::{Change, Image, Inode, Name, ROOT};
 use crate::packet::Bytes;
+use crate::settings::Model;
 use crate::wire::Effect;
 
-/// Files are held in memory, and are not sparse.
-const MAX_FILE_SIZE: usize = 1 << 30;
+/// An invariant may ask for a whole file as one slice.
+pub(crate) const MAX_FILE_SIZE: usize = 1 << 30;
+/// The most symbolic links that Linux follows in one path.
+const MAX_SYMLINKS: u32 = 40;
 
 /// A path, and the directory descriptor that it is relative to.
 pub(crate) type Path<'a> = (i32, &'a str);
@@ -20,13 +29,26 @@ pub(super) struct FileSystem {
     image: Image,
     directory: u32,
     syncs_started: u64,
-    /// The numbers of the `fsync` calls in progress, oldest first.
-    syncing: Vec<u64>,
+    /// The numbers and inodes of the `fsync` calls in progress, oldest first.
+    syncing: Vec<(u64, u32)>,
+    pub errors: errors::DiskErrors,
+    mapped: BTreeMap<u32, mappings::MappedFile>,
 }
 
 impl FileSystem {
     pub fn new(image: Image) -> FileSystem {
-        FileSystem { image, directory: ROOT, syncs_started: 0, syncing: Vec::new() }
+        FileSystem {
+            image,
+            directory: ROOT,
+            syncs_started: 0,
+            syncing: Vec::new(),
+            errors: Default::default(),
+            mapped: BTreeMap::new(),
+        }
+    }
+
+    pub fn fail_sync(&mut self, index: usize) {
+        self.errors.fail_sync(self.syncing.remove(index).1);
     }
 
     pub fn finish_sync(&mut self, index: usize) {
@@ -35,14 +57,14 @@ impl FileSystem {
 }
 
 pub(super) struct OpenFile {
-    inode: u32,
+    pub inode: u32,
     offset: usize,
     /// In a directory, the rank and name last listed. Unlike an index, they survive removals.
     last_listed: Option<(u64, String)>,
     /// `LOCK_SH`, `LOCK_EX` or `LOCK_UN`.
     lock: i32,
-    /// These are independent of `lock`.
-    ranges: RangeLocks,
+    /// The number of the file's failed syncs that this description need not report.
+    reported_errors: u32,
 }
 
 pub(crate) struct Status {
@@ -67,11 +89,12 @@ impl ResolvedPath {
 
 impl Kernel {
     fn change(&mut self, change: Change) {
+        self.invalidate_mapping(&change);
         self.fs.image.apply(&change);
         self.report(Effect::Change(change));
     }
 
-    fn file(&mut self, fd: i32) -> Result<&mut OpenFile> {
+    pub(super) fn file(&mut self, fd: i32) -> Result<&mut OpenFile> {
         match &mut self.table.get_mut(self.table.id(fd)?).object {
             Object::File(file) => Ok(file),
             _ => errno(ESPIPE),
@@ -82,24 +105,66 @@ impl Kernel {
         self.fs.image.entries(inode).is_some()
     }
 
+    fn is_removed(&self, directory: u32) -> bool {
+        let image = &self.fs.image;
+        self.model != Model::V1
+            && directory != ROOT
+            && image.entries(directory).is_some_and(|entries| entries.is_empty())
+            && image.parents(directory).next().is_none()
+    }
+
+    /// Checks that two inodes are on one file system. As on many machines, `/tmp` is its own.
+    fn check_same_mount(&self, from: u32, to: u32) -> Result<()> {
+        let tmp =
+            self.fs.image.child(ROOT, "tmp").filter(|_| self.model != Model::V1 && from != to);
+        let crosses = tmp.is_some_and(|tmp| self.is_within(from, tmp) != self.is_within(to, tmp));
+        if crosses { errno(EXDEV) } else { Ok(()) }
+    }
+
     fn is_read_only(&self, inode: u32) -> bool {
         matches!(self.fs.image.inode(inode), Inode::File { read_only: true, .. })
     }
 
     fn size(&self, inode: u32) -> usize {
-        self.fs.image.bytes(inode).map_or(0, <[u8]>::len)
+        self.fs.image.contents(inode).map_or(0, Contents::len)
     }
 
-    fn resolve_path(&mut self, (base, path): Path<'_>) -> Result<ResolvedPath> {
+    fn link_target(&self, inode: u32) -> Option<&str> {
+        if let Inode::Symlink(target) = self.fs.image.inode(inode) { Some(target) } else { None }
+    }
+
+    /// Resolves a path to a directory entry, which may be a symbolic link.
+    fn resolve_path(&mut self, path: Path<'_>) -> Result<ResolvedPath> {
+        self.resolve_from_base(path, false)
+    }
+
+    /// Resolves a path, and a link at its end if `follows` is set or a slash comes after it.
+    fn follow_path(&mut self, path: Path<'_>, follows: bool) -> Result<ResolvedPath> {
+        self.resolve_from_base(path, follows || path.1.ends_with('/'))
+    }
+
+    fn resolve_from_base(&mut self, (base, path): Path<'_>, follows: bool) -> Result<ResolvedPath> {
         let start = match base {
             _ if path.is_empty() => return errno(ENOENT),
             _ if path.starts_with('/') => ROOT,
             AT_FDCWD => self.fs.directory,
             _ => self.file(base).map_err(|_| Stop::Errno(ENOTDIR))?.inode,
         };
+        self.walk_path(start, path, follows, &mut 0)
+    }
+
+    /// `links` counts the symbolic links followed so far.
+    fn walk_path(
+        &self,
+        start: u32,
+        path: &str,
+        follows: bool,
+        links: &mut u32,
+    ) -> Result<ResolvedPath> {
         let image = &self.fs.image;
         let mut resolved = ResolvedPath { name: None, inode: Some(start) };
-        for name in path.split('/').filter(|name| !name.is_empty()) {
+        let mut names = path.split('/').filter(|name| !name.is_empty()).peekable();
+        while let Some(name) = names.next() {
             let directory = resolved.existing()?;
             if !self.is_directory(directory) {
                 return errno(ENOTDIR);
@@ -110,12 +175,26 @@ impl Kernel {
                     name: None,
                     inode: image.parents(directory).next().or(Some(ROOT)),
                 },
+                _ if directory == start && self.is_removed(start) => return errno(ENOENT),
                 _ if name.len() > 255 => return errno(ENAMETOOLONG),
                 _ => ResolvedPath {
                     name: Some((directory, name.into())),
                     inode: image.child(directory, name),
                 },
             };
+            if (follows || names.peek().is_some())
+                && let Some(target) = resolved.inode.and_then(|inode| self.link_target(inode))
+            {
+                *links += 1;
+                if *links > MAX_SYMLINKS {
+                    return errno(ELOOP);
+                }
+                if device(target).is_some() {
+                    return unsupported("a symbolic link to a device");
+                }
+                let start = if target.starts_with('/') { ROOT } else { directory };
+                resolved = self.walk_path(start, target, true, links)?;
+            }
         }
         match resolved.inode {
             Some(inode) if path.ends_with('/') && !self.is_directory(inode) => errno(ENOTDIR),
@@ -123,11 +202,13 @@ impl Kernel {
         }
     }
 
-    fn create(&mut self, resolved: ResolvedPath, is_directory: bool) -> Result<u32> {
+    fn create(&mut self, resolved: ResolvedPath, content: Inode) -> Result<u32> {
         let ResolvedPath { name: Some(name), inode: None } = resolved else { return errno(EEXIST) };
         let inode = self.fs.image.next_inode();
-        self.change(Change::Create { inode, is_directory });
-        self.change(Change::Relink { remove: None, add: Some((name, inode)) });
+        let link = Change::Relink { remove: None, add: Some((name, inode)) };
+        let changes = vec![Change::Create { inode, content }, link];
+        changes.iter().for_each(|change| self.fs.image.apply(change));
+        self.report(Effect::Changes(changes));
         Ok(inode)
     }
 
@@ -143,13 +224,28 @@ impl Kernel {
         if flags & O_TMPFILE == O_TMPFILE {
             return errno(EOPNOTSUPP);
         }
-        let (resolved, creates) = (self.resolve_path(path)?, flags & O_CREAT != 0);
+        let creates = flags & O_CREAT != 0;
+        let is_exclusive = creates && flags & O_EXCL != 0;
+        let resolved = self.follow_path(path, flags & O_NOFOLLOW == 0 && !is_exclusive)?;
         let inode = match resolved.inode {
-            Some(inode) if !creates || flags & O_EXCL == 0 => inode,
+            Some(inode) if !is_exclusive => inode,
             None if !creates => return errno(ENOENT),
             None if path.1.ends_with('/') => return errno(EISDIR),
-            _ => self.create(resolved, false)?,
+            _ => self.create(
+                resolved,
+                Inode::File { contents: Contents::default(), read_only: false },
+            )?,
         };
+        if self.link_target(inode).is_some() && flags & O_DIRECTORY == 0 {
+            return if flags & O_PATH == 0 {
+                errno(ELOOP)
+            } else {
+                unsupported("`O_PATH` on a symbolic link")
+            };
+        }
+        if *self.fs.image.inode(inode) == Inode::Socket && flags & O_DIRECTORY == 0 {
+            return errno(ENXIO);
+        }
         let writes = flags & O_ACCMODE != O_RDONLY || flags & O_TRUNC != 0;
         match self.is_directory(inode) {
             true if writes || creates => return errno(EISDIR),
@@ -158,23 +254,21 @@ impl Kernel {
             false if flags & O_TRUNC != 0 => self.resize(inode, 0)?,
             _ => {}
         }
-        let ranges = RangeLocks::default();
-        let file = OpenFile { inode, offset: 0, last_listed: None, lock: LOCK_UN, ranges };
+        let reported_errors = self.fs.errors.failed_syncs(inode);
+        let file = OpenFile { inode, offset: 0, last_listed: None, lock: LOCK_UN, reported_errors };
         Ok(self.table.open(Object::File(file), status_flags))
     }
 
     pub fn read_file(&mut self, fd: i32, buffer: &mut [u8], position: Option<usize>) -> Result {
         self.accessible(fd, O_WRONLY)?;
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
-        let bytes = self.fs.image.bytes(inode).ok_or(Stop::Errno(EISDIR))?;
-        let bytes = bytes.get(position.unwrap_or(offset)..).unwrap_or_default();
-        let length = bytes.len().min(buffer.len());
-        buffer[..length].copy_from_slice(&bytes[..length]);
+        let contents = self.fs.image.contents(inode).ok_or(Stop::Errno(EISDIR))?;
+        let length = contents.read(position.unwrap_or(offset), buffer);
         self.file(fd)?.offset += if position.is_none() { length } else { 0 };
         Ok(length)
     }
 
-    pub fn write_file(&mut self, fd: i32, bytes: &[u8], position: Option<usize>) -> Result {
+    pub fn write_file(&mut self, fd: i32, mut bytes: &[u8], position: Option<usize>) -> Result {
         let flags = self.table.get(self.accessible(fd, O_RDONLY)?).flags;
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         if self.threads.current().call.sync.is_none() && !bytes.is_empty() {
@@ -182,6 +276,7 @@ impl Kernel {
             let offset =
                 if flags & O_APPEND != 0 { self.size(inode) } else { position.unwrap_or(offset) };
             check_size(offset.saturating_add(bytes.len()))?;
+            bytes = &bytes[..self.admit_write(inode, bytes.len())?];
             self.change(Change::Write { inode, offset, bytes: Bytes(bytes.to_vec()) });
             if position.is_none() {
                 self.file(fd)?.offset = offset + bytes.len();
@@ -216,14 +311,32 @@ impl Kernel {
         if self.threads.current().call.sync.is_none() {
             self.table.id(fd)?;
             let inode = self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode;
+            self.start_sync(inode, result);
+        }
+        let result = self.await_sync()?;
+        // Another thread may have closed the descriptor.
+        if let Ok(&mut OpenFile { inode, .. }) = self.file(fd) {
+            let failures = self.fs.errors.failed_syncs(inode);
+            errors::report_once(&mut self.file(fd)?.reported_errors, failures)?;
+        }
+        Ok(result)
+    }
+
+    /// Starts the sync of the current call, unless it has.
+    fn start_sync(&mut self, inode: u32, result: usize) {
+        if self.threads.current().call.sync.is_none() {
             self.fs.syncs_started += 1;
-            self.fs.syncing.push(self.fs.syncs_started);
+            self.fs.syncing.push((self.fs.syncs_started, inode));
             self.threads.current().call.sync =
                 Some(PendingSync { number: self.fs.syncs_started, result });
             self.report(Effect::Sync(inode));
         }
+    }
+
+    fn await_sync(&mut self) -> Result {
+        let is_pending = |number| self.fs.syncing.iter().any(|(other, _)| *other == number);
         match self.threads.current().call.sync {
-            Some(pending) if !self.fs.syncing.contains(&pending.number) => Ok(pending.result),
+            Some(sync) if !is_pending(sync.number) => Ok(sync.result),
             _ => self.wait_for_io(),
         }
     }
@@ -320,31 +433,6 @@ impl Kernel {
         }
     }
 
-    /// Returns a lock of another description of the same file that conflicts with `request`.
-    pub fn range_conflict(&mut self, fd: i32, request: &RangeLock) -> Result<Option<RangeLock>> {
-        let inode = self.file(fd)?.inode;
-        let own = self.table.get(self.table.id(fd)?);
-        let mut others = self.table.descriptions.iter().flatten();
-        Ok(others.find_map(|other| match &other.object {
-            Object::File(it) if it.inode == inode && !std::ptr::eq(other, own) => {
-                it.ranges.conflict(request).cloned()
-            }
-            _ => None,
-        }))
-    }
-
-    pub fn lock_range(&mut self, fd: i32, request: RangeLock, blocking: bool) -> Result {
-        if request.kind != F_UNLCK {
-            self.accessible(fd, if request.kind == F_WRLCK { O_RDONLY } else { O_WRONLY })?;
-        }
-        if self.range_conflict(fd, &request)?.is_some() {
-            return if blocking { self.wait_for_io() } else { errno(EAGAIN) };
-        }
-        self.file(fd)?.ranges.set(request);
-        self.threads.notify();
-        Ok(0)
-    }
-
     /// Returns the status of a path, or of its descriptor if the path is empty and `flags` allow
     /// it.
     pub fn status(&mut self, path: Path<'_>, flags: i32) -> Result<Status> {
@@ -365,10 +453,16 @@ impl Kernel {
                 }
             }
             (_, name) if device(name).is_some() => return special(S_IFCHR),
-            _ => self.resolve_path(path)?.existing()?,
+            _ => self.follow_path(path, flags & AT_SYMLINK_NOFOLLOW == 0)?.existing()?,
         };
+        if let Some(target) = self.link_target(inode) {
+            let links = self.fs.image.parents(inode).count();
+            return Ok(Status { inode, mode: S_IFLNK | 0o777, links, size: target.len() });
+        }
         let (mode, links) = if self.is_directory(inode) {
             (S_IFDIR | 0o755, 1)
+        } else if *self.fs.image.inode(inode) == Inode::Socket {
+            (S_IFSOCK | 0o755, self.fs.image.parents(inode).count())
         } else {
             let permissions = if self.is_read_only(inode) { 0o444 } else { 0o644 };
             (S_IFREG | permissions, self.fs.image.parents(inode).count())
@@ -377,13 +471,13 @@ impl Kernel {
     }
 
     /// Passes the next entries of a directory to `add`, until it returns `false`.
-    pub fn list(&mut self, fd: i32, mut add: impl FnMut(&str, u32, bool) -> bool) -> Result<()> {
+    pub fn list(&mut self, fd: i32, mut add: impl FnMut(&str, u32, u8) -> bool) -> Result<()> {
         let file = self.file(fd)?;
         let inode = file.inode;
         let mut dots = file.offset;
         let mut last_listed = file.last_listed.clone();
         let entries = self.fs.image.entries(inode).ok_or(Stop::Errno(ENOTDIR))?;
-        while dots < 2 && add([".", ".."][dots], inode, true) {
+        while dots < 2 && add([".", ".."][dots], inode, DT_DIR) {
             dots += 1;
         }
         let mut entries: Vec<_> = entries.iter().map(|it| (self.rank(it.0), it.0, it.1)).collect();
@@ -391,7 +485,13 @@ impl Kernel {
         for (rank, name, child) in entries {
             if dots == 2 && last_listed.as_ref().is_none_or(|last| (rank, name) > (last.0, &last.1))
             {
-                if !add(name, *child, self.is_directory(*child)) {
+                let kind = match self.fs.image.inode(*child) {
+                    Inode::File { .. } => DT_REG,
+                    Inode::Directory(_) => DT_DIR,
+                    Inode::Symlink(_) => DT_LNK,
+                    Inode::Socket => DT_SOCK,
+                };
+                if !add(name, *child, kind) {
                     break;
                 }
                 last_listed = Some((rank, name.clone()));
@@ -404,7 +504,31 @@ impl Kernel {
 
     pub fn make_directory(&mut self, path: Path<'_>) -> Result {
         let resolved = self.resolve_path(path)?;
-        self.create(resolved, true).map(|_| 0)
+        self.create(resolved, Inode::Directory(BTreeMap::new())).map(|_| 0)
+    }
+
+    pub(super) fn make_socket_file(&mut self, path: &str) -> Result<u32> {
+        let resolved = self.resolve_path((AT_FDCWD, path))?;
+        self.create(resolved, Inode::Socket)
+    }
+
+    pub fn make_symlink(&mut self, target: &str, path: Path<'_>) -> Result {
+        let resolved = self.resolve_path(path)?;
+        if target.is_empty() || resolved.inode.is_none() && path.1.ends_with('/') {
+            return errno(ENOENT);
+        }
+        self.create(resolved, Inode::Symlink(target.into())).map(|_| 0)
+    }
+
+    pub fn read_link(&mut self, path: Path<'_>, buffer: &mut [u8]) -> Result {
+        if device(path.1).is_some() || buffer.is_empty() {
+            return errno(EINVAL);
+        }
+        let inode = self.follow_path(path, false)?.existing()?;
+        let target = self.link_target(inode).ok_or(Stop::Errno(EINVAL))?.as_bytes();
+        let length = target.len().min(buffer.len());
+        buffer[..length].copy_from_slice(&target[..length]);
+        Ok(length)
     }
 
     /// Checks that `inode` may give way to a directory or to a file.
@@ -426,11 +550,12 @@ impl Kernel {
         Ok(0)
     }
 
-    pub fn link(&mut self, from: Path<'_>, to: Path<'_>) -> Result {
-        let inode = self.resolve_path(from)?.existing()?;
+    pub fn link(&mut self, from: Path<'_>, to: Path<'_>, flags: i32) -> Result {
+        let inode = self.follow_path(from, flags & AT_SYMLINK_FOLLOW != 0)?.existing()?;
         let ResolvedPath { name: Some(name), inode: None } = self.resolve_path(to)? else {
             return errno(EEXIST);
         };
+        self.check_same_mount(inode, name.0)?;
         if self.is_directory(inode) {
             return errno(EPERM);
         }
@@ -450,6 +575,7 @@ impl Kernel {
         let (from, to) = (self.resolve_path(from)?, self.resolve_path(to)?);
         let inode = from.existing()?;
         let (Some(old), Some(new)) = (from.name, to.name) else { return errno(EBUSY) };
+        self.check_same_mount(old.0, new.0)?;
         match to.inode {
             Some(_) if flags != 0 => return errno(EEXIST),
             _ if self.is_within(new.0, inode) => return errno(EINVAL),
@@ -464,7 +590,7 @@ impl Kernel {
     }
 
     pub fn change_directory(&mut self, path: &str) -> Result {
-        let inode = self.resolve_path((AT_FDCWD, path))?.existing()?;
+        let inode = self.follow_path((AT_FDCWD, path), true)?.existing()?;
         if !self.is_directory(inode) {
             return errno(ENOTDIR);
         }

@@ -3,21 +3,32 @@
 //!
 //! A step applies one [`Request`], runs threads until all of them wait, and ends with a [`Reply`].
 
+pub(crate) mod addresses;
+pub(crate) mod control;
 pub(crate) mod descriptors;
 pub(crate) mod fs;
 mod http2;
 pub(crate) mod locks;
+pub(crate) mod options;
 mod poll;
 pub(crate) mod sockets;
 mod tcp;
 pub(crate) mod threads;
+mod timers;
+mod udp;
+mod unix;
 
 use std::collections::VecDeque;
 
 use splitbrain::NodeId;
 
 use crate::files::Change;
-use crate::wire::{Boot, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP};
+use crate::packet::Connection;
+use crate::random::Random;
+use crate::settings::Model;
+use crate::wire::{
+    Boot, DiskError, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP,
+};
 
 /// The most log lines and events in one step.
 const LINES_PER_STEP: usize = 50_000;
@@ -44,27 +55,6 @@ pub(crate) fn unsupported<T>(feature: impl Into<String>) -> Result<T> {
     Err(Stop::Unsupported(feature.into()))
 }
 
-/// The SplitMix64 generator. Saved traces depend on its output, so it must never change.
-#[derive(Default)]
-struct Random(u64);
-
-impl Random {
-    fn from_seeds(parts: [u64; 3]) -> Random {
-        parts.into_iter().fold(Random(0), |mut random, part| Random(random.next() ^ part))
-    }
-
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ mixed >> 31
-    }
-
-    fn below(&mut self, n: usize) -> usize {
-        (self.next() % n as u64) as usize
-    }
-}
-
 /// What a step still does when all threads wait.
 enum Continuation {
     Nothing,
@@ -80,6 +70,8 @@ pub(crate) struct Kernel {
     /// Microseconds since the start of the run.
     pub now: u64,
     pub threads: threads::Threads,
+    pub model: Model,
+    pub restarts: u32,
     incarnation: u64,
     seed: u32,
     buffer: usize,
@@ -94,6 +86,8 @@ pub(crate) struct Kernel {
     /// The unfinished line of stdout and stderr.
     line: Vec<u8>,
     effects: Vec<Effect>,
+    /// Each [`Effect::Appended`] of the step, with the number of `effects` before it.
+    appends: Vec<(usize, Effect)>,
     /// The number of log lines and events among the effects.
     output_lines: usize,
     /// The approximate size of the effects. TCP data is left out, because windows limit it.
@@ -109,7 +103,9 @@ impl Kernel {
             me: boot.me,
             names: boot.names,
             now,
-            threads: threads::Threads::new(),
+            threads: threads::Threads::new(boot.model),
+            model: boot.model,
+            restarts: boot.restarts,
             incarnation: boot.incarnation,
             seed: boot.seed,
             buffer: boot.buffer as usize,
@@ -121,6 +117,7 @@ impl Kernel {
             inputs: VecDeque::new(),
             line: Vec::new(),
             effects: Vec::new(),
+            appends: Vec::new(),
             output_lines: 0,
             output_bytes: 0,
             continuation: Continuation::Nothing,
@@ -128,7 +125,12 @@ impl Kernel {
         }
     }
 
-    pub fn begin_step(&mut self, Request { at, late, stimulus }: Request) {
+    pub fn plan_write_error(&mut self, error: Option<(u32, DiskError)>) {
+        self.fs.errors.planned = error;
+    }
+
+    pub fn begin_step(&mut self, Request { at, late, stimulus, write_error, .. }: Request) {
+        self.plan_write_error(write_error);
         self.now = self.now.max(at);
         // Seeded by the time, so that removing a step from a trace does not change the others.
         self.decisions = Random::from_seeds([self.seed.into(), at, 0]);
@@ -149,6 +151,7 @@ impl Kernel {
             Stimulus::Datagram(from, datagram) => self.receive_datagram(from, datagram),
             Stimulus::Input(input) => self.inputs.push_back(input),
             Stimulus::Synced(index) => self.fs.finish_sync(index),
+            Stimulus::SyncFailed(index) => self.fs.fail_sync(index),
             Stimulus::Timer if self.threads.deadline().is_some_and(|at| at > self.now) => {
                 self.continuation = Continuation::UntilEffect(u64::MAX);
             }
@@ -185,16 +188,34 @@ impl Kernel {
         if !self.line.is_empty() {
             self.log(b"\n");
         }
+        self.insert_appends();
         let deadline = self.threads.deadline().filter(|_| end.is_none());
         let (effects, resets) = (self.take_effects(), self.resets_on_exit());
-        Reply { effects, now: self.now, deadline, wakeups: self.wakeups, resets, end }
+        let failed_write = self.fs.errors.failed_write.take();
+        Reply { effects, now: self.now, deadline, wakeups: self.wakeups, resets, failed_write, end }
+    }
+
+    /// Records that a write has added `length` bytes to an earlier segment of this step.
+    fn note_append(&mut self, connection: Connection, length: usize) {
+        self.appends.push((self.effects.len(), Effect::Appended(connection, length)));
+    }
+
+    /// Merges `appends` into the effects. Until now, they would have slowed the search for a
+    /// connection's last segment.
+    fn insert_appends(&mut self) {
+        if !self.appends.is_empty() {
+            self.appends.extend(self.effects.drain(..).enumerate());
+            self.appends.sort_by_key(|(index, _)| *index);
+            self.effects.extend(self.appends.drain(..).map(|(_, effect)| effect));
+        }
     }
 
     pub fn report(&mut self, effect: Effect) {
         let payload = match &effect {
             Effect::Event(json) => json.len(),
             Effect::Datagram(_, datagram) => datagram.bytes.0.len(),
-            Effect::Change(Change::Write { bytes, .. }) => bytes.0.len(),
+            Effect::Change(change) => change.bytes_written(),
+            Effect::Changes(changes) => changes.iter().map(Change::bytes_written).sum(),
             // `log` has counted the bytes of a line.
             _ => 0,
         };
@@ -213,6 +234,7 @@ impl Kernel {
             return None;
         };
         self.effects.clear();
+        self.appends.clear();
         self.line.clear();
         Some(format!("a step with more than {limit}"))
     }

@@ -12,6 +12,7 @@ use std::ffi::CStr;
 use std::io::{self, PipeReader, PipeWriter, Write};
 use std::net::Shutdown;
 use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
@@ -21,7 +22,7 @@ use std::sync::LazyLock;
 use libc::*;
 
 use super::filter::{self, RealFd, real_syscall};
-use super::{anchor, node};
+use super::{anchor, arguments, node};
 use crate::wire::{self, Entry, ExitReason, Reply};
 
 /// The `argv[0]` that makes a program the origin.
@@ -55,6 +56,7 @@ fn start() -> io::Result<Origin> {
     let (parent_socket, child_socket) = UnixStream::pair()?;
     let mut command = Command::new("/proc/self/exe");
     command.arg0(NAME.to_string_lossy().as_ref()).env_clear().env("LD_BIND_NOW", "1");
+    command.args([""; arguments::MAX_ARGUMENTS]);
     command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
     command.stdin(OwnedFd::from(child_socket)).stdout(Stdio::null()).process_group(0);
     // Fixed addresses keep hashers that are seeded with one, such as ahash, the same from test run
@@ -136,7 +138,8 @@ pub(crate) fn spawn(entry: Entry) -> io::Result<(PipeWriter, PipeReader)> {
 }
 
 /// The `main` function of the origin. The socket to the harness is its stdin.
-pub(super) extern "C" fn serve() -> ! {
+pub(super) extern "C" fn serve(_: c_int, argv: usize) -> ! {
+    arguments::remember(argv);
     // SAFETY: there is one thread (invariant 1), and the calls get valid arguments.
     let origin = unsafe {
         clearenv();
@@ -151,7 +154,9 @@ pub(super) extern "C" fn serve() -> ! {
         getpid() as isize
     };
     node::prepare();
-    let filtered = filter::install();
+    let filtered = check_one_thread().and_then(|()| {
+        filter::install().map_err(|error| format!("a machine without seccomp filters ({error})"))
+    });
     // The loop does not allocate, so every node starts with the same heap.
     loop {
         // SAFETY: `with_message` passes a valid message.
@@ -160,7 +165,7 @@ pub(super) extern "C" fn serve() -> ! {
         let [requests, replies] = pipes.map(RealFd);
         match (received, &filtered) {
             (..=0, _) => filter::exit(),
-            (_, Err(error)) => refuse(requests, replies, &error.to_string()),
+            (_, Err(what)) => refuse(requests, replies, what.clone()),
             // SAFETY: there is one thread (invariant 1), and no call takes a pointer. The offset is
             // that of an `Entry` in this executable (invariant 4).
             (_, Ok(())) => unsafe {
@@ -180,13 +185,20 @@ pub(super) extern "C" fn serve() -> ! {
     }
 }
 
+/// Checks invariant 1, which a constructor may have broken.
+fn check_one_thread() -> Result<(), String> {
+    /// The directory has two links, and one for each thread.
+    const LINKS: u64 = 3;
+    let has_more = std::fs::metadata("/proc/self/task").is_ok_and(|tasks| tasks.nlink() > LINKS);
+    if has_more { Err("a thread that starts before `main`".to_string()) } else { Ok(()) }
+}
+
 /// Answers the first request in place of a node that must not run.
-fn refuse(mut requests: RealFd, mut replies: RealFd, error: &str) {
+fn refuse(mut requests: RealFd, mut replies: RealFd, what: String) {
     let mut frame = Vec::new();
     // If the harness is gone, nobody needs the answer.
     let _ = wire::read_frame(&mut requests, &mut frame);
-    let what = format!("a machine without seccomp filters ({error})");
-    let end = Some(ExitReason::Unsupported { what, stack: Vec::new() });
+    let end = Some(ExitReason::Unsupported { what, stack: Default::default() });
     frame.clear();
     wire::encode(&Reply { end, ..Reply::default() }, &mut frame);
     let _ = replies.write_all(&frame);

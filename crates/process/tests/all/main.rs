@@ -4,17 +4,25 @@
 
 mod boundary;
 mod determinism;
+mod environment;
 mod failures;
+mod faults;
 #[allow(unsafe_code, reason = "mappings, C functions and `rdtsc` have no safe interface")]
 mod ffi;
 #[path = "../../../../tests/golden.rs"]
 mod golden;
 mod isolation;
+mod kills;
 mod pitfalls;
 mod planted;
+mod power_failures;
 mod real_kernel;
 mod real_network;
+mod real_sockets;
+mod saved;
 mod semantics;
+mod spinning;
+mod workloads;
 
 use splitbrain::testing::Checked;
 use splitbrain::{Goal, Invariant, Observed, Scenario, violated};

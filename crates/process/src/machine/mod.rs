@@ -1,29 +1,35 @@
 //! The state of a node: its process, disk and TCP connections. Nothing here is generic, so it is
 //! compiled with this crate's optimisation level and not with the test's.
 
+mod effects;
+mod faults;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 use splitbrain::engine::Choices;
-use splitbrain::invariants::interrupt::abandon;
 use splitbrain::settings::Delay;
 use splitbrain::{NodeId, Span, data};
 
-use crate::files::{Files, Image, PowerFailure, ROOT};
+use crate::clock::Clock;
+use crate::disk::Files;
+use crate::files::{Image, ROOT};
 use crate::history::{self, History};
 use crate::packet::{Body, Connection, Segment};
-use crate::protocol::{Settings, Timer};
+use crate::power_failure::{PowerFailure, Recovery};
+use crate::protocol::Timer;
+use crate::settings::{Model, Settings};
 use crate::transport::Transport;
-use crate::wire::{Boot, Effect, Entry, ExitReason, Reply, Request, Stimulus};
-use crate::{describe, sys};
+use crate::wire::{Boot, Entry, Reply, Request, Stimulus};
+use crate::{describe, exit};
 
 /// The period of acknowledgements, and the unit of retransmission timeouts.
 const TCP_TICK: Span = Span::millis(100);
 /// The longest time for which a node refuses connections when it restarts after a kill.
 const MAX_BOOT_DELAY: Span = Span::millis(500);
-/// The longest time that an `fsync` takes. Random crashes need a fair chance to interrupt one.
-const MAX_SYNC_DELAY: Span = Span::millis(50);
+/// The shortest time that an `fsync` takes, unless the longest is less.
+const MIN_SYNC_DELAY: Span = Span::micros(100);
 
 /// The state of a node, as invariants and goals see it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,6 +52,17 @@ pub struct Machine {
     is_ticking: bool,
     /// Why the node is down, if it is.
     crash: Option<Crash>,
+    stall: Option<Arc<effects::Stall>>,
+    /// The number of times that this process has stalled in a simulation.
+    stalls: u32,
+    /// The time from which the monotonic clock counts.
+    powered_on: u64,
+    restarts: u32,
+    clock: Clock,
+    /// The number of disk errors so far.
+    disk_errors: u8,
+    /// A simulation takes one in this many opportunities for a disk error or a clock jump.
+    fault_odds: u32,
 }
 
 #[data(Copy)]
@@ -74,17 +91,19 @@ pub(crate) struct Context<'a> {
 
 impl Machine {
     /// Returns the contents of the file at the absolute `path`, including unsynced writes.
+    /// Symbolic links are not followed.
     pub fn file(&self, path: &str) -> Option<&[u8]> {
         let image = &self.files.current;
         let mut names = path.split('/').filter(|name| !name.is_empty());
-        image.bytes(names.try_fold(ROOT, |directory, name| image.child(directory, name))?)
+        let inode = names.try_fold(ROOT, |directory, name| image.child(directory, name))?;
+        Some(image.contents(inode)?.as_slice())
     }
 
     /// Returns all files by absolute path, including unsynced writes.
     pub fn files(&self) -> BTreeMap<String, &[u8]> {
         let image = &self.files.current;
         let all = image.walk().into_iter();
-        all.filter_map(|(path, inode)| Some((path, image.bytes(inode)?))).collect()
+        all.filter_map(|(path, inode)| Some((path, image.contents(inode)?.as_slice()))).collect()
     }
 
     /// Returns whether the process has started, and has neither exited nor crashed.
@@ -92,13 +111,13 @@ impl Machine {
         self.history.is_some()
     }
 
-    /// Returns the node's clock: the time since the start of the run.
+    /// Returns the node's clock: the time since the start of the run, without clock faults.
     pub fn clock(&self) -> Span {
         Span::micros(self.now)
     }
 
     /// Creates a machine with a new disk and no process.
-    pub(crate) fn new(image: Image, choices: &mut Choices) -> Machine {
+    pub(crate) fn new(image: Image, settings: &Settings, choices: &mut Choices) -> Machine {
         let is_timed = choices.is_simulated();
         let mut machine = Machine {
             history: None,
@@ -112,10 +131,18 @@ impl Machine {
             late_deliveries: 0,
             is_ticking: false,
             crash: None,
+            stall: None,
+            stalls: 0,
+            powered_on: 0,
+            restarts: 0,
+            clock: Clock::new(settings, choices),
+            disk_errors: 0,
+            fault_odds: 1,
         };
         machine.read_time(choices);
         // A wiped disk cannot count incarnations.
         machine.incarnation = machine.now;
+        machine.powered_on = machine.now;
         machine
     }
 
@@ -131,7 +158,7 @@ impl Machine {
 
     /// Starts the process.
     pub(crate) fn boot(&mut self, program: Vec<u8>, context: &mut Context<'_>) {
-        let Settings { hosts, buffer, cpu_seconds, .. } = context.settings;
+        let Settings { hosts, buffer, cpu_seconds, model, .. } = context.settings;
         let boot = Boot {
             program,
             me: context.me,
@@ -141,18 +168,31 @@ impl Machine {
             files: self.files.current.clone(),
             buffer: *buffer,
             cpu_seconds: *cpu_seconds,
+            model: *model,
+            powered_on: if *model == Model::V1 { 0 } else { self.clock.to_local(self.powered_on) },
+            restarts: self.restarts,
         };
+        self.sample_fault_rate(context);
         self.run(Stimulus::Boot(Box::new(boot)), 0, context);
     }
 
     /// Ends the process. A kill closes its connections, and a power failure is silent.
-    pub(crate) fn crash(&mut self, crash: Crash) {
+    pub(crate) fn crash(&mut self, crash: Crash, context: &mut Context<'_>) {
+        self.cut_step(crash, context);
         match crash {
             Crash::Kill => self.end_process(),
             Crash::PowerFailure => (self.history, self.resets) = (None, Vec::new()),
         }
         (self.deadline, self.late_deliveries, self.crash) = (None, 0, Some(crash));
         self.incarnation += 1;
+    }
+
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.stall.is_some()
+    }
+
+    pub(crate) fn accepts_inputs(&self) -> bool {
+        self.is_running() && self.stall.as_ref().is_none_or(|stall| self.is_timed && !stall.exits)
     }
 
     pub(crate) fn is_down(&self) -> bool {
@@ -163,13 +203,16 @@ impl Machine {
     /// simulation, power can also fail after a kill, which `lost_power` reports.
     pub(crate) fn restart(&mut self, lost_power: impl FnOnce() -> bool) -> bool {
         self.is_ticking = false;
+        self.restarts += 1;
         self.crash.take() == Some(Crash::PowerFailure) || self.is_timed && lost_power()
     }
 
     /// Applies a power failure: connections vanish, and unsynced writes may be lost.
-    pub(crate) fn lose_power(&mut self, failure: &mut dyn PowerFailure, settings: &Settings) {
+    pub(crate) fn lose_power(&mut self, recovery: &mut dyn Recovery, settings: &Settings) {
         self.transport.lose_power(settings.buffer);
-        Arc::make_mut(&mut self.files).lose_power(failure);
+        self.powered_on = self.now;
+        let mut failure = PowerFailure::new(recovery, settings, self.is_timed);
+        Arc::make_mut(&mut self.files).lose_power(&mut failure);
     }
 
     /// Starts the process after a delay. Until then, the node refuses connections.
@@ -184,12 +227,14 @@ impl Machine {
     }
 
     /// Returns whether a packet has to wait for an earlier one. A simulation buffers it instead,
-    /// because the earlier one may be lost.
+    /// because the earlier one may be lost. In a search, a packet also waits for the end of a
+    /// stall.
     pub(crate) fn defers(&self, body: &Body) -> bool {
-        !self.is_timed && self.transport.is_early(body)
+        !self.is_timed && (self.is_stalled() || self.transport.is_early(body))
     }
 
     pub(crate) fn receive(&mut self, from: NodeId, body: Body, context: &mut Context<'_>) {
+        self.resume(context);
         let (connection, server, tcp) = match body {
             Body::Udp(datagram) => {
                 return self.deliver(Stimulus::Datagram(from, datagram), context);
@@ -210,6 +255,7 @@ impl Machine {
     /// Passes a stimulus to the process, if there is one. Without times, it may also come just
     /// before any wake-up that the next timeout would skip to.
     pub(crate) fn deliver(&mut self, stimulus: Stimulus, context: &mut Context<'_>) {
+        self.resume(context);
         if !self.is_running() {
             return;
         }
@@ -218,7 +264,7 @@ impl Machine {
             && self.deadline.is_some()
             && self.late_deliveries < context.settings.late_deliveries
         {
-            let (_, timeout) = self.request(Stimulus::Timer, 0, context);
+            let (_, timeout) = self.send(&self.request(Stimulus::Timer, 0), context);
             late = context.choices.choose(u32::from(timeout.wakeups) + 1) as u8;
             self.late_deliveries += u8::from(late > 0);
             context.choices.describe(|| match late {
@@ -235,12 +281,13 @@ impl Machine {
     /// the wake-ups before it, this step includes those that have no effect. So a counterexample
     /// needs one step for a timeout that a program counts in ticks.
     pub(crate) fn wake(&mut self, context: &mut Context<'_>) {
+        self.resume(context);
         let due = self.now.max(self.deadline.take().unwrap_or(0));
         self.read_time(context.choices);
         let is_on_time =
             self.is_timed && context.choices.time(Span::micros(due)).as_micros() == due;
         let stimulus = if is_on_time && self.now > due {
-            Stimulus::TimersUntil(std::mem::replace(&mut self.now, due))
+            Stimulus::TimersUntil(self.clock.to_local(std::mem::replace(&mut self.now, due)))
         } else {
             Stimulus::Timer
         };
@@ -249,16 +296,22 @@ impl Machine {
 
     /// Completes any one of the pending `fsync` calls.
     pub(crate) fn finish_sync(&mut self, context: &mut Context<'_>) {
+        self.resume(context);
+        if !self.is_running() {
+            return;
+        }
         let mut index = 0;
         if let pending @ 2.. = self.files.pending_syncs() {
             index = context.choices.choose(pending as u32) as usize;
             context.choices.describe(|| format!("the fsync of {}", self.files.name_of_sync(index)));
         }
-        Arc::make_mut(&mut self.files).finish_sync(index);
+        let fails = self.choose_sync_error(index, context);
+        Arc::make_mut(&mut self.files).finish_sync(index, fails);
         if self.files.is_syncing() {
-            context.actions.push(sync_timer());
+            context.actions.push(Action::Set(Timer::Fsync, disk_delay(context.settings)));
         }
-        self.deliver(Stimulus::Synced(index), context);
+        let stimulus = if fails { Stimulus::SyncFailed(index) } else { Stimulus::Synced(index) };
+        self.deliver(stimulus, context);
     }
 
     pub(crate) fn tick(&mut self) {
@@ -275,38 +328,32 @@ impl Machine {
         }
     }
 
-    fn request(&self, stimulus: Stimulus, late: u8, context: &Context<'_>) -> (History, Reply) {
-        let request = Request { at: self.now, late, stimulus };
+    fn request(&self, stimulus: Stimulus, late: u8) -> Request {
+        let at = self.clock.to_local(self.now);
+        Request { at, late, stimulus, clock_offset: self.clock.offset, write_error: None }
+    }
+
+    fn send(&self, request: &Request, context: &Context<'_>) -> (History, Reply) {
         let use_cache = context.choices.moment().is_none();
-        history::step(context.entry, self.history.as_ref(), &request, use_cache)
+        history::step(context.entry, self.history.as_ref(), request, use_cache)
     }
 
     fn run(&mut self, stimulus: Stimulus, late: u8, context: &mut Context<'_>) {
-        let (history, reply) = self.request(stimulus, late, context);
-        (self.history, self.now, self.resets) = (Some(history), reply.now, reply.resets);
+        // A late delivery relies on the wake-ups that the process has without a jump.
+        if late == 0 {
+            self.choose_clock_jump(context);
+        }
+        let (history, reply) = self.send_with_write_error(self.request(stimulus, late), context);
+        self.history = Some(history);
+        self.now = self.now.max(self.clock.to_global(reply.now));
+        self.resets = reply.resets;
         if let Some(end) = &reply.end {
-            check_end(end, &reply.effects, &context.settings.hosts[context.me.index()]);
+            exit::check(end, &reply.effects, &context.settings.hosts[context.me.index()]);
         }
-        let actions = &mut context.actions;
-        for effect in reply.effects {
-            match effect {
-                Effect::Segment(to, connection, it) => self.transport.send(to, connection, it),
-                Effect::Datagram(to, it) => actions.push(Action::Send(to, Body::Udp(it))),
-                Effect::Event(json) => actions.push(Action::Emit(json)),
-                Effect::Log(line) => actions.push(Action::Log(line)),
-                Effect::Change(change) => Arc::make_mut(&mut self.files).change(change),
-                Effect::Sync(inode) => {
-                    actions.extend((!self.files.is_syncing()).then(sync_timer));
-                    Arc::make_mut(&mut self.files).start_sync(inode);
-                }
-            }
-        }
-        if reply.end.is_some() {
-            self.end_process();
-            actions.push(Action::Cancel(Timer::Fsync));
-        }
-        if std::mem::replace(&mut self.deadline, reply.deadline) != reply.deadline {
-            actions.push(match reply.deadline {
+        self.apply_or_stall(reply.effects, reply.end.is_some(), context);
+        let deadline = reply.deadline.map(|at| self.clock.to_global(at));
+        if std::mem::replace(&mut self.deadline, deadline) != deadline {
+            context.actions.push(match deadline {
                 Some(at) => Action::Set(Timer::Wake, Span::micros(at - self.now).into()),
                 None => Action::Cancel(Timer::Wake),
             });
@@ -314,49 +361,33 @@ impl Machine {
     }
 }
 
-fn sync_timer() -> Action {
-    Action::Set(Timer::Fsync, (Span::micros(100)..MAX_SYNC_DELAY).into())
-}
-
-/// Returns only if the process exited normally. A bug is a panic of the handler, and anything that
-/// the harness cannot do abandons the check.
-fn check_end(end: &ExitReason, effects: &[Effect], host: &str) {
-    match end {
-        ExitReason::Exited => {}
-        ExitReason::Failed(error) => {
-            // A step that panics has no events, so its last log lines go into the reason.
-            let lines = effects.iter().filter_map(|effect| match effect {
-                Effect::Log(line) => Some(format!("; after log {line:?}")),
-                _ => None,
-            });
-            panic!("{error}{}", lines.rev().take(3).collect::<String>())
-        }
-        ExitReason::Signal(11) => {
-            panic!("the process has a stack overflow or a segmentation fault")
-        }
-        ExitReason::Signal(signal) => panic!("the process was killed by signal {signal}"),
-        ExitReason::Spun(seconds) => panic!(
-            "the process computed for {seconds} s without waiting, so a task may never yield \
-             (the limit is `Process::cpu_seconds`)"
-        ),
-        ExitReason::Unsupported { what, stack } => {
-            let callers = match sys::callers(stack) {
-                callers if callers.is_empty() => "an unknown function".to_string(),
-                callers => callers.join(", from "),
-            };
-            abandon(format!("{host} needs {what}, which is not simulated; called from {callers}"))
-        }
-    }
+fn disk_delay(settings: &Settings) -> Delay {
+    (MIN_SYNC_DELAY.min(settings.disk_latency)..settings.disk_latency).into()
 }
 
 impl fmt::Debug for Machine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let files = self.files();
-        let files = fmt_map(files.iter().map(|(path, bytes)| (path, describe::raw(bytes))));
+        let image = &self.files.current;
+        let paths = image.walk();
+        let files = fmt_map(
+            paths
+                .iter()
+                .filter_map(|(path, inode)| Some((path, describe::file(image.contents(*inode)?)))),
+        );
+        let unsynced = fmt_map(paths.iter().filter_map(|(path, inode)| {
+            let changes = Vec::from_iter(self.files.unsynced(*inode).iter().map(describe::change));
+            (!changes.is_empty()).then(|| (path, format!("[{}]", changes.join(", "))))
+        }));
+        // A trace shows the state after a first start, but not the choices that led to it.
+        let mut faults = Vec::from_iter(self.clock.faults());
+        faults.extend((0..self.disk_errors).map(|_| "disk error".to_string()));
+        faults.extend(self.is_stalled().then(|| "stall".to_string()));
         f.debug_struct("Machine")
             .field("running", &self.is_running())
             .field("clock", &format_args!("{}", self.clock()))
+            .field("faults", &format_args!("[{}]", faults.join(", ")))
             .field("files", &format_args!("{files}"))
+            .field("unsynced", &format_args!("{unsynced}"))
             .finish()
     }
 }
