@@ -134,12 +134,13 @@ pub fn poll() {
         left.get() == 0
     });
     if due == Ok(true) {
-        check();
+        poll_now();
     }
 }
 
+/// Like [`poll`], but always evaluates the condition. Call it before work that takes milliseconds.
 #[cold]
-fn check() {
+pub fn poll_now() {
     POLLS_LEFT.set(POLLS_PER_CHECK);
     let fired = ACTIVE.try_with(|active| {
         let Ok(mut active) = active.try_borrow_mut() else { return false };

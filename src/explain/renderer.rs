@@ -192,9 +192,17 @@ impl<'a> Renderer<'a> {
             states: (0..scenario.nodes).map(|_| None).collect(),
             cache: None,
         };
+        let mut labels = vec![START.to_string(); scenario.nodes];
+        out.choices.descriptions = Some(Vec::new());
         // If a node panics at its start there is no state to show. The ending reports the panic.
         let _ = AnyWorld::initial(scenario, initial_choices(trace), &mut out, |me, _, out| {
             renderer.initial_sends[me.index()] = record_sends(&mut renderer.messages, me, 0, out);
+            if let Some(text) =
+                described_choices(scenario, out, None).filter(|text| !text.is_empty())
+            {
+                labels[me.index()] = format!("{START} ({CHOOSING} {text})");
+            }
+            out.choices.descriptions = Some(Vec::new());
         });
         for (number, step) in (1..).zip(&trace[..initial_step_count(trace)]) {
             let node = renderer.state.world.nodes.get(step.node.index());
@@ -205,7 +213,7 @@ impl<'a> Renderer<'a> {
                 number,
                 node: step.node.index(),
                 kind: StepKind::Start,
-                label: START.to_string(),
+                label: labels.get(step.node.index()).map_or(START, String::as_str).to_string(),
                 subject: START.to_string(),
                 client: None,
                 from: None,

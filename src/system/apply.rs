@@ -21,7 +21,7 @@ impl<P: Protocol> World<P> {
         scenario: &Scenario<P>,
         choices: impl Fn(NodeId) -> Vec<u32>,
         out: &mut Outbox<P>,
-        mut on_start: impl FnMut(NodeId, &Node<P>, &Outbox<P>),
+        mut on_start: impl FnMut(NodeId, &Node<P>, &mut Outbox<P>),
     ) -> Result<World<P>, (NodeId, Panicked)> {
         let mut world = World {
             nodes: Vec::with_capacity(scenario.nodes),

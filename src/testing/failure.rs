@@ -2,12 +2,15 @@
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use crate::counterexample::{Counterexample, write_to_first_free, write_whole};
 use crate::play::Play;
+use crate::protocol::Protocol;
 use crate::shell;
 use crate::simulate::RunId;
 use crate::system::untyped::AnyScenario;
+use crate::testing::watch::LimitWatcher;
 use crate::words::pluralize;
 
 /// Returns the failure message for a violation, and saves the counterexample.
@@ -95,6 +98,9 @@ fn abridged(trace: &str) -> String {
 
 /// The longest trace that gets an interactive page, which lists all possible steps at each point.
 const MAX_PLAY_STEPS: usize = 100;
+/// The time allowed for that page if steps are slow. One restart of a process can have thousands of
+/// outcomes.
+const MAX_PLAY_TIME: Duration = Duration::from_secs(10);
 
 /// Returns a page that steps through the counterexample, unless it is a stalled run or too long.
 fn play_page(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
@@ -102,7 +108,9 @@ fn play_page(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
         return None;
     }
     let play = Play::new(scenario, &file.steps).with_continuation(file.unrecovered(scenario));
-    Some(play.page(&play.look("").recorded.join(".")))
+    let time = scenario.protocol.runtime().affordable_states().map(|_| MAX_PLAY_TIME);
+    let watcher = LimitWatcher::new(time, None, || false, |_| String::new());
+    watcher.interrupt(Duration::ZERO).run(|| play.page(&play.look("").recorded.join("."))).ok()
 }
 
 /// Returns the destination for copying `found` into `folder`, with a new name if a different file

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use rustc_hash::FxBuildHasher;
-use splitbrain::invariants::interrupt::abandon;
+use splitbrain::invariants::interrupt::{abandon, poll_now};
 
 use crate::sys;
 use crate::wire::{self, Entry, ExitReason, Reply, Request};
@@ -120,6 +120,7 @@ pub(crate) fn step(
     request: &Request,
     use_cache: bool,
 ) -> (History, Reply) {
+    poll_now();
     let mut frame = Vec::with_capacity(64);
     wire::encode(request, &mut frame);
     let hash = FxBuildHasher.hash_one((parent.map(|it| it.0.hash), &frame));

@@ -136,6 +136,13 @@ fn a_write_can_fail_at_once_or_halfway() {
 }
 
 #[test]
+fn a_trace_shows_a_fault_at_the_first_start() {
+    let checked = planted(Bug::IgnoresIoError, false, |process| process.disk_errors(1)).explore();
+    let trace = checked.render().expect("a counterexample");
+    assert!(trace.steps[0].choices().is_some_and(|choices| choices.contains("EIO")));
+}
+
+#[test]
 fn only_the_wall_clock_jumps() {
     let setting: Setting = |process| process.clock_jumps(1, 5.s());
     assert_search_needs(setting, Bug::MeasuresWallTime, Faults::NONE);
