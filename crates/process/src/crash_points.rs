@@ -73,7 +73,8 @@ mod tests {
 
     #[test]
     fn a_stream_is_cut_between_writes_however_it_is_segmented() {
-        let connection = Connection { client: NodeId(0), incarnation: 0, number: 1, port: 1 };
+        let connection =
+            Connection { client: NodeId(0), incarnation: 0, number: 1, port: 1, is_ipv6: false };
         let segment = |segment| Effect::Segment(NodeId(1), connection, segment);
         let data = |text: &str| segment(Segment::Data { bytes: Bytes(text.into()), note: None });
         let append = || Effect::Appended(connection, 2);

@@ -1,5 +1,7 @@
 //! Scripts for blocked calls, readiness, locks and timers.
 
+#![allow(clippy::disallowed_types, reason = "clocks are virtual in a node")]
+
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream, UdpSocket};
