@@ -84,10 +84,12 @@ pub struct RenderedStep {
 }
 
 impl RenderedStep {
-    /// Returns a description of the choices that the step made, if its label has one.
+    /// Returns the protocol's description of the choices that the step made, if it gave one.
     pub fn choices(&self) -> Option<&str> {
         let (_, after_subject) = self.label.split_once(&self.subject)?;
-        after_subject.split_once(&format!(" ({CHOOSING} "))?.1.strip_suffix(')')
+        let (_, choices) = after_subject.split_once(&format!(" ({CHOOSING} "))?;
+        // Without a description, the label has a list of numbers.
+        choices.strip_suffix(')').filter(|choices| !choices.starts_with('['))
     }
 
     /// Returns whether the step set or cancelled a timer.
