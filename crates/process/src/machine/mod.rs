@@ -378,7 +378,6 @@ impl fmt::Debug for Machine {
             let changes = Vec::from_iter(self.files.unsynced(*inode).iter().map(describe::change));
             (!changes.is_empty()).then(|| (path, format!("[{}]", changes.join(", "))))
         }));
-        // A trace shows the state after a first start, but not the choices that led to it.
         let mut faults = Vec::from_iter(self.clock.faults());
         faults.extend((0..self.disk_errors).map(|_| "disk error".to_string()));
         faults.extend(self.is_stalled().then(|| "stall".to_string()));

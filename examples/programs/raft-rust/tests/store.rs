@@ -161,7 +161,10 @@ fn scenario(name: &str, store: Store, kinds: FaultKinds) -> Scenario<Process<Sto
         matches!(it, Output::Event(Event::Written(_)))
     });
     let hosts = [&SERVERS[..store.servers.into()], &["writer", "reader"]].concat();
-    Process::scenario(name, store, &hosts)
+    let mut scenario = Process::scenario(name, store, &hosts);
+    // Otherwise the bug of `a_lost_sector_makes_the_log_unreadable` would end runs early.
+    scenario.protocol.lost_sectors(0);
+    scenario
         .may_crash((0..store.servers).map(NodeId))
         .simulation(
             SimulationConfig::default().fault_kinds(kinds).lasts(10.s(), 120.s()).progress(written),
@@ -252,4 +255,13 @@ fn the_leader_panics_after_a_snapshot() {
 fn a_power_failure_loses_a_new_log_and_its_acknowledged_writes() {
     let store = Store { servers: 1, prepares_log: false, ..STORE };
     campaign::simulate(&scenario("new-log", store, CRASHES), 100).assert_violates("linearizable");
+}
+
+/// The log has no checksums. If the file grows before its last sector is written, the server takes
+/// the zeros for a part of an entry, and cannot decode it.
+#[test]
+fn a_lost_sector_makes_the_log_unreadable() {
+    let mut scenario = scenario("lost-sector", Store { servers: 1, ..STORE }, ALL);
+    scenario.protocol.lost_sectors(1);
+    assert_panics(&scenario, &["invalid data"]);
 }
