@@ -20,6 +20,9 @@ use crate::protocol::{Protocol, Step};
 use crate::scenario::Scenario;
 use crate::system::{SearchState, Start, replay};
 
+/// The name of the property under which Stateright reports a violation.
+const INVARIANTS: &str = "every invariant holds";
+
 /// A scenario as a `stateright::Model`.
 #[derive(Clone, Debug)]
 pub struct Oracle<P: Protocol> {
@@ -78,7 +81,7 @@ impl<P: Protocol> Model for Oracle<P> {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always("every invariant holds", |model: &Self, state: &SearchState<P>| {
+            Property::always(INVARIANTS, |model: &Self, state: &SearchState<P>| {
                 state.violations(&model.scenario, None).is_empty()
             }),
             // Stateright stops once every property has a discovery. This one never has.
@@ -132,7 +135,7 @@ pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<OracleCounts, String>
         states: checker.unique_state_count(),
         // Stateright counts the initial states as generated too.
         transitions: checker.state_count() - initial_count,
-        holds: checker.discovery("every invariant holds").is_none()
+        holds: checker.discovery(INVARIANTS).is_none()
             && !violated.is_some_and(|violated| violated.load(Ordering::Relaxed)),
     })
 }
@@ -178,7 +181,7 @@ impl<P: Protocol> Model for Bounded<P> {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always("every invariant holds", |model: &Self, bounded: &BoundedState<P>| {
+            Property::always(INVARIANTS, |model: &Self, bounded: &BoundedState<P>| {
                 bounded.state.violations(&model.0.scenario, None).is_empty()
             }),
             // As above, this keeps the search going after a violation.

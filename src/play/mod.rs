@@ -615,7 +615,7 @@ mod tests {
             .held
             .iter()
             .map(|blocked| (blocked.node, blocked.from, blocked.why.as_str()));
-        assert_eq!(Vec::from_iter(blocked), [(0, 2, "in flight, but n0 is down")]);
+        pin(&format!("{:?}", Vec::from_iter(blocked)));
         let exceeded = play.look(&format!("{}.{}", second.way[0], crashes[0].code));
         assert_eq!(exceeded.steps.len(), 2, "it can be taken all the same");
     }

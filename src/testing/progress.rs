@@ -153,6 +153,7 @@ fn describe_progress(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
 
     #[test]
     fn progress_is_described() {
@@ -164,16 +165,10 @@ mod tests {
             levels: &[0],
             deepest: None,
         };
-        assert_eq!(describe_progress(&exploring, None), "7 states, 3 queued, depth 2");
-        assert_eq!(
-            describe_progress(&exploring, Some(("led", 5))),
-            "checking recovery (`led`), 5 states"
-        );
+        pin(&describe_progress(&exploring, None));
+        pin(&describe_progress(&exploring, Some(("led", 5))));
         let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
-        assert_eq!(
-            describe_progress(&shrinking, None),
-            "shrinking for up to 60 s, 40 steps so far"
-        );
+        pin(&describe_progress(&shrinking, None));
     }
 
     #[test]

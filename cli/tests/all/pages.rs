@@ -58,6 +58,5 @@ fn every_explored_scenario_has_its_figures() {
 fn show_prints_the_progress_goal_once() {
     let (code, shown, err) = splitbrain("show raft");
     assert_eq!(code, 0, "{err}");
-    let goal = "A command is answered. In each run, within 600s after faults stop.";
-    assert_eq!(shown.matches(goal).count(), 1, "once, though several scenarios say it: {shown}");
+    assert_eq!(shown.matches("600s").count(), 1, "although several scenarios have it: {shown}");
 }

@@ -157,6 +157,7 @@ fn length(text: &str) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
 
     #[test]
     fn kind_is_the_leading_identifier() {
@@ -176,46 +177,43 @@ mod tests {
 
     #[test]
     fn values_are_split_by_variant_and_field() {
-        for (text, expected) in [
-            ("State { term: 1, role: Follower }", "its variant=State term=1 role=Follower"),
-            (
-                "State { role: Leader { held: [1], at: P { x: 1 } }, vote: Some(n1) }",
-                "its variant=State role=Leader role.held=[1] role.at=P { x: 1 } vote=Some(n1)",
-            ),
-            ("Client(Client { at: 1 })", "its variant=Client at=1"),
-            ("S { a: Held(Held { x: 1 }) }", "its variant=S a=Held a.x=1"),
-            ("Client(Waiting)", "its variant=Client its value=Waiting"),
-            ("Client(3)", "its variant=Client its value=3"),
-            ("Pair(1, [2])", "its variant=Pair field 0=1 field 1=[2]"),
-            ("(1, 2)", "field 0=1 field 1=2"),
-            ("Outside", "its variant=Outside"),
-            ("7", "its value=7"),
-            ("[7]", "its value=[7]"),
-            ("", "its value="),
+        for text in [
+            "State { term: 1, role: Follower }",
+            "State { role: Leader { held: [1], at: P { x: 1 } }, vote: Some(n1) }",
+            "Client(Client { at: 1 })",
+            "S { a: Held(Held { x: 1 }) }",
+            "Client(Waiting)",
+            "Client(3)",
+            "Pair(1, [2])",
+            "(1, 2)",
+            "Outside",
+            "7",
+            "[7]",
+            "",
         ] {
             let parts: Vec<String> = parts(&Shape::parse(text))
                 .into_iter()
                 .map(|(name, text)| format!("{name}={text}"))
                 .collect();
-            assert_eq!(parts.join(" "), expected, "{text}");
+            pin_case(text, &parts.join(" "));
         }
     }
 
     #[test]
     fn values_are_summarised_by_range_length_or_list() {
-        for (values, absent, expected) in [
-            (vec!["3", "1"], false, Some("1 to 3")),
-            (vec!["Index(3)", "Index(10)"], false, Some("3 to 10")),
-            (vec!["3", "1"], true, Some("1 to 3 or none")),
-            (vec!["[]", "[1, 2]"], false, Some("up to 2 long")),
-            (vec!["{}", "{n0: [1, 2]}"], false, Some("up to 1 long")),
-            (vec!["Some(n1)", "None"], false, Some("None, Some(n1)")),
-            (vec!["Some(1)", "Some(2)"], false, Some("Some(1), Some(2)")),
-            (vec!["true", "false"], false, Some("false, true")),
-            (vec!["Aaaaaaaaaaaaaaaaaaaa", "Bbbbbbbbbbbbbbbbbbbb"], false, None),
+        for (values, absent) in [
+            (vec!["3", "1"], false),
+            (vec!["Index(3)", "Index(10)"], false),
+            (vec!["3", "1"], true),
+            (vec!["[]", "[1, 2]"], false),
+            (vec!["{}", "{n0: [1, 2]}"], false),
+            (vec!["Some(n1)", "None"], false),
+            (vec!["Some(1)", "Some(2)"], false),
+            (vec!["true", "false"], false),
+            (vec!["Aaaaaaaaaaaaaaaaaaaa", "Bbbbbbbbbbbbbbbbbbbb"], false),
         ] {
             let text = summarise(values.iter().copied(), absent);
-            assert_eq!(text.as_deref(), expected, "{values:?}");
+            pin_case(&values.join("; "), &format!("{text:?}"));
         }
     }
 

@@ -336,7 +336,7 @@ mod tests {
             nodes: vec![
                 node(
                     0,
-                    summary(12, &[("its value", 1), ("log", 4), ("term", 6), ("idle", 12)]),
+                    summary(12, &[(debug_fields::VALUE, 1), ("log", 4), ("term", 6), ("idle", 12)]),
                     ValueSummary::default(),
                 ),
                 node(1, summary(12, &[("term", 3), ("role.votes", 1)]), summary(8, &[("Ask", 2)])),

@@ -139,41 +139,16 @@ mod tests {
     #[test]
     fn compound_faults_expand_in_start_order() {
         let [a, b] = [NodeId(0), NodeId(1)];
-        let line = |at, duration, fault: &str| (at, duration, fault.to_string());
         let base = || Plan::fault_free(9.s());
-        let flapping = Fault::Isolate(a);
-        for (plan, expected) in [
-            (
-                base().flapping(1.s(), flapping, [100.ms(), 200.ms()], 2),
-                vec![line(1_000, 100, "n0 is cut off"), line(1_300, 100, "n0 is cut off")],
-            ),
-            (
-                base().crash_loop(1.s(), b, [100.ms(), 50.ms()], 2),
-                vec![line(1_000, 100, "n1 is down"), line(1_150, 100, "n1 is down")],
-            ),
-            (
-                base().crash_of_all(1.s(), &[a, b], 100.ms()),
-                vec![line(1_000, 100, "n0 is down"), line(1_000, 100, "n1 is down")],
-            ),
-            (
-                base().fault(2.s(), 1.s(), Fault::Pause(a)).rolling_restart(
-                    1.s(),
-                    &[b, a],
-                    100.ms(),
-                    3.s(),
-                ),
-                vec![
-                    line(1_000, 100, "n1 is down"),
-                    line(2_000, 1_000, "n0 is paused"),
-                    line(4_000, 100, "n0 is down"),
-                ],
-            ),
-            (
-                base().clock_step(1.s(), a, -5_000),
-                vec![line(1_000, 0, "n0's clock is adjusted by -5ms")],
-            ),
+        let paused = base().fault(2.s(), 1.s(), Fault::Pause(a));
+        for plan in [
+            base().flapping(1.s(), Fault::Isolate(a), [100.ms(), 200.ms()], 2),
+            base().crash_loop(1.s(), b, [100.ms(), 50.ms()], 2),
+            base().crash_of_all(1.s(), &[a, b], 100.ms()),
+            paused.rolling_restart(1.s(), &[b, a], 100.ms(), 3.s()),
+            base().clock_step(1.s(), a, -5_000),
         ] {
-            assert_eq!(timeline(&plan), expected);
+            crate::golden::pin(&format!("{:?}", timeline(&plan)));
         }
     }
 

@@ -47,11 +47,9 @@ fn from_snapshot(snapshot: &TableSnapshot, goals: &[(&'static str, Option<u32>)]
 
 #[cfg(test)]
 mod tests {
-    use crate::explore::coverage::{
-        Arm, BoundTarget, Category, Coverage, MOST, Unreached, ValueSummary,
-    };
+    use crate::explore::coverage::{Arm, Coverage, MOST, Unreached, ValueSummary};
     use crate::explore::{Limits, explore};
-    use crate::golden::pin_lines;
+    use crate::golden::{pin, pin_lines};
     use crate::invariants::InvariantResult;
     use crate::observer::NoObserver;
     use crate::protocol::step::{Act, Step};
@@ -225,14 +223,7 @@ mod tests {
         assert_eq!(parts(&found.monitors), ["count 3 values, 1 without: -"]);
         let hints = found.bound_hints();
         let first: Vec<_> = hints.iter().map(|one| (one.of, one.name.as_str())).take(3).collect();
-        assert_eq!(
-            first,
-            [
-                (BoundTarget::Budget, "inputs of c0"),
-                (BoundTarget::Monitor, "count"),
-                (BoundTarget::Field, "asked"),
-            ]
-        );
+        pin(&format!("{first:?}"));
     }
 
     #[test]
@@ -346,12 +337,7 @@ mod tests {
         assert_eq!((found.nodes[0].slots, found.nodes[0].locals.count), (1, 1));
         assert_eq!((found.budgets.count, found.monitors.count), (1, 1));
         assert_eq!(found.bound_hints(), []);
-        let never = [Unreached {
-            sort: Category::Timer,
-            name: String::new(),
-            why: "set, and never fired".to_string(),
-        }];
-        assert_eq!(found.never, never);
+        pin(&format!("{:?}", found.never));
     }
 
     #[test]
