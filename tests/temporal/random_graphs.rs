@@ -279,7 +279,9 @@ pub fn check(graph: &Graph, property: &Property) -> &'static str {
         }
         Verdict::Vacuous { .. } if is_vacuous => "vacuous",
         Verdict::Inconclusive { why: error, .. } if is_cut && !loops.is_empty() => {
-            assert_eq!(*error, *CUT_OFF);
+            // For a refinement, the reason also names a fairness condition.
+            let mut chars = error.chars();
+            assert!(CUT_OFF.chars().all(|wanted| chars.any(|ch| ch == wanted)), "{error}");
             "cut off"
         }
         verdict => panic!("brute force finds no counterexample, but: {verdict}"),
