@@ -103,7 +103,7 @@ impl<P: Plan> Protocol for Generals<P> {
 
 pub fn exercise<P: Plan>() -> Exercise<Generals<P>> {
     let question = "How do two generals agree to attack, if one messenger may be caught?";
-    Exercise { name: "lesson_1", question, bugs: &[], scenario }
+    Exercise { name: "lesson_1", asks: question, mistakes: &[], scenario }
 }
 
 fn scenario<P: Plan>(_: Option<&str>) -> Scenario<Generals<P>> {

@@ -140,7 +140,7 @@ fn fenced<F: Fence>(newest: &mut u8, observed: &Observed<'_, Lock<F>>) -> Invari
 
 pub fn exercise<F: Fence>() -> Exercise<Lock<F>> {
     let question = "Which writes should a store accept, if earlier holders' writes can be delayed?";
-    Exercise { name: "lesson_2", question, bugs: &[], scenario }
+    Exercise { name: "lesson_2", asks: question, mistakes: &[], scenario }
 }
 
 fn scenario<F: Fence>(_: Option<&str>) -> Scenario<Lock<F>> {

@@ -139,7 +139,7 @@ pub struct Silence;
 
 pub fn exercise<V: Voter>() -> Exercise<Election<V>> {
     let question = "When does a server grant a vote, and what must survive a crash?";
-    Exercise { name: "lesson_3", question, bugs: &[], scenario }
+    Exercise { name: "lesson_3", asks: question, mistakes: &[], scenario }
 }
 
 fn scenario<V: Voter>(_: Option<&str>) -> Scenario<Election<V>> {

@@ -187,7 +187,7 @@ fn is_chosen<P: Paxos>(nodes: &Nodes<Cluster<P>>, value: Value) -> bool {
 
 pub fn exercise<P: Paxos>() -> Exercise<Cluster<P>> {
     let question = "What does an acceptor accept, and which value does a proposer propose?";
-    Exercise { name: "lesson_4", question, bugs: &[], scenario }
+    Exercise { name: "lesson_4", asks: question, mistakes: &[], scenario }
 }
 
 fn scenario<P: Paxos>(_: Option<&str>) -> Scenario<Cluster<P>> {

@@ -163,7 +163,7 @@ impl State {
 
 pub fn exercise<R: Raft>() -> Exercise<Log<R>> {
     let question = "When does a server grant a vote, and when is an entry committed?";
-    Exercise { name: "lesson_5", question, bugs: &[], scenario }
+    Exercise { name: "lesson_5", asks: question, mistakes: &[], scenario }
 }
 
 fn scenario<R: Raft>(_: Option<&str>) -> Scenario<Log<R>> {

@@ -117,7 +117,7 @@ impl State {
 
 pub fn exercise<C: Changes>() -> Exercise<Cluster<C>> {
     let question = "Which membership changes are safe, and when?";
-    Exercise { name: "lesson_6", question, bugs: &[], scenario }
+    Exercise { name: "lesson_6", asks: question, mistakes: &[], scenario }
 }
 
 fn scenario<C: Changes>(_: Option<&str>) -> Scenario<Cluster<C>> {

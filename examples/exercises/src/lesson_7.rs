@@ -89,7 +89,7 @@ impl<C: Counter> Protocol for Replicas<C> {
 
 pub fn exercise<C: Counter>() -> Exercise<Replicas<C>> {
     let question = "How do three replicas keep one count without coordination?";
-    Exercise { name: "lesson_7", question, bugs: &[], scenario }
+    Exercise { name: "lesson_7", asks: question, mistakes: &[], scenario }
 }
 
 fn scenario<C: Counter>(_: Option<&str>) -> Scenario<Replicas<C>> {

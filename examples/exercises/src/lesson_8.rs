@@ -121,7 +121,7 @@ impl<R: Rules> Protocol for Bank<R> {
 pub fn exercise<R: Rules>() -> Exercise<Bank<R>> {
     let question =
         "What must be true of a bank, after every step and when no message is in flight?";
-    Exercise { name: "lesson_8", question, bugs: BUGS, scenario }
+    Exercise { name: "lesson_8", asks: question, mistakes: BUGS, scenario }
 }
 
 fn scenario<R: Rules>(bug: Option<&str>) -> Scenario<Bank<R>> {
@@ -167,3 +167,7 @@ fn scenario<R: Rules>(bug: Option<&str>) -> Scenario<Bank<R>> {
             accounts[0].state.sent > 0
         }))
 }
+
+// Former names.
+#[doc(hidden)]
+pub use Bug as Mistake;

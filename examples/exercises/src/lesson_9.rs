@@ -126,7 +126,7 @@ impl<V: View> Transitions for Bank<V> {
 
 pub fn exercise<V: View>() -> Exercise<Bank<V>> {
     let question = "Whose is a coin that is in flight?";
-    Exercise { name: "lesson_9", question, bugs: BUGS, scenario }
+    Exercise { name: "lesson_9", asks: question, mistakes: BUGS, scenario }
 }
 
 fn scenario<V: View>(bug: Option<&str>) -> Scenario<Bank<V>> {
@@ -143,3 +143,7 @@ fn scenario<V: View>(bug: Option<&str>) -> Scenario<Bank<V>> {
             .named("always", "Each coin moves from Anna to Ben in one step, and eventually does."),
     )
 }
+
+// Former names.
+#[doc(hidden)]
+pub use Bug as Mistake;

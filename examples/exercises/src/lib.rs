@@ -52,9 +52,9 @@ pub struct Exercise<P: Saved> {
     /// The name, such as `lesson_3`.
     pub name: &'static str,
     /// The question that the exercise asks.
-    pub question: &'static str,
+    pub asks: &'static str,
     /// The bugs that the answer must catch, if the answer is an invariant.
-    pub bugs: &'static [BugInfo],
+    pub mistakes: &'static [BugInfo],
     /// Builds the scenario that checks the answer, with the named bug or with none.
     pub scenario: fn(Option<&str>) -> Scenario<P>,
 }
@@ -75,7 +75,7 @@ impl<P: Saved> Model for Exercise<P> {
         self.name
     }
     fn about(&self) -> &'static str {
-        self.question
+        self.asks
     }
     fn source(&self) -> &'static str {
         "docs/lessons"
@@ -97,7 +97,7 @@ impl<P: Saved> Model for Exercise<P> {
         }
     }
     fn bugs(&self) -> &'static [BugInfo] {
-        self.bugs
+        self.mistakes
     }
     fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<P>, String> {
         Ok((self.scenario)(request.bug))
@@ -220,4 +220,20 @@ fn quoted(text: &str) -> String {
         }
     }
     quoted + "\""
+}
+
+// Former names.
+#[doc(hidden)]
+impl Grade {
+    pub fn is_right(&self) -> bool {
+        self.is_correct()
+    }
+
+    pub fn sentence(&self) -> String {
+        self.description()
+    }
+
+    pub fn assert_right(&self) {
+        self.assert_correct();
+    }
 }

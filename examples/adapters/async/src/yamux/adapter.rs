@@ -21,6 +21,7 @@ const RECEIVER: NodeId = NodeId(1);
 #[data(Copy, Saved)]
 pub struct Post {
     /// How many messages are sent.
+    #[serde(rename = "letters")]
     pub messages: u8,
 }
 
