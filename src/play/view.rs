@@ -52,7 +52,7 @@ pub struct View {
     pub mistake: Option<BuggyStep>,
 }
 
-/// A path found by [`Play::find`].
+/// A path found by [`Play::find`](super::Play::find).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[doc(alias("path"))]
 pub struct FoundPath {
