@@ -57,6 +57,7 @@
 mod assumptions;
 mod clock;
 mod crash_points;
+mod debugger;
 mod disk;
 mod exit;
 mod history;
@@ -88,6 +89,7 @@ mod sys;
 #[path = "unsupported.rs"]
 mod sys;
 
+pub use debugger::debug;
 pub use machine::Machine;
 pub use packet::Packet;
 pub use program::{Host, Output, Program};

@@ -1,6 +1,6 @@
 //! The settings of a [`Process`]. They are saved with each counterexample.
 
-use splitbrain::{Span, data};
+use splitbrain::{NodeId, Span, data};
 
 use crate::clock::MILLION;
 use crate::program::Program;
@@ -36,6 +36,10 @@ pub(crate) struct Settings {
     pub clock_drift: u32,
     pub clock_jumps: u8,
     pub clock_jump: Span,
+    pub sigterm_nodes: Vec<NodeId>,
+    pub sigterm_until: Span,
+    pub grace_period: Span,
+    pub snapshots: u8,
 }
 
 impl Settings {
@@ -67,7 +71,20 @@ impl Settings {
             clock_drift: 0,
             clock_jumps: 0,
             clock_jump: Span::ZERO,
+            sigterm_nodes: Vec::new(),
+            sigterm_until: Span::ZERO,
+            grace_period: Span::ZERO,
+            snapshots: 0,
         }
+    }
+
+    /// Returns the node with this name, and panics if there is none.
+    #[track_caller]
+    pub fn node(&self, host: &str) -> NodeId {
+        let Some(index) = self.hosts.iter().position(|name| name == host) else {
+            panic!("there is no host `{host}`, only {}", self.hosts.join(", "))
+        };
+        NodeId(index as u8)
     }
 
     /// Returns these settings with the model and the search bounds of `saved`.
@@ -193,6 +210,32 @@ impl<P: Program> Process<P> {
         assert!(total <= MAX_CLOCK_ERROR, "clock jumps add up to at most ten years");
         self.settings.clock_jumps = jumps;
         self.settings.clock_jump = distance;
+        self
+    }
+
+    /// Lets the processes of `hosts` get `SIGTERM`. One that has not exited after `grace_period` is
+    /// killed. Either way, a new process starts, as under a service manager.
+    ///
+    /// A simulation sends the signal to half of the processes, before the time `until`. A search
+    /// sends it at most once to each node.
+    ///
+    /// # Panics
+    /// If a host does not exist, or if `until` is less than 1 ms.
+    pub fn sigterm(&mut self, hosts: &[&str], until: Span, grace_period: Span) -> &mut Self {
+        assert!(until >= Span::millis(1), "`SIGTERM` needs at least 1 ms in which to arrive");
+        self.settings.sigterm_nodes = hosts.iter().map(|host| self.settings.node(host)).collect();
+        self.settings.sigterm_until = until;
+        self.settings.grace_period = grace_period;
+        self
+    }
+
+    /// Lets simulated runs share `count` first starts of each node, which they copy instead of
+    /// repeating. Use it for a runtime that starts slowly. The default, 0, shares none.
+    ///
+    /// A start lasts until all threads wait. Random numbers that a program gets in it, such as the
+    /// seed of its own generator, then have only `count` different values.
+    pub fn snapshots(&mut self, count: u8) -> &mut Self {
+        self.settings.snapshots = count;
         self
     }
 }

@@ -4,7 +4,19 @@ use std::io::{self, PipeReader, PipeWriter};
 
 use crate::wire::{Effect, Entry, Stack};
 
-pub(crate) fn spawn(_: Entry) -> io::Result<(PipeWriter, PipeReader)> {
+pub(crate) enum Control {}
+
+impl Control {
+    pub fn fork(&mut self, _: &mut PipeWriter) -> io::Result<(PipeWriter, PipeReader, Control)> {
+        match *self {}
+    }
+
+    pub fn allow_debugger(&mut self, _: &mut PipeWriter) -> io::Result<u32> {
+        match *self {}
+    }
+}
+
+pub(crate) fn spawn(_: Entry) -> io::Result<(PipeWriter, PipeReader, Control)> {
     let error = "splitbrain-process needs Linux on x86-64, dynamically linked with glibc; \
                splitbrain-async runs on every target";
     Err(io::Error::new(io::ErrorKind::Unsupported, error))

@@ -52,6 +52,8 @@ pub(crate) enum Stimulus {
     Timer,
     /// Like an early `Timer`, but the clock goes no further than this time.
     TimersUntil(u64),
+    /// `SIGTERM` arrives.
+    Terminate,
 }
 
 #[derive(Serialize, Deserialize, Debug)]
@@ -65,6 +67,8 @@ pub(crate) struct Request {
     pub clock_offset: i64,
     /// The index of a file write of this step that fails, and its error.
     pub write_error: Option<(u32, DiskError)>,
+    /// Replaces [`Boot::seed`] after a start that several runs share.
+    pub seed: Option<u32>,
 }
 
 #[data(Copy, Saved)]
@@ -144,6 +148,8 @@ pub(crate) struct Reply {
 
 /// The size of the length that starts a frame.
 const HEADER_LEN: usize = size_of::<u32>();
+/// Takes the place of a request, to announce a command on the control socket.
+pub(crate) const EMPTY_FRAME: [u8; HEADER_LEN] = [0; HEADER_LEN];
 
 /// Appends the frame of `value` to `bytes`.
 pub(crate) fn encode(value: &impl Serialize, bytes: &mut Vec<u8>) {

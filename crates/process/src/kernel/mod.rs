@@ -74,6 +74,8 @@ pub(crate) struct Kernel {
     pub restarts: u32,
     incarnation: u64,
     seed: u32,
+    /// The seed of the order of directory entries, which never changes.
+    listing_seed: u32,
     buffer: usize,
     /// What `getrandom` returns.
     entropy: Random,
@@ -108,6 +110,7 @@ impl Kernel {
             restarts: boot.restarts,
             incarnation: boot.incarnation,
             seed: boot.seed,
+            listing_seed: boot.seed,
             buffer: boot.buffer as usize,
             entropy: Random::from_seeds(identity),
             decisions: Random::from_seeds([boot.seed.into(), now, 0]),
@@ -129,7 +132,11 @@ impl Kernel {
         self.fs.errors.planned = error;
     }
 
-    pub fn begin_step(&mut self, Request { at, late, stimulus, write_error, .. }: Request) {
+    pub fn begin_step(&mut self, Request { at, late, stimulus, write_error, seed, .. }: Request) {
+        if let Some(seed) = seed {
+            self.seed = seed;
+            self.entropy = Random::from_seeds([self.entropy.next(), seed.into(), 0]);
+        }
         self.plan_write_error(write_error);
         self.now = self.now.max(at);
         // Seeded by the time, so that removing a step from a trace does not change the others.
@@ -159,6 +166,7 @@ impl Kernel {
                 return self.continuation = Continuation::UntilEffect(end);
             }
             Stimulus::Timer => return,
+            Stimulus::Terminate => unimplemented!("`SIGTERM`"),
         }
         self.threads.notify();
     }
@@ -264,8 +272,9 @@ impl Kernel {
 
     /// Returns the place of a name in a directory listing. As on ext4, it is a seeded hash.
     fn rank(&self, name: &str) -> u64 {
-        name.bytes()
-            .fold(0, |rank, byte| Random::from_seeds([self.seed.into(), rank, byte.into()]).next())
+        name.bytes().fold(0, |rank, byte| {
+            Random::from_seeds([self.listing_seed.into(), rank, byte.into()]).next()
+        })
     }
 
     /// Returns where to split `length` bytes, if at all. A quarter of the seeds split, so that most

@@ -98,8 +98,7 @@ impl Machine {
             }
         }
         if exits {
-            self.end_process();
-            actions.push(Action::Cancel(Timer::Fsync));
+            self.exit(context);
         }
     }
 
@@ -142,7 +141,7 @@ impl Machine {
         }
     }
 
-    fn confirm_changes(&mut self) {
+    pub(super) fn confirm_changes(&mut self) {
         if self.files.tentative_changes() > 0 {
             Arc::make_mut(&mut self.files).undo(0);
         }

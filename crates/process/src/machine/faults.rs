@@ -4,7 +4,7 @@ use splitbrain::engine::Choices;
 
 use super::{Context, Machine};
 use crate::files::Change;
-use crate::history::History;
+use crate::history::{self, History};
 use crate::wire::{DiskError, Effect, Reply, Request};
 
 /// A simulation takes one in 2, 4, 8 and so on of the opportunities for a fault. There are this
@@ -64,13 +64,13 @@ impl Machine {
             } else {
                 let is_write =
                     |effect: &&Effect| matches!(effect, Effect::Change(Change::Write { .. }));
-                let writes = self.send(&request, context).1.effects.iter().filter(is_write).count();
+                let writes = self.probe(&request, context).effects.iter().filter(is_write).count();
                 context.choices.choose(writes as u32 + 1).checked_sub(1)
             };
             request.write_error = index
                 .map(|index| (index, ERRORS[context.choices.choose(ERRORS.len() as u32) as usize]));
         }
-        let (history, reply) = self.send(&request, context);
+        let (history, reply) = history::step(self.history.as_ref(), &request, context);
         if let (Some((_, error)), Some(path)) = (request.write_error, &reply.failed_write) {
             self.disk_errors += 1;
             context.choices.describe(|| match error {

@@ -3,6 +3,7 @@
 
 mod effects;
 mod faults;
+mod shutdown;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -63,6 +64,11 @@ pub struct Machine {
     disk_errors: u8,
     /// A simulation takes one in this many opportunities for a disk error or a clock jump.
     fault_odds: u32,
+    signal: Option<shutdown::Signal>,
+    /// Whether the node has ever got `SIGTERM`.
+    was_terminated: bool,
+    /// The seed that the process gets with its next request, after a shared start.
+    next_seed: Option<u32>,
 }
 
 #[data(Copy)]
@@ -138,6 +144,9 @@ impl Machine {
             clock: Clock::new(settings, choices),
             disk_errors: 0,
             fault_odds: 1,
+            signal: None,
+            was_terminated: false,
+            next_seed: None,
         };
         machine.read_time(choices);
         // A wiped disk cannot count incarnations.
@@ -159,12 +168,15 @@ impl Machine {
     /// Starts the process.
     pub(crate) fn boot(&mut self, program: Vec<u8>, context: &mut Context<'_>) {
         let Settings { hosts, buffer, cpu_seconds, model, .. } = context.settings;
+        let seed = if self.is_timed { context.choices.sample(1 << 16) } else { 0 };
+        let shared_seed =
+            seed.checked_rem(context.settings.snapshots.into()).filter(|_| self.now == 0);
         let boot = Boot {
             program,
             me: context.me,
             names: hosts.clone(),
             incarnation: self.incarnation,
-            seed: if self.is_timed { context.choices.sample(1 << 16) } else { 0 },
+            seed: shared_seed.unwrap_or(seed),
             files: self.files.current.clone(),
             buffer: *buffer,
             cpu_seconds: *cpu_seconds,
@@ -173,7 +185,9 @@ impl Machine {
             restarts: self.restarts,
         };
         self.sample_fault_rate(context);
+        self.sample_sigterm(context);
         self.run(Stimulus::Boot(Box::new(boot)), 0, context);
+        self.next_seed = shared_seed.map(|_| seed);
     }
 
     /// Ends the process. A kill closes its connections, and a power failure is silent.
@@ -185,6 +199,7 @@ impl Machine {
         }
         (self.deadline, self.late_deliveries, self.crash) = (None, 0, Some(crash));
         self.incarnation += 1;
+        self.signal = None;
     }
 
     pub(crate) fn is_stalled(&self) -> bool {
@@ -262,9 +277,10 @@ impl Machine {
         let mut late = 0;
         if !self.is_timed
             && self.deadline.is_some()
+            && self.signal.is_none()
             && self.late_deliveries < context.settings.late_deliveries
         {
-            let (_, timeout) = self.send(&self.request(Stimulus::Timer, 0), context);
+            let timeout = self.probe(&self.request(Stimulus::Timer, 0), context);
             late = context.choices.choose(u32::from(timeout.wakeups) + 1) as u8;
             self.late_deliveries += u8::from(late > 0);
             context.choices.describe(|| match late {
@@ -282,15 +298,23 @@ impl Machine {
     /// needs one step for a timeout that a program counts in ticks.
     pub(crate) fn wake(&mut self, context: &mut Context<'_>) {
         self.resume(context);
-        let due = self.now.max(self.deadline.take().unwrap_or(0));
+        let deadline = self.deadline.take().unwrap_or(0);
+        let due = self.now.max(deadline);
         self.read_time(context.choices);
         let is_on_time =
             self.is_timed && context.choices.time(Span::micros(due)).as_micros() == due;
-        let stimulus = if is_on_time && self.now > due {
-            Stimulus::TimersUntil(self.clock.to_local(std::mem::replace(&mut self.now, due)))
+        if let Some(signal) = self.signal.filter(|signal| signal.time() <= deadline) {
+            return self.send_signal(signal, context);
+        }
+        // Wake-ups are not skipped past a signal.
+        let limit = self.signal.map(shutdown::Signal::time);
+        let until = if is_on_time && self.now > due {
+            Some(std::mem::replace(&mut self.now, due).min(limit.unwrap_or(u64::MAX)))
         } else {
-            Stimulus::Timer
+            limit.filter(|_| self.now < due)
         };
+        let stimulus =
+            until.map_or(Stimulus::Timer, |at| Stimulus::TimersUntil(self.clock.to_local(at)));
         self.run(stimulus, 0, context);
     }
 
@@ -330,12 +354,19 @@ impl Machine {
 
     fn request(&self, stimulus: Stimulus, late: u8) -> Request {
         let at = self.clock.to_local(self.now);
-        Request { at, late, stimulus, clock_offset: self.clock.offset, write_error: None }
+        Request {
+            at,
+            late,
+            stimulus,
+            clock_offset: self.clock.offset,
+            write_error: None,
+            seed: self.next_seed,
+        }
     }
 
-    fn send(&self, request: &Request, context: &Context<'_>) -> (History, Reply) {
-        let use_cache = context.choices.moment().is_none();
-        history::step(context.entry, self.history.as_ref(), request, use_cache)
+    /// Returns what the process would reply.
+    fn probe(&self, request: &Request, context: &Context<'_>) -> Reply {
+        history::probe(self.history.as_ref(), request, context).1
     }
 
     fn run(&mut self, stimulus: Stimulus, late: u8, context: &mut Context<'_>) {
@@ -345,19 +376,24 @@ impl Machine {
         }
         let (history, reply) = self.send_with_write_error(self.request(stimulus, late), context);
         self.history = Some(history);
+        self.next_seed = None;
         self.now = self.now.max(self.clock.to_global(reply.now));
         self.resets = reply.resets;
         if let Some(end) = &reply.end {
             exit::check(end, &reply.effects, &context.settings.hosts[context.me.index()]);
         }
         self.apply_or_stall(reply.effects, reply.end.is_some(), context);
-        let deadline = reply.deadline.map(|at| self.clock.to_global(at));
+        let signal = self.signal.filter(|_| reply.end.is_none());
+        let signal = signal.map(|signal| signal.time().max(self.now + 1));
+        let deadline =
+            reply.deadline.map(|at| self.clock.to_global(at)).into_iter().chain(signal).min();
         if std::mem::replace(&mut self.deadline, deadline) != deadline {
             context.actions.push(match deadline {
                 Some(at) => Action::Set(Timer::Wake, Span::micros(at - self.now).into()),
                 None => Action::Cancel(Timer::Wake),
             });
         }
+        self.choose_sigterm(context);
     }
 }
 

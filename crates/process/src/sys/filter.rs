@@ -15,12 +15,14 @@ use seccompiler::{
 const MARK: u64 = 0x7370_6c69_7462_726e;
 
 /// The calls that pass if they have the mark. None of them opens a file or a socket.
-const HARNESS_CALLS: [c_long; 11] = [
+const HARNESS_CALLS: [c_long; 13] = [
     SYS_read,
     SYS_write,
     SYS_close,
     SYS_recvmsg,
     SYS_fork,
+    SYS_clone,
+    SYS_getpid,
     SYS_wait4,
     SYS_prctl,
     SYS_getppid,

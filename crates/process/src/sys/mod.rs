@@ -2,6 +2,8 @@
 //!
 //! - `origin`: starts processes. Each is a fork of the *origin*, a second execution of the test
 //!   program that stops before `main`.
+//! - `control`: the descriptors of a process, and the command that copies it for a snapshot.
+//! - `shared_memory`: gives such a copy its own mapped files.
 //! - `filter`: the seccomp filter, and the few real system calls that pass it.
 //! - `node`: the life of a node's process, and its threads.
 //! - `signals`: its signal handlers and its limit on CPU time.
@@ -15,8 +17,8 @@
 //! # Invariants
 //!
 //! 1. **One real thread.** The origin never starts a thread, and the filter traps `clone`. The
-//!    threads of a node are stacks that `node` switches between. So `fork` is safe in the origin,
-//!    and the statics of `node` have no concurrent access.
+//!    threads of a node are stacks that `node` switches between. So `fork` is safe in the origin
+//!    and in a node, and the statics of `node` have no concurrent access.
 //! 2. **One borrow of the kernel.** Only `node::with_node` lends it, never twice at once and never
 //!    across a switch of threads. A signal handler may read it while it is not lent.
 //! 3. **Arguments are trusted.** A pointer in a system call is valid for what the manual page says
@@ -33,15 +35,18 @@
 mod allocator;
 mod arguments;
 mod calls;
+mod control;
 mod filter;
 mod memory;
 mod node;
 mod origin;
+mod shared_memory;
 mod signals;
 mod spin;
 mod symbols;
 
 pub(crate) use arguments::set_arguments;
+pub(crate) use control::Control;
 pub(crate) use node::{mark_internal_thread, next_input, report, restarts};
 pub(crate) use origin::spawn;
 

@@ -15,6 +15,7 @@ use std::sync::atomic::{
 
 use libc::*;
 
+use super::control::Descriptors;
 use super::filter::{self, RealFd, real_syscall};
 use super::memory::Pointer;
 use super::{allocator, anchor, calls, signals, spin};
@@ -28,6 +29,7 @@ use crate::wire::{self, Effect, Entry, ExitReason, Reply, Request, Stack, Stimul
 struct Link {
     requests: BufReader<RealFd>,
     replies: BufWriter<RealFd>,
+    descriptors: Descriptors,
     frame: Vec<u8>,
 }
 
@@ -77,12 +79,24 @@ pub(super) fn has_skipped_pause() -> bool {
 }
 
 impl Link {
-    fn receive(&mut self) -> Request {
-        let is_open = !self.requests.buffer().is_empty() || self.replies.flush().is_ok();
-        if !is_open || wire::read_frame(&mut self.requests, &mut self.frame).is_err() {
-            filter::exit();
+    fn receive(&mut self, kernel: Option<&Kernel>) -> Request {
+        loop {
+            let is_open = !self.requests.buffer().is_empty() || self.replies.flush().is_ok();
+            if !is_open || wire::read_frame(&mut self.requests, &mut self.frame).is_err() {
+                filter::exit();
+            }
+            signals::reset_cpu_time();
+            if self.frame != wire::EMPTY_FRAME {
+                break;
+            }
+            if let Some(copy) = self.descriptors.serve_command(kernel) {
+                self.descriptors = copy;
+                *self.requests.get_mut() = copy.requests;
+                *self.replies.get_mut() = copy.replies;
+                REPLIES.store(copy.replies.0, Relaxed);
+                signals::restart_timer();
+            }
         }
-        signals::reset_cpu_time();
         HAS_SKIPPED_PAUSE.store(false, Relaxed);
         let request: Request = wire::decode(&self.frame);
         CLOCK_OFFSET.store(request.clock_offset, Relaxed);
@@ -144,11 +158,13 @@ fn short_path(location: &std::panic::Location<'_>) -> String {
 }
 
 /// Runs a node in a new fork of the origin.
-pub(super) fn run(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
+pub(super) fn run(entry: Entry, descriptors: Descriptors) -> ! {
+    let Descriptors { requests, replies, .. } = descriptors;
     REPLIES.store(replies.0, Relaxed);
     let (requests, replies) = (BufReader::new(requests), BufWriter::new(replies));
-    let mut link = Link { requests, replies, frame: Vec::new() };
-    let Request { at, stimulus: Stimulus::Boot(mut boot), write_error, .. } = link.receive() else {
+    let mut link = Link { requests, replies, descriptors, frame: Vec::new() };
+    let Request { at, stimulus: Stimulus::Boot(mut boot), write_error, .. } = link.receive(None)
+    else {
         filter::exit()
     };
     let program = std::mem::take(&mut boot.program);
@@ -332,7 +348,7 @@ fn reschedule(me: usize) {
         while !kernel.pick_thread() {
             if !kernel.continue_step() {
                 link.send(&kernel.finish_step(None));
-                kernel.begin_step(link.receive());
+                kernel.begin_step(link.receive(Some(kernel)));
             }
         }
         NOW.store(kernel.now, Relaxed);

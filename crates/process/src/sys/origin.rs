@@ -1,7 +1,7 @@
 //! Starts the processes of nodes.
 //!
 //! On first use, the test program executes itself again. That copy, the origin, stops before
-//! `main`, so no static has been touched. It forks a node for each pair of pipes that it receives.
+//! `main`, so no static has been touched. It forks a node for each set of descriptors that it receives.
 //! It exits when its socket closes, however the test program ends, and the kernel then kills its
 //! nodes.
 //!
@@ -11,7 +11,7 @@
 use std::ffi::CStr;
 use std::io::{self, PipeReader, PipeWriter, Write};
 use std::net::Shutdown;
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::OwnedFd;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
@@ -21,6 +21,7 @@ use std::sync::LazyLock;
 
 use libc::*;
 
+use super::control::{self, Control, Descriptors};
 use super::filter::{self, RealFd, real_syscall};
 use super::{anchor, arguments, node};
 use crate::wire::{self, Entry, ExitReason, Reply};
@@ -36,15 +37,8 @@ struct Origin {
 
 static ORIGIN: LazyLock<io::Result<Origin>> = LazyLock::new(start);
 
-/// A control message with the node's ends of its two pipes.
-#[repr(C)]
-struct Rights {
-    header: cmsghdr,
-    pipes: [i32; 2],
-}
-
 fn start() -> io::Result<Origin> {
-    // Each process takes two descriptors, which parallel tests must not run out of.
+    // Each process takes three descriptors, which parallel tests must not run out of.
     let mut limit = rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: both calls get a valid `rlimit`.
     unsafe {
@@ -101,40 +95,14 @@ fn reap(options: c_int) {
     while unsafe { real_syscall(SYS_wait4, [-1isize as usize, 0, options as usize]) } > 0 {}
 }
 
-/// Passes `transfer` a message that consists of `offset` and `pipes`, and returns all three
-/// results.
-fn with_message(
-    mut offset: isize,
-    pipes: [i32; 2],
-    transfer: impl FnOnce(*mut msghdr) -> isize,
-) -> (isize, isize, [i32; 2]) {
-    let header =
-        cmsghdr { cmsg_len: size_of::<Rights>(), cmsg_level: SOL_SOCKET, cmsg_type: SCM_RIGHTS };
-    let mut rights = Rights { header, pipes };
-    let mut data = iovec { iov_base: (&raw mut offset).cast(), iov_len: size_of::<isize>() };
-    // SAFETY: all zeros is a valid `msghdr`.
-    let mut message: msghdr = unsafe { std::mem::zeroed() };
-    (message.msg_iov, message.msg_iovlen) = (&raw mut data, 1);
-    (message.msg_control, message.msg_controllen) = ((&raw mut rights).cast(), size_of::<Rights>());
-    (transfer(&raw mut message), offset, rights.pipes)
+extern "C" fn on_child_exit(_: c_int) {
+    reap(WNOHANG);
 }
 
 /// Starts a process that runs `entry`, and returns its pipes for requests and replies.
-pub(crate) fn spawn(entry: Entry) -> io::Result<(PipeWriter, PipeReader)> {
+pub(crate) fn spawn(entry: Entry) -> io::Result<(PipeWriter, PipeReader, Control)> {
     let origin = ORIGIN.as_ref().map_err(|error| io::Error::other(error.to_string()))?;
-    let (node_requests, requests) = io::pipe()?;
-    let (replies, node_replies) = io::pipe()?;
-    let offset = (entry as usize).wrapping_sub(anchor()) as isize;
-    let pipes = [node_requests.as_raw_fd(), node_replies.as_raw_fd()];
-    // SAFETY: `with_message` passes a valid message. It is small enough to be sent atomically.
-    let send = |message| unsafe { sendmsg(origin.socket.as_raw_fd(), message, MSG_NOSIGNAL) };
-    while with_message(offset, pipes, |message| send(message)).0 < 0 {
-        let error = io::Error::last_os_error();
-        if error.kind() != io::ErrorKind::Interrupted {
-            return Err(error);
-        }
-    }
-    Ok((requests, replies))
+    control::connect(&origin.socket, (entry as usize).wrapping_sub(anchor()) as isize)
 }
 
 /// The `main` function of the origin. The socket to the harness is its stdin.
@@ -147,7 +115,11 @@ pub(super) extern "C" fn serve(_: c_int, argv: usize) -> ! {
         // Threads are not real, so more arenas would only cost memory.
         mallopt(M_ARENA_MAX, 1);
         // Ignored and blocked signals are inherited from the thread that started the origin.
-        signal(SIGCHLD, SIG_DFL);
+        let mut action: sigaction = std::mem::zeroed();
+        action.sa_sigaction = on_child_exit as *const () as usize;
+        // Every node starts with the same stack, because the handler uses another.
+        action.sa_flags = SA_RESTART | SA_ONSTACK;
+        sigaction(SIGCHLD, &action, null_mut());
         signal(SIGHUP, on_hangup as *const () as usize);
         sigprocmask(SIG_SETMASK, &std::mem::zeroed(), null_mut());
         prctl(PR_SET_NAME, NAME.as_ptr());
@@ -159,29 +131,20 @@ pub(super) extern "C" fn serve(_: c_int, argv: usize) -> ! {
     });
     // The loop does not allocate, so every node starts with the same heap.
     loop {
-        // SAFETY: `with_message` passes a valid message.
-        let receive = |message| unsafe { real_syscall(SYS_recvmsg, [0, message as usize, 0]) };
-        let (received, offset, pipes) = with_message(0, [-1; 2], receive);
-        let [requests, replies] = pipes.map(RealFd);
-        match (received, &filtered) {
-            (..=0, _) => filter::exit(),
-            (_, Err(what)) => refuse(requests, replies, what.clone()),
-            // SAFETY: there is one thread (invariant 1), and no call takes a pointer. The offset is
-            // that of an `Entry` in this executable (invariant 4).
-            (_, Ok(())) => unsafe {
+        let (offset, descriptors) = Descriptors::receive(RealFd(STDIN_FILENO));
+        match &filtered {
+            Err(what) => refuse(descriptors, what.clone()),
+            // SAFETY: there is one thread (invariant 1), and the call takes no pointer. The offset
+            // is that of an `Entry` in this executable (invariant 4).
+            Ok(()) => unsafe {
                 if real_syscall(SYS_fork, [0; 3]) == 0 {
-                    real_syscall(SYS_prctl, [PR_SET_PDEATHSIG as usize, SIGKILL as usize, 0]);
-                    if real_syscall(SYS_getppid, [0; 3]) != origin {
-                        filter::exit();
-                    }
+                    descriptors.announce(origin);
                     let entry = anchor().wrapping_add_signed(offset);
-                    node::run(std::mem::transmute::<usize, Entry>(entry), requests, replies);
+                    node::run(std::mem::transmute::<usize, Entry>(entry), descriptors);
                 }
             },
         }
-        requests.close();
-        replies.close();
-        reap(WNOHANG);
+        descriptors.close();
     }
 }
 
@@ -194,7 +157,7 @@ fn check_one_thread() -> Result<(), String> {
 }
 
 /// Answers the first request in place of a node that must not run.
-fn refuse(mut requests: RealFd, mut replies: RealFd, what: String) {
+fn refuse(Descriptors { mut requests, mut replies, .. }: Descriptors, what: String) {
     let mut frame = Vec::new();
     // If the harness is gone, nobody needs the answer.
     let _ = wire::read_frame(&mut requests, &mut frame);

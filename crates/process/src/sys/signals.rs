@@ -40,6 +40,11 @@ pub(super) fn install() {
 /// Limits each step to `seconds` of CPU time.
 pub(super) fn start_timer(seconds: u32) {
     CPU_LIMIT.store(seconds, Relaxed);
+    restart_timer();
+}
+
+/// A fork does not inherit the timer.
+pub(super) fn restart_timer() {
     let timer = itimerval { it_interval: TICK, it_value: TICK };
     // SAFETY: the timer is readable, and the old value is not requested.
     unsafe { real_syscall(SYS_setitimer, [ITIMER_PROF as usize, &raw const timer as usize, 0]) };

@@ -159,3 +159,16 @@ unsafe impl GlobalAlloc for HookedAllocator {
         unsafe { System.dealloc(pointer, layout) }
     }
 }
+
+/// Maps the first eight bytes of a file, or anonymous memory, as shared memory.
+pub fn shared_word(file: Option<&File>) -> &'static std::sync::atomic::AtomicU64 {
+    let access = ProtFlags::READ | ProtFlags::WRITE;
+    // SAFETY: the mapping is aligned and never unmapped, and callers do not truncate the file.
+    unsafe {
+        let address = match file {
+            Some(file) => mmap(null_mut(), 8, access, MapFlags::SHARED, file, 0),
+            None => rustix::mm::mmap_anonymous(null_mut(), 8, access, MapFlags::SHARED),
+        };
+        &*address.unwrap().cast()
+    }
+}

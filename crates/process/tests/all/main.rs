@@ -21,6 +21,8 @@ mod real_network;
 mod real_sockets;
 mod saved;
 mod semantics;
+mod shutdown;
+mod snapshots;
 mod spinning;
 mod workloads;
 

@@ -30,6 +30,12 @@ impl Kernel {
         &mut self.fs.mapped
     }
 
+    /// Returns the address of each such file's memory, and how much of it is in use.
+    pub fn mapped_blocks(&self) -> impl Iterator<Item = (usize, usize)> {
+        let used = |inode| self.size(inode).next_multiple_of(PAGE_SIZE);
+        self.fs.mapped.iter().map(move |(inode, file)| (file.memory, used(*inode)))
+    }
+
     /// Prepares a file for a shared mapping. The first time, `allocate` provides its memory.
     pub fn share_file(
         &mut self,

@@ -1,0 +1,72 @@
+//! One process of a node, as the harness sees it.
+
+use std::io::{self, BufReader, PipeReader, PipeWriter, Write};
+use std::sync::Arc;
+
+use super::{History, Step};
+use crate::sys::{self, Control};
+use crate::wire::{self, Entry, Reply};
+
+/// The capacity that every pipe has. Sending more before reading replies could deadlock.
+const PIPE_CAPACITY: usize = 4096;
+
+/// The process exits when its pipes close.
+pub(super) struct ChildProcess {
+    requests: PipeWriter,
+    replies: BufReader<PipeReader>,
+    control: Control,
+}
+
+impl ChildProcess {
+    fn new((requests, replies, control): (PipeWriter, PipeReader, Control)) -> ChildProcess {
+        ChildProcess { requests, replies: BufReader::new(replies), control }
+    }
+
+    pub fn spawn(entry: Entry) -> Result<ChildProcess, String> {
+        sys::spawn(entry).map(Self::new).map_err(|error| format!("cannot start a node: {error}"))
+    }
+
+    /// Returns an independent copy, if the process can make one.
+    pub fn fork(&mut self) -> Option<ChildProcess> {
+        self.control.fork(&mut self.requests).ok().map(Self::new)
+    }
+
+    /// Lets a debugger attach, and returns the real id of the process.
+    pub fn allow_debugger(&mut self) -> Result<u32, String> {
+        self.control.allow_debugger(&mut self.requests).map_err(process_died)
+    }
+
+    /// Sends the request of `step`, and adds the reply to it.
+    pub fn run(&mut self, mut step: Step) -> Result<(History, Reply), String> {
+        self.requests.write_all(&step.request).map_err(process_died)?;
+        wire::read_frame(&mut self.replies, &mut step.reply).map_err(process_died)?;
+        let reply = wire::decode(&step.reply);
+        Ok((History(Arc::new(step)), reply))
+    }
+
+    /// Repeats the last step of each history, many for each context switch.
+    pub fn replay(&mut self, mut steps: &[&History]) -> Result<(), String> {
+        let mut bytes = Vec::new();
+        while !steps.is_empty() {
+            bytes.clear();
+            let mut count = 0;
+            while let Some(History(step)) = steps.get(count)
+                && (count == 0 || bytes.len() + step.request.len() <= PIPE_CAPACITY)
+            {
+                bytes.extend(&step.request);
+                count += 1;
+            }
+            self.requests.write_all(&bytes).map_err(process_died)?;
+            for History(step) in &steps[..count] {
+                wire::read_frame(&mut self.replies, &mut bytes).map_err(process_died)?;
+                step.confirm(&bytes)?;
+            }
+            steps = &steps[count..];
+        }
+        Ok(())
+    }
+}
+
+fn process_died(error: io::Error) -> String {
+    format!("the process of a node ended unexpectedly, perhaps for lack of memory: {error}")
+}

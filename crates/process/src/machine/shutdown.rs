@@ -1,0 +1,85 @@
+//! Graceful restarts: `SIGTERM`, a kill after the grace period, and a new process.
+
+use splitbrain::data;
+
+use super::{Action, Context, Machine};
+use crate::protocol::Timer;
+use crate::wire::Stimulus;
+
+const MICROS_PER_MILLI: u64 = 1000;
+
+/// The next signal for a process, and its time. It shares [`Timer::Wake`] with the process.
+#[data(Copy)]
+pub(super) enum Signal {
+    Terminate(u64),
+    Kill(u64),
+}
+
+impl Signal {
+    pub fn time(self) -> u64 {
+        let (Signal::Terminate(at) | Signal::Kill(at)) = self;
+        at
+    }
+}
+
+impl Context<'_> {
+    fn allows_sigterm(&self) -> bool {
+        self.settings.sigterm_nodes.contains(&self.me)
+    }
+}
+
+impl Machine {
+    /// In a simulation, every second process gets `SIGTERM`, at a uniformly distributed time.
+    pub(super) fn sample_sigterm(&mut self, context: &mut Context<'_>) {
+        let left = context.settings.sigterm_until.as_micros().saturating_sub(self.now);
+        let millis = u32::try_from(left / MICROS_PER_MILLI).unwrap_or(u32::MAX);
+        if self.is_timed && context.allows_sigterm() && millis > 0 && context.choices.sample(2) == 1
+        {
+            let delay = u64::from(context.choices.sample(millis)) + 1;
+            self.signal = Some(Signal::Terminate(self.now + delay * MICROS_PER_MILLI));
+        }
+    }
+
+    /// In a search, each node may get `SIGTERM` once, after any step.
+    pub(super) fn choose_sigterm(&mut self, context: &mut Context<'_>) {
+        if !self.is_timed
+            && context.allows_sigterm()
+            && !self.was_terminated
+            && self.accepts_inputs()
+        {
+            context.choices.describe(String::new);
+            if context.choices.choose(2) == 1 {
+                self.send_signal(Signal::Terminate(self.now), context);
+            }
+        }
+    }
+
+    pub(super) fn send_signal(&mut self, signal: Signal, context: &mut Context<'_>) {
+        self.now = self.now.max(signal.time());
+        match signal {
+            Signal::Terminate(_) => {
+                context.choices.describe(|| "SIGTERM".to_string());
+                self.was_terminated = true;
+                let grace_period = context.settings.grace_period.as_micros();
+                self.signal = Some(Signal::Kill(self.now.saturating_add(grace_period)));
+                self.run(Stimulus::Terminate, 0, context);
+            }
+            Signal::Kill(_) => {
+                context.choices.describe(|| "a kill at the end of the grace period".to_string());
+                self.exit(context);
+            }
+        }
+    }
+
+    /// Ends the process while the node stays up. After `SIGTERM`, another one starts.
+    pub(super) fn exit(&mut self, context: &mut Context<'_>) {
+        self.confirm_changes();
+        self.end_process();
+        context.actions.push(Action::Cancel(Timer::Fsync));
+        if let Some(Signal::Kill(_)) = self.signal.take() {
+            self.incarnation += 1;
+            self.restarts += 1;
+            self.schedule_boot(context);
+        }
+    }
+}

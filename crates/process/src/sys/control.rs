@@ -1,0 +1,188 @@
+//! The descriptors that link the harness to a process, and the commands that are not steps.
+//!
+//! A process has a pipe for requests, a pipe for replies, and a control socket, on which it first
+//! sends its real id. An empty request announces a command on that socket. Commands do not
+//! allocate, so a process behaves the same whether or not it has been copied.
+
+use std::io::{self, PipeReader, PipeWriter, Read, Write};
+use std::os::fd::AsRawFd;
+use std::os::unix::net::UnixStream;
+
+use libc::*;
+
+use super::filter::{self, RealFd, real_syscall};
+use super::shared_memory::{self, Views};
+use crate::kernel::Kernel;
+use crate::wire::EMPTY_FRAME;
+
+const FORK: isize = 0;
+const ALLOW_DEBUGGER: isize = 1;
+
+/// The harness's end of a control socket.
+pub(crate) struct Control {
+    socket: UnixStream,
+    pid: Option<u32>,
+}
+
+/// The process's ends.
+#[derive(Clone, Copy)]
+pub(super) struct Descriptors {
+    pub requests: RealFd,
+    pub replies: RealFd,
+    pub control: RealFd,
+}
+
+/// A control message with [`Descriptors`].
+#[repr(C)]
+struct Rights {
+    header: cmsghdr,
+    descriptors: [i32; 3],
+}
+
+/// Passes `transfer` a message that consists of `word` and `descriptors`, and returns all three
+/// results.
+fn with_message(
+    mut word: isize,
+    descriptors: [i32; 3],
+    transfer: impl FnOnce(*mut msghdr) -> isize,
+) -> (isize, isize, [i32; 3]) {
+    let cmsg_len = size_of::<cmsghdr>() + size_of_val(&descriptors);
+    let header = cmsghdr { cmsg_len, cmsg_level: SOL_SOCKET, cmsg_type: SCM_RIGHTS };
+    let mut rights = Rights { header, descriptors };
+    let mut data = iovec { iov_base: (&raw mut word).cast(), iov_len: size_of::<isize>() };
+    // SAFETY: all zeros is a valid `msghdr`.
+    let mut message: msghdr = unsafe { std::mem::zeroed() };
+    message.msg_iov = &raw mut data;
+    message.msg_iovlen = 1;
+    message.msg_control = (&raw mut rights).cast();
+    message.msg_controllen = size_of::<Rights>();
+    (transfer(&raw mut message), word, rights.descriptors)
+}
+
+/// Sends `word` and the descriptors of a new process to the one that will fork it. Returns the
+/// other ends.
+pub(super) fn connect(
+    parent: &UnixStream,
+    word: isize,
+) -> io::Result<(PipeWriter, PipeReader, Control)> {
+    let (node_requests, requests) = io::pipe()?;
+    let (replies, node_replies) = io::pipe()?;
+    let (socket, node_socket) = UnixStream::pair()?;
+    let descriptors =
+        [node_requests.as_raw_fd(), node_replies.as_raw_fd(), node_socket.as_raw_fd()];
+    // SAFETY: `with_message` passes a valid message. It is small enough to be sent atomically.
+    let send = |message| unsafe { sendmsg(parent.as_raw_fd(), message, MSG_NOSIGNAL) };
+    while with_message(word, descriptors, |message| send(message)).0 < 0 {
+        let error = io::Error::last_os_error();
+        if error.kind() != io::ErrorKind::Interrupted {
+            return Err(error);
+        }
+    }
+    Ok((requests, replies, Control { socket, pid: None }))
+}
+
+impl Control {
+    /// Waits until the process exists, and returns its id.
+    fn pid(&mut self) -> io::Result<u32> {
+        let pid = self.pid.map_or_else(|| self.read_pid(), Ok)?;
+        Ok(*self.pid.insert(pid))
+    }
+
+    fn read_pid(&mut self) -> io::Result<u32> {
+        let mut bytes = [0; size_of::<u32>()];
+        self.socket.read_exact(&mut bytes)?;
+        Ok(u32::from_ne_bytes(bytes))
+    }
+
+    /// Copies a process that waits for a request. After an error, the original is still usable.
+    pub fn fork(
+        &mut self,
+        requests: &mut PipeWriter,
+    ) -> io::Result<(PipeWriter, PipeReader, Control)> {
+        let views = shared_memory::list(self.pid()?)?;
+        // The command comes last, so that a lack of descriptors leaves none half sent.
+        let (copy_requests, replies, mut control) = connect(&self.socket, FORK)?;
+        self.socket.write_all(views.as_flattened().as_flattened())?;
+        requests.write_all(&EMPTY_FRAME)?;
+        control.pid()?;
+        Ok((copy_requests, replies, control))
+    }
+
+    /// Lets a process other than an ancestor trace this one, and returns its id.
+    pub fn allow_debugger(&mut self, requests: &mut PipeWriter) -> io::Result<u32> {
+        self.pid()?;
+        self.socket.write_all(&ALLOW_DEBUGGER.to_ne_bytes())?;
+        requests.write_all(&EMPTY_FRAME)?;
+        self.read_pid()
+    }
+}
+
+impl Descriptors {
+    /// Receives what [`connect`] has sent. Exits if the harness is gone.
+    pub fn receive(socket: RealFd) -> (isize, Descriptors) {
+        // SAFETY: `with_message` passes a valid message.
+        let receive = |message| unsafe {
+            real_syscall(SYS_recvmsg, [socket.0 as usize, message as usize, 0])
+        };
+        let (1.., word, descriptors) = with_message(0, [-1; 3], receive) else { filter::exit() };
+        let [requests, replies, control] = descriptors.map(RealFd);
+        (word, Descriptors { requests, replies, control })
+    }
+
+    pub fn close(self) {
+        [self.requests, self.replies, self.control].into_iter().for_each(RealFd::close);
+    }
+
+    /// Makes a new process end with its parent, `origin`, and tells the harness that it is ready.
+    pub fn announce(self, origin: isize) {
+        // SAFETY: no call takes a pointer.
+        unsafe {
+            real_syscall(SYS_prctl, [PR_SET_PDEATHSIG as usize, SIGKILL as usize, 0]);
+            if real_syscall(SYS_getppid, [0; 3]) != origin {
+                filter::exit();
+            }
+        }
+        self.send_pid();
+    }
+
+    fn send_pid(mut self) {
+        // SAFETY: the call takes no pointer.
+        let pid = unsafe { real_syscall(SYS_getpid, [0; 3]) } as u32;
+        if self.control.write_all(&pid.to_ne_bytes()).is_err() {
+            filter::exit();
+        }
+    }
+
+    /// Executes the next command. In a copy, it returns the copy's descriptors.
+    pub fn serve_command(mut self, kernel: Option<&Kernel>) -> Option<Descriptors> {
+        let (command, copy) = Descriptors::receive(self.control);
+        if command == ALLOW_DEBUGGER {
+            // SAFETY: the call takes no pointer. It fails only where it is not needed.
+            unsafe {
+                real_syscall(SYS_prctl, [PR_SET_PTRACER as usize, PR_SET_PTRACER_ANY as usize, 0])
+            };
+            self.send_pid();
+            return None;
+        }
+        let mut views = Views::default();
+        if self.control.read_exact(views.as_flattened_mut().as_flattened_mut()).is_err() {
+            filter::exit();
+        }
+        // SAFETY: there is one real thread (invariant 1), and no call takes a pointer. The origin
+        // becomes the parent of the copy, so it waits for it.
+        let (origin, child) = unsafe {
+            let flags = (CLONE_PARENT | SIGCHLD) as usize;
+            (real_syscall(SYS_getppid, [0; 3]), real_syscall(SYS_clone, [flags, 0, 0]))
+        };
+        if child != 0 {
+            copy.close();
+            return None;
+        }
+        self.close();
+        if !shared_memory::unshare(&views, kernel.into_iter().flat_map(Kernel::mapped_blocks)) {
+            filter::exit();
+        }
+        copy.announce(origin);
+        Some(copy)
+    }
+}
