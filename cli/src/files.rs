@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use splitbrain::catalog::{AnyModel, Catalog};
 use splitbrain::counterexample::{FileError, Header, decoded, read, try_to_write};
 
-use crate::arguments::Command;
+use crate::arguments::{Command, Simulate};
 use crate::session::CliError;
 
 /// The name of standard input in messages.
@@ -62,7 +62,15 @@ pub(crate) fn find_model<'a>(
         [only] if header.model == header.scenario && only.scenario(&header.scenario).is_ok() => {
             Ok(only)
         }
-        _ => catalog.model_of(text, source),
+        _ => catalog.model_of(text, source).map_err(|unknown| {
+            let flag = match header.model.as_str() {
+                "cluster" => "--cluster FILE",
+                "maelstrom" => "--bin FILE",
+                _ => return unknown,
+            };
+            let why = format!("a counterexample does not choose what is executed; add {flag}");
+            FileError::Unknown { place: source.to_string(), why }
+        }),
     }
 }
 
@@ -78,8 +86,8 @@ pub(crate) fn check_outputs(command: &Command) -> Result<(), CliError> {
 fn output_paths(command: &Command) -> Vec<PathBuf> {
     let file_in = |dir: &Option<PathBuf>| dir.as_deref().map(|dir| dir.join("any"));
     let files = match command {
-        Command::Simulate(flags) if flags.print_plan => vec![],
-        Command::Simulate(flags) => {
+        Command::Simulate(Simulate { flags, .. }) if flags.print_plan => vec![],
+        Command::Simulate(Simulate { flags, .. }) => {
             vec![flags.long.report.clone(), flags.long.campaign.clone(), file_in(&flags.corpus)]
         }
         Command::Explore(flags) => {
@@ -95,12 +103,14 @@ fn output_paths(command: &Command) -> Vec<PathBuf> {
             [file_in(&flags.save)].into_iter().chain(tables).collect()
         }
         Command::Show(_)
+        | Command::Run(_)
         | Command::Check(_)
         | Command::Replay(_)
         | Command::Play(_)
         | Command::CheckLog(_)
         | Command::Linearize(_)
         | Command::CheckIsolation(_)
+        | Command::Maelstrom(_)
         | Command::Bench(_)
         | Command::Completions(_) => vec![],
     };

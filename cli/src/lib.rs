@@ -33,6 +33,7 @@ mod files;
 mod golden;
 mod play;
 mod print;
+mod programs;
 mod progress;
 mod session;
 mod shard;

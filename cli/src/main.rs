@@ -4,6 +4,12 @@ use std::process::ExitCode;
 
 use splitbrain::catalog::Catalog;
 
+#[cfg(not(feature = "models"))]
+fn main() -> ExitCode {
+    splitbrain_cli::run(Catalog::new())
+}
+
+#[cfg(feature = "models")]
 fn main() -> ExitCode {
     splitbrain_cli::run(with_databases(splitbrain_models::catalog()))
 }
@@ -13,7 +19,7 @@ fn with_databases(catalog: Catalog) -> Catalog {
     splitbrain_databases::added_to(catalog)
 }
 
-#[cfg(not(feature = "databases"))]
+#[cfg(all(feature = "models", not(feature = "databases")))]
 fn with_databases(catalog: Catalog) -> Catalog {
     let names = [
         "viewstamped",

@@ -12,6 +12,7 @@ use splitbrain::report::CounterexampleReport;
 
 use crate::arguments::{Common, SaveFlags};
 use crate::print::Style;
+use crate::print::command::Opener;
 use crate::print::numbers::add_string_copies;
 
 /// Exit codes.
@@ -89,6 +90,8 @@ impl From<serde_json::Error> for CliError {
 /// The context in which one command runs.
 pub struct Session<'a> {
     pub(crate) program: &'static str,
+    /// The flags that name the user's programs, as they follow a counterexample in a command.
+    program_flags: &'static str,
     /// The program's version.
     pub version: &'static str,
     /// The models.
@@ -134,6 +137,7 @@ impl<'a> Session<'a> {
         let saved = Vec::new();
         Session {
             program,
+            program_flags: "",
             version,
             catalog,
             json,
@@ -148,9 +152,21 @@ impl<'a> Session<'a> {
         }
     }
 
+    /// Adds `--flag path` to the printed commands that open a counterexample.
+    #[allow(dead_code, reason = "only the feature `programs` has such flags")]
+    pub(crate) fn name_programs(&mut self, flag: &str, path: &Path) {
+        let path = splitbrain::shell::path(&path.display().to_string()).to_string();
+        self.program_flags = format!(" --{flag} {path}").leak();
+    }
+
+    /// Returns the builder of commands that open a counterexample.
+    pub(crate) fn opener(&self) -> Opener {
+        Opener { name: self.program, flags: self.program_flags }
+    }
+
     /// Returns how to print the reports of `model`.
     pub(crate) fn style(&self, model: &dyn AnyModel) -> Style {
-        Style { program: self.program, details: self.details, parameters: model.parameters() }
+        Style { program: self.opener(), details: self.details, parameters: model.parameters() }
     }
 
     /// Runs `work`, prints its error or panic if there is one, and returns the exit code.

@@ -9,7 +9,10 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Check a model", &["check", "explore", "simulate"]),
     ("Work with counterexamples", &["replay", "explain", "shrink"]),
     ("Learn about a model", &["list", "show", "play", "reach", "bugs"]),
-    ("Check a real system", &["linearize", "check-isolation", "check-log", "gen-tests"]),
+    (
+        "Check a real system",
+        &["run", "maelstrom", "linearize", "check-isolation", "check-log", "gen-tests"],
+    ),
     ("Other", &["completions"]),
 ];
 

@@ -9,6 +9,7 @@ mod help;
 mod histories;
 mod large;
 mod parse;
+mod programs;
 mod recheck;
 
 use std::collections::BTreeMap;
@@ -33,14 +34,17 @@ pub(crate) use large::LargeSearchFlags;
 #[cfg(feature = "completions")]
 pub(crate) use parse::parameter_name;
 pub(crate) use parse::{command, parse};
+pub(crate) use programs::ProgramFlags;
 pub(crate) use recheck::RecheckFlags;
 
+type Run = CompiledOut;
 #[cfg(not(feature = "completions"))]
 type Completions = CompiledOut;
 #[cfg(not(feature = "histories"))]
 type Linearize = CompiledOut;
 #[cfg(not(feature = "histories"))]
 type CheckIsolation = CompiledOut;
+type Maelstrom = CompiledOut;
 
 /// A model checker and simulator for distributed protocols.
 #[derive(Parser, Debug)]
@@ -91,6 +95,10 @@ pub(crate) enum Command {
     Reach(Reach),
     /// Step through a model or a counterexample in the browser
     Play(Play),
+    /// Simulate a cluster of executables, such as etcd or your own service, under faults
+    Run(Run),
+    /// Run Maelstrom's workloads deterministically
+    Maelstrom(Maelstrom),
     /// Check that a system's log conforms to its model (trace validation)
     #[command(alias = "follow")]
     CheckLog(CheckLog),
@@ -297,6 +305,13 @@ pub(crate) struct Simulate {
     /// Enable this bug; the default scenario is then the one that exposes it
     #[arg(long)]
     pub(crate) bug: Option<String>,
+    #[command(flatten)]
+    pub(crate) flags: SimulationFlags,
+}
+
+/// The flags that `simulate` and `run` share.
+#[derive(Args, Debug)]
+pub(crate) struct SimulationFlags {
     /// The number of runs, without the paced runs that follow them
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: u64,
@@ -355,6 +370,8 @@ pub(crate) struct Simulate {
 pub(crate) struct Shrink {
     /// The counterexample
     pub(crate) file: PathBuf,
+    #[command(flatten)]
+    pub(crate) programs: ProgramFlags,
     /// Write the result to PATH, which may be FILE itself [default: next to FILE, as .shrunk.json]
     #[arg(long, value_name = "PATH")]
     pub(crate) out: Option<PathBuf>,
@@ -374,6 +391,8 @@ pub(crate) struct Replay {
     /// The counterexamples
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(crate) programs: ProgramFlags,
     /// Disable the file's bug, to check that the violation goes away
     #[arg(long)]
     pub(crate) without_bug: bool,
@@ -385,6 +404,8 @@ pub(crate) struct Replay {
 pub(crate) struct Explain {
     /// The counterexample
     pub(crate) file: PathBuf,
+    #[command(flatten)]
+    pub(crate) programs: ProgramFlags,
     /// The output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
@@ -417,6 +438,8 @@ pub(crate) struct Play {
     /// The model, or a saved counterexample
     #[arg(value_name = "MODEL|FILE")]
     pub(crate) subject: String,
+    #[command(flatten)]
+    pub(crate) programs: ProgramFlags,
     /// The scenario [default: the first one meant for exploration]
     #[arg(long)]
     pub(crate) scenario: Option<String>,
@@ -439,7 +462,7 @@ pub(crate) struct Completions {
 }
 
 /// Accepts any arguments of a command that is compiled out, so that it can name its feature.
-#[cfg(not(all(feature = "histories", feature = "completions")))]
+#[allow(dead_code, reason = "unused if every feature is enabled")]
 #[derive(Args, Debug)]
 #[command(hide = true, disable_help_flag = true)]
 pub(crate) struct CompiledOut {

@@ -8,14 +8,14 @@ use splitbrain::counterexample::{read, write_to_first_free};
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Campaign, Entry, Guidance};
 
-use crate::arguments::{SaveFlags, Simulate};
+use crate::arguments::{SaveFlags, SimulationFlags};
 use crate::session::{CliError, Session};
 
 /// Returns the guidance settings with the corpus from `--corpus`, or `None` without `--guided`.
 pub(super) fn guidance(
     model: &dyn AnyModel,
     request: &Request,
-    simulate: &Simulate,
+    simulate: &SimulationFlags,
 ) -> Result<Option<Guidance>, CliError> {
     if !simulate.guided {
         return Ok(None);

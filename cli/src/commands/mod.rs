@@ -28,7 +28,7 @@ mod simulate;
 
 use serde_json::Value;
 
-use crate::arguments::{Check, Command, Explore, Invocation, Simulate};
+use crate::arguments::{Check, Command, Explore, Invocation, Simulate, SimulationFlags};
 use crate::files::check_outputs;
 use crate::print::Page;
 use crate::session::{CliError, Session};
@@ -40,7 +40,7 @@ pub(crate) fn dispatch(session: &mut Session<'_>, invocation: &Invocation) -> Re
         invocation.command,
         Command::Check(Check { details: true, .. })
             | Command::Explore(Explore { details: true, .. })
-            | Command::Simulate(Simulate { details: true, .. })
+            | Command::Simulate(Simulate { flags: SimulationFlags { details: true, .. }, .. })
     );
     match &invocation.command {
         Command::List(list) => list::list(session, list),
@@ -49,11 +49,13 @@ pub(crate) fn dispatch(session: &mut Session<'_>, invocation: &Invocation) -> Re
         Command::Bugs(bugs) => bugs::bugs(session, bugs),
         Command::Explore(explore) => explore::explore(session, invocation, explore),
         Command::Simulate(simulate) => simulate::simulate(session, invocation, simulate),
+        Command::Run(_) => Err(CliError::needs_feature("run", "programs")),
         Command::Shrink(shrink) => shrink::shrink(session, shrink),
         Command::Replay(replay) => replay::replay(session, replay),
         Command::Explain(explain) => explain::explain(session, explain),
         Command::Reach(reach) => reach::reach(session, invocation, reach),
         Command::Play(play) => play::play(session, invocation, play),
+        Command::Maelstrom(_) => Err(CliError::needs_feature("maelstrom", "programs")),
         Command::CheckLog(flags) => check_log::check_log(session, invocation, flags),
         Command::GenTests(flags) => gen_tests::gen_tests(session, invocation, flags),
         #[cfg(feature = "histories")]

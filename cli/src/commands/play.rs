@@ -33,7 +33,7 @@ pub(super) fn play(
 
 /// Resolves the argument as a model's name, or else as a file.
 fn subject(
-    session: &Session<'_>,
+    session: &mut Session<'_>,
     invocation: &Invocation,
     play: &Play,
 ) -> Result<splitbrain::play::Play, CliError> {
@@ -59,8 +59,9 @@ fn subject(
             play.subject
         )));
     }
-    let (source, text) = read_input(path)?;
-    Ok(crate::files::find_model(session.catalog, &text, &source)?.play_file(&text, &source)?)
+    let (source, mut text) = read_input(path)?;
+    Ok(crate::programs::open(session, &play.programs, &mut text, &source)?
+        .play_file(&text, &source)?)
 }
 
 /// Opens the user's browser. Failure is ignored, because the address has been printed.

@@ -19,7 +19,7 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
             break;
         }
         let result = read_input(file)
-            .and_then(|(path, text)| Ok((replay_file(session, replay, &text, &path)?, path)));
+            .and_then(|(path, text)| Ok((replay_file(session, replay, text, &path)?, path)));
         match result {
             Ok((report, path)) => {
                 let file_code = exit_code(&report);
@@ -51,9 +51,9 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
 }
 
 fn replay_file(
-    session: &Session<'_>,
+    session: &mut Session<'_>,
     replay: &Replay,
-    text: &str,
+    mut text: String,
     path: &str,
 ) -> Result<ReplayReport, CliError> {
     let RecheckFlags { states, runs, accept_sample, resources } = &replay.again;
@@ -64,9 +64,9 @@ fn replay_file(
     if *accept_sample {
         effort = effort.accept_sample();
     }
-    let model = crate::files::find_model(session.catalog, text, path)?;
+    let model = crate::programs::open(session, &replay.programs, &mut text, path)?;
     let mut watcher = Watcher::new(path, resources, session.progress)?;
-    Ok(model.recheck(text, path, replay.without_bug, &effort, &mut watcher)?)
+    Ok(model.recheck(&text, path, replay.without_bug, &effort, &mut watcher)?)
 }
 
 fn exit_code(report: &ReplayReport) -> u8 {

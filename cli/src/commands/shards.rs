@@ -13,7 +13,7 @@ use splitbrain::simulate::{Campaign, CampaignState, RunId, Sampler};
 use splitbrain::{Evidence, Omission, Violation};
 
 use super::CheckOutput;
-use crate::arguments::{CampaignFlags, Simulate};
+use crate::arguments::{CampaignFlags, SimulationFlags};
 use crate::campaign_file::{CampaignFile, ShardResults};
 use crate::files::read_input;
 use crate::print::{Page, count, quantity};
@@ -22,7 +22,7 @@ use crate::session::{CliError, Session, exit};
 use crate::shard::Shard;
 
 /// Refuses flags that cannot work with shards.
-pub(super) fn check_flags(simulate: &Simulate) -> Result<(), CliError> {
+pub(super) fn check_flags(simulate: &SimulationFlags) -> Result<(), CliError> {
     let flags = &simulate.long;
     let shard = flags.shard.is_some();
     let merge = !flags.merge.is_empty();
@@ -63,7 +63,7 @@ pub(super) fn run(
     campaign: &Campaign,
     shard: Shard,
     path: &Path,
-    simulate: &Simulate,
+    simulate: &SimulationFlags,
 ) -> Result<u8, CliError> {
     let sampler = simulate.long.sampler();
     let campaign_file = CampaignFile::new(path, model, request, campaign, sampler, None)?;

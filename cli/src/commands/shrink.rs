@@ -11,17 +11,16 @@ use splitbrain::{Evidence, Omission};
 use super::CheckOutput;
 use crate::arguments::Shrink;
 use crate::files::{is_stdio, read_input};
-use crate::print::command::Command;
 use crate::print::{self, Page};
 use crate::progress::Watcher;
 use crate::session::{CliError, Session, file_text};
 
 /// Shrinks a file, and saves the result next to it or to `--out`.
 pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, CliError> {
-    let (source, text) = read_input(&shrink.file)?;
+    let (source, mut text) = read_input(&shrink.file)?;
     let path = shrink.out.clone().map_or_else(|| default_output(&shrink.file), Ok)?;
     let path = Some(path).filter(|path| !is_stdio(path));
-    let model = crate::files::find_model(session.catalog, &text, &source)?;
+    let model = crate::programs::open(session, &shrink.programs, &mut text, &source)?;
     let defaults = Effort::default();
     let effort = Effort {
         tries: shrink.tries.unwrap_or(defaults.tries),
@@ -29,13 +28,13 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, C
         ..defaults
     };
     let mut watcher = Watcher::new(&source, &shrink.resources, session.progress)?;
-    let program = session.program;
+    let program = session.opener();
     let report =
         model.shrink(&text, &source, effort, &mut watcher).map_err(|error| match error {
             // The engine's own message does not know this program's name.
             Error::NothingToShrink(reason) => CliError(format!(
                 "there is nothing to shrink: {reason}; `{}` shows what happens instead",
-                Command::new(program, "replay").file(&source)
+                program.open("replay", &source)
             )),
             other => CliError::from(other),
         })?;
@@ -56,7 +55,7 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, C
     }
     let path = path.map(|path| path.display().to_string());
     let mut page = Page::new(session.colour);
-    print::shrink::print(&mut page, &report, path.as_deref(), session.program);
+    print::shrink::print(&mut page, &report, path.as_deref(), session.opener());
     let mut value = serde_json::to_value(&report)?;
     value["saved"] = json!(path);
     value["exit_code"] = json!(code);

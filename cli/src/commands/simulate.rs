@@ -15,7 +15,9 @@ use splitbrain::{Faults, Verdict};
 use splitbrain_summary::{RunCounts, Summary};
 
 use super::{CheckOutput, corpus, file_name, shards};
-use crate::arguments::{CampaignFlags, Invocation, ResourceLimits, SaveFlags, Simulate};
+use crate::arguments::{
+    CampaignFlags, Invocation, ResourceLimits, SaveFlags, Simulate, SimulationFlags,
+};
 use crate::campaign_file::{CampaignFile, SavedCampaign};
 use crate::files::read_input;
 use crate::print::command::Command;
@@ -42,6 +44,16 @@ pub(super) fn simulate(
         }
     };
     let request = invocation.request(scenario, simulate.bug.as_deref());
+    simulate_scenario(session, model, request, &simulate.flags)
+}
+
+/// Simulates the requested scenario of `model`, which need not be in the catalog.
+pub(super) fn simulate_scenario(
+    session: &mut Session<'_>,
+    model: &dyn AnyModel,
+    request: Request,
+    simulate: &SimulationFlags,
+) -> Result<u8, CliError> {
     let only = simulate.only.as_deref();
     super::explore::validate_invariant(model, &request, only, Engine::Simulate)?;
     if simulate.first_run.checked_add(simulate.runs).is_none() {
@@ -94,7 +106,7 @@ pub(super) fn simulate(
 }
 
 /// Refuses flags that contradict `--sampler`.
-fn check_sampler(simulate: &Simulate, plans: &Plans) -> Result<(), CliError> {
+fn check_sampler(simulate: &SimulationFlags, plans: &Plans) -> Result<(), CliError> {
     let reason = match simulate.long.sampler() {
         Sampler::Timed if RunId::of(simulate.first_run).is_paced() => {
             "--first-run names a paced run"
@@ -108,7 +120,11 @@ fn check_sampler(simulate: &Simulate, plans: &Plans) -> Result<(), CliError> {
 }
 
 /// Returns the source of the fault plans.
-fn plans(model: &dyn AnyModel, request: &Request, simulate: &Simulate) -> Result<Plans, CliError> {
+fn plans(
+    model: &dyn AnyModel,
+    request: &Request,
+    simulate: &SimulationFlags,
+) -> Result<Plans, CliError> {
     let Some(path) = &simulate.plan else {
         return Ok(simulate.preset.map_or(Plans::Drawn, Plans::Preset));
     };
@@ -126,7 +142,7 @@ fn print_plan(
     model: &dyn AnyModel,
     request: &Request,
     plans: &Plans,
-    simulate: &Simulate,
+    simulate: &SimulationFlags,
 ) -> Result<u8, CliError> {
     let seed = simulate.seed;
     let run = simulate.long.sampler().run_number(simulate.first_run);
@@ -295,13 +311,13 @@ pub(super) fn run_and_report(
     print::simulate::print(&mut page, &report, &context, &session.style(model));
     let others = saved.get(1..).unwrap_or_default();
     let other_commands = commands.get(1..).unwrap_or_default();
-    metrics::other_failures(&mut page, program, &report, others, other_commands);
+    metrics::other_failures(&mut page, session.opener(), &report, others, other_commands);
     if let Some(path) = &flags.report {
         let contents = report::Contents {
             report: &report,
             runs,
             parameters: model.parameters(),
-            program,
+            program: session.opener(),
             saved: &saved,
             reruns: &commands,
             suggestions: &instead,
