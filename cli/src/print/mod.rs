@@ -33,7 +33,7 @@ pub use splitbrain_summary::{Page, Tone, count};
 /// How to print the report of an exploration or a simulation.
 pub(crate) struct Style {
     /// The program's name, for commands that can be pasted.
-    pub(crate) program: &'static str,
+    pub(crate) program: command::Opener,
     /// Whether `--details` was given.
     pub(crate) details: bool,
     /// The model's parameters, with their defaults.

@@ -6,7 +6,6 @@ use splitbrain::report::{CounterexampleReport, FailureReport};
 use splitbrain::simulate::RunId;
 
 use super::{Contents, escape, put};
-use crate::print::command::Command;
 use crate::print::metrics::describe_similar;
 use crate::print::quantity;
 use crate::print::simulate::steps;
@@ -53,7 +52,7 @@ pub(super) fn failures(body: &mut String, contents: &Contents<'_>) {
 
 fn commands(body: &mut String, contents: &Contents<'_>, index: usize) {
     let saved = contents.saved.get(index).and_then(Option::as_ref);
-    let replay = saved.map(|path| Command::new(contents.program, "replay").file(path).to_string());
+    let replay = saved.map(|path| contents.program.open("replay", path).to_string());
     let commands = replay.iter().chain(contents.reruns.get(index)).map(|command| escape(command));
     put!(body, "<pre class=\"commands\">{}</pre>", commands.collect::<Vec<_>>().join("\n"));
 }

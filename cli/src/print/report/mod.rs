@@ -25,7 +25,7 @@ pub(crate) struct Contents<'a> {
     /// The model's parameters, with their defaults.
     pub(crate) parameters: &'static [Parameter],
     /// The program's name.
-    pub(crate) program: &'a str,
+    pub(crate) program: super::command::Opener,
     /// For each kept failure: the path of its counterexample, and the command that repeats its run.
     pub(crate) saved: &'a [Option<String>],
     pub(crate) reruns: &'a [String],
@@ -95,7 +95,7 @@ fn head(body: &mut String, contents: &Contents<'_>) {
     let bug = system.bug.as_ref().map_or(String::new(), |bug| format!(" with bug {bug}"));
     let name = escape(&format!("{} {}{bug}", system.model, system.scenario));
     put!(body, "<header class=\"{tone}\">");
-    put!(body, "<p class=\"kicker\">{} · simulation</p>", escape(contents.program));
+    put!(body, "<p class=\"kicker\">{} · simulation</p>", escape(contents.program.name));
     put!(body, "<h1>{name} <span class=\"verdict\">{sign} {word}</span></h1>");
     let message = match &report.verdict {
         Verdict::Holds { .. } => None,
