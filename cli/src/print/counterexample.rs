@@ -5,7 +5,7 @@ use splitbrain::explain::{Ending, RenderedStep, RenderedTrace, StepKind};
 use splitbrain::report::CounterexampleReport;
 use splitbrain::shrink::Minimality;
 
-use super::command::Command;
+use super::command::Opener;
 use super::{Page, quantity};
 
 /// Describes how short a counterexample is known to be.
@@ -85,11 +85,11 @@ fn legend(trace: &RenderedTrace) -> Vec<String> {
 }
 
 /// Prints the path of the file, and the command that replays it.
-pub(crate) fn saved(page: &mut Page, program: &str, path: Option<&str>) {
+pub(crate) fn saved(page: &mut Page, program: Opener, path: Option<&str>) {
     if let Some(path) = path {
         page.gap();
         page.unwrapped_row("saved", path);
-        page.unwrapped_row("replay", &Command::new(program, "replay").file(path).to_string());
+        page.unwrapped_row("replay", &program.open("replay", path).to_string());
     }
 }
 

@@ -6,6 +6,7 @@ use splitbrain::report::ExploreReport;
 use splitbrain::{InvariantKind, Verdict};
 use splitbrain_summary::{describe_bounds, describe_recovery, exploration_notes};
 
+use super::command::Opener;
 use super::{Page, Style, count, counterexample, headline, quantity, reasons, system};
 
 /// Prints an exploration, with any counterexample first. `saved` has the path of each one.
@@ -46,7 +47,7 @@ fn counterexamples(
     page: &mut Page,
     report: &ExploreReport,
     saved: &[Option<String>],
-    program: &str,
+    program: Opener,
 ) {
     let Verdict::Violated { invariant, .. } = &report.verdict else {
         return;

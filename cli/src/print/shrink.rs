@@ -2,10 +2,11 @@
 
 use splitbrain::report::ShrinkReport;
 
+use super::command::Opener;
 use super::{Page, Tone, counterexample, quantity};
 
 /// Prints the shrunk counterexample and where it was saved.
-pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, program: &str) {
+pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, program: Opener) {
     let shrunk = &report.counterexample;
     let before = quantity(report.before as u64, "step");
     let after = shrunk.steps as u64;
