@@ -236,7 +236,7 @@ pub(super) fn chars_in(width: f64, size: f64) -> usize {
 }
 
 /// Escapes `text` as XML character data, replacing characters that XML forbids (section 2.2).
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for character in text.chars() {
         match character {

@@ -3,7 +3,7 @@
 
 use crate::changes::{ARROW, WHOLE_STATE, split_change};
 use crate::explain::highlights::Highlights;
-use crate::explain::rendered::{CLOCK, RenderedStep, RenderedTrace, StepKind, TIMERS};
+use crate::explain::rendered::{CHOOSING, CLOCK, RenderedStep, RenderedTrace, StepKind, TIMERS};
 use crate::shape::{Shape, folded};
 
 /// The maximum length of an event as a step's effect. A longer one is shown by its name alone.
@@ -219,6 +219,9 @@ impl Captioner<'_> {
     /// Summarises a step's effect: the node's new role, or else an event, or else a changed field.
     fn effect(&self, step: &RenderedStep, before: &NodeSnapshot, after: &NodeSnapshot) -> String {
         let restarts = matches!(step.kind, StepKind::Restart | StepKind::Wiped);
+        if let Some(choices) = step.choices().filter(|_| restarts || !step.up) {
+            return format!("{CHOOSING} {choices}");
+        }
         if !step.up {
             return String::new();
         }

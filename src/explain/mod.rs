@@ -6,6 +6,8 @@
 //! terminal, [`RenderedTrace::to_svg`] for a page or a slide, [`RenderedTrace::to_mermaid`] for a README and
 //! [`RenderedTrace::to_shiviz`] for ShiViz. [`to_itf`] exports the states instead.
 //!
+//! A [`Timeline`] is the shorter view of real programs: faults, events, messages and log lines.
+//!
 //! Diagrams follow Lamport ("Time, Clocks, and the Ordering of Events in a Distributed System",
 //! 1978): one line per node and one arrow per message, with time running downward.
 
@@ -21,6 +23,7 @@ mod shiviz;
 mod stall;
 mod svg;
 mod text;
+mod timeline;
 #[cfg(test)]
 pub(crate) mod toy;
 
@@ -33,6 +36,8 @@ pub use highlights::Highlights;
 pub(crate) use itf::unrecovered_to_itf;
 pub use rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 pub use shiviz::SHIVIZ;
+pub(crate) use stall::describe_plan;
+pub use timeline::{Row, RowKind, Timeline};
 
 // The former name.
 #[doc(hidden)]

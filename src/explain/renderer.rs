@@ -22,11 +22,7 @@ pub(super) fn render(
     invariant: Option<&str>,
 ) -> RenderedTrace {
     let outcome = replay(scenario, trace, invariant);
-    let taken = match &outcome {
-        Replay::Breaks { steps, .. } => *steps,
-        Replay::RanToEnd => trace.len(),
-        Replay::WentAnotherWay(divergence) => divergence.at,
-    };
+    let taken = steps_taken(&outcome, trace);
     let mut renderer = Renderer::new(scenario, &trace[..taken]);
     for step in &trace[initial_step_count(&trace[..taken])..taken] {
         if renderer.take(step).is_err() {
@@ -67,8 +63,17 @@ pub(super) fn render_from(
     (renderer.finish(Ending::RanToEnd), nodes)
 }
 
+/// Returns the number of steps of `trace` that a replay has taken.
+pub(super) fn steps_taken(outcome: &Replay, trace: &[AnyStep]) -> usize {
+    match outcome {
+        Replay::Breaks { steps, .. } => *steps,
+        Replay::RanToEnd => trace.len(),
+        Replay::WentAnotherWay(divergence) => divergence.at,
+    }
+}
+
 /// Converts the outcome of a replay. The first `starts` steps are the nodes' start steps.
-fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> Ending {
+pub(super) fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> Ending {
     match outcome {
         Replay::Breaks { steps, violation } => {
             let description = scenario.description_of(&violation.invariant).unwrap_or_default();

@@ -8,10 +8,10 @@ use crate::explain::itf::itf;
 use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{START, render_from};
 use crate::lists::SharedSort;
-use crate::protocol::NodeId;
+use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Violation;
 use crate::shape::{Shape, simplified_debug};
-use crate::simulate::Rerun;
+use crate::simulate::{Plan, Rerun};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep};
 
@@ -35,7 +35,7 @@ pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> Ren
         let nodes =
             scenario.node_ids().zip(&nodes).map(|(me, node)| describe_node(scenario, me, node));
         let later = run.later;
-        let plan = run.plan.to_string().lines().map(str::to_string).collect();
+        let plan = describe_plan(scenario, &run.plan).lines().map(str::to_string).collect();
         let before = kinds(before);
         let nodes = nodes.collect();
         Ending::Stalls { later, plan, before, nodes, invariant, sentence: description, reason }
@@ -43,6 +43,14 @@ pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> Ren
         Ending::Breaks { step: trace.steps.len(), invariant, sentence: description, reason }
     };
     trace
+}
+
+/// Describes a plan. That of real programs has their host names, and omits an unused workload.
+pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
+    if scenario.protocol.runtime().timeline_rows().is_none() {
+        return plan.to_string();
+    }
+    scenario.with_node_names(&format!("{plan:#}"))
 }
 
 /// Exports the states of the steps that are shown.

@@ -362,7 +362,12 @@ impl<'a> Page<'a> {
         };
         let last = self.lines.iter().flatten().max() == Some(&column);
         let room = if last { self.last - 4 } else { self.pitch - 3 };
-        let (short, complete) = caption(subject, room.saturating_sub(before.len()));
+        let (mut short, complete) = caption(subject, room.saturating_sub(before.len()));
+        // The first word of a phrase says nothing, and the notes have all of it.
+        let is_phrase = subject.contains(' ') && !subject.contains(['(', '{', '[']);
+        if !complete && is_phrase && step.kind == StepKind::Action && self.trace.has_nodes() {
+            short.clear();
+        }
         row.put(column, sign, style);
         row.put(
             column + 2,

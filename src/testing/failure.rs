@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::counterexample::{Counterexample, write_to_first_free, write_whole};
+use crate::counterexample::{Counterexample, FileError, write_to_first_free, write_whole};
+use crate::explain::{RenderedTrace, Timeline};
 use crate::play::Play;
 use crate::protocol::Protocol;
 use crate::shell;
@@ -35,17 +36,17 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
     if let Some(hint) = file.hint(scenario) {
         let _ = writeln!(text, "  note: {hint}\n");
     }
+    if let Some(timeline) = file.timeline(scenario) {
+        let files = save_views(scenario, file, &timeline, &rendered);
+        let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
+        return format!("{}\n{}\n{files}", text.trim_end(), timeline.summary());
+    }
     // A stalled run needs an explanation after its last steps. Other traces end in the violation.
     let trace = match file.run {
         None => rendered.steps_in_words().join("\n"),
         Some(_) => rendered.to_text(),
     };
-    // Tests of other bugs, settings or engines may share the name, and run at the same time.
-    let folder = output_folder();
-    let stem = file_stem(&file.scenario, &file.invariant);
-    let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
-    let paths = (1..).map(|n| folder.join(name(n)));
-    let path = match file.text().and_then(|json| write_to_first_free(paths, &json)) {
+    let path = match save(file) {
         Ok(path) => path,
         Err(error) => return format!("{text}{trace}\n\nnot saved: {error}\n"),
     };
@@ -73,6 +74,58 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
         Err(error) => writeln!(text, "not saved: {error}"),
     };
     text
+}
+
+/// Saves a counterexample under a free name.
+fn save(file: &Counterexample) -> Result<PathBuf, FileError> {
+    // Tests of other bugs, settings or engines may share the name, and run at the same time.
+    let folder = output_folder();
+    let stem = file_stem(&file.scenario, &file.invariant);
+    let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
+    let paths = (1..).map(|n| folder.join(name(n)));
+    write_to_first_free(paths, &file.text()?)
+}
+
+/// Saves a counterexample of real programs with its longer views, and says where they are.
+fn save_views(
+    scenario: &AnyScenario,
+    file: &Counterexample,
+    timeline: &Timeline,
+    rendered: &RenderedTrace,
+) -> Result<String, FileError> {
+    let path = save(file)?;
+    let steps = rendered.steps_in_words().join("\n");
+    let listing = path.with_extension("txt");
+    write_whole(&listing, &format!("{timeline}\n\nStep by step\n\n{steps}\n"))?;
+    write_whole(&path.with_extension("svg"), &timeline.summary().to_svg())?;
+    write_whole(&path.with_extension("html"), &timeline.to_html(rendered))?;
+    if let Some(page) = play_page(scenario, file) {
+        write_whole(&path.with_extension("play.html"), &page)?;
+    }
+    Ok(format!(
+        "in full: {}; the diagram is in .svg and .html\n\
+         saved as {}; docs/debugging.md shows how to replay it",
+        listing.display(),
+        path.display()
+    ))
+}
+
+/// The width up to which the bounds of real programs share a line.
+const LIST_WIDTH: usize = 140;
+
+/// Joins bounds and assumptions. Real programs have too many for one line.
+pub(super) fn list_bounds(scenario: &AnyScenario, items: &[String]) -> String {
+    let wraps = scenario.protocol.runtime().timeline_rows().is_some();
+    let mut lines: Vec<String> = Vec::new();
+    for item in items {
+        match lines.last_mut() {
+            Some(line) if !wraps || line.len() + item.len() < LIST_WIDTH => {
+                *line += &format!("; {item}");
+            }
+            _ => lines.push(item.clone()),
+        }
+    }
+    lines.join("\n  ")
 }
 
 /// Names the files of a counterexample. Characters that some file systems reserve become `_`.

@@ -6,7 +6,7 @@ use splitbrain::report::CounterexampleReport;
 use splitbrain::shrink::Minimality;
 
 use super::command::Opener;
-use super::{Page, quantity};
+use super::{Page, Style, quantity};
 
 /// Describes how short a counterexample is known to be.
 fn minimality(counterexample: &CounterexampleReport) -> String {
@@ -51,13 +51,20 @@ pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
     page.row("hint", counterexample.hint.as_deref().unwrap_or_default());
 }
 
-/// Prints the diagram.
-pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport) {
+/// Prints the diagram or, for real programs, the summary of the timeline.
+pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport, style: &Style) {
     // Rendering was interrupted, and the hint says so.
     if counterexample.story.steps.is_empty() && counterexample.story.left_out > 0 {
         return;
     }
     page.gap();
+    if let Ok(Some(timeline)) = style.model.timeline(&counterexample.file, "the counterexample") {
+        page.block(&format!(
+            "{}\nto see them, run `explain` in place of `replay`",
+            timeline.summary()
+        ));
+        return;
+    }
     let text = if page.has_colour() {
         counterexample.story.to_coloured_text()
     } else {

@@ -6,7 +6,6 @@ use splitbrain::report::ExploreReport;
 use splitbrain::{InvariantKind, Verdict};
 use splitbrain_summary::{describe_bounds, describe_recovery, exploration_notes};
 
-use super::command::Opener;
 use super::{Page, Style, count, counterexample, headline, quantity, reasons, system};
 
 /// Prints an exploration, with any counterexample first. `saved` has the path of each one.
@@ -18,7 +17,7 @@ pub(crate) fn print(
 ) {
     headline(page, Engine::Explore, &report.system, &report.verdict);
     reasons(page, &report.verdict);
-    counterexamples(page, report, saved, style.program);
+    counterexamples(page, report, saved, style);
     page.row("covered", &describe_extent(report));
     if style.details {
         page.row("searched", &searched(&report.searched));
@@ -47,7 +46,7 @@ fn counterexamples(
     page: &mut Page,
     report: &ExploreReport,
     saved: &[Option<String>],
-    program: Opener,
+    style: &Style,
 ) {
     let Verdict::Violated { invariant, .. } = &report.verdict else {
         return;
@@ -57,8 +56,8 @@ fn counterexamples(
         all.partition(|(found, _)| found.invariant == *invariant);
     let Some(((first, path), same)) = same.split_first() else { return };
     counterexample::size(page, first);
-    counterexample::diagram(page, first);
-    counterexample::saved(page, program, path.as_deref());
+    counterexample::diagram(page, first, style);
+    counterexample::saved(page, style.program, path.as_deref());
     for (mut label, others) in [("also violated", &others[..]), ("other traces", same)] {
         for (other, path) in others {
             page.row(label, &counterexample::one_line(other));

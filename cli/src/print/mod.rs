@@ -24,20 +24,20 @@ pub(crate) mod simulate;
 mod timeline;
 
 use splitbrain::Verdict;
-use splitbrain::catalog::{Engine, Parameter};
+use splitbrain::catalog::{AnyModel, Engine};
 use splitbrain::explain::RenderedTrace;
 use splitbrain::report::SystemReport;
 pub(crate) use splitbrain_summary::{INDENT, LABEL_WIDTH, WIDTH, quantity};
 pub use splitbrain_summary::{Page, Tone, count};
 
 /// How to print the report of an exploration or a simulation.
-pub(crate) struct Style {
+pub(crate) struct Style<'a> {
     /// The program's name, for commands that can be pasted.
     pub(crate) program: command::Opener,
     /// Whether `--details` was given.
     pub(crate) details: bool,
-    /// The model's parameters, with their defaults.
-    pub(crate) parameters: &'static [Parameter],
+    /// The model that was checked.
+    pub(crate) model: &'a dyn AnyModel,
 }
 
 /// Formats a count with a noun whose plural may be irregular.
@@ -95,7 +95,7 @@ pub(crate) fn system(page: &mut Page, system: &SystemReport, style: &Style) {
         Some(only) => page.row("invariants", &format!("only {only}; no other was checked")),
         None => page.list("invariants", &invariants, ", "),
     }
-    parameters(page, system, if style.details { &[] } else { style.parameters });
+    parameters(page, system, if style.details { &[] } else { style.model.parameters() });
 }
 
 /// Describes the progress goal of a simulation in a few words.

@@ -2,11 +2,10 @@
 
 use splitbrain::report::ShrinkReport;
 
-use super::command::Opener;
-use super::{Page, Tone, counterexample, quantity};
+use super::{Page, Style, Tone, counterexample, quantity};
 
 /// Prints the shrunk counterexample and where it was saved.
-pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, program: Opener) {
+pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, style: &Style) {
     let shrunk = &report.counterexample;
     let before = quantity(report.before as u64, "step");
     let after = shrunk.steps as u64;
@@ -23,6 +22,6 @@ pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, 
     }
     page.row("tried", &quantity(report.tries, if shrunk.plan.is_some() { "run" } else { "trace" }));
     counterexample::size(page, shrunk);
-    counterexample::diagram(page, shrunk);
-    counterexample::saved(page, program, path);
+    counterexample::diagram(page, shrunk, style);
+    counterexample::saved(page, style.program, path);
 }

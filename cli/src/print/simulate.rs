@@ -96,7 +96,7 @@ fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>
     let counterexample = failure.counterexample.as_ref();
     if let Some(found) = counterexample {
         counterexample::size(page, found);
-        counterexample::diagram(page, found);
+        counterexample::diagram(page, found, style);
         counterexample::saved(page, style.program, context.saved);
         if context.saved.is_none() {
             page.gap();

@@ -10,10 +10,15 @@ const WIDTH: usize = 100;
 /// The number of lost ranges of a file that a trace shows.
 const MAX_RANGES: usize = 4;
 
-/// Renders text in quotes, and anything else in hexadecimal.
+pub(crate) fn as_text(bytes: &[u8]) -> Option<&str> {
+    let is_text = |text: &&str| text.chars().all(|ch| !ch.is_control() || ch.is_whitespace());
+    str::from_utf8(bytes).ok().filter(is_text)
+}
+
+/// Renders text in quotes, and anything else in hexadecimal. Saved HTTP/2 segments contain this
+/// text, so it must not change.
 pub(crate) fn raw(bytes: &[u8]) -> String {
-    let is_text = |text: &&str| text.chars().all(|it| !it.is_control() || it.is_whitespace());
-    let (rendered, is_complete) = match str::from_utf8(bytes).ok().filter(is_text) {
+    let (rendered, is_complete) = match as_text(bytes) {
         Some(text) => {
             let start: String = text.chars().take(WIDTH).collect();
             (format!("{start:?}"), start.len() == text.len())
@@ -28,20 +33,21 @@ pub(crate) fn raw(bytes: &[u8]) -> String {
 
 /// Renders a part of a TCP stream.
 pub(crate) fn stream(bytes: &[u8]) -> String {
-    http1(bytes).unwrap_or_else(|| raw(bytes))
+    match split_http1(bytes) {
+        Some((start, [])) => start.to_string(),
+        Some((start, body)) => format!("{start} {}", raw(body)),
+        None => raw(bytes),
+    }
 }
 
-/// Renders an HTTP/1 message as its method and path, or its status, followed by its body.
-fn http1(bytes: &[u8]) -> Option<String> {
+/// Splits an HTTP/1 message into its method and path, or its status, and its body.
+pub(crate) fn split_http1(bytes: &[u8]) -> Option<(&str, &[u8])> {
     let end = bytes.windows(4).position(|window| window == b"\r\n\r\n")?;
     let line = str::from_utf8(&bytes[..end]).ok()?.lines().next()?;
     let start = ["HTTP/1.1", "HTTP/1.0"].into_iter().find_map(|version| {
         line.strip_prefix(version).or_else(|| line.strip_suffix(version)).map(str::trim)
     })?;
-    Some(match &bytes[end + 4..] {
-        [] => start.to_string(),
-        body => format!("{start} {}", raw(body)),
-    })
+    Some((start, &bytes[end + 4..]))
 }
 
 /// Describes what a power failure does to the unsynced changes to `target`. If it loses none, the

@@ -1,0 +1,180 @@
+//! The default view of a run: what it shows, folds and leaves out.
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::{TcpListener, TcpStream, UdpSocket};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::thread::{sleep, spawn};
+use std::time::Duration;
+
+use splitbrain::explain::{RowKind, Timeline};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::testing::Checked;
+use splitbrain::{Faults, Goal, Nothing, Scenario, Span, Units, data};
+use splitbrain_process::{Host, Process, Program};
+
+use crate::golden::pin;
+
+const FIRST_VALUE: u32 = 1000;
+const LOST_VALUE: u32 = 1007;
+
+#[data(Copy, Saved)]
+enum Case {
+    /// The client sends this many values, which a chatty server echoes.
+    Echo(u32),
+    /// The client then reports that one was lost.
+    Lose(u32),
+    Heartbeats,
+    UnsyncedFile,
+    Panic,
+}
+
+impl Program for Case {
+    type Input = Nothing;
+    type Event = Result<String, String>;
+
+    fn run(self, host: Host<Self>) {
+        match (self, host.name()) {
+            (Case::Echo(_) | Case::Lose(_), "server") => serve(),
+            (Case::Echo(count) | Case::Lose(count), _) => {
+                let mut stream = BufReader::new(TcpStream::connect("server:7").unwrap());
+                for value in FIRST_VALUE..FIRST_VALUE + count {
+                    writeln!(stream.get_mut(), "{} {value}", "padding ".repeat(30)).unwrap();
+                    stream.read_line(&mut String::new()).unwrap();
+                    host.emit(Ok(format!("stored {value}")));
+                }
+                if self == Case::Lose(count) {
+                    host.emit(Err(format!("{LOST_VALUE} is lost")));
+                }
+            }
+            (Case::Heartbeats, name) => {
+                let socket = UdpSocket::bind("0.0.0.0:9").unwrap();
+                loop {
+                    sleep(Duration::from_millis(100));
+                    if name == "client" {
+                        socket.send_to(b"beat", "server:9").unwrap();
+                    }
+                }
+            }
+            (Case::UnsyncedFile, "server") => match std::fs::read("/tmp/state") {
+                Ok(bytes) if bytes.is_empty() => host.emit(Err("the file is empty".to_string())),
+                _ => {
+                    std::fs::write("/tmp/state", "1").unwrap();
+                    std::fs::File::open("/tmp").unwrap().sync_all().unwrap();
+                }
+            },
+            (Case::Panic, "server") => {
+                std::io::stderr().write_all(b"<last> \x1b[2Jwords\n").unwrap();
+                panic!("gives up");
+            }
+            (Case::UnsyncedFile | Case::Panic, _) => {}
+        }
+    }
+
+    fn describe(port: u16, payload: &[u8]) -> Option<String> {
+        let line = str::from_utf8(payload).ok()?.strip_suffix('\n');
+        (port == 7).then(|| line.unwrap_or("a fragment").to_string())
+    }
+}
+
+fn serve() {
+    let (mut stream, _) = TcpListener::bind("0.0.0.0:7").unwrap().accept().unwrap();
+    spawn(|| {
+        for round in 0.. {
+            writeln!(std::io::stderr(), "compacting segment s{round}").unwrap();
+            sleep(Duration::from_millis(200));
+        }
+    });
+    for line in BufReader::new(stream.try_clone().unwrap()).lines().map_while(Result::ok) {
+        writeln!(std::io::stderr(), "handling a request").unwrap();
+        writeln!(stream, "{line}").unwrap();
+    }
+}
+
+/// Returns settings under which a run continues for `time` after its faults.
+fn endless(time: Span) -> SimulationConfig {
+    let never = Goal::event("never", "Nothing reports it.", |_| false);
+    SimulationConfig::default().lasts(3.s(), time).progress(never)
+}
+
+fn scenario(case: Case) -> Scenario<Process<Case>> {
+    crate::scenario(case, &["server", "client"]).simulation(endless(30.s()))
+}
+
+fn texts(timeline: &Timeline, kind: RowKind) -> Vec<&str> {
+    timeline.rows().iter().filter(|row| row.kind == kind).map(|row| row.text.as_str()).collect()
+}
+
+fn timeline(checked: &Checked<Process<Case>>) -> Timeline {
+    let (scenario, file) = checked.counterexample.as_ref().expect("a violation");
+    file.timeline(scenario).expect("processes have timelines")
+}
+
+#[test]
+fn each_message_of_a_run_is_shown_once_and_whole() {
+    let lossy = scenario(Case::Echo(8)).faults(Faults { drops: 1, duplicates: 1, ..Faults::NONE });
+    let line = |index: u32| format!("{} {}", "padding ".repeat(30), FIRST_VALUE + index / 2);
+    for run in 0..10 {
+        let timeline = lossy.timeline_of_run(1, run);
+        assert_eq!(texts(&timeline, RowKind::Message), Vec::from_iter((0..16).map(line)));
+        assert_eq!(texts(&timeline, RowKind::Event).len(), 8);
+        assert_eq!(texts(&timeline, RowKind::Undelivered), [""; 0]);
+    }
+}
+
+#[test]
+fn a_summary_keeps_the_rows_with_the_offending_value() {
+    let full = scenario(Case::Lose(300)).simulation(endless(600.s())).timeline_of_run(1, 0);
+    assert!(full.rows().len() > 1000);
+    let short = full.abridged(15);
+    assert_eq!(short.rows().len(), 15);
+    for kind in [RowKind::Message, RowKind::Event] {
+        let texts = texts(&short, kind);
+        let mentions = texts.iter().filter(|text| text.contains(&LOST_VALUE.to_string()));
+        assert_eq!(mentions.count(), 2, "{short}");
+    }
+    assert!(short.rows().iter().any(|row| row.repeats > 100), "{short}");
+    assert_eq!(full.abridged(0).rows(), []);
+}
+
+#[test]
+fn only_faults_cause_silences() {
+    let is_silent = |kinds, run| {
+        let config = SimulationConfig::default().fault_kinds(kinds).lasts(10.s(), 1.s());
+        let timeline = scenario(Case::Heartbeats).simulation(config).timeline_of_run(1, run);
+        !texts(&timeline, RowKind::Silence).is_empty()
+    };
+    assert!((0..20).any(|run| is_silent(FaultKinds { partitions: true, ..FaultKinds::NONE }, run)));
+    assert!(!(0..5).any(|run| is_silent(FaultKinds::NONE, run)));
+}
+
+#[test]
+fn all_formats_show_the_same_rows() {
+    let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
+    let mut unsynced = scenario(Case::UnsyncedFile).faults(faults);
+    unsynced.protocol.crash_points(0);
+    let timeline = timeline(&unsynced.explore());
+    pin(&timeline.to_string());
+    pin(&timeline.abridged(3).to_diagram());
+    for text in [RowKind::Crash, RowKind::Restart].map(|kind| texts(&timeline, kind)[0]) {
+        assert!(timeline.to_svg().contains(&format!("{text}</text>")), "{text}");
+    }
+}
+
+#[test]
+fn the_last_lines_of_a_failing_process_are_shown_and_escaped() {
+    let checked = scenario(Case::Panic).explore();
+    let timeline = timeline(&checked);
+    assert_eq!(texts(&timeline, RowKind::Log).len(), 1);
+    assert!(!timeline.to_string().contains('\x1b'));
+    assert!(!timeline.to_html(&checked.render().unwrap()).contains("<last>"));
+}
+
+#[test]
+fn a_failure_fits_on_a_screen() {
+    let checked = scenario(Case::Heartbeats).simulation(endless(3.s())).simulate(1, 1);
+    let panic = catch_unwind(AssertUnwindSafe(|| checked.assert_holds())).unwrap_err();
+    let message = panic.downcast_ref::<String>().unwrap();
+    assert!(message.lines().count() <= 40, "{message}");
+    assert!(message.contains(&timeline(&checked).summary().to_string()));
+    pin(&timeline(&checked).summary().to_string());
+}

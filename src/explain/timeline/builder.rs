@@ -1,0 +1,154 @@
+//! Replays a trace, and turns the activities of its steps into rows.
+
+use super::links::{Links, Moment};
+use super::{Row, RowKind};
+use crate::protocol::activity::Activity;
+use crate::protocol::{NodeId, Protocol};
+use crate::shape::simplified_debug;
+use crate::system::Start;
+use crate::system::replay::{step_in_place, without_monitors};
+use crate::system::starts::{initial_choices, initial_step_count};
+use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
+
+/// Returns the rows of `trace`, and an error message if one of its steps is impossible.
+pub(super) fn rows(scenario: &AnyScenario, trace: &[AnyStep]) -> (Vec<Row>, Option<String>) {
+    let scenario = &without_monitors(scenario);
+    let mut builder = Builder {
+        scenario,
+        rows: Vec::new(),
+        links: Links::default(),
+        suspended: vec![None; scenario.nodes],
+        is_down: vec![false; scenario.nodes],
+    };
+    let mut out = scenario.outbox();
+    out.choices.activities = Some(Vec::new());
+    let started = AnyWorld::initial(scenario, initial_choices(trace), &mut out, |me, _, out| {
+        builder.add_step(0, me, None, out);
+    });
+    if let Err((node, _)) = started {
+        builder.add_step(0, node, None, &mut out);
+    }
+    let mut state = Start::of_trace(scenario, trace).state;
+    let mut divergence = None;
+    for (number, step) in (1..).zip(&trace[initial_step_count(trace)..]) {
+        out.reset(step.node, None);
+        if let Err(why) = step_in_place(scenario, &mut state, step, &mut out) {
+            divergence = Some(format!("the replay diverges at step {number}: {why}"));
+            break;
+        }
+        builder.add_step(number, step.node, Some(&step.act), &mut out);
+    }
+    (builder.links.finish(builder.rows, scenario), divergence)
+}
+
+struct Builder<'a> {
+    scenario: &'a AnyScenario,
+    rows: Vec<Row>,
+    links: Links,
+    /// For each node, the number of a step that has stalled, and the rest of its activities.
+    suspended: Vec<Option<(usize, Vec<Activity>)>>,
+    is_down: Vec<bool>,
+}
+
+impl Builder<'_> {
+    /// Adds the step that has filled `out`. The first start of a node has no `act`.
+    fn add_step(&mut self, step: usize, node: NodeId, act: Option<&AnyAct>, out: &mut AnyOutbox) {
+        let mut activities = out.choices.activities.replace(Vec::new()).unwrap_or_default();
+        if self.scenario.protocol.runtime().timeline_rows().is_none() {
+            activities = self.plain_activities(act, out);
+        }
+        let time = activities.iter().rev().find_map(|activity| match activity {
+            // A crash does not read the clock.
+            Activity::Time(time) if act != Some(&AnyAct::Crash) => Some(*time),
+            _ => None,
+        });
+        let now = Moment { step, node, time };
+        self.links.advance(now);
+        match act {
+            Some(act @ (AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped)) => {
+                self.add_crash_or_restart(now, act, &mut activities);
+            }
+            Some(AnyAct::Input { client, input }) => {
+                let text = format!("input {} of {client}", simplified_debug(input));
+                self.rows.push(now.row(RowKind::Event, text));
+            }
+            _ => {}
+        }
+        self.add_activities(now, activities);
+    }
+
+    /// Returns the activities of a state machine, which records none.
+    fn plain_activities(&self, act: Option<&AnyAct>, out: &AnyOutbox) -> Vec<Activity> {
+        let text = |value: &Value| self.scenario.with_node_names(&simplified_debug(value));
+        let mut activities = match act {
+            Some(AnyAct::Deliver { from, message }) => {
+                vec![Activity::receive(*from, text(message))]
+            }
+            Some(AnyAct::Timeout(timer)) => {
+                let action = self.scenario.protocol.action(timer);
+                vec![Activity::Detail(action.unwrap_or_else(|| format!("timeout {}", text(timer))))]
+            }
+            _ => Vec::new(),
+        };
+        activities.extend(out.sends.iter().map(|(to, message)| Activity::send(*to, text(message))));
+        activities.extend(out.events.iter().map(|event| Activity::Event(text(event))));
+        activities
+    }
+
+    /// Adds one row with all the faults of the step, and removes them from `activities`.
+    fn add_crash_or_restart(&mut self, now: Moment, act: &AnyAct, activities: &mut Vec<Activity>) {
+        let mut choices = Vec::new();
+        activities.retain_mut(|activity| {
+            let Activity::Fault(text) = activity else { return true };
+            choices.push(std::mem::take(text));
+            false
+        });
+        let mut text = act.to_string();
+        if let Some((step, _)) = self.suspended[now.node.index()].take() {
+            text += &format!(" between two system calls of step {step}");
+        }
+        if !choices.is_empty() {
+            text += &format!(" (choosing {})", choices.join(", and "));
+        }
+        let is_crash = *act == AnyAct::Crash;
+        self.is_down[now.node.index()] = is_crash;
+        self.rows.push(now.row(if is_crash { RowKind::Crash } else { RowKind::Restart }, text));
+    }
+
+    fn add_activities(&mut self, now: Moment, activities: Vec<Activity>) {
+        let mut rest = activities.into_iter();
+        while let Some(activity) = rest.next() {
+            let mut push = |kind, text| self.rows.push(now.row(kind, text));
+            match activity {
+                Activity::Fault(text) => push(RowKind::Fault, text),
+                Activity::Event(text) => push(RowKind::Event, text),
+                Activity::Log(text) => push(RowKind::Log, text),
+                Activity::Notice(text) => push(RowKind::Notice, text),
+                Activity::Detail(text) => push(RowKind::Detail, text),
+                Activity::Trigger(text) if rest.as_slice().iter().any(is_output) => {
+                    push(RowKind::Detail, text);
+                }
+                Activity::Time(_) | Activity::Trigger(_) => {}
+                Activity::Send { to, transfer, text } => {
+                    let is_down = self.is_down.get(to.index()) == Some(&true);
+                    self.links.send(now, to, transfer, text, is_down);
+                }
+                Activity::Receive { from, transfer } => {
+                    self.rows.extend(self.links.receive(now, from, transfer));
+                }
+                Activity::Suspend => {
+                    let later = rest.by_ref().take_while(|next| !matches!(next, Activity::Time(_)));
+                    self.suspended[now.node.index()] = Some((now.step, later.collect()));
+                }
+                Activity::Resume => {
+                    let (_, later) = self.suspended[now.node.index()].take().unwrap_or_default();
+                    self.add_activities(now, later);
+                }
+            }
+        }
+    }
+}
+
+fn is_output(activity: &Activity) -> bool {
+    !matches!(activity, Activity::Time(_) | Activity::Trigger(_) | Activity::Receive { .. })
+}

@@ -1,0 +1,201 @@
+//! Selects the rows that best explain a violation.
+//!
+//! This is a heuristic on which no verdict depends. Rows are taken in the order of a score, and each
+//! lowers the scores of those like it. Reasons, messages and log lines are the user's free text, so
+//! they are compared by their words.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Row, RowKind};
+use crate::shape::folded;
+
+/// The bonus for the last rows on the causal chain to the violation, and their number.
+const CAUSE: i32 = 100;
+const CAUSES: usize = 4;
+/// The bonus for a value that the reason names.
+const CLUE: i32 = 50;
+/// A value is no clue to a kind of row if more than this many have it, and more than a quarter.
+const MAX_MENTIONS: usize = 6;
+const MAX_SHARE: usize = 4;
+/// The bonus of the last row. It falls to 0 at the first.
+const RECENCY: usize = 20;
+/// The penalty for each doubling of the rows with the same pattern, or of the log lines in a step.
+const FREQUENCY: i32 = 3;
+/// The penalties for each selected row with the same pattern, and for each of the same kind.
+const SAME_PATTERN: i32 = 10;
+const SAME_KIND: i32 = 2;
+/// The score that an exact repeat of a selected row needs to be shown, and not only counted.
+const MIN_REPEAT_SCORE: i32 = 50;
+/// The number of characters that are kept of a text, and of the context before a distant clue.
+const WIDTH: usize = 120;
+const CONTEXT: usize = 30;
+
+fn base_score(kind: RowKind) -> i32 {
+    match kind {
+        RowKind::Crash | RowKind::Restart | RowKind::Fault => 90,
+        RowKind::Silence => 60,
+        RowKind::Event | RowKind::Notice => 45,
+        RowKind::Message | RowKind::Undelivered => 40,
+        RowKind::Log => 25,
+        RowKind::Detail => 10,
+    }
+}
+
+/// Returns up to `budget` of the rows, shortened, and the kinds of the others.
+pub(super) fn select(
+    rows: &[Row],
+    reason: &str,
+    names: &[String],
+    budget: usize,
+) -> (Vec<Row>, Vec<RowKind>) {
+    let patterns = patterns(rows);
+    let clues = clues(rows, reason, names);
+    let similarity = |index: usize| {
+        (patterns[index], rows[index].node, rows[index].sender.map(|(node, _)| node))
+    };
+    let mut is_kept = vec![rows.len() <= budget; rows.len()];
+    let mut scores = scores(rows, &patterns, &clues);
+    let mut candidates = Vec::from_iter((0..rows.len()).filter(|&index| !is_kept[index]));
+    for _ in 0..budget {
+        let Some(&best) = candidates.iter().max_by_key(|&&index| scores[index]) else { break };
+        is_kept[best] = true;
+        candidates.retain(|&index| {
+            scores[index] -= SAME_PATTERN * i32::from(patterns[index] == patterns[best])
+                + SAME_KIND * i32::from(rows[index].kind == rows[best].kind);
+            let is_repeat =
+                similarity(index) == similarity(best) && rows[index].text == rows[best].text;
+            index != best && (!is_repeat || scores[index] >= MIN_REPEAT_SCORE)
+        });
+    }
+    let (kept, omitted): (Vec<_>, Vec<_>) = (0..rows.len()).partition(|&index| is_kept[index]);
+    let mut repeats = count(omitted.iter().map(|&index| similarity(index)));
+    let shown = kept.into_iter().map(|index| {
+        let row = &rows[index];
+        let repeats = row.repeats + repeats.remove(&similarity(index)).unwrap_or(0);
+        Row { text: shorten(row, clues[index]), repeats, ..row.clone() }
+    });
+    (shown.collect(), omitted.into_iter().map(|index| rows[index].kind).collect())
+}
+
+fn scores(rows: &[Row], patterns: &[usize], clues: &[Option<usize>]) -> Vec<i32> {
+    let is_log = |row: &Row| matches!(row.kind, RowKind::Log | RowKind::Notice);
+    let frequencies = count(patterns.iter().copied());
+    let bursts = count(rows.iter().filter(|row| is_log(row)).map(|row| row.step));
+    let mut scores = Vec::new();
+    for (index, row) in rows.iter().enumerate() {
+        let burst = if is_log(row) { bursts[&row.step] } else { 1 };
+        let penalty = FREQUENCY * (frequencies[&patterns[index]] * burst).ilog2() as i32;
+        let bonus = if clues[index].is_some() { CLUE } else { -penalty };
+        scores.push(base_score(row.kind) + (RECENCY * index / rows.len()) as i32 + bonus);
+        // The reply before an event shows which server has answered.
+        if row.kind == RowKind::Event
+            && clues[index].is_some()
+            && let Some(reply) = cause(rows, index)
+            && rows[reply].kind == RowKind::Message
+            && clues[reply].is_none()
+        {
+            scores[reply] += CLUE;
+        }
+    }
+    let Some(last) = last_effect(rows) else { return scores };
+    scores[last] += CAUSE;
+    for index in std::iter::successors(Some(last), |&index| cause(rows, index)).take(CAUSES) {
+        scores[index] += CAUSE;
+    }
+    // A process that fails says why in its last lines.
+    let last_lines = (0..rows.len()).rev().take_while(|&index| rows[index].step == rows[last].step);
+    for index in last_lines.filter(|&index| is_log(&rows[index])).take(CAUSES) {
+        scores[index] += CLUE;
+    }
+    scores
+}
+
+/// Returns the row that is closest to the violation: an event of the last step, or the last row.
+fn last_effect(rows: &[Row]) -> Option<usize> {
+    let step = rows.last()?.step;
+    let event = rows.iter().rposition(|row| row.step == step && row.kind == RowKind::Event);
+    event.or(Some(rows.len() - 1))
+}
+
+/// Returns the last message or event before a row at its node, or at the sender of its message.
+fn cause(rows: &[Row], index: usize) -> Option<usize> {
+    let effect = &rows[index];
+    let (node, step) = effect.sender.unwrap_or((effect.node?, effect.step));
+    rows[..index].iter().rposition(|row| {
+        let is_cause = matches!(row.kind, RowKind::Message | RowKind::Event);
+        is_cause && row.node == Some(node) && row.step <= step
+    })
+}
+
+/// Numbers the rows, so that those of one kind that differ only in their values get one number.
+fn patterns(rows: &[Row]) -> Vec<usize> {
+    let mut numbers = BTreeMap::new();
+    let number = |row| {
+        let &Row { kind, ref text, .. } = row;
+        let fixed = words(text).map(|(_, word)| word).filter(|word| !is_value(word));
+        let next = numbers.len();
+        *numbers.entry((kind, BTreeSet::from_iter(fixed))).or_insert(next)
+    };
+    rows.iter().map(number).collect()
+}
+
+/// Returns, for each row, the offset of the rarest value that it shares with the reason.
+fn clues(rows: &[Row], reason: &str, names: &[String]) -> Vec<Option<usize>> {
+    let mut clues = vec![None; rows.len()];
+    let mut rarest = vec![usize::MAX; rows.len()];
+    let mut values = BTreeSet::from_iter(words(reason).map(|(_, word)| word));
+    values.retain(|word| is_value(word) && names.iter().all(|name| name != word));
+    let mut mentions: BTreeMap<_, BTreeMap<usize, usize>> = BTreeMap::new();
+    for (index, row) in rows.iter().enumerate() {
+        // The numbers in other rows are sizes and times.
+        let is_users = !matches!(row.kind, RowKind::Detail | RowKind::Silence);
+        for (offset, word) in words(&row.text).filter(|(_, word)| is_users && values.contains(word))
+        {
+            mentions.entry((row.kind, word)).or_default().insert(index, offset);
+        }
+    }
+    let totals = count(rows.iter().map(|row| row.kind));
+    for ((kind, word), places) in mentions {
+        // A single digit has too many other meanings.
+        let share = if word.len() > 1 { totals[&kind] / MAX_SHARE } else { 0 };
+        for (&index, &offset) in &places {
+            if places.len() <= MAX_MENTIONS.max(share).min(rarest[index]) {
+                rarest[index] = places.len();
+                clues[index] = Some(offset);
+            }
+        }
+    }
+    clues
+}
+
+/// Returns the words of a text, with their offsets. A decimal number or an address is one word.
+fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let parts = text.split(|ch: char| !ch.is_alphanumeric() && ch != '.');
+    let words = parts.map(|part| part.trim_matches('.')).filter(|word| !word.is_empty());
+    words.map(|word| (word.as_ptr().addr() - text.as_ptr().addr(), word))
+}
+
+fn is_value(word: &str) -> bool {
+    word.contains(|ch: char| ch.is_ascii_digit())
+}
+
+fn count<K: Ord>(keys: impl Iterator<Item = K>) -> BTreeMap<K, usize> {
+    let mut counts = BTreeMap::new();
+    keys.for_each(|key| *counts.entry(key).or_default() += 1);
+    counts
+}
+
+/// Shortens the text of a row to its start and the part around its clue. Faults stay whole.
+fn shorten(Row { kind, text, .. }: &Row, clue: Option<usize>) -> String {
+    let is_fault = matches!(kind, RowKind::Crash | RowKind::Restart | RowKind::Fault);
+    if is_fault || text.chars().count() <= WIDTH {
+        return text.clone();
+    }
+    match clue.map(|offset| text[..offset].chars().count()) {
+        Some(position) if position + CONTEXT > WIDTH => {
+            let around: String = text.chars().skip(position - CONTEXT).collect();
+            folded(text, WIDTH - 2 * CONTEXT) + &folded(&around, 2 * CONTEXT)
+        }
+        _ => folded(text, WIDTH),
+    }
+}
