@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::protocol::{Links, NodeId, Protocol};
+use crate::protocol::{Links, NodeId, Protocol, Span};
 use crate::scenario::{Bound, Clocks, Faults, Scenario, TimerBound, TimerRule};
 use crate::words::{pluralize, to_strings};
 
@@ -21,6 +21,8 @@ pub enum Assumption {
     Inputs { clients: usize, inputs: usize },
     /// The maximum number of clients that generate requests in a simulation.
     Clients(usize),
+    /// The longest time that a message takes in a simulation.
+    MaxLatency(Span),
     /// What a Byzantine node may send.
     Byzantine(String),
     /// What the protocol or a timing assumption takes for granted.
@@ -74,6 +76,7 @@ impl fmt::Display for Assumption {
                 write!(f, "{clients} with {} in all", pluralize(*inputs, "input"))
             }
             Self::Clients(max) => write!(f, "up to {}", pluralize(*max, "client")),
+            Self::MaxLatency(max) => write!(f, "network latency ≤ {max}"),
             Self::Byzantine(text) | Self::Constraint(text) | Self::Other(text) => f.write_str(text),
             Self::Declared(text) => write!(f, "assuming {text}"),
             Self::Timer { name, bound: TimerBound::Times(0) } => write!(f, "{name} never fire"),
@@ -182,6 +185,7 @@ impl<P: Protocol> Scenario<P> {
         });
         let clients = Assumption::Clients(self.storm.clients.into());
         all.extend(self.storm.generates_requests().then_some(clients));
+        all.extend(self.protocol.runtime().max_latency().map(Assumption::MaxLatency));
         all
     }
 

@@ -45,6 +45,7 @@ pub struct PlanStrategy {
     /// The maximum clock offset in microseconds.
     pub(in crate::simulate) clock_error: u64,
     pub(super) fault_phase: Span,
+    max_latency: Option<Span>,
     pub(in crate::simulate) kinds: FaultKinds,
     pub(in crate::simulate) min_available: MinAvailable,
     /// How many nodes may crash, if they never restart.
@@ -69,6 +70,7 @@ impl PlanStrategy {
             clocks: scenario.clocks.of.clone(),
             clock_error: scenario.clocks.tick.as_micros() * scenario.clocks.apart.div_ceil(2),
             fault_phase: config.stormy,
+            max_latency: scenario.protocol.runtime().max_latency(),
             kinds: scenario.simulated_faults(),
             min_available: config.keeps,
             permanent_crashes: scenario.permanent_crashes(),
@@ -159,7 +161,7 @@ impl PlanStrategy {
             // Consume randomness only if enabled, so that existing seeds keep their plans.
             power: self.kinds.power && on(true),
         };
-        let latency = sample_latency(stream);
+        let latency = sample_latency(stream, self.max_latency);
         let loss = pick(stream, &[10_000, 50_000, 200_000, 400_000]);
         let duplication = pick(stream, &[10_000, 50_000, 200_000]);
         let think = think.unwrap_or(pick(stream, &[2, 10, 50, 200, 500, 1_000, 2_000, 4_000]).ms());
@@ -392,8 +394,15 @@ pub(in crate::simulate) fn shortest_fault_phase(longest: Span) -> Span {
     longest / 6
 }
 
-fn sample_latency(stream: &mut impl Rng) -> Latency {
-    let usual = Span::micros(pick(stream, &[200, 1_000, 5_000, 20_000, 60_000, 150_000]));
+/// The usual latencies of runs, in microseconds.
+const USUAL_LATENCIES: [u64; 6] = [200, 1_000, 5_000, 20_000, 60_000, 150_000];
+
+/// Samples a distribution. A bound scales it down, since capping alone would give most messages the
+/// same latency, and so never reorder them.
+fn sample_latency(stream: &mut impl Rng, bound: Option<Span>) -> Latency {
+    let [.., slowest] = USUAL_LATENCIES;
+    let scale = bound.map_or(slowest, |bound| bound.as_micros().min(slowest));
+    let usual = Span::micros((pick(stream, &USUAL_LATENCIES) * scale).div_ceil(slowest));
     let [constant, uniform, exponential] = [
         Latency::Constant(usual),
         Latency::Uniform { least: Span::ZERO, most: usual * 2 },

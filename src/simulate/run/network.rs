@@ -119,7 +119,7 @@ impl Run<'_> {
         delay: u64,
     ) {
         self.count_in_flight(to);
-        let mut at = self.now + delay;
+        let mut at = self.now + delay.min(self.max_latency);
         if self.scenario.links == Links::Fifo {
             let last = self.last_arrival.entry((from, to)).or_default();
             at = at.max(*last);
