@@ -12,11 +12,12 @@ use std::time::Instant;
 use super::model::Model;
 use super::{Event, Outcome, Reply, Service, Workload};
 use crate::Host;
+use crate::random::Random;
 
 /// The last decimal digit of a value is the number of its client.
 const VALUE_STRIDE: usize = 10;
 /// A client leaves a working server after one in this many operations.
-const SWITCH_ODDS: u32 = 8;
+const SWITCH_ODDS: usize = 8;
 /// The number of possible pauses up to the mean.
 const PAUSE_STEPS: u32 = 50;
 
@@ -25,13 +26,15 @@ pub(super) struct Client<S: Service> {
     host: Host<Workload<S>>,
     servers: usize,
     worker: Option<Worker<S>>,
-    random: File,
+    seed: u64,
 }
 
 impl<S: Service> Client<S> {
     pub fn new(workload: Workload<S>, host: Host<Workload<S>>, servers: usize) -> Self {
-        let random = File::open("/dev/urandom").expect("every node has this device");
-        Client { workload, host, servers, worker: None, random }
+        let mut seed = [0; size_of::<u64>()];
+        let read = File::open("/dev/urandom").and_then(|mut device| device.read_exact(&mut seed));
+        read.expect("every node has this device");
+        Client { workload, host, servers, worker: None, seed: u64::from_le_bytes(seed) }
     }
 
     pub fn run(mut self, index: usize) {
@@ -55,16 +58,21 @@ impl<S: Service> Client<S> {
 
     fn random_operations(&mut self, index: usize, end: Instant) {
         let mut server = index % self.servers;
+        let mut random = Random::from_seeds([self.seed, 0, 0]);
         for value in (index as u64 + 1..).step_by(VALUE_STRIDE) {
-            thread::sleep(self.workload.interval * self.sample(2 * PAUSE_STEPS + 1) / PAUSE_STEPS);
-            if Instant::now() >= end {
+            let pause = 1 + random.below(2 * PAUSE_STEPS as usize - 1) as u32;
+            thread::sleep(self.workload.interval * pause / PAUSE_STEPS);
+            let left = end.saturating_duration_since(Instant::now());
+            if left.is_zero() {
                 return;
             }
-            let key = self.sample(self.workload.keys);
-            let is_write = self.sample(2) == 0;
+            // Seeded by the time, so that the shrinker can remove an operation and keep the next.
+            random = Random::from_seeds([self.seed, left.as_micros() as u64, 0]);
+            let key = random.below(self.workload.keys as usize) as u32;
+            let is_write = random.below(2) == 0;
             let operation = if is_write { Model::write(key, value) } else { Model::read(key) };
             let is_ok = matches!(self.perform(server, operation), Outcome::Ok(_));
-            if !is_ok || self.sample(SWITCH_ODDS) == 0 {
+            if !is_ok || random.below(SWITCH_ODDS) == 0 {
                 server = (server + 1) % self.servers;
             }
         }
@@ -100,13 +108,6 @@ impl<S: Service> Client<S> {
         let outcome = result.unwrap_or(Outcome::Unknown);
         self.host.emit(Event::Complete(operation, outcome.clone()));
         outcome
-    }
-
-    /// Returns a random number below `bound`.
-    fn sample(&self, bound: u32) -> u32 {
-        let mut bytes = [0; size_of::<u32>()];
-        (&self.random).read_exact(&mut bytes).expect("the device never ends");
-        u32::from_le_bytes(bytes) % bound
     }
 }
 
