@@ -3,6 +3,7 @@
 
 mod effects;
 mod faults;
+mod shrinking;
 mod shutdown;
 
 use std::collections::BTreeMap;
