@@ -4,7 +4,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use splitbrain::engine::{Choices, Data, RuntimeHooks, Written};
 use splitbrain::invariants::interrupt::abandon;
-use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, data};
+use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, Span, data};
 
 use crate::assumptions;
 use crate::files::Image;
@@ -277,6 +277,24 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
 
     fn affordable_states(&self) -> Option<usize> {
         Some(DEFAULT_STATE_LIMIT)
+    }
+
+    fn max_latency(&self) -> Option<Span> {
+        self.settings.network_latency
+    }
+
+    fn incidental_choices(&self, machine: &Machine) -> usize {
+        machine.stall_choices()
+    }
+
+    fn adapt_timeout(
+        &self,
+        machine: &Machine,
+        timer: &Timer,
+        choices: &mut Vec<u32>,
+        is_late: bool,
+    ) -> bool {
+        *timer != Timer::Wake || machine.adapt_wake(choices, is_late)
     }
 
     fn needs_one_thread(&self) -> bool {

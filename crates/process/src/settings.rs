@@ -30,6 +30,7 @@ pub(crate) struct Settings {
     pub sector_size: usize,
     pub lost_sectors: u8,
     pub crash_points: u8,
+    pub network_latency: Option<Span>,
     pub disk_latency: Span,
     pub disk_errors: u8,
     pub clock_offset: Span,
@@ -65,6 +66,7 @@ impl Settings {
             sector_size: 1,
             lost_sectors: 0,
             crash_points: 0,
+            network_latency: None,
             disk_latency: Span::millis(50),
             disk_errors: 0,
             clock_offset: Span::ZERO,
@@ -156,6 +158,19 @@ impl<P: Program> Process<P> {
     /// fewer states if no node crashes.
     pub fn crash_points(&mut self, points: u8) -> &mut Self {
         self.settings.crash_points = points;
+        self
+    }
+
+    /// Sets the longest time that a packet takes in a simulation, even in a spike or on a slow
+    /// link. By default, a run's usual latency is up to 150 ms, and a packet can take seconds.
+    ///
+    /// Loss, partitions and pauses still delay data for longer.
+    ///
+    /// # Panics
+    /// If `max` is zero.
+    pub fn network_latency(&mut self, max: Span) -> &mut Self {
+        assert!(max > Span::ZERO, "a bound on latency is at least 1 microsecond");
+        self.settings.network_latency = Some(max);
         self
     }
 
