@@ -24,7 +24,7 @@ pub(crate) mod simulate;
 mod timeline;
 
 use splitbrain::Verdict;
-use splitbrain::catalog::{AnyModel, Engine};
+use splitbrain::catalog::{AnyModel, Engine, Parameter};
 use splitbrain::explain::RenderedTrace;
 use splitbrain::report::SystemReport;
 pub(crate) use splitbrain_summary::{INDENT, LABEL_WIDTH, WIDTH, quantity};
