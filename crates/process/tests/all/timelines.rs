@@ -91,7 +91,7 @@ fn serve() {
 }
 
 /// Returns settings under which a run continues for `time` after its faults.
-fn endless(time: Span) -> SimulationConfig {
+fn endless(time: Span) -> SimulationConfig<Process<Case>> {
     let never = Goal::event("never", "Nothing reports it.", |_| false);
     SimulationConfig::default().lasts(3.s(), time).progress(never)
 }
