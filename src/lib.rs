@@ -280,6 +280,8 @@ pub mod settings {
 /// Lower-level types: global states, messages in flight, replay, and progress observers.
 pub mod engine {
     pub use crate::observer::{DiskUse, NoObserver, Observer, Progress};
+    #[doc(hidden)]
+    pub use crate::protocol::activity::{Activity, Transfer};
     pub use crate::protocol::cluster::{InFlightRef, World};
     pub use crate::protocol::disk::Written;
     pub use crate::protocol::mailbox::{Envelope, Mailbox};

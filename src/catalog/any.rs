@@ -7,7 +7,7 @@ use crate::catalog::{
     find, operations, quoted,
 };
 use crate::counterexample::{FileError, Header};
-use crate::explain::RenderedTrace;
+use crate::explain::{RenderedTrace, Timeline};
 use crate::explore::Limits;
 use crate::observer::Observer;
 use crate::play::Highlights;
@@ -272,6 +272,14 @@ pub trait AnyModel: Send + Sync {
     #[doc(hidden)]
     fn story(&self, text: &str, file_name: &str) -> Result<RenderedTrace, Error> {
         operations::trace(self.itself(), text, file_name)
+    }
+
+    /// Returns the timeline of a saved counterexample, if the model runs real programs.
+    ///
+    /// # Errors
+    /// The text is not a valid counterexample of this model.
+    fn timeline(&self, text: &str, file_name: &str) -> Result<Option<Timeline>, Error> {
+        operations::timeline(self.itself(), text, file_name)
     }
 
     /// Finds and renders a shortest trace that reaches `goal`.

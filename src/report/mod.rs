@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use crate::counterexample::minimize::{from_failure, from_violation};
 use crate::counterexample::{Counterexample, FoundBy};
-use crate::explain::{Ending, RenderedTrace};
+use crate::explain::{Ending, RenderedTrace, describe_plan};
 use crate::explore::coverage::Coverage;
 use crate::explore::{Exploration, Found, SearchStats};
 use crate::lists::collect_by_insert;
@@ -401,7 +401,7 @@ fn failure_report(
         alike: failure.alike,
     };
     let mut report = FailureReport {
-        plan: failure.plan.to_string(),
+        plan: describe_plan(scenario, &failure.plan),
         steps: failure.trace.len(),
         ..FailureReport::from_saved(failure.seed, distinct)
     };
@@ -473,7 +473,7 @@ impl CounterexampleReport {
             nodes: file.nodes,
             minimality: file.minimality.clone(),
             found_by: file.found_by.clone(),
-            plan: file.run.as_ref().map(|run| run.plan.to_string()),
+            plan: file.run.as_ref().map(|run| describe_plan(scenario, &run.plan)),
             later: file.run.as_ref().map(|run| run.later),
             hint,
             file: text,

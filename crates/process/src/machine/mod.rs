@@ -1,6 +1,7 @@
 //! The state of a node: its process, disk and TCP connections. Nothing here is generic, so it is
 //! compiled with this crate's optimisation level and not with the test's.
 
+mod activities;
 mod effects;
 mod faults;
 mod shrinking;
@@ -10,10 +11,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use splitbrain::engine::Choices;
+use splitbrain::engine::{Activity, Choices};
 use splitbrain::settings::Delay;
 use splitbrain::{NodeId, Span, data};
 
+pub(crate) use self::activities::Decoders;
 use crate::clock::Clock;
 use crate::disk::Files;
 use crate::files::{Image, ROOT};
@@ -91,6 +93,7 @@ pub(crate) enum Action {
 pub(crate) struct Context<'a> {
     pub settings: &'a Settings,
     pub entry: Entry,
+    pub decoders: Decoders,
     pub me: NodeId,
     pub choices: &'a mut Choices,
     pub actions: Vec<Action>,
@@ -258,6 +261,7 @@ impl Machine {
             Body::Tcp { connection, server, tcp } => (connection, server, tcp),
         };
         let segments = self.transport.receive(self.incarnation, (from, connection, server), tcp);
+        self.record_segments((from, connection, server), &segments, context);
         if self.is_running() && !segments.is_empty() {
             return self.deliver(Stimulus::Segments(from, connection, segments), context);
         }
@@ -284,7 +288,7 @@ impl Machine {
             let timeout = self.probe(&self.request(Stimulus::Timer, 0), context);
             late = context.choices.choose(u32::from(timeout.wakeups) + 1) as u8;
             self.late_deliveries += u8::from(late > 0);
-            context.choices.describe(|| match late {
+            context.choices.describe_schedule(|| match late {
                 0 => String::new(),
                 _ => "to delay it until just before a timer".to_string(),
             });
@@ -328,9 +332,14 @@ impl Machine {
         let mut index = 0;
         if let pending @ 2.. = self.files.pending_syncs() {
             index = context.choices.choose(pending as u32) as usize;
-            context.choices.describe(|| format!("the fsync of {}", self.files.name_of_sync(index)));
+            context
+                .choices
+                .describe_schedule(|| format!("the fsync of {}", self.files.name_of_sync(index)));
         }
         let fails = self.choose_sync_error(index, context);
+        if !fails {
+            context.choices.record(|| Activity::Detail(self.describe_sync(index)));
+        }
         Arc::make_mut(&mut self.files).finish_sync(index, fails);
         if self.files.is_syncing() {
             context.actions.push(Action::Set(Timer::Fsync, disk_delay(context.settings)));
@@ -371,6 +380,7 @@ impl Machine {
     }
 
     fn run(&mut self, stimulus: Stimulus, late: u8, context: &mut Context<'_>) {
+        self.record_stimulus(&stimulus, context);
         // A late delivery relies on the wake-ups that the process has without a jump.
         if late == 0 {
             self.choose_clock_jump(context);
@@ -379,6 +389,7 @@ impl Machine {
         self.history = Some(history);
         self.next_seed = None;
         self.now = self.now.max(self.clock.to_global(reply.now));
+        self.record_failure(&reply, context);
         self.resets = reply.resets;
         if let Some(end) = &reply.end {
             exit::check(end, &reply.effects, &context.settings.hosts[context.me.index()]);
