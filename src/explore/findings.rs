@@ -11,6 +11,7 @@ use crate::explore::transition_search::why_not_used;
 use crate::explore::{Exploration, Found, Limits, SearchStats};
 use crate::facts::{Facts, Note, StopReason};
 use crate::observer::{Observer, Progress};
+use crate::protocol::Protocol;
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
 use crate::scenario::{Bound, Scope, Violation};
@@ -407,7 +408,9 @@ fn report<'a, S: Search<'a>>(
     let unexpected = matches!(ended, SearchEnd::Stopped(..)) && limits.states.is_none();
     let (mut findings, stats) = search.finish(limits.coverage || unexpected);
     findings.found.extend(recovered.found);
-    let growth = findings.coverage.as_ref().filter(|_| unexpected);
+    // The state of a process is its whole history, which nothing merges or constrains.
+    let is_program = scenario.protocol.runtime().timeline_rows().is_some();
+    let growth = findings.coverage.as_ref().filter(|_| unexpected && !is_program);
     let growth_hint = growth.and_then(|coverage| coverage.growth_hint(true));
     let mut facts = Facts {
         recovery: recovered.summaries,

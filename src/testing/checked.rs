@@ -18,7 +18,7 @@ use crate::simulate::{Campaign, RunId, Sampler, Tally, simulate_with};
 use crate::system::CheckedBy;
 use crate::system::refinement::is_safety_only;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
-use crate::testing::failure::failure_message;
+use crate::testing::failure::{failure_message, list_bounds};
 use crate::testing::memory::cores;
 use crate::testing::progress::TestObserver;
 use crate::verdict::Verdict;
@@ -263,13 +263,14 @@ impl AnyScenario {
         };
         let name = &self.name;
         let fault_phase = self.storm.stormy;
-        let assumptions = self.runs_in_words().join("; ");
+        let mut items = self.runs_in_words();
         let kinds = tally.occurred().describe();
-        format!("{name}, simulated: {assumptions}; faults for up to {fault_phase}: {kinds}{healed}")
+        items.push(format!("faults for up to {fault_phase}: {kinds}{healed}"));
+        format!("{name}, simulated: {}", list_bounds(self, &items))
     }
 
     fn headline(&self) -> String {
-        format!("{}: {}", self.name, self.in_words().join("; "))
+        format!("{}: {}", self.name, list_bounds(self, &self.in_words()))
     }
 
     fn invalid(&self, why: &str) -> String {

@@ -55,7 +55,7 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, C
     }
     let path = path.map(|path| path.display().to_string());
     let mut page = Page::new(session.colour);
-    print::shrink::print(&mut page, &report, path.as_deref(), session.opener());
+    print::shrink::print(&mut page, &report, path.as_deref(), &session.style(model));
     let mut value = serde_json::to_value(&report)?;
     value["saved"] = json!(path);
     value["exit_code"] = json!(code);

@@ -349,7 +349,10 @@ impl fmt::Display for Plan {
             writeln!(f, "fault phase {}, latency {}", self.stormy, self.latency)?;
             writeln!(f, "loss {loss} %, duplication {duplication} %")?;
         }
-        write!(f, "{}", self.workload)?;
+        // `{:#}` omits a workload without clients.
+        if !f.alternate() || self.workload.clients > 0 {
+            write!(f, "{}", self.workload)?;
+        }
         for ClockError { node, offset, drift } in &self.clocks {
             let apart = if *offset < 0 { "behind" } else { "ahead" };
             let pace = if *drift < 0 { "slow" } else { "fast" };

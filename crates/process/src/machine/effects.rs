@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use splitbrain::data;
-use splitbrain::engine::Choices;
+use splitbrain::engine::{Activity, Choices};
 
 use super::{Action, Context, Crash, Machine, disk_delay};
 use crate::files::Change;
@@ -30,7 +30,9 @@ impl Machine {
         exits: bool,
         context: &mut Context<'_>,
     ) {
-        if let Some(index) = self.choose_stall(&effects, exits, context) {
+        let stall = self.choose_stall(&effects, exits, context);
+        self.record_effects(&effects, stall, context);
+        if let Some(index) = stall {
             let effects = crash_points::withhold(&mut effects, index);
             self.stall = Some(Arc::new(Stall { effects, exits }));
             context.actions.push(Action::Set(Timer::Boot, disk_delay(context.settings)));
@@ -58,7 +60,7 @@ impl Machine {
         } else {
             return None;
         };
-        choices.describe(|| "to stall between two system calls".to_string());
+        choices.describe_schedule(|| "to stall between two system calls".to_string());
         Some(points[index])
     }
 
@@ -66,6 +68,7 @@ impl Machine {
     pub(crate) fn resume(&mut self, context: &mut Context<'_>) {
         if let Some(Stall { effects, exits }) = self.stall.take().map(Arc::unwrap_or_clone) {
             context.actions.push(Action::Cancel(Timer::Boot));
+            context.choices.record(|| Activity::Resume);
             self.apply(effects, exits, context);
         }
     }
@@ -98,6 +101,7 @@ impl Machine {
             }
         }
         if exits {
+            context.choices.record(|| Activity::Detail("the process exits".to_string()));
             self.exit(context);
         }
     }
