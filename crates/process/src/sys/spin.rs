@@ -3,18 +3,21 @@
 //! A CPU timer notices that the thread has not entered the kernel for a while, and single-steps it.
 //! If the sequence of its register values is periodic, it makes no progress, so the number of
 //! rounds that it has run does not matter. It is then stepped to an instruction in the outermost
-//! function of the cycle, which is outside the allocator, and yields there.
+//! function of the cycle, which is outside the allocator, and yields there. When it resumes, it is
+//! likely to spin again, so it is traced without waiting for the timer.
 
 use std::arch::naked_asm;
 use std::hash::BuildHasher;
 use std::ops::Range;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
 use libc::*;
 use rustc_hash::FxBuildHasher;
 
 use super::memory::Pointer;
+use super::node;
+use crate::kernel::Kernel;
 use crate::random::Random;
 
 /// The number of the system call with which a spinning thread yields. Linux has no such call.
@@ -26,8 +29,6 @@ const RED_ZONE: usize = 128;
 /// A trace is periodic if it has this many instructions and this many periods.
 const MIN_STEPS: usize = 256;
 const MIN_PERIODS: usize = 2;
-/// A trace of this many instructions may not fit into the first of the traced ticks.
-const LONG_TRACE: usize = 4096;
 const MAX_STEPS: usize = 1 << 20;
 /// The ticks, since the thread last entered the kernel, during which it is traced. They are spaced
 /// out, because a long computation nearly stands still meanwhile.
@@ -37,6 +38,8 @@ const EAGER_TICKS: [Range<u32>; 2] = [2..140, 150..550];
 
 /// The number of ticks since the kernel was last entered.
 static IDLE_TICKS: AtomicU32 = AtomicU32::new(0);
+/// Whether the next trap is the first after a yield.
+static HAS_RESUMED: AtomicBool = AtomicBool::new(false);
 /// Only the handlers of `SIGPROF` and `SIGTRAP` lock it, and neither interrupts the other. It
 /// starts as zeros, so it takes no memory until it is used.
 static TRACE: Mutex<Trace> = Mutex::new(Trace {
@@ -45,6 +48,8 @@ static TRACE: Mutex<Trace> = Mutex::new(Trace {
     length: 0,
     seed: 0,
     is_eager: false,
+    is_resumed: false,
+    last_period: 0,
     target: (0, 0, 0),
 });
 
@@ -57,6 +62,10 @@ struct Trace {
     /// Varies the target, in case the thread holds a lock at some instructions.
     seed: u32,
     is_eager: bool,
+    /// Whether the trace has started after a yield, and not at a tick.
+    is_resumed: bool,
+    /// The period of the last cycle that was found.
+    last_period: usize,
     /// The greatest stack pointer, rank of the instruction, and state so far.
     target: (i64, u64, u64),
 }
@@ -64,6 +73,18 @@ struct Trace {
 impl Trace {
     fn windows(&self) -> &'static [Range<u32>] {
         if self.is_eager { &EAGER_TICKS } else { &TRACED_TICKS }
+    }
+
+    fn start(&mut self, seed: u32, is_resumed: bool) {
+        self.length = 0;
+        self.seed = seed;
+        self.is_resumed = is_resumed;
+        self.target = Default::default();
+    }
+
+    /// Returns the shortest period of a trace that is not empty.
+    fn period(&self) -> usize {
+        self.length - self.borders[self.length - 1] as usize
     }
 
     /// Adds a state, and returns whether the trace is periodic.
@@ -79,7 +100,7 @@ impl Trace {
         self.states[self.length] = state;
         self.borders[self.length] = border as u32;
         self.length += 1;
-        self.length >= MIN_STEPS.max(MIN_PERIODS * (self.length - border))
+        self.length >= MIN_STEPS.max(MIN_PERIODS * self.period())
     }
 }
 
@@ -98,9 +119,7 @@ pub(super) fn on_tick(context: &mut mcontext_t, seed: impl FnOnce() -> Option<u3
         && trace.windows().iter().any(|traced| traced.start == ticks)
         && let Some(seed) = seed()
     {
-        trace.length = 0;
-        trace.seed = seed;
-        trace.target = Default::default();
+        trace.start(seed, false);
         *flags |= TRAP_FLAG;
     }
     was_traced
@@ -108,10 +127,15 @@ pub(super) fn on_tick(context: &mut mcontext_t, seed: impl FnOnce() -> Option<u3
 
 /// Handles the trap after an instruction.
 pub(super) fn on_step(context: &mut mcontext_t) {
-    let ticks = IDLE_TICKS.load(Relaxed);
     let registers = &mut context.gregs;
     registers[REG_EFL as usize] &= !TRAP_FLAG;
     let Ok(mut trace) = TRACE.try_lock() else { return };
+    if HAS_RESUMED.swap(false, Relaxed) {
+        let Some(seed) = node::inspect_kernel(Kernel::spin_seed).flatten() else { return };
+        trace.start(seed, true);
+        IDLE_TICKS.store(trace.windows()[0].start, Relaxed);
+    }
+    let ticks = IDLE_TICKS.load(Relaxed);
     if trace.length == MAX_STEPS || !trace.windows().iter().any(|traced| traced.contains(&ticks)) {
         return;
     }
@@ -125,18 +149,23 @@ pub(super) fn on_step(context: &mut mcontext_t) {
     let position = (registers[REG_RSP as usize], rank, state);
     trace.target = trace.target.max(position);
     if trace.push(state) && position == trace.target {
-        trace.is_eager |= trace.length > LONG_TRACE;
+        trace.is_eager |= ticks >= TRACED_TICKS[0].end;
+        trace.last_period = trace.period();
         // This handler runs on the signal stack, which all threads share, so it cannot switch
         // threads itself. The thread's own stack is unused below the red zone.
         registers[REG_RSP as usize] -= (RED_ZONE + size_of::<usize>()) as i64;
         Pointer(registers[REG_RSP as usize] as usize).write(instruction);
         registers[REG_RIP as usize] = yield_and_return as *const () as i64;
+    } else if trace.is_resumed && trace.period() > trace.last_period {
+        // The thread has left its cycle. If it enters another, the timer finds that.
+        reset();
     } else {
         registers[REG_EFL as usize] |= TRAP_FLAG;
     }
 }
 
 /// Makes the call [`SYS_SPIN`], and returns across the red zone with all registers unchanged.
+/// The trap flag takes effect one instruction late, so the first trap follows the return.
 #[unsafe(naked)]
 unsafe extern "C" fn yield_and_return() {
     naked_asm!(
@@ -144,8 +173,12 @@ unsafe extern "C" fn yield_and_return() {
         "mov eax, {number}",
         "syscall",
         "pop r11; pop rcx; pop rax",
+        "mov byte ptr [rip + {has_resumed}], 1",
+        "pushfq; or qword ptr [rsp], {trap_flag}; popfq",
         "ret {red_zone}",
         number = const SYS_SPIN,
+        has_resumed = sym HAS_RESUMED,
+        trap_flag = const TRAP_FLAG,
         red_zone = const RED_ZONE,
     )
 }
