@@ -1,5 +1,5 @@
-//! Counterexamples that were saved under the first kernel model still replay. The files in
-//! `tests/saved/v1` cannot be made again, so neither they nor these programs may change.
+//! Counterexamples that were saved under the first kernel model still replay. Commit fd69410d wrote
+//! the files in `tests/saved/v1`, so neither they nor these programs may change.
 
 use std::fs::{self, File};
 use std::io::{Read, Write};
