@@ -1,4 +1,4 @@
-//! Each optional fault finds a bug that is not found without it, and the repaired program holds.
+//! Each optional fault finds a bug that the others do not find, and the repaired program holds.
 
 #![allow(clippy::disallowed_types, reason = "clocks are virtual in a node")]
 
@@ -27,8 +27,10 @@ enum Bug {
     KeepsPartialRecord,
     IgnoresIoError,
     MeasuresWallTime,
-    /// The successor takes over a lease without a margin for clock errors.
+    /// The successor waits for the duration of a lease, without a margin for drift.
     TightLease,
+    /// A lease ends at a time of day, and the successor's margin covers only drift.
+    WallClockLease,
     ExpectsFastSync,
 }
 
@@ -74,10 +76,18 @@ impl Planted {
                 sleep(SECOND / 2);
                 if is_repaired { start.elapsed() >= SECOND / 2 } else { wall.elapsed().is_ok() }
             }
-            Bug::TightLease => {
-                let margin = if is_repaired { SECOND / 2 } else { SECOND / 100 };
-                let wait = if host.name() == "holder" { SECOND } else { SECOND + margin };
-                sleep((UNIX_EPOCH + START + wait).duration_since(SystemTime::now()).unwrap());
+            Bug::TightLease | Bug::WallClockLease => {
+                let margin = match bug {
+                    _ if host.name() == "holder" => Duration::ZERO,
+                    _ if is_repaired => SECOND / 2,
+                    Bug::TightLease => SECOND / 100,
+                    _ => SECOND / 16,
+                };
+                let mut left = SECOND + margin;
+                if bug == Bug::WallClockLease {
+                    left = (UNIX_EPOCH + START + left).duration_since(SystemTime::now()).unwrap();
+                }
+                sleep(left);
                 true
             }
             Bug::ExpectsFastSync => {
@@ -98,8 +108,14 @@ impl Program for Planted {
 
 type Setting = fn(&mut Process<Planted>) -> &mut Process<Planted>;
 
+const DISK_ERRORS: Setting = |process| process.disk_errors(2);
+const OFFSET: Setting = |process| process.clock_offset(100.ms());
+const DRIFT: Setting = |process| process.clock_drift(20_000);
+const JUMPS: Setting = |process| process.clock_jumps(1, 5.s());
+
 fn planted(bug: Bug, is_repaired: bool, setting: Setting) -> Scenario<Process<Planted>> {
-    let hosts: &[_] = if bug == Bug::TightLease { &["holder", "successor"] } else { &["a"] };
+    let is_lease = matches!(bug, Bug::TightLease | Bug::WallClockLease);
+    let hosts: &[_] = if is_lease { &["holder", "successor"] } else { &["a"] };
     let config = SimulationConfig::default().fault_kinds(FaultKinds::NONE).lasts(2.s(), 1.s());
     let mut scenario = crate::scenario(Planted { bug, is_repaired }, hosts).simulation(config);
     setting(&mut scenario.protocol);
@@ -108,7 +124,11 @@ fn planted(bug: Bug, is_repaired: bool, setting: Setting) -> Scenario<Process<Pl
 
 #[track_caller]
 fn assert_search_needs(setting: Setting, bug: Bug, faults: Faults) {
-    planted(bug, false, |process| process).faults(faults).explore().assert_holds();
+    let others: Setting = match bug {
+        Bug::MeasuresWallTime => |process| DISK_ERRORS(OFFSET(DRIFT(process))),
+        _ => |process| JUMPS(OFFSET(DRIFT(process))),
+    };
+    planted(bug, false, others).faults(faults).explore().assert_holds();
     planted(bug, true, setting).faults(faults).explore().assert_holds();
     let checked = planted(bug, false, setting).faults(faults).explore();
     checked.assert_violates("correct");
@@ -129,10 +149,11 @@ fn a_second_fsync_does_not_save_the_data_of_a_failed_one() {
 
 #[test]
 fn a_write_can_fail_at_once_or_halfway() {
-    let setting: Setting = |process| process.disk_errors(2);
-    assert_search_needs(setting, Bug::IgnoresIoError, Faults::NONE);
-    assert_search_needs(setting, Bug::KeepsPartialRecord, Faults::NONE);
-    planted(Bug::KeepsPartialRecord, false, setting).simulate(2000, 1).assert_violates("correct");
+    assert_search_needs(DISK_ERRORS, Bug::IgnoresIoError, Faults::NONE);
+    assert_search_needs(DISK_ERRORS, Bug::KeepsPartialRecord, Faults::NONE);
+    planted(Bug::KeepsPartialRecord, false, DISK_ERRORS)
+        .simulate(2000, 1)
+        .assert_violates("correct");
 }
 
 #[test]
@@ -144,9 +165,8 @@ fn a_trace_shows_a_fault_at_the_first_start() {
 
 #[test]
 fn only_the_wall_clock_jumps() {
-    let setting: Setting = |process| process.clock_jumps(1, 5.s());
-    assert_search_needs(setting, Bug::MeasuresWallTime, Faults::NONE);
-    planted(Bug::MeasuresWallTime, false, setting).simulate(2000, 1).assert_violates("correct");
+    assert_search_needs(JUMPS, Bug::MeasuresWallTime, Faults::NONE);
+    planted(Bug::MeasuresWallTime, false, JUMPS).simulate(2000, 1).assert_violates("correct");
 }
 
 #[test]
@@ -155,16 +175,20 @@ fn offset_and_drift_break_a_lease_without_a_margin() {
         let overlaps = nodes[0].state.is_running() && !nodes[1].state.is_running();
         if overlaps { violated("the successor is early") } else { Ok(()) }
     };
-    let overlaps = |is_repaired, setting| {
+    let overlaps = |bug, is_repaired, setting| {
         let invariant = Invariant::nodes("exclusive", "Leases do not overlap.", exclusive);
-        is_violated_in_a_run(&planted(Bug::TightLease, is_repaired, setting).invariant(invariant))
+        is_violated_in_a_run(&planted(bug, is_repaired, setting).invariant(invariant))
     };
-    let settings: [Setting; 2] =
-        [|process| process.clock_offset(100.ms()), |process| process.clock_drift(100_000)];
-    for setting in settings {
-        assert!(overlaps(false, setting) && !overlaps(true, setting));
+    let cases: [(Bug, Setting, Setting); 2] = [
+        (Bug::TightLease, DRIFT, |process| DISK_ERRORS(OFFSET(JUMPS(process)))),
+        // Jumps are left out, because one at the first start is an offset.
+        (Bug::WallClockLease, OFFSET, |process| DISK_ERRORS(DRIFT(process))),
+    ];
+    for (bug, setting, others) in cases {
+        assert!(overlaps(bug, false, setting), "{bug:?}");
+        assert!(!overlaps(bug, true, setting), "{bug:?}");
+        assert!(!overlaps(bug, false, others), "{bug:?}");
     }
-    assert!(!overlaps(false, |process| process));
 }
 
 #[test]

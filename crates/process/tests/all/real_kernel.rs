@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use nix::fcntl::{FcntlArg, fcntl};
 use rustix::event::{PollFd, PollFlags, Timespec};
-use rustix::fs::{AtFlags, FallocateFlags, Timestamps};
+use rustix::fs::{AtFlags, FallocateFlags, Timestamps, linkat, readlinkat_raw, symlinkat};
 use splitbrain::{NodeId, RawNode, data};
 use splitbrain_process::{Host, Output, Process, Program, Timer};
 
@@ -70,6 +70,7 @@ impl Script {
         const NAMES: [&str; 8] = ["a", "b", "d", "e", "d/a", "d/e", "d/e/a", "d/../b"];
         let root = &root.canonicalize().unwrap();
         let relative = |path: PathBuf| path.strip_prefix(root).unwrap_or(&path).to_owned();
+        let directory = File::open(root).unwrap();
         let mut open: [Option<File>; 3] = Default::default();
         for _ in 0..150 {
             let names = [(); 2].map(|()| NAMES[self.below(8) as usize]);
@@ -81,6 +82,11 @@ impl Script {
                 (1, _) => self.record(("rmdir", names), fs::remove_dir(path)),
                 (2, _) => self.record(("unlink", names), fs::remove_file(path)),
                 (3, _) => self.record(("rename", names), fs::rename(path, target)),
+                (4, _) if offset < 10 => {
+                    let follow = AtFlags::SYMLINK_FOLLOW;
+                    let result = linkat(&directory, names[0], &directory, names[1], follow);
+                    self.record(("linkat", names), result.map_err(Into::into));
+                }
                 (4, _) => self.record(("link", names), fs::hard_link(path, target)),
                 (5, _) => self.record(("read", names), fs::read(path)),
                 (6, _) => {
@@ -95,11 +101,20 @@ impl Script {
                         fs::metadata(path).map(|it| it.is_file().then(|| (it.len(), it.nlink())));
                     self.record(("stat", names), status);
                 }
+                (26, _) if offset >= 15 => {
+                    let result = symlinkat(names[1], &directory, names[0]);
+                    self.record(("symlinkat", names), result.map_err(Into::into));
+                }
                 (26, _) => {
                     // No target starts with `..` or is the root, so no path leaves the folder.
                     let target = if offset < 5 { &target } else { Path::new(names[1]) };
                     self.record(("symlink", names), std::os::unix::fs::symlink(target, path));
                 }
+                (27, _) if offset < 10 => self.read("readlinkat", |buffer| {
+                    let length = readlinkat_raw(&directory, names[0], &mut *buffer)?;
+                    // The rest of an absolute target depends on the root.
+                    Ok(if buffer[0] == b'/' { 1 } else { length })
+                }),
                 (27, _) => self.record(("readlink", names), fs::read_link(path).map(relative)),
                 (28, _) => self.record(("realpath", names), fs::canonicalize(path).map(relative)),
                 (29, _) => {

@@ -65,7 +65,7 @@ impl Case {
                 let socket = UdpSocket::bind("[::]:7")?;
                 ffi::set_option(&socket, (SOL_IPV6, IPV6_RECVTCLASS), &1i32.to_ne_bytes())?;
                 let (_, from) = socket.peek_from(&mut [0])?;
-                let (_, control, _) = ffi::receive_all(&socket, 64)?.remove(0);
+                let (_, control, _) = ffi::receive_all(&socket, 64, libc::MSG_DONTWAIT)?.remove(0);
                 socket.send_to(&[control[size_of::<cmsghdr>()]], from)?;
                 std::thread::park();
             }

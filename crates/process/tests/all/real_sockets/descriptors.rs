@@ -1,4 +1,4 @@
-//! Scripts for blocked calls, readiness, locks and timers.
+//! Scripts for blocked calls, readiness, locks, timers and mappings.
 
 #![allow(clippy::disallowed_types, reason = "clocks are virtual in a node")]
 
@@ -159,5 +159,17 @@ pub fn timers_expire(log: &mut Log) {
     for ticks in 1..=3 {
         log.call(rustix::io::read(&periodic, &mut [0; 8]));
         log.value(start.elapsed() >= Duration::from_millis(ticks));
+    }
+}
+
+pub fn flags_of_shared_mappings(log: &mut Log) {
+    let mut file = File::create_new(log.directory.join("mapped")).unwrap();
+    file.write_all(b"a").unwrap();
+    for flag in [MAP_SHARED_VALIDATE, MAP_FIXED, MAP_NORESERVE, MAP_POPULATE] {
+        for mode in [0, MS_ASYNC, MS_INVALIDATE, MS_SYNC | MS_ASYNC, -1] {
+            for offset in [0, 1] {
+                log.call(ffi::map_and_sync(&file, MAP_SHARED | flag, offset, mode));
+            }
+        }
     }
 }

@@ -62,12 +62,14 @@ pub fn send_twice(
     Ok(headers[..sent].iter().map(|header| header.msg_len).collect())
 }
 
+/// The most datagrams that [`receive_all`] returns.
+pub const BATCH: usize = 8;
+
 /// A payload, its control messages and its flags.
 pub type Message = (Vec<u8>, Vec<u8>, i32);
 
 /// Receives the waiting datagrams, with `space` bytes for the control messages of each.
-pub fn receive_all(fd: &impl AsRawFd, space: usize) -> io::Result<Vec<Message>> {
-    const BATCH: usize = 8;
+pub fn receive_all(fd: &impl AsRawFd, space: usize, flags: i32) -> io::Result<Vec<Message>> {
     let mut buffers = [[0u8; 4]; BATCH];
     let mut controls = vec![vec![0; space]; BATCH];
     let mut parts = buffers
@@ -77,7 +79,7 @@ pub fn receive_all(fd: &impl AsRawFd, space: usize) -> io::Result<Vec<Message>> 
         parts.iter_mut().zip(&mut controls).map(|(data, control)| header(data, control)).collect();
     // SAFETY: each of the headers points to live buffers of its own.
     let count = check(unsafe {
-        recvmmsg(fd.as_raw_fd(), headers.as_mut_ptr(), BATCH as _, MSG_DONTWAIT, null_mut())
+        recvmmsg(fd.as_raw_fd(), headers.as_mut_ptr(), BATCH as _, flags, null_mut())
     })?;
     let message = |index: usize| {
         let mmsghdr { msg_hdr, msg_len } = headers[index];
@@ -116,4 +118,22 @@ pub fn count_ready(epoll: &impl AsRawFd, max: usize, timeout: i32) -> io::Result
     let mut events = vec![epoll_event { events: 0, u64: 0 }; max];
     // SAFETY: there is room for `max` events.
     check(unsafe { epoll_wait(epoll.as_raw_fd(), events.as_mut_ptr(), max as i32, timeout) })
+}
+
+/// Maps the first page of a file with `flags`, and calls `msync` at `offset` in it.
+pub fn map_and_sync(file: &impl AsRawFd, flags: i32, offset: usize, mode: i32) -> io::Result<u8> {
+    // SAFETY: `MAP_FIXED` replaces only the page that is reserved here. The file is not empty, and
+    // nothing refers to the pages when they are unmapped.
+    unsafe {
+        let reserved = mmap(null_mut(), 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        let page = mmap(reserved, 1, PROT_READ, flags, file.as_raw_fd(), 0);
+        assert_ne!(page, MAP_FAILED);
+        assert_eq!(page == reserved, flags & MAP_FIXED != 0);
+        let result = check(msync(page.byte_add(offset), 1, mode)).map(|_| page.cast::<u8>().read());
+        munmap(page, 1);
+        if page != reserved {
+            munmap(reserved, 1);
+        }
+        result
+    }
 }

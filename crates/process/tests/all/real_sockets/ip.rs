@@ -97,6 +97,7 @@ fn options(log: &mut Log, ip: &str) {
                 IPV6_MTU_DISCOVER,
                 IPV6_DONTFRAG,
                 IPV6_V6ONLY,
+                IPV6_UNICAST_HOPS,
             ],
         ),
     ];
@@ -144,7 +145,7 @@ fn control_messages(log: &mut Log, ip: &str) {
             thread::sleep(log.pause);
             receiver.set_nonblocking(true).unwrap();
             log.call(receiver.peek_from(&mut [0]).map(|(_, from)| from.ip()));
-            log.call(ffi::receive_all(&receiver, space));
+            log.call(ffi::receive_all(&receiver, space, MSG_DONTWAIT));
         }
         for option in [
             (SOL_IP, IP_RECVTOS),
@@ -168,6 +169,21 @@ pub fn ipv4_control_messages(log: &mut Log) {
 pub fn ipv6_control_messages(log: &mut Log) {
     control_messages(log, V6);
     control_messages(log, MAPPED);
+}
+
+pub fn a_batch_waits_for_one_datagram_or_for_all(log: &mut Log) {
+    let [sender, receiver] = [(V4, 0); 2].map(|local| UdpSocket::bind(local).unwrap());
+    sender.connect(receiver.local_addr().unwrap()).unwrap();
+    for (flags, count) in [(MSG_WAITFORONE, 1), (0, ffi::BATCH)] {
+        thread::scope(|scope| {
+            let reader = spawn_blocked(scope, || ffi::receive_all(&receiver, 0, flags));
+            for number in 0..count {
+                log.call(sender.send(&[number as u8]));
+                log.pause();
+            }
+            log.call(reader.join().unwrap());
+        });
+    }
 }
 
 pub fn ipv6_and_mapped_addresses(log: &mut Log) {

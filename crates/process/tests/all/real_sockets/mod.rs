@@ -158,6 +158,8 @@ scripts! {
     descriptors::poll_reports_normal_data,
     descriptors::process_locks_conflict_with_description_locks,
     descriptors::timers_expire,
+    descriptors::flags_of_shared_mappings,
+    ip::a_batch_waits_for_one_datagram_or_for_all,
     ip::shutdown_wakes_a_udp_reader,
     ip::a_refused_socket_connects_again,
     ip::a_repeated_connect_reports_the_result_once,
