@@ -55,7 +55,10 @@ pub(super) fn batch(
             Err(Stop::Errno(_)) if index > 0 => return Ok(index),
             length => Pointer(header + offset_of!(mmsghdr, msg_len)).write(length? as c_uint),
         }
-        kernel.threads.current().call.written = index + 1;
+        // The next message has a timeout of its own, which is zero with `MSG_WAITFORONE`.
+        let call = &mut kernel.threads.current().call;
+        *call = Default::default();
+        call.written = index + 1;
     }
     Ok(count)
 }
