@@ -105,3 +105,19 @@ fn wal_off_is_corrupted() {
 fn three_crashes_during_creation_leave_a_malformed_database() {
     assert_finds(&sqlite("journal_mode=DELETE synchronous=EXTRA").unguarded().intact(), "intact");
 }
+
+#[test]
+fn a_commit_to_the_wal_survives_a_crash_at_every_point() {
+    for ledger in wal("FULL") {
+        campaign::explore(&Ledger { commits: 1, ..ledger }.durable()).assert_holds();
+    }
+}
+
+#[test]
+fn a_commit_with_a_rollback_journal_survives_a_crash_at_every_point() {
+    for pragmas in
+        ["journal_mode=DELETE synchronous=EXTRA", "journal_mode=TRUNCATE synchronous=FULL"]
+    {
+        campaign::explore(&Ledger { commits: 1, ..sqlite(pragmas) }.durable()).assert_holds();
+    }
+}
