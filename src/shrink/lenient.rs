@@ -8,7 +8,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::protocol::{Data, Envelope, NodeId};
+use crate::reason_format::without_possible_answers;
 use crate::scenario::{DETERMINISTIC, Violation};
+use crate::shrink::costly::has_costly_steps;
 use crate::simulate::campaign::kinds::kind_of;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
@@ -162,7 +164,14 @@ pub(super) fn same_failure(
 
 /// Returns whether two violations have the same invariant and kind of reason.
 pub(super) fn same_kind(scenario: &AnyScenario, one: &Violation, other: &Violation) -> bool {
-    let kind = |violation: &Violation| kind_of(&violation.reason, scenario);
+    let kind = |violation: &Violation| {
+        // Otherwise a trace has to keep the unanswered writes that make several answers possible.
+        let reason = violation.reason.as_str();
+        kind_of(
+            if has_costly_steps(scenario) { without_possible_answers(reason) } else { reason },
+            scenario,
+        )
+    };
     // A nondeterministic handler gives a different reason each time.
     one.invariant == other.invariant && (one.invariant == DETERMINISTIC || kind(one) == kind(other))
 }

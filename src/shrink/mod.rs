@@ -12,8 +12,13 @@
 //! The remaining steps are then reordered to be easy to read. Every candidate must violate the same
 //! invariant for the same kind of reason, so shrinking does not drift to another bug.
 //!
+//! If steps are costly, as those of real processes are, the run is first simulated again with less
+//! time and fewer faults and requests. Groups of related steps are removed next, and the later
+//! stages apply only to a short trace.
+//!
 //! Use [`shrink`] for a trace, and [`shrink_run`] for a run that fails to make progress.
 
+pub(crate) mod costly;
 pub(crate) mod fix_status;
 mod lenient;
 mod run;
@@ -86,6 +91,9 @@ pub struct Origin {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Effort {
     /// The maximum number of replays and runs. [`shrink_run`] uses a hundredth of it.
+    ///
+    /// If steps are costly, as those of real processes are, the default stands for as many attempts
+    /// as fit in a fixed number of steps, and [`shrink_run`] uses all of any other value.
     pub tries: u64,
     /// The state limit of the final exhaustive search.
     pub states: usize,
@@ -96,6 +104,12 @@ pub struct Effort {
 impl Default for Effort {
     fn default() -> Self {
         Effort { tries: 200_000, states: 200_000, runs: 2_000 }
+    }
+}
+
+impl Effort {
+    fn has_default_tries(self) -> bool {
+        self.tries == Effort::default().tries
     }
 }
 
@@ -145,7 +159,7 @@ pub fn shrink<P: Protocol>(
 /// Simplifies a run that fails to make progress.
 ///
 /// A run costs far more than a replay, so this executes at most `effort.tries / 100` runs to remove
-/// nodes, and as many again to simplify the plan.
+/// nodes, and as many again to simplify the plan. For costly steps, see [`Effort::tries`].
 ///
 /// # Errors
 ///
@@ -193,16 +207,15 @@ fn shrink_trace(
         shrinker.stage("found");
         shrinker.remove_nodes();
         shrinker.stage("scenario");
-        if let Some(origin) = origin.filter(|_| shrinker.scenario.nodes == scenario.nodes) {
+        let origin = origin.filter(|_| shrinker.scenario.nodes == scenario.nodes);
+        if costly::has_costly_steps(scenario) {
+            return costly::shrink(shrinker, origin);
+        }
+        if let Some(origin) = origin {
             system::simplify_plan(shrinker, origin);
             shrinker.stage("fault plan");
         }
-        let minimality = shrinker.shorten();
-        if matches!(minimality, Minimality::Shortest { .. }) {
-            search::without_samples(shrinker);
-        }
-        shrinker.reorder();
-        minimality
+        shrinker.minimize()
     });
     Ok(Shrunk {
         // Restore the invariants and goals that shrinking removed.
@@ -238,6 +251,8 @@ struct Shrinker<'a, F> {
     cache: DebugCache<Value>,
     tries: u64,
     effort: Effort,
+    /// The number of steps that further attempts may take.
+    steps_left: u64,
     observer: &'a mut dyn Observer,
     stopped: bool,
     stages: Vec<Stage>,
@@ -258,7 +273,19 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
         let stages = Vec::new();
         let tries = 0;
         let stopped = false;
-        Shrinker { scenario, failing, violation, cache, tries, effort, observer, stopped, stages }
+        let steps_left = costly::step_budget(&scenario, effort, failing.steps());
+        Shrinker {
+            scenario,
+            failing,
+            violation,
+            cache,
+            tries,
+            effort,
+            steps_left,
+            observer,
+            stopped,
+            stages,
+        }
     }
 
     /// Runs `stages` and returns their result, or [`Minimality::AsFound`] if the observer ends
@@ -280,7 +307,23 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
     fn is_exhausted(&mut self) -> bool {
         let progress = Progress::Shrinking { tries: self.tries, steps: self.failing.steps() };
         self.stopped = self.stopped || self.observer.look(&progress).is_some();
-        self.stopped || self.tries >= self.effort.tries
+        self.stopped || self.tries >= self.effort.tries || self.steps_left == 0
+    }
+
+    fn count_attempt(&mut self, steps: u64) {
+        self.tries += 1;
+        self.steps_left = self.steps_left.saturating_sub(costly::cost(&self.scenario, steps));
+    }
+
+    /// Runs `stage` with half of the remaining attempts and steps.
+    fn with_half_budget(&mut self, stage: impl FnOnce(&mut Self)) {
+        let reserved_tries = self.effort.tries.saturating_sub(self.tries) / 2;
+        let reserved_steps = self.steps_left / 2;
+        self.effort.tries -= reserved_tries;
+        self.steps_left -= reserved_steps;
+        stage(self);
+        self.effort.tries += reserved_tries;
+        self.steps_left += reserved_steps;
     }
 
     /// Continues with a candidate that was seen to fail.
@@ -298,6 +341,16 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
 }
 
 impl TraceShrinker<'_> {
+    /// Shortens the trace as far as possible, and reorders it.
+    fn minimize(&mut self) -> Minimality {
+        let minimality = self.shorten();
+        if matches!(minimality, Minimality::Shortest { .. }) {
+            search::without_samples(self);
+        }
+        self.reorder();
+        minimality
+    }
+
     /// Repeats the step, pair, window and search stages while they make progress.
     fn shorten(&mut self) -> Minimality {
         loop {

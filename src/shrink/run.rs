@@ -9,6 +9,7 @@ use proptest::strategy::ValueTree;
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Protocol, Span};
 use crate::scenario::{Scenario, Violation};
+use crate::shrink::costly::{self, has_costly_steps};
 use crate::shrink::{Effort, Minimality, Origin, Shrinkable, Shrinker, Stage};
 use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
@@ -47,13 +48,18 @@ pub(super) fn shrink(
     else {
         return Err(format!("{} of seed {seed} does not break `{invariant}`", RunId::of(*run)));
     };
-    let max_runs = effort.tries / 100;
+    let is_costly = has_costly_steps(scenario);
+    let max_runs = if is_costly { effort.tries } else { effort.tries / 100 };
     let before = run.steps as usize;
     let runs = effort.runs.min(max_runs / 4);
     let effort = Effort { tries: max_runs, runs, ..effort };
     let mut shrinker = Shrinker::new(scenario, run, violation, effort, observer);
     let minimality = shrinker.until_interrupted(|shrinker| {
         shrinker.stage("found");
+        if is_costly {
+            costly::stall::shrink(shrinker);
+            return Minimality::LocallyMinimal;
+        }
         shrinker.failing.later = shrinker.failing.later(scenario, invariant);
         shrinker.remove_nodes();
         shrinker.stage("scenario");

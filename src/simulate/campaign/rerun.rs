@@ -150,7 +150,7 @@ impl Rerun {
     }
 
     /// Repeats the run, recording only the number of steps and the last one.
-    fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
+    pub(crate) fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
         let streams = (self.seed, self.run);
         let only = Some(goal);
         PreparedScenario::new(scenario).run_recorded(

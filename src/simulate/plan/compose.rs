@@ -71,6 +71,23 @@ impl Plan {
         plan
     }
 
+    /// Returns the plan without a period of time. Faults in it vanish or get shorter, and later
+    /// ones move earlier.
+    pub(crate) fn without_period(&self, from: Span, to: Span) -> Plan {
+        let moved =
+            |time: Span| time.as_micros() - (time.clamp(from, to).as_micros() - from.as_micros());
+        let mut plan = Plan { stormy: Span::micros(moved(self.stormy)), ..self.clone() };
+        plan.faults.retain_mut(|timed| {
+            let is_outside = !(from..to).contains(&timed.at);
+            if !timed.is_permanent() {
+                timed.lasts = Span::micros(moved(timed.at + timed.lasts) - moved(timed.at));
+            }
+            timed.at = Span::micros(moved(timed.at));
+            timed.at < plan.stormy && (is_outside || timed.lasts > Span::ZERO)
+        });
+        plan
+    }
+
     /// Adds a flapping partition: starting at `at`, it lasts for `down` and heals for `up`, `times`
     /// times.
     pub fn flapping(self, at: Span, partition: Fault, [down, up]: [Span; 2], times: u32) -> Plan {
@@ -150,6 +167,18 @@ mod tests {
         ] {
             crate::golden::pin(&format!("{:?}", timeline(&plan)));
         }
+    }
+
+    #[test]
+    fn removing_a_period_shortens_and_moves_faults() {
+        let plan = |length: u64, faults: &[(u64, u64)]| {
+            let add = |plan: Plan, &(at, lasts): &(u64, u64)| {
+                plan.fault(at.s(), lasts.s(), Fault::Pause(NodeId(0)))
+            };
+            faults.iter().fold(Plan::fault_free(length.s()), add)
+        };
+        let whole = plan(10, &[(0, 1), (1, 7), (3, 1), (4, 3), (8, 1)]);
+        assert_eq!(whole.without_period(2.s(), 6.s()), plan(6, &[(0, 1), (1, 3), (2, 1), (4, 1)]));
     }
 
     #[test]

@@ -412,7 +412,7 @@ fn sample_latency(stream: &mut impl Rng, bound: Option<Span>) -> Latency {
     pick(stream, &[constant, uniform, exponential, spiky])
 }
 
-pub(in crate::simulate) fn pick<T: Clone>(stream: &mut impl Rng, items: &[T]) -> T {
+pub(crate) fn pick<T: Clone>(stream: &mut impl Rng, items: &[T]) -> T {
     items[below(stream, items.len() as u64) as usize].clone()
 }
 

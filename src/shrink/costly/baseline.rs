@@ -1,0 +1,247 @@
+//! Replays a trace without some of its steps, from a saved state before the first of them.
+//!
+//! Removing a request changes the sequence numbers, connections and values of later messages. So a
+//! delivery whose message is gone takes the one that the same step has sent in its place. If that
+//! step is gone too, the delivery is skipped: removing a step removes the exchange that it began.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use crate::protocol::{NodeId, Protocol};
+use crate::scenario::Violation;
+use crate::shrink::lenient::same_failure;
+use crate::system::sent_messages::{SendOrigin, SentMessages};
+use crate::system::starts::initial_step_count;
+use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
+use crate::system::{SearchState, Start};
+
+/// About this many states of a trace are saved.
+const CHECKPOINTS: usize = 64;
+
+/// The index of a step in the first baseline. It stays the same when others are removed.
+pub(super) type StepId = usize;
+
+/// What an attempt does to the steps that it selects.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Edit {
+    Remove,
+    /// Omits the choices that only postpone the step's effects.
+    Simplify,
+}
+
+/// A step with its effects.
+pub(super) struct Record {
+    pub(super) id: StepId,
+    pub(super) step: AnyStep,
+    /// The number of choices that [`Edit::Simplify`] keeps, if it changes the step.
+    pub(super) essential_choices: Option<usize>,
+    /// Whether the step neither sent a message nor emitted an event.
+    pub(super) is_silent: bool,
+    sends: Vec<(NodeId, Value)>,
+    before: Option<SearchState>,
+}
+
+/// A trace that fails.
+pub(super) struct Baseline {
+    starts: Vec<AnyStep>,
+    initial: SearchState,
+    pub(super) records: Vec<Rc<Record>>,
+    /// For each record, the id of the step that sent its message.
+    origins: Vec<Option<SendOrigin>>,
+}
+
+impl Baseline {
+    /// Replays a trace whose steps are all possible.
+    pub(super) fn new(scenario: &AnyScenario, trace: &[AnyStep]) -> Baseline {
+        let Start { steps: starts, state: initial, .. } = Start::of_trace(scenario, trace);
+        let mut replay = Replay::new(scenario, initial.clone(), &[], trace.len());
+        for (id, step) in trace.iter().enumerate().skip(initial_step_count(trace)) {
+            replay.take(id, step.clone());
+        }
+        let mut baseline = Baseline { starts, initial, records: Vec::new(), origins: Vec::new() };
+        baseline.replace(replay.records);
+        baseline
+    }
+
+    pub(super) fn trace(&self) -> Vec<AnyStep> {
+        self.starts.iter().chain(self.records.iter().map(|record| &record.step)).cloned().collect()
+    }
+
+    pub(super) fn position(&self, id: StepId) -> Option<usize> {
+        self.records.binary_search_by_key(&id, |record| record.id).ok()
+    }
+
+    /// Edits the steps with the sorted `ids`, and keeps the result if it fails like `target`.
+    /// Returns the number of steps replayed, and the violation.
+    pub(super) fn attempt(
+        &mut self,
+        scenario: &AnyScenario,
+        edit: Edit,
+        ids: &[StepId],
+        target: &Violation,
+    ) -> (usize, Option<Violation>) {
+        let first = self.position(ids[0]).expect("the step is in the trace");
+        let checkpoint = |index: usize| Some((index, self.records[index].before.as_ref()?));
+        let (start, state) = (0..=first).rev().find_map(checkpoint).unwrap_or((0, &self.initial));
+        let mut replay =
+            Replay::new(scenario, state.clone(), &self.records[..start], self.records.len());
+        let mut violation = None;
+        for (record, origin) in self.records.iter().zip(&self.origins).skip(start) {
+            let mut step = record.step.clone();
+            match ids.binary_search(&record.id).map(|_| edit) {
+                Ok(Edit::Remove) => {
+                    replay.remove(record);
+                    continue;
+                }
+                Ok(Edit::Simplify) => {
+                    step.choices.truncate(record.essential_choices.unwrap_or(usize::MAX));
+                }
+                Err(_) => {}
+            }
+            let Some(step) = replay.adapt(step, *origin) else { continue };
+            replay.take(record.id, step);
+            replay.match_sends(record);
+            violation = same_failure(scenario, &replay.state, Some(record.step.node), target);
+            if violation.is_some() || replay.state.panicked.is_some() {
+                break;
+            }
+        }
+        let steps = replay.records.len() - start;
+        if violation.is_some() {
+            self.replace(replay.records);
+        }
+        (steps, violation)
+    }
+
+    fn replace(&mut self, records: Vec<Rc<Record>>) {
+        let mut messages = SentMessages::default();
+        self.origins.clear();
+        for record in &records {
+            self.origins.push(messages.take(&record.step));
+            for (index, (to, message)) in record.sends.iter().enumerate() {
+                let origin = SendOrigin { step: record.id, index };
+                messages.add(record.step.node, *to, message, Some(origin));
+            }
+        }
+        self.records = records;
+    }
+}
+
+struct Replay<'a> {
+    scenario: &'a AnyScenario,
+    state: SearchState,
+    out: AnyOutbox,
+    records: Vec<Rc<Record>>,
+    checkpoint_interval: usize,
+    /// The messages that replace those of the baseline, by sending step and index.
+    replaced: BTreeMap<(StepId, usize), Value>,
+    /// The messages that replace none, by sender and receiver.
+    added: BTreeMap<(NodeId, NodeId), Vec<Value>>,
+    /// The timers whose last timeout had an effect, and was removed.
+    overdue: BTreeSet<(NodeId, Value)>,
+}
+
+impl<'a> Replay<'a> {
+    fn new(
+        scenario: &'a AnyScenario,
+        state: SearchState,
+        prefix: &[Rc<Record>],
+        length: usize,
+    ) -> Self {
+        Replay {
+            scenario,
+            state,
+            out: scenario.outbox(),
+            records: prefix.to_vec(),
+            checkpoint_interval: length / CHECKPOINTS + 1,
+            replaced: BTreeMap::new(),
+            added: BTreeMap::new(),
+            overdue: BTreeSet::new(),
+        }
+    }
+
+    fn remove(&mut self, record: &Record) {
+        if let AnyAct::Timeout(timer) = &record.step.act
+            && !record.is_silent
+        {
+            self.overdue.insert((record.step.node, timer.clone()));
+        }
+    }
+
+    /// Returns the step that corresponds to one of the baseline, if it is possible.
+    fn adapt(&mut self, mut step: AnyStep, origin: Option<SendOrigin>) -> Option<AnyStep> {
+        let world = &self.state.world;
+        let me = step.node;
+        match &mut step.act {
+            AnyAct::Deliver { from, message }
+            | AnyAct::Drop { from, message }
+            | AnyAct::Duplicate { from, message } => {
+                let replaced = origin.and_then(|sent| self.replaced.get(&(sent.step, sent.index)));
+                let added = self.added.get(&(*from, me)).into_iter().flatten();
+                let in_flight = |message| {
+                    world.mail[me.index()].get_deliverable(self.scenario.links, *from, message)
+                };
+                let mut candidates = std::iter::once(&*message).chain(replaced).chain(added);
+                *message = candidates.find_map(in_flight)?.clone();
+            }
+            AnyAct::Timeout(timer) => {
+                let is_late = self.overdue.remove(&(me, timer.clone()));
+                let state = &world.nodes[me.index()].state;
+                let runtime = self.scenario.protocol.runtime();
+                if !runtime.adapt_timeout(state, timer, &mut step.choices, is_late) {
+                    return None;
+                }
+            }
+            AnyAct::Input { .. }
+            | AnyAct::Tick
+            | AnyAct::Crash
+            | AnyAct::Restart
+            | AnyAct::Wiped => {}
+        }
+        world.possible(self.scenario, &step).is_ok().then_some(step)
+    }
+
+    fn take(&mut self, id: StepId, mut step: AnyStep) {
+        let is_checkpoint = self.records.len().is_multiple_of(self.checkpoint_interval);
+        let before = is_checkpoint.then(|| self.state.clone());
+        let was_postponed = self.incidental_choices(step.node) > 0;
+        self.state.take(self.scenario, &step, &mut self.out);
+        step.choices = self.out.choices.taken();
+        // If effects were postponed before, the choices may be those of an earlier step.
+        let incidental = if was_postponed { 0 } else { self.incidental_choices(step.node) };
+        let essential_choices =
+            self.out.choices.recorded.len().checked_sub(incidental).filter(|_| incidental > 0);
+        let sends = self.out.sends.clone();
+        let is_silent = sends.is_empty() && self.out.events.is_empty();
+        self.records.push(Rc::new(Record {
+            id,
+            step,
+            essential_choices,
+            is_silent,
+            sends,
+            before,
+        }));
+    }
+
+    fn incidental_choices(&self, node: NodeId) -> usize {
+        if self.state.panicked.is_some() {
+            return 0;
+        }
+        let state = &self.state.world.nodes[node.index()].state;
+        self.scenario.protocol.runtime().incidental_choices(state)
+    }
+
+    /// Pairs the new messages of the last step with those that it no longer sends, in order.
+    fn match_sends(&mut self, old: &Record) {
+        let sends = &self.out.sends;
+        let gone = old.sends.iter().enumerate().filter(|(_, send)| !sends.contains(send));
+        let mut gone: Vec<(usize, NodeId)> = gone.map(|(index, (to, _))| (index, *to)).collect();
+        for (to, message) in sends.iter().filter(|send| !old.sends.contains(send)).cloned() {
+            if let Some(position) = gone.iter().position(|(_, receiver)| *receiver == to) {
+                self.replaced.insert((old.id, gone.remove(position).0), message);
+            } else {
+                self.added.entry((old.step.node, to)).or_default().push(message);
+            }
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Shrinks traces whose steps are costly, such as those of real processes.
+//!
+//! Only about a thousand attempts are affordable, and a trace may have more steps than that. So:
+//!
+//! - `cause` simulates again with less time and fewer faults, clients and requests.
+//! - `prune` removes groups of steps, and `baseline` replays what remains.
+//! - The stages for plain state machines follow only if the trace has become short.
+//!
+//! `stall` shrinks the plan of a run that makes no progress.
+
+mod baseline;
+mod cause;
+mod prune;
+pub(super) mod stall;
+
+use crate::protocol::Protocol;
+use crate::shrink::{Effort, Minimality, Origin, TraceShrinker, steps};
+use crate::system::starts::initial_step_count;
+use crate::system::untyped::AnyScenario;
+
+/// The default budget in steps, for each state that a search can afford: the least and the most.
+const STEPS_PER_STATE: [u64; 2] = [12, 60];
+/// Within these limits, the budget pays for this many attempts of the original length.
+const FULL_ATTEMPTS: u64 = 60;
+/// Starting or restoring a node counts as this many steps.
+const STEPS_PER_NODE: u64 = 10;
+/// The longest trace from which all pairs of steps are removed in turn.
+const MAX_LEN_FOR_PAIRS: usize = 28;
+/// The longest trace for which a search has a chance to finish.
+const MAX_LEN_FOR_SEARCH: usize = 20;
+
+pub(crate) fn has_costly_steps(scenario: &AnyScenario) -> bool {
+    scenario.protocol.runtime().affordable_states().is_some()
+}
+
+/// Returns the number of steps that all attempts may take, for a failure of `length` steps. There
+/// is no such limit if steps are cheap, or if the user has set the number of attempts.
+pub(super) fn step_budget(scenario: &AnyScenario, effort: Effort, length: usize) -> u64 {
+    match scenario.protocol.runtime().affordable_states() {
+        Some(states) if effort.has_default_tries() => {
+            let [min, max] = STEPS_PER_STATE.map(|steps| steps.saturating_mul(states as u64));
+            (FULL_ATTEMPTS * length as u64).clamp(min, max)
+        }
+        Some(_) | None => u64::MAX,
+    }
+}
+
+/// Returns what an attempt of `steps` steps takes from the budget.
+pub(super) fn cost(scenario: &AnyScenario, steps: u64) -> u64 {
+    steps + STEPS_PER_NODE * scenario.nodes as u64
+}
+
+pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) -> Minimality {
+    if let Some(origin) = origin {
+        shrinker.with_half_budget(|shrinker| cause::shrink(shrinker, origin));
+        shrinker.stage("fault plan");
+    }
+    if length(shrinker) > MAX_LEN_FOR_SEARCH {
+        prune::shrink(shrinker);
+        shrinker.stage("groups");
+    }
+    // The remaining stages count only attempts.
+    let affordable = shrinker.steps_left / cost(&shrinker.scenario, length(shrinker) as u64);
+    shrinker.effort.tries = shrinker.effort.tries.min(shrinker.tries.saturating_add(affordable));
+    if (MAX_LEN_FOR_SEARCH + 1..=MAX_LEN_FOR_PAIRS).contains(&length(shrinker)) {
+        steps::remove_chunks(shrinker);
+        if length(shrinker) > MAX_LEN_FOR_SEARCH {
+            steps::remove_pairs(shrinker);
+        }
+        shrinker.stage("pairs");
+    }
+    if length(shrinker) > MAX_LEN_FOR_SEARCH || shrinker.is_exhausted() {
+        return Minimality::LocallyMinimal;
+    }
+    if let Some(states) = shrinker.scenario.protocol.runtime().affordable_states()
+        && shrinker.effort.states == Effort::default().states
+    {
+        shrinker.effort.states = states;
+    }
+    shrinker.minimize()
+}
+
+fn length(shrinker: &TraceShrinker<'_>) -> usize {
+    shrinker.failing.len() - initial_step_count(&shrinker.failing)
+}
