@@ -12,20 +12,25 @@ use crate::facts::{Facts, Note};
 use crate::protocol::{Protocol, Saved};
 use crate::report::limitations::{blocked_timers, explored_facts, simulated_facts, stall_note};
 use crate::report::{explored_verdict, simulated_verdict};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Violation};
 use crate::shrink::Effort;
-use crate::simulate::{Campaign, RunId, Sampler, Tally, simulate_with};
+use crate::shrink::costly::has_costly_steps;
+use crate::simulate::campaign::simulate;
+use crate::simulate::{Campaign, RunId, Sampler, Tally};
 use crate::system::CheckedBy;
 use crate::system::refinement::is_safety_only;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 use crate::testing::failure::failure_message;
 use crate::testing::memory::cores;
 use crate::testing::progress::TestObserver;
+use crate::testing::{LimitReached, SimulationOptions, known};
 use crate::verdict::Verdict;
 use crate::words::to_strings;
 
 /// The most states of a search for a shorter trace, unless the protocol has its own limit.
 const SHRINK_STATES: usize = 50_000;
+/// The time limit for shrinking if steps are costly. The default budget ends long before it.
+const COSTLY_SHRINK_LIMIT: Duration = Duration::from_secs(600);
 
 /// How much of a scenario a check covered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -82,13 +87,14 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     /// The first violation after shrinking, and the scenario in which it replays. That scenario may
     /// have fewer nodes.
     pub counterexample: Option<(Scenario<P>, Counterexample<P>)>,
+    verdict_except_known: Verdict,
     scenario: Scenario<P>,
     system: String,
     facts: Facts,
     /// What a pass does not show of the properties that were asked for.
     caveats: Vec<String>,
     /// The arguments of the simulation, if a paced run ended it before its last timed run.
-    preempted: Option<(u64, u64, Duration)>,
+    preempted: Option<SimulationOptions>,
     /// The counterexample of the timed runs alone, once it is needed.
     timed: OnceLock<Option<Counterexample<P>>>,
 }
@@ -143,8 +149,7 @@ impl<P: Saved> Scenario<P> {
     /// When the scenario is invalid.
     #[track_caller]
     pub fn simulate_within(&self, runs: u64, seed: u64, time: Duration) -> Checked<P> {
-        let result = run_simulation(&self.erased_saved(), runs, seed, Sampler::Both, time);
-        result.unwrap_or_else(|why| panic!("{why}")).typed(self)
+        self.simulate_using(&SimulationOptions::new(runs, seed).time_limit(time))
     }
 
     /// Like [`simulate`](Scenario::simulate), but makes only the kinds of run that `sampler`
@@ -154,7 +159,17 @@ impl<P: Saved> Scenario<P> {
     /// When the scenario is invalid.
     #[track_caller]
     pub fn simulate_with(&self, runs: u64, seed: u64, sampler: Sampler) -> Checked<P> {
-        let result = run_simulation(&self.erased_saved(), runs, seed, sampler, Duration::MAX);
+        self.simulate_using(&SimulationOptions::new(runs, seed).sampler(sampler))
+    }
+
+    /// Like [`simulate`](Scenario::simulate), with settings such as the budget for shrinking and
+    /// the violations to continue past.
+    ///
+    /// # Panics
+    /// If the scenario is invalid, or lacks the invariant of a known violation.
+    #[track_caller]
+    pub fn simulate_using(&self, options: &SimulationOptions) -> Checked<P> {
+        let result = run_simulation(&self.erased_saved(), options);
         result.unwrap_or_else(|why| panic!("{why}")).typed(self)
     }
 }
@@ -183,6 +198,7 @@ fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, St
     let verdict = explored_verdict(scenario, &explored);
     let facts = explored_facts(scenario, &explored);
     Ok(Checked {
+        verdict_except_known: verdict.clone(),
         verdict,
         covered,
         counterexample,
@@ -195,24 +211,27 @@ fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, St
     })
 }
 
-fn run_simulation(
-    scenario: &AnyScenario,
-    runs: u64,
-    seed: u64,
-    sampler: Sampler,
-    time: Duration,
-) -> Result<Checked, String> {
+fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result<Checked, String> {
+    let SimulationOptions { runs, seed, sampler, time_limit, shrink_tries, ref known } = *options;
+    known.iter().try_for_each(|known| scenario.require_property(&known.invariant))?;
+    let is_known = |found: &Violation| known.iter().any(|known| known.matches(scenario, found));
     let campaign = Campaign { threads: cores(), ..Campaign::new(runs, seed) };
-    let mut observer = TestObserver::with_time_limit(&scenario.name, time);
-    let simulated = simulate_with(scenario, &campaign, sampler, &mut observer)
+    let mut observer = TestObserver::with_time_limit(&scenario.name, time_limit);
+    if shrink_tries.is_some() {
+        observer.shrink_limit = Duration::MAX;
+    } else if has_costly_steps(scenario) {
+        observer.shrink_limit = COSTLY_SHRINK_LIMIT;
+    }
+    let mut simulated = simulate(scenario, &campaign, sampler, &is_known, &mut observer)
         .map_err(|why| scenario.invalid(&why))?;
     let states = scenario.protocol.runtime().affordable_states().unwrap_or(SHRINK_STATES);
-    let effort = Some(Effort { states, ..Effort::default() });
+    let tries = shrink_tries.unwrap_or(Effort::default().tries);
+    let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });
     let failure = simulated.failure.as_ref();
     let found = failure.and_then(|failure| from_failure(scenario, failure, effort, &mut observer));
     let counterexample = found.map(|found| (found.scenario, found.file));
     let is_paced = failure.is_some_and(|failure| RunId::of(failure.run).is_paced());
-    let preempted = (is_paced && sampler == Sampler::Both).then_some((runs, seed, time));
+    let preempted = (is_paced && sampler == Sampler::Both).then(|| options.clone());
     let Tally { steps, requests, .. } = simulated.tally;
     let covered = CheckSize {
         runs: simulated.runs,
@@ -221,6 +240,7 @@ fn run_simulation(
         requests,
         ..CheckSize::default()
     };
+    let verdict_except_known = known::add_to_evidence(scenario, sampler, &mut simulated);
     let verdict = simulated_verdict(scenario, &simulated);
     let mut facts = simulated_facts(scenario, &campaign, &simulated);
     if counterexample.is_some() {
@@ -228,15 +248,21 @@ fn run_simulation(
         facts.notes = Vec::from_iter(stall_note(scenario, &simulated).map(Note::Other));
     }
     let mut system = scenario.describe_simulation(&simulated.tally);
-    if observer.shrink_timed_out {
+    let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
+    if observer.shrink_timed_out || is_out_of_time && counterexample.is_some() {
         system.push_str(
             "; shrinking reached its time limit, so the counterexample may not be minimal",
         );
     }
-    let caveats = safety_only(scenario, CheckedBy::Simulation);
+    let mut caveats = safety_only(scenario, CheckedBy::Simulation);
+    for text in known.iter().map(|known| known.describe(scenario, &simulated)) {
+        facts.notes.push(Note::Other(text.clone()));
+        caveats.push(text);
+    }
     let scenario = scenario.clone();
     Ok(Checked {
         verdict,
+        verdict_except_known,
         covered,
         counterexample,
         scenario,
@@ -287,6 +313,7 @@ impl Checked {
         let scenario = original.clone();
         Checked {
             verdict,
+            verdict_except_known: self.verdict_except_known,
             covered,
             counterexample,
             scenario,
@@ -315,7 +342,23 @@ impl<P: Saved> Checked<P> {
     #[doc(alias = "assert_properties")]
     #[track_caller]
     pub fn assert_holds(&self) {
-        if self.verdict.holds() {
+        self.assert_pass(&self.verdict);
+    }
+
+    /// Like [`assert_holds`](Checked::assert_holds), but accepts the
+    /// [known violations](SimulationOptions::known_violation). It prints how many runs each has
+    /// ended, even without `--nocapture`.
+    ///
+    /// # Panics
+    /// As `assert_holds` for the other runs, or if there are none.
+    #[track_caller]
+    pub fn assert_holds_except_known(&self) {
+        self.assert_pass(&self.verdict_except_known);
+    }
+
+    #[track_caller]
+    fn assert_pass(&self, verdict: &Verdict) {
+        if verdict.holds() {
             let Scenario { name, protocol, .. } = &self.scenario;
             if !self.facts.notes.is_empty() {
                 eprintln!(
@@ -337,7 +380,7 @@ impl<P: Saved> Checked<P> {
             Some(_) => {
                 panic!("{}{}\nscenario {}", self.failure_message(), self.notes(), self.system)
             }
-            None => panic!("{}\nscenario {}", self.verdict_with_notes(), self.system),
+            None => panic!("{verdict}{}\nscenario {}", self.notes(), self.system),
         }
     }
 
@@ -388,10 +431,9 @@ impl<P: Saved> Checked<P> {
 
     /// Returns the counterexample that the simulation would have found without paced runs.
     fn timed_counterexample(&self) -> Option<&Counterexample<P>> {
-        let (runs, seed, time) = self.preempted?;
+        let options = self.preempted.clone()?.sampler(Sampler::Timed);
         let simulate = || {
-            let timed =
-                run_simulation(&self.scenario.erased_saved(), runs, seed, Sampler::Timed, time);
+            let timed = run_simulation(&self.scenario.erased_saved(), &options);
             Some(timed.ok()?.counterexample?.1.typed())
         };
         self.timed.get_or_init(simulate).as_ref()

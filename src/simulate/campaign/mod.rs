@@ -28,7 +28,7 @@ use crate::scenario::{InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
-use crate::simulate::campaign::runner::{Round, Runner, paced_plan};
+use crate::simulate::campaign::runner::{IsKnown, Round, Runner, paced_plan};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId, Sampler};
 use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, Resumed, chain_digest};
 use crate::simulate::plan::Plan;
@@ -162,6 +162,8 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub untested: Vec<String>,
     /// The values that `untested` describes.
     pub(crate) notes: Vec<Note>,
+    /// The runs that ended at a known violation, by number. No other field counts them as failed.
+    pub(crate) known: Vec<(u64, Violation)>,
     /// How often convergence was checked.
     pub asked_to_settle: u64,
     /// The number of runs in which clients were almost never answered.
@@ -207,10 +209,11 @@ pub struct Failure<P: Protocol = AnyProtocol> {
 }
 
 /// Implements [`simulate_with`](crate::simulate::simulate_with).
-pub(in crate::simulate) fn simulate(
+pub(crate) fn simulate(
     scenario: &AnyScenario,
     campaign: &Campaign,
     sampler: Sampler,
+    is_known: IsKnown<'_>,
     observer: &mut dyn Observer,
 ) -> Result<Simulation, String> {
     let campaign = &campaign.numbered_for(sampler);
@@ -221,7 +224,8 @@ pub(in crate::simulate) fn simulate(
     {
         return report_legacy_campaign(scenario, campaign, results, observer);
     }
-    let runner = Runner::new(scenario, campaign, sampler)?;
+    let mut runner = Runner::new(scenario, campaign, sampler)?;
+    runner.is_known = is_known;
     let mut totals = CampaignTotals::new(scenario, campaign);
     let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     let mut stopped = None;
@@ -233,6 +237,7 @@ pub(in crate::simulate) fn simulate(
     }
     // Failures are recorded as they are found: at a time limit it would be too late.
     let mut failures = Vec::new();
+    let mut known = Vec::new();
     let mut last = None;
     let interrupt = observer.interrupt(GRACE);
     for failure in &kinds.failures {
@@ -243,6 +248,7 @@ pub(in crate::simulate) fn simulate(
         if let Some(violation) = round.outcome.violation.filter(|_| is_new_failure) {
             failures.push(record_failure(&runner, &round.entry, &violation, &interrupt));
         }
+        known.extend(round.known);
         last = Some(round.entry);
     };
     let stopped = stopped.or_else(|| totals.run_batches(&runner, &mut kinds, on_round, observer));
@@ -261,7 +267,7 @@ pub(in crate::simulate) fn simulate(
         simulation.untested.push(note.to_string());
         simulation.notes.push(Note::Other(note.to_string()));
     }
-    Ok(Simulation { guided, ..simulation })
+    Ok(Simulation { guided, known, ..simulation })
 }
 
 /// Reports a campaign saved by an older release, which sampled every basic fault kind if the
@@ -282,7 +288,7 @@ fn report_legacy_campaign(
     }
     let mut legacy = scenario.clone();
     legacy.storm.named = true;
-    simulate(&legacy, campaign, Sampler::Timed, observer)
+    simulate(&legacy, campaign, Sampler::Timed, &|_| false, observer)
 }
 
 /// Implements [`run`](crate::simulate::run()).
@@ -476,6 +482,7 @@ impl<P: Protocol> Simulation<P> {
             unmoved: self.unmoved,
             untested: self.untested,
             notes: self.notes,
+            known: self.known,
             asked_to_settle: self.asked_to_settle,
             unserved: self.unserved,
             one_unserved: self.one_unserved,

@@ -9,7 +9,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::lists::SharedSort;
 use crate::protocol::Span;
 use crate::random::{Purpose, stream};
-use crate::scenario::NO_PANIC;
+use crate::scenario::{NO_PANIC, Violation};
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::determinism::run_twice;
@@ -23,10 +23,14 @@ use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 
+/// Returns whether a violation is known, so that it ends only its own run.
+pub(crate) type IsKnown<'a> = &'a (dyn Fn(&Violation) -> bool + Sync);
+
 /// A campaign with the state that its runs share.
 pub(super) struct Runner<'a> {
     pub(super) prepared: PreparedScenario<'a>,
     pub(super) campaign: &'a Campaign,
+    pub(super) is_known: IsKnown<'a>,
     strategy: PlanStrategy,
     /// Whether paced runs follow each timed run.
     pub(super) adds_paced: bool,
@@ -49,6 +53,8 @@ pub(super) struct Round {
     pub(super) paced: PacedRuns,
     /// The run that failed, or else the requested run.
     pub(super) entry: Entry,
+    /// The runs that ended at a known violation, by number. They are not failures in `outcome`.
+    pub(super) known: Vec<(u64, Violation)>,
 }
 
 impl<'a> Runner<'a> {
@@ -80,7 +86,17 @@ impl<'a> Runner<'a> {
         let first = campaign.first.max(sampler.run_number(after));
         let prepared = PreparedScenario::new(scenario);
         let profile = OnceLock::new();
-        Ok(Runner { prepared, campaign, strategy, adds_paced, lacks_paced, corpus, first, profile })
+        Ok(Runner {
+            prepared,
+            campaign,
+            is_known: &|_| false,
+            strategy,
+            adds_paced,
+            lacks_paced,
+            corpus,
+            first,
+            profile,
+        })
     }
 
     /// Returns whether this run samples its faults while it executes.
@@ -137,13 +153,14 @@ impl<'a> Runner<'a> {
     fn round(&self, index: u64) -> Round {
         let sampled = index.checked_sub(self.corpus.len() as u64);
         let sampled = sampled.map(|offset| self.first.wrapping_add(offset));
-        let (entry, outcome) = match sampled {
+        let (entry, mut outcome) = match sampled {
             Some(run) => self.execute(run),
             None => self.repeat(self.corpus[index as usize].clone()),
         };
+        let known = Vec::from_iter(self.take_known(entry.run, &mut outcome));
         let first_digest = outcome.digest;
         let steps = outcome.tally.steps;
-        let mut round = Round { outcome, first_digest, paced: PacedRuns::default(), entry };
+        let mut round = Round { outcome, first_digest, paced: PacedRuns::default(), entry, known };
         match sampled {
             _ if self.is_paced(sampled.unwrap_or(self.first)) => {
                 round.paced = PacedRuns { runs: 1, steps }
@@ -156,12 +173,20 @@ impl<'a> Runner<'a> {
         round
     }
 
+    fn take_known(&self, run: u64, outcome: &mut Outcome) -> Option<(u64, Violation)> {
+        let violation = outcome.violation.take_if(|violation| (self.is_known)(violation))?;
+        // As for any failed run, a check of convergence is not missing.
+        outcome.asked_to_settle = 1;
+        Some((run, violation))
+    }
+
     /// Adds paced runs, at least one, until they have about as many steps as the timed run.
     fn add_paced(&self, round: &mut Round, timed: u64) {
         let budget = round.outcome.tally.steps;
         let mut spent = 0;
         for index in 0..PACED_PER_TIMED {
-            let (entry, outcome) = self.execute(RunId::Paced(timed, index).number());
+            let (entry, mut outcome) = self.execute(RunId::Paced(timed, index).number());
+            round.known.extend(self.take_known(entry.run, &mut outcome));
             round.paced.runs += 1;
             round.paced.steps += outcome.tally.steps;
             // Starting a node costs as much as a step.

@@ -263,6 +263,7 @@ impl CampaignTotals {
             unmoved: results.unmoved,
             untested: to_strings(&notes),
             notes,
+            known: Vec::new(),
             asked_to_settle: results.asked_to_settle,
             unserved: results.unserved,
             one_unserved: results.one_unserved,

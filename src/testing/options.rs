@@ -1,0 +1,59 @@
+//! The settings of a simulation in a test.
+
+use std::time::Duration;
+
+use crate::simulate::Sampler;
+use crate::testing::known::KnownViolation;
+
+/// The settings of [`Scenario::simulate_using`](crate::Scenario::simulate_using).
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct SimulationOptions {
+    pub(super) runs: u64,
+    pub(super) seed: u64,
+    pub(super) sampler: Sampler,
+    pub(super) time_limit: Duration,
+    pub(super) shrink_tries: Option<u64>,
+    pub(super) known: Vec<KnownViolation>,
+}
+
+impl SimulationOptions {
+    /// Creates the settings of [`Scenario::simulate`](crate::Scenario::simulate).
+    pub fn new(runs: u64, seed: u64) -> Self {
+        SimulationOptions {
+            runs,
+            seed,
+            sampler: Sampler::Both,
+            time_limit: Duration::MAX,
+            shrink_tries: None,
+            known: Vec::new(),
+        }
+    }
+
+    /// Selects the kinds of run.
+    pub fn sampler(self, sampler: Sampler) -> Self {
+        SimulationOptions { sampler, ..self }
+    }
+
+    /// Stops after this time on the wall clock, as
+    /// [`Scenario::simulate_within`](crate::Scenario::simulate_within) does.
+    pub fn time_limit(self, time_limit: Duration) -> Self {
+        SimulationOptions { time_limit, ..self }
+    }
+
+    /// Sets the [number of attempts](crate::shrink::Effort::tries) to shrink a counterexample, and
+    /// lifts the default time limit on them. With 0, it is not shrunk.
+    pub fn shrink_tries(self, tries: u64) -> Self {
+        SimulationOptions { shrink_tries: Some(tries), ..self }
+    }
+
+    /// Continues with the next run after a violation of `invariant` whose reason contains `text`.
+    ///
+    /// The verdict is still *violated*. To assert that nothing else is wrong, call
+    /// [`assert_holds_except_known`](super::Checked::assert_holds_except_known).
+    #[doc(alias("keep_going", "expected failure"))]
+    pub fn known_violation(mut self, invariant: &str, text: &str) -> Self {
+        self.known.push(KnownViolation { invariant: invariant.into(), text: text.into() });
+        self
+    }
+}
