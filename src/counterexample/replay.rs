@@ -4,7 +4,9 @@ use std::borrow::Cow;
 
 use super::{Counterexample, ViolationKind};
 use crate::explain::liveness::Unrecovered;
-use crate::explain::{RenderedTrace, render, render_run, run_to_itf, to_itf, unrecovered_to_itf};
+use crate::explain::{
+    RenderedTrace, Timeline, render, render_run, run_to_itf, to_itf, unrecovered_to_itf,
+};
 use crate::protocol::Protocol;
 use crate::reason_format::matches_recorded;
 use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Scope, Violation};
@@ -79,6 +81,17 @@ impl<P: Protocol> Counterexample<P> {
             Some(run) => render_run(scenario, run, &self.invariant),
             None => render(&self.with_recorded_loss(scenario), &self.steps, self.target()),
         }
+    }
+
+    /// Returns the faults, events, messages and log lines of a counterexample of real programs.
+    /// Returns `None` for a state machine or an endless run, which [`render`](Self::render) shows.
+    pub fn timeline(&self, scenario: &Scenario<P>) -> Option<Timeline> {
+        scenario.protocol.runtime().timeline_rows().filter(|_| self.kind().is_none())?;
+        let scenario = &scenario.erased();
+        Some(match &self.run {
+            Some(run) => Timeline::from_stall(scenario, run, &self.invariant),
+            None => Timeline::from_trace(scenario, &untyped_steps(&self.steps), self.target()),
+        })
     }
 
     /// Returns its states as [`to_itf`] writes them; of a run, only the last ones. If the system

@@ -12,6 +12,7 @@
 //! - `transitions`: plain transition systems as protocols.
 //! - `adapters`: wrappers for the types of other crates.
 
+pub(crate) mod activity;
 pub(crate) mod adapters;
 pub(crate) mod byzantine;
 pub(crate) mod choices;

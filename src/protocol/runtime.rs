@@ -1,7 +1,7 @@
 //! The hooks for protocols that stand for real programs, such as async services and processes.
 
 use crate::lists::map_vec;
-use crate::protocol::{Embeds, Outbox, Protocol};
+use crate::protocol::{Embeds, Outbox, Protocol, Span};
 
 /// What the engines need to know about the runtime of a protocol; see [`Protocol::runtime`].
 pub trait RuntimeHooks<P: Protocol> {
@@ -20,6 +20,12 @@ pub trait RuntimeHooks<P: Protocol> {
         None
     }
 
+    /// Returns the number of rows in which a failure is shown, if the handlers
+    /// [record](crate::engine::Choices::record) their activities. With `None`, it is shown as steps.
+    fn timeline_rows(&self) -> Option<usize> {
+        None
+    }
+
     /// Returns the timers that are not set in `state`, but that a real system may fire there. Only
     /// trace validation tries them: exploration and simulation do not.
     ///
@@ -33,6 +39,30 @@ pub trait RuntimeHooks<P: Protocol> {
     /// more than a function call. It limits searches whose size the user has not chosen.
     fn affordable_states(&self) -> Option<usize> {
         None
+    }
+
+    /// Returns the longest time that a message takes in a simulation, if there is a bound.
+    fn max_latency(&self) -> Option<Span> {
+        None
+    }
+
+    /// Returns how many of the last choices of the step that led to `state` only postpone its
+    /// effects. The shrinker tries the step without them.
+    fn incidental_choices(&self, _state: &P::State) -> usize {
+        0
+    }
+
+    /// Adapts the choices of a timeout to a trace from which the shrinker has removed steps, and
+    /// returns whether the timer is due. With `is_late`, the step must keep its own time, and not
+    /// take the place of a removed timeout.
+    fn adapt_timeout(
+        &self,
+        _state: &P::State,
+        _timer: &P::Timer,
+        _choices: &mut Vec<u32>,
+        _is_late: bool,
+    ) -> bool {
+        true
     }
 
     /// Returns this protocol with the scheduler and the search bounds of `saved`, which give the
@@ -86,6 +116,10 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
         self.wrapped().runtime().describe_choices(P::state_in(state)?)
     }
 
+    fn timeline_rows(&self) -> Option<usize> {
+        self.wrapped().runtime().timeline_rows()
+    }
+
     fn optional_timers(&self, state: &P::State) -> Vec<P::Timer> {
         let Some(state) = P::state_in(state) else { return Vec::new() };
         let timers = self.wrapped().runtime().optional_timers(state);
@@ -94,6 +128,26 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn affordable_states(&self) -> Option<usize> {
         self.wrapped().runtime().affordable_states()
+    }
+
+    fn max_latency(&self) -> Option<Span> {
+        self.wrapped().runtime().max_latency()
+    }
+
+    fn incidental_choices(&self, state: &P::State) -> usize {
+        P::state_in(state).map_or(0, |state| self.wrapped().runtime().incidental_choices(state))
+    }
+
+    fn adapt_timeout(
+        &self,
+        state: &P::State,
+        timer: &P::Timer,
+        choices: &mut Vec<u32>,
+        is_late: bool,
+    ) -> bool {
+        P::state_in(state).zip(P::timer_in(timer)).is_none_or(|(state, timer)| {
+            self.wrapped().runtime().adapt_timeout(state, &timer, choices, is_late)
+        })
     }
 
     fn scheduled_like(&self, saved: &P) -> Option<P> {

@@ -4,6 +4,22 @@ use std::fmt::Display;
 
 use splitbrain::shell;
 
+/// Builds the commands that open a counterexample.
+#[derive(Clone, Copy)]
+pub(crate) struct Opener {
+    /// The name of this program.
+    pub(crate) name: &'static str,
+    /// What follows the file, such as ` --cluster cluster.toml`.
+    pub(crate) flags: &'static str,
+}
+
+impl Opener {
+    /// Returns `command` for the counterexample at `path`.
+    pub(crate) fn open(self, command: &str, path: impl Display) -> Command {
+        Command(format!("{}{}", Command::new(self.name, command).file(path), self.flags))
+    }
+}
+
 /// A command of this program.
 pub(crate) struct Command(String);
 

@@ -5,8 +5,8 @@ use splitbrain::explain::{Ending, RenderedStep, RenderedTrace, StepKind};
 use splitbrain::report::CounterexampleReport;
 use splitbrain::shrink::Minimality;
 
-use super::command::Command;
-use super::{Page, quantity};
+use super::command::Opener;
+use super::{Page, Style, quantity};
 
 /// Describes how short a counterexample is known to be.
 fn minimality(counterexample: &CounterexampleReport) -> String {
@@ -51,13 +51,20 @@ pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
     page.row("hint", counterexample.hint.as_deref().unwrap_or_default());
 }
 
-/// Prints the diagram.
-pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport) {
+/// Prints the diagram or, for real programs, the summary of the timeline.
+pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport, style: &Style) {
     // Rendering was interrupted, and the hint says so.
     if counterexample.story.steps.is_empty() && counterexample.story.left_out > 0 {
         return;
     }
     page.gap();
+    if let Ok(Some(timeline)) = style.model.timeline(&counterexample.file, "the counterexample") {
+        page.block(&format!(
+            "{}\nto see them, run `explain` in place of `replay`",
+            timeline.summary()
+        ));
+        return;
+    }
     let text = if page.has_colour() {
         counterexample.story.to_coloured_text()
     } else {
@@ -85,11 +92,11 @@ fn legend(trace: &RenderedTrace) -> Vec<String> {
 }
 
 /// Prints the path of the file, and the command that replays it.
-pub(crate) fn saved(page: &mut Page, program: &str, path: Option<&str>) {
+pub(crate) fn saved(page: &mut Page, program: Opener, path: Option<&str>) {
     if let Some(path) = path {
         page.gap();
         page.unwrapped_row("saved", path);
-        page.unwrapped_row("replay", &Command::new(program, "replay").file(path).to_string());
+        page.unwrapped_row("replay", &program.open("replay", path).to_string());
     }
 }
 

@@ -5,7 +5,7 @@ use splitbrain::simulate::RunId;
 use splitbrain::simulate::{Requests, Slice};
 use splitbrain_summary::RunCounts;
 
-use super::command::Command;
+use super::command::Opener;
 use super::{Page, count};
 
 /// Prints the measurements. Without `details`, only the requests are counted.
@@ -121,7 +121,7 @@ pub(crate) fn format_micros(micros: u64) -> String {
 /// Briefly prints the failures after the first. `saved` has the path of each counterexample.
 pub(crate) fn other_failures(
     page: &mut Page,
-    program: &str,
+    program: Opener,
     report: &SimulateReport,
     saved: &[Option<String>],
     rerun: &[String],
@@ -146,10 +146,7 @@ pub(crate) fn other_failures(
         }
         match path {
             Some(path) => {
-                page.unwrapped_row(
-                    "replay",
-                    &Command::new(program, "replay").file(path).to_string(),
-                );
+                page.unwrapped_row("replay", &program.open("replay", path).to_string());
             }
             None => page.unwrapped_row("rerun", rerun),
         }

@@ -67,6 +67,7 @@ mod protocol;
 mod transport;
 
 // On both sides.
+mod compact;
 mod contents;
 mod describe;
 mod files;

@@ -24,6 +24,7 @@ mod semantics;
 mod shutdown;
 mod snapshots;
 mod spinning;
+mod timelines;
 mod workloads;
 
 use splitbrain::testing::Checked;
