@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use splitbrain::NodeId;
 use splitbrain::engine::Data;
 
+use crate::executable::{Executable, Streams};
 use crate::packet::address;
 use crate::sys;
 use crate::wire::Effect;
@@ -36,7 +37,7 @@ pub trait Program: Data + Serialize + DeserializeOwned {
     fn run(self, host: Host<Self>);
 
     /// Returns the read-only files of the node called `host`, as absolute paths and contents. Their
-    /// directories are created too. Nodes see no file of the real machine.
+    /// directories are created too. Only an [`Executable`] sees files of the real machine.
     fn files(&self, host: &str) -> Vec<(String, Vec<u8>)> {
         let _ = host;
         Vec::new()
@@ -127,6 +128,17 @@ impl<P: Program> Host<P> {
         sys::report(Effect::Event(json));
     }
 
+    /// Replaces this program with an executable, which must be among the program's fields. As with
+    /// `execve`, other threads end and descriptors close, but files stay.
+    pub fn exec(&self, executable: &Executable) -> ! {
+        self.exec_with(executable, Streams::new())
+    }
+
+    /// Like [`exec`](Host::exec), but connects the standard streams to inputs and events.
+    pub fn exec_with(&self, executable: &Executable, streams: Streams<P>) -> ! {
+        sys::exec(executable, streams.converters)
+    }
+
     /// Waits for the next input. This works on any runtime, and is cancel safe.
     pub async fn input(&self) -> P::Input {
         // A waker may make system calls, so a thread of the node has to call it.
@@ -168,7 +180,7 @@ pub(crate) fn entry_point<P: Program>(program: &[u8], me: NodeId, names: &[Strin
     program.run(host);
 }
 
-fn to_json<T: Serialize>(value: &T) -> Vec<u8> {
+pub(crate) fn to_json<T: Serialize>(value: &T) -> Vec<u8> {
     serde_json::to_vec(value).unwrap_or_else(|error| {
         panic!("`{}` cannot be serialized as JSON: {error}", std::any::type_name::<T>())
     })

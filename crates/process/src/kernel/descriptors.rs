@@ -1,10 +1,13 @@
 //! File descriptors, and the calls that work on all kinds of them.
 
+use std::collections::BTreeMap;
+
 use libc::{
     EAGAIN, EBADF, EINVAL, EPOLLIN, O_ACCMODE, O_APPEND, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY,
 };
 
 use super::fs::OpenFile;
+use super::fs::lower::LowerFile;
 use super::locks::{LockTable, Owner};
 use super::poll::Interest;
 use super::sockets::Socket;
@@ -30,6 +33,11 @@ pub(super) enum Object {
     Timer(TimerFd),
     Socket(Box<Socket>),
     File(OpenFile),
+    /// A real or generated file of a guest.
+    Lower(Box<LowerFile>),
+    /// The streams of a guest that carry inputs and events.
+    Stdin,
+    Stdout,
 }
 
 pub(super) struct Description {
@@ -49,6 +57,9 @@ struct Reference {
 #[derive(Default)]
 pub(super) struct Table {
     descriptors: Vec<Option<Id>>,
+    /// The process of a guest that `descriptors` belong to, and the descriptors of the others.
+    pub owner: usize,
+    parked: BTreeMap<usize, Vec<Option<Id>>>,
     pub descriptions: Vec<Option<Description>>,
     pub locks: LockTable,
     /// The reference of the call that is running.
@@ -79,6 +90,10 @@ impl Table {
         insert(&mut self.descriptions, 0, Description { object, flags })
     }
 
+    pub fn copy_descriptors(&mut self, child: usize) {
+        self.parked.insert(child, self.descriptors.clone());
+    }
+
     pub fn attach(&mut self, id: Id) -> usize {
         insert(&mut self.descriptors, 0, id)
     }
@@ -107,6 +122,31 @@ impl Table {
 }
 
 impl Kernel {
+    /// Puts the descriptors of the current thread's process in place.
+    pub fn switch_descriptors(&mut self) {
+        let process = self.threads.current().process;
+        if let Some(new) = self.table.parked.remove(&process) {
+            let old = std::mem::replace(&mut self.table.descriptors, new);
+            let owner = std::mem::replace(&mut self.table.owner, process);
+            if self.processes.find(owner).is_some() {
+                self.table.parked.insert(owner, old);
+            }
+        }
+    }
+
+    pub fn open_descriptors(&self) -> Vec<i32> {
+        (0..).zip(&self.table.descriptors).filter_map(|(fd, id)| id.and(Some(fd))).collect()
+    }
+
+    /// Forgets the description of a blocked call that will not be repeated.
+    pub(super) fn cancel_reference(&mut self, thread: usize) {
+        let blocked = &mut self.table.blocked;
+        if let Some(index) = blocked.iter().position(|reference| reference.thread == thread) {
+            let id = blocked.swap_remove(index).id;
+            self.release_if_unused(id);
+        }
+    }
+
     /// Makes one attempt at a call on `fd` that may block. As on Linux, the call keeps its
     /// description and its blocking mode, even if another thread closes or changes `fd`.
     pub fn with_description(
@@ -168,11 +208,12 @@ impl Kernel {
     pub fn read(&mut self, fd: i32, buffer: &mut [u8]) -> Result {
         let id = self.accessible(fd, O_WRONLY)?;
         match &mut self.table.get_mut(id).object {
-            Object::Log | Object::Null => Ok(0),
+            Object::Log | Object::Null | Object::Stdout => Ok(0),
+            Object::Stdin => self.read_stdin(id, buffer),
             Object::Random => Ok(self.fill_random(buffer)),
             Object::Socket(_) if buffer.is_empty() && self.model != Model::V1 => Ok(0),
             Object::Socket(_) => Ok(self.receive(fd, buffer, 0)?.length.min(buffer.len())),
-            Object::File(_) => self.read_file(fd, buffer, None),
+            Object::File(_) | Object::Lower(_) => self.read_file(fd, buffer, None),
             Object::EventFd(0) if buffer.len() >= 8 => {
                 self.or_block(id, (true, None), errno(EAGAIN))
             }
@@ -194,6 +235,8 @@ impl Kernel {
         let id = self.accessible(fd, O_RDONLY)?;
         match (&mut self.table.get_mut(id).object, bytes.first_chunk()) {
             (Object::Log, _) => self.log(bytes),
+            (Object::Stdout, _) => self.write_stdout(bytes),
+            (Object::Stdin | Object::Lower(_), _) => return errno(EBADF),
             (Object::Null | Object::Random, _) => {}
             (Object::Socket(_), _) => return self.send(fd, bytes, None, &[], 0),
             (Object::File(_), _) => return self.write_file(fd, bytes, None),
@@ -218,7 +261,11 @@ impl Kernel {
 
     fn release_if_unused(&mut self, id: Id) {
         let is_in_call = self.table.blocked.iter().any(|reference| reference.id == id);
-        if !is_in_call && !self.table.descriptors.contains(&Some(id)) {
+        let has_it = |descriptors: &Vec<_>| descriptors.contains(&Some(id));
+        if !is_in_call
+            && !has_it(&self.table.descriptors)
+            && !self.table.parked.values().any(has_it)
+        {
             self.release(id);
         }
     }

@@ -1,7 +1,10 @@
 //! Paths and open files. There are no owners, permissions or timestamps.
 
 mod errors;
+mod generated;
+pub(super) mod lower;
 mod mappings;
+pub(super) mod overlay;
 
 use std::collections::BTreeMap;
 
@@ -72,6 +75,8 @@ pub(crate) struct Status {
     pub mode: u32,
     pub links: usize,
     pub size: usize,
+    /// The modification time of a real file, in seconds.
+    pub modified: Option<i64>,
 }
 
 /// Where a path leads.
@@ -97,6 +102,9 @@ impl Kernel {
     pub(super) fn file(&mut self, fd: i32) -> Result<&mut OpenFile> {
         match &mut self.table.get_mut(self.table.id(fd)?).object {
             Object::File(file) => Ok(file),
+            Object::Lower(file) => {
+                unsupported(format!("a lock on the real path {}", file.entry.path))
+            }
             _ => errno(ESPIPE),
         }
     }
@@ -144,6 +152,9 @@ impl Kernel {
     }
 
     fn resolve_from_base(&mut self, (base, path): Path<'_>, follows: bool) -> Result<ResolvedPath> {
+        if self.has_guest() {
+            return self.copy_up((base, path), follows);
+        }
         let start = match base {
             _ if path.is_empty() => return errno(ENOENT),
             _ if path.starts_with('/') => ROOT,
@@ -217,6 +228,11 @@ impl Kernel {
         if flags & O_DIRECT != 0 {
             return unsupported("`O_DIRECT`");
         }
+        if self.has_guest()
+            && let Some(fd) = self.open_lower(path, flags)?
+        {
+            return Ok(fd);
+        }
         if let Some(device) = device(path.1) {
             return Ok(self.table.open(device, status_flags));
         }
@@ -261,6 +277,9 @@ impl Kernel {
 
     pub fn read_file(&mut self, fd: i32, buffer: &mut [u8], position: Option<usize>) -> Result {
         self.accessible(fd, O_WRONLY)?;
+        if let Some(file) = self.lower_file(fd) {
+            return file.read(buffer, position);
+        }
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         let contents = self.fs.image.contents(inode).ok_or(Stop::Errno(EISDIR))?;
         let length = contents.read(position.unwrap_or(offset), buffer);
@@ -289,6 +308,10 @@ impl Kernel {
     /// reads the same range again.
     pub fn send_file(&mut self, to: i32, from: i32, position: Option<usize>, max: usize) -> Result {
         self.accessible(from, O_WRONLY)?;
+        // A file system may refuse this, so callers have a fallback.
+        if self.lower_file(from).is_some() {
+            return errno(EINVAL);
+        }
         let Ok(&mut OpenFile { inode, offset, .. }) = self.file(from) else {
             return unsupported("`sendfile` from something other than a file");
         };
@@ -310,7 +333,11 @@ impl Kernel {
     pub fn sync(&mut self, fd: i32, result: usize) -> Result {
         if self.threads.current().call.sync.is_none() {
             self.table.id(fd)?;
-            let inode = self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode;
+            let inode = match self.lower_file(fd).map(|file| file.entry.clone()) {
+                Some(entry) => self.upper_inode(&entry)?,
+                None => Some(self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode),
+            };
+            let Some(inode) = inode else { return Ok(result) };
             self.start_sync(inode, result);
         }
         let result = self.await_sync()?;
@@ -342,6 +369,9 @@ impl Kernel {
     }
 
     pub fn seek(&mut self, fd: i32, distance: isize, whence: i32) -> Result {
+        if let Some(file) = self.lower_file(fd) {
+            return file.seek(distance, whence);
+        }
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         let base = match whence {
             SEEK_SET => 0,
@@ -436,11 +466,14 @@ impl Kernel {
     /// Returns the status of a path, or of its descriptor if the path is empty and `flags` allow
     /// it.
     pub fn status(&mut self, path: Path<'_>, flags: i32) -> Result<Status> {
-        let special = |kind| Ok(Status { inode: 0, mode: kind | 0o666, links: 1, size: 0 });
+        let special =
+            |kind| Ok(Status { inode: 0, mode: kind | 0o666, links: 1, size: 0, modified: None });
         let inode = match path {
             (fd @ 0.., "") if flags & AT_EMPTY_PATH != 0 => {
                 match &self.table.get(self.table.id(fd)?).object {
                     Object::File(file) => file.inode,
+                    Object::Lower(file) => return Ok(file.entry.status()),
+                    Object::Stdin | Object::Stdout => return special(S_IFIFO),
                     Object::Socket(socket) if socket.local_address().is_err() => {
                         return special(if self.flags(fd)? & O_RDWR == 0 {
                             S_IFIFO
@@ -453,11 +486,27 @@ impl Kernel {
                 }
             }
             (_, name) if device(name).is_some() => return special(S_IFCHR),
-            _ => self.follow_path(path, flags & AT_SYMLINK_NOFOLLOW == 0)?.existing()?,
+            _ => {
+                let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
+                if let Some(entry) = self.lower_entry(path, follows)? {
+                    return Ok(entry.status());
+                }
+                self.follow_path(path, follows)?.existing()?
+            }
         };
+        Ok(self.inode_status(inode))
+    }
+
+    fn inode_status(&self, inode: u32) -> Status {
         if let Some(target) = self.link_target(inode) {
             let links = self.fs.image.parents(inode).count();
-            return Ok(Status { inode, mode: S_IFLNK | 0o777, links, size: target.len() });
+            return Status {
+                inode,
+                mode: S_IFLNK | 0o777,
+                links,
+                size: target.len(),
+                modified: None,
+            };
         }
         let (mode, links) = if self.is_directory(inode) {
             (S_IFDIR | 0o755, 1)
@@ -467,11 +516,14 @@ impl Kernel {
             let permissions = if self.is_read_only(inode) { 0o444 } else { 0o644 };
             (S_IFREG | permissions, self.fs.image.parents(inode).count())
         };
-        Ok(Status { inode, mode, links, size: self.size(inode) })
+        Status { inode, mode, links, size: self.size(inode), modified: None }
     }
 
     /// Passes the next entries of a directory to `add`, until it returns `false`.
     pub fn list(&mut self, fd: i32, mut add: impl FnMut(&str, u32, u8) -> bool) -> Result<()> {
+        if self.lower_file(fd).is_some() {
+            return self.list_merged(fd, add);
+        }
         let file = self.file(fd)?;
         let inode = file.inode;
         let mut dots = file.offset;
@@ -524,8 +576,15 @@ impl Kernel {
         if device(path.1).is_some() || buffer.is_empty() {
             return errno(EINVAL);
         }
-        let inode = self.follow_path(path, false)?.existing()?;
-        let target = self.link_target(inode).ok_or(Stop::Errno(EINVAL))?.as_bytes();
+        let location;
+        let target = if self.has_guest() {
+            location = self.locate(path, false)?;
+            self.link_at(&location)
+        } else {
+            let inode = self.follow_path(path, false)?.existing()?;
+            self.link_target(inode)
+        };
+        let target = target.ok_or(Stop::Errno(EINVAL))?.as_bytes();
         let length = target.len().min(buffer.len());
         buffer[..length].copy_from_slice(&target[..length]);
         Ok(length)
@@ -543,6 +602,7 @@ impl Kernel {
     }
 
     pub fn remove(&mut self, path: Path<'_>, as_directory: bool) -> Result {
+        self.check_not_lower(path)?;
         let resolved = self.resolve_path(path)?;
         self.check_removal(resolved.existing()?, as_directory)?;
         let name = resolved.name.ok_or(Stop::Errno(EINVAL))?;
@@ -572,7 +632,9 @@ impl Kernel {
         if flags & !RENAME_NOREPLACE != 0 {
             return unsupported("`renameat2` with `RENAME_EXCHANGE` or `RENAME_WHITEOUT`");
         }
-        let (from, to) = (self.resolve_path(from)?, self.resolve_path(to)?);
+        self.check_not_lower(from)?;
+        let from = self.resolve_path(from)?;
+        let to = self.resolve_path(to)?;
         let inode = from.existing()?;
         let (Some(old), Some(new)) = (from.name, to.name) else { return errno(EBUSY) };
         self.check_same_mount(old.0, new.0)?;
@@ -598,9 +660,17 @@ impl Kernel {
         Ok(0)
     }
 
-    pub fn working_directory(&self) -> Result<String> {
+    pub fn working_directory(&mut self) -> Result<String> {
+        if self.has_guest() {
+            Ok(self.process().directory.clone())
+        } else {
+            self.path_to(self.fs.directory)
+        }
+    }
+
+    fn path_to(&self, directory: u32) -> Result<String> {
         let mut paths = self.fs.image.walk().into_iter().chain([("/".to_string(), ROOT)]);
-        let found = paths.find(|(_, inode)| *inode == self.fs.directory);
+        let found = paths.find(|(_, inode)| *inode == directory);
         found.map(|(path, _)| path).ok_or(Stop::Errno(ENOENT))
     }
 }

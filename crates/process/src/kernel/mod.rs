@@ -4,13 +4,18 @@
 //! A step applies one [`Request`], runs threads until all of them wait, and ends with a [`Reply`].
 
 pub(crate) mod addresses;
+pub(crate) mod alarms;
 pub(crate) mod control;
 pub(crate) mod descriptors;
 pub(crate) mod fs;
+mod guest;
 mod http2;
 pub(crate) mod locks;
 pub(crate) mod options;
 mod poll;
+mod processes;
+pub(crate) mod regions;
+pub(crate) mod signals;
 pub(crate) mod sockets;
 mod tcp;
 pub(crate) mod threads;
@@ -22,6 +27,7 @@ use std::collections::VecDeque;
 
 use splitbrain::NodeId;
 
+use crate::executable::launch::Launch;
 use crate::files::Change;
 use crate::packet::Connection;
 use crate::random::Random;
@@ -70,6 +76,10 @@ pub(crate) struct Kernel {
     /// Microseconds since the start of the run.
     pub now: u64,
     pub threads: threads::Threads,
+    pub processes: processes::Processes,
+    /// The executables that the linked program may run.
+    pub launches: Vec<Launch>,
+    guest: Option<Box<guest::Guest>>,
     pub model: Model,
     pub restarts: u32,
     incarnation: u64,
@@ -106,6 +116,9 @@ impl Kernel {
             names: boot.names,
             now,
             threads: threads::Threads::new(boot.model),
+            processes: processes::Processes::new(),
+            launches: boot.launches,
+            guest: None,
             model: boot.model,
             restarts: boot.restarts,
             incarnation: boot.incarnation,
@@ -156,6 +169,7 @@ impl Kernel {
                 segments.into_iter().for_each(|it| self.receive_segment(from, connection, it));
             }
             Stimulus::Datagram(from, datagram) => self.receive_datagram(from, datagram),
+            Stimulus::Input(input) if self.has_guest() => self.feed_stdin(&input),
             Stimulus::Input(input) => self.inputs.push_back(input),
             Stimulus::Synced(index) => self.fs.finish_sync(index),
             Stimulus::SyncFailed(index) => self.fs.fail_sync(index),
@@ -166,7 +180,7 @@ impl Kernel {
                 return self.continuation = Continuation::UntilEffect(end);
             }
             Stimulus::Timer => return,
-            Stimulus::Terminate => unimplemented!("`SIGTERM`"),
+            Stimulus::Terminate => return self.terminate(),
         }
         self.threads.notify();
     }
@@ -192,15 +206,29 @@ impl Kernel {
         true
     }
 
-    pub fn finish_step(&mut self, end: Option<ExitReason>) -> Reply {
+    fn finish_log_line(&mut self) {
         if !self.line.is_empty() {
             self.log(b"\n");
         }
+    }
+
+    pub fn finish_step(&mut self, mut end: Option<ExitReason>) -> Reply {
+        self.finish_log_line();
+        let reads = self.guest.as_mut().and_then(|guest| guest.finish_step(&mut end));
         self.insert_appends();
         let deadline = self.threads.deadline().filter(|_| end.is_none());
         let (effects, resets) = (self.take_effects(), self.resets_on_exit());
         let failed_write = self.fs.errors.failed_write.take();
-        Reply { effects, now: self.now, deadline, wakeups: self.wakeups, resets, failed_write, end }
+        Reply {
+            effects,
+            now: self.now,
+            deadline,
+            wakeups: self.wakeups,
+            resets,
+            failed_write,
+            reads,
+            end,
+        }
     }
 
     /// Records that a write has added `length` bytes to an earlier segment of this step.
@@ -232,23 +260,33 @@ impl Kernel {
         self.effects.push(effect);
     }
 
+    fn exceeded_limit(&self) -> Option<String> {
+        if self.output_lines > LINES_PER_STEP {
+            Some(format!("a step with more than {LINES_PER_STEP} log lines and events"))
+        } else if self.output_bytes > MEBIBYTES_PER_STEP << 20 {
+            Some(format!("a step with more than {MEBIBYTES_PER_STEP} MiB of output"))
+        } else {
+            self.guest.as_ref()?.stream_error.clone()
+        }
+    }
+
     /// Discards the effects of the step if they exceed a limit, and returns which, for the verdict.
     pub fn discard_excess_output(&mut self) -> Option<String> {
-        let limit = if self.output_lines > LINES_PER_STEP {
-            format!("{LINES_PER_STEP} log lines and events")
-        } else if self.output_bytes > MEBIBYTES_PER_STEP << 20 {
-            format!("{MEBIBYTES_PER_STEP} MiB of output")
-        } else {
-            return None;
-        };
+        let limit = self.exceeded_limit()?;
         self.effects.clear();
         self.appends.clear();
         self.line.clear();
-        Some(format!("a step with more than {limit}"))
+        if let Some(guest) = &mut self.guest {
+            guest.stream_error = Some(limit.clone());
+        }
+        Some(limit)
     }
 
     pub fn next_input(&mut self) -> Result<Vec<u8>> {
-        self.inputs.pop_front().map_or_else(|| self.wait_for_io(), Ok)
+        if let Some(input) = self.inputs.pop_front() {
+            return Ok(input);
+        }
+        self.wait_for_io().or_else(|_| self.interrupt_call()).and(errno(libc::EINTR))
     }
 
     pub fn fill_random(&mut self, bytes: &mut [u8]) -> usize {
@@ -261,6 +299,9 @@ impl Kernel {
     fn log(&mut self, bytes: &[u8]) {
         self.output_bytes += bytes.len();
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+            if self.exceeded_limit().is_some() {
+                return;
+            }
             self.line.extend(part);
             if part.ends_with(b"\n") {
                 let line = String::from_utf8_lossy(&self.line).trim_end().to_string();

@@ -77,14 +77,19 @@ impl Kernel {
                 (State::Stream(pipe), mode @ (O_RDONLY | O_WRONLY)) => pipe.pipe_readiness(mode),
                 _ => socket.readiness(),
             },
-            Object::EventFd(0) | Object::Log => EPOLLOUT,
+            Object::EventFd(0) | Object::Log | Object::Stdout => EPOLLOUT,
+            Object::Stdin => {
+                events_if(self.guest.as_ref().is_some_and(|guest| !guest.stdin.is_empty()), EPOLLIN)
+            }
             Object::Timer(timer) => events_if(timer.has_expired, EPOLLIN),
             Object::Epoll(interests) => {
                 events_if(interests.iter().any(|entry| self.pending(entry) != 0), EPOLLIN)
             }
-            Object::EventFd(_) | Object::Null | Object::Random | Object::File(_) => {
-                EPOLLIN | EPOLLOUT
-            }
+            Object::EventFd(_)
+            | Object::Null
+            | Object::Random
+            | Object::File(_)
+            | Object::Lower(_) => EPOLLIN | EPOLLOUT,
         };
         self.with_synonyms(id, events)
     }
@@ -122,7 +127,7 @@ impl Kernel {
         let id = self.table.id(fd)?;
         match self.table.get(id).object {
             Object::Epoll(_) => return unsupported("an `epoll` set inside another"),
-            Object::File(_) | Object::Null => return errno(EPERM),
+            Object::File(_) | Object::Lower(_) | Object::Null => return errno(EPERM),
             _ => {}
         }
         let (events, token) = event;

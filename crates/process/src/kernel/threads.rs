@@ -1,5 +1,6 @@
 //! Decides which thread runs. Exactly one does, until it waits or is preempted at a system call.
 
+use super::signals::{SignalSet, ThreadSignals};
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::settings::Model;
 use crate::wire::ThreadName;
@@ -8,7 +9,7 @@ use crate::wire::ThreadName;
 pub(crate) const PID: usize = 1000;
 /// The ids of further threads start above the largest pid of Linux, because glibc still knows the
 /// first thread by the real pid of the origin.
-const MAX_REAL_PID: usize = 1 << 22;
+pub(super) const MAX_REAL_PID: usize = 1 << 22;
 /// A spinning thread tries again as soon as another has run, this many times in a row. After that,
 /// it also waits for a delay, which grows as the pauses of a busy thread do.
 const PROMPT_SPINS: u32 = 3;
@@ -30,6 +31,13 @@ pub(super) const INFINITE_TIMEOUT: u64 = 1 << 52;
 const PREEMPT_SEED_BIT: u32 = 4;
 const PREEMPT_ONE_IN: usize = 4;
 
+/// A runtime's back-off of up to this many microseconds takes no time, `PROMPT_BACK_OFFS` times
+/// for each thread in a step. Otherwise it is stretched by a factor, up to a limit.
+const SHORT_BACK_OFF: u64 = 20;
+const PROMPT_BACK_OFFS: u8 = 3;
+const BACK_OFF_FACTOR: u64 = 250;
+const MAX_STRETCHED_BACK_OFF: u64 = 5000;
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Wait {
     /// For any change to a descriptor, an input or an `fsync`. The repeated call checks which.
@@ -38,6 +46,10 @@ pub(crate) enum Wait {
     Time,
     /// For another thread to run, which may end the loop that this one spins in.
     Spin,
+    /// For a child process to end or to call `execve`.
+    Child,
+    /// For all other threads to wait.
+    Idle,
 }
 
 /// What `sys` needs to resume and to end a thread.
@@ -53,8 +65,10 @@ pub(crate) struct Registers {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Call {
     pub has_waited: bool,
-    deadline: Option<u64>,
+    pub deadline: Option<u64>,
     is_woken: bool,
+    /// Whether a signal has ended the wait, so that a futex may have been woken unnoticed.
+    is_interrupted: bool,
     /// The number of bytes that a write to a stream has copied.
     pub written: usize,
     pub sync: Option<PendingSync>,
@@ -70,6 +84,8 @@ pub(crate) struct PendingSync {
 #[derive(Default)]
 pub(crate) struct Thread {
     pub id: usize,
+    pub process: usize,
+    pub signals: ThreadSignals,
     pub registers: Registers,
     pub call: Call,
     wait: Option<Wait>,
@@ -79,6 +95,8 @@ pub(crate) struct Thread {
     calls: u64,
     /// The number of times that it has been interrupted in a spin loop since its last system call.
     spins: u32,
+    /// The number of back-offs in this step that took no time.
+    back_offs: u8,
     pub name: Option<ThreadName>,
     /// Whether the thread belongs to this crate, and not to the program.
     pub is_internal: bool,
@@ -98,15 +116,23 @@ pub(crate) fn thread_name(text: &[u8]) -> ThreadName {
     std::array::from_fn(|index| text.get(index).copied().unwrap_or(0))
 }
 
+impl Thread {
+    /// Makes the thread repeat its call, which then notices a signal.
+    pub(super) fn interrupt(&mut self) {
+        self.call.is_interrupted |= self.wait.take().is_some();
+    }
+}
+
 impl Threads {
     pub(super) fn new(model: Model) -> Threads {
-        let all = vec![Thread { id: PID, ..Thread::default() }];
+        let all = vec![Thread { id: PID, process: PID, ..Thread::default() }];
         let last_id = if model == Model::V1 { PID } else { MAX_REAL_PID };
         Threads { all, current: 0, last_id, polls: 0, tickets: 0, next_timer: None }
     }
 
     pub(super) fn begin_step(&mut self) {
         self.polls = 0;
+        self.all.iter_mut().for_each(|thread| thread.back_offs = 0);
     }
 
     pub fn current(&mut self) -> &mut Thread {
@@ -120,8 +146,53 @@ impl Threads {
     /// Adds a runnable thread, and returns its id.
     pub fn spawn(&mut self, registers: Registers) -> usize {
         self.last_id += 1;
-        self.all.push(Thread { id: self.last_id, registers, ..Thread::default() });
+        let process = self.current().process;
+        let signals = ThreadSignals { mask: self.current().signals.mask, ..Default::default() };
+        self.all.push(Thread {
+            id: self.last_id,
+            process,
+            signals,
+            registers,
+            ..Thread::default()
+        });
         self.last_id
+    }
+
+    pub fn next_id(&self) -> usize {
+        self.last_id + 1
+    }
+
+    /// Makes the only thread the first of the process `id`.
+    pub(super) fn renumber(&mut self, id: usize) {
+        self.current().id = id;
+        self.current().process = id;
+        self.last_id = id;
+    }
+
+    /// Returns whether the current process has another thread.
+    pub fn has_siblings(&self) -> bool {
+        let Thread { id, process, .. } = self.all[self.current];
+        self.all.iter().any(|thread| thread.process == process && thread.id != id)
+    }
+
+    /// Removes the other threads of the current process, and returns their ids.
+    pub(super) fn remove_siblings(&mut self) -> Vec<usize> {
+        let Thread { id, process, .. } = *self.current();
+        let siblings =
+            self.all.extract_if(.., |thread| thread.process == process && thread.id != id);
+        let ids = siblings.map(|thread| thread.id).collect();
+        self.current = self.all.iter().position(|thread| thread.id == id).expect("it stays");
+        ids
+    }
+
+    /// Interrupts the first thread of a process that accepts one of these signals.
+    pub(super) fn interrupt_one(&mut self, process: usize, set: SignalSet) {
+        let mut threads = self.all.iter_mut().filter(|thread| thread.process == process);
+        if let Some(thread) =
+            threads.find(|thread| set & (!thread.signals.mask | thread.signals.awaited) != 0)
+        {
+            thread.interrupt();
+        }
     }
 
     /// Removes the current thread, and returns whether any is left.
@@ -159,7 +230,11 @@ impl Threads {
 
     /// Lets the threads that wait for I/O repeat their calls.
     pub(super) fn notify(&mut self) {
-        for thread in self.all.iter_mut().filter(|thread| thread.wait == Some(Wait::Io)) {
+        self.wake_all(Wait::Io);
+    }
+
+    pub(super) fn wake_all(&mut self, wait: Wait) {
+        for thread in self.all.iter_mut().filter(|thread| thread.wait == Some(wait)) {
             thread.wait = None;
         }
     }
@@ -169,7 +244,8 @@ impl Kernel {
     /// Wakes up to `max` waiters. Seed 0 takes those that have waited longest, as Linux usually
     /// does. Other seeds take any, as its manual allows.
     pub fn wake_futex(&mut self, address: usize, max: usize) -> usize {
-        let all = self.threads.all.iter_mut();
+        let process = self.threads.current().process;
+        let all = self.threads.all.iter_mut().filter(|thread| thread.process == process);
         let mut waiting: Vec<_> = all.filter(|it| it.wait == Some(Wait::Futex(address))).collect();
         waiting.sort_by_key(|it| it.ticket);
         if self.seed != 0 && waiting.len() > max {
@@ -204,7 +280,7 @@ impl Kernel {
     /// Returns the seed of the point at which to interrupt the current thread if it spins, or
     /// `None` if that would be of no use.
     pub fn spin_seed(&self) -> Option<u32> {
-        (self.model != Model::V1 && self.threads.others_may_run())
+        (self.model != Model::V1 && !self.has_guest() && self.threads.others_may_run())
             .then_some(self.threads.tickets as u32)
     }
 
@@ -213,7 +289,8 @@ impl Kernel {
     pub fn busy_waiter(&self, reads_clock: bool) -> Option<ThreadName> {
         let thread = self.threads.all.get(self.threads.current)?;
         let default = thread_name(if thread.id == PID { b"main" } else { b"<unnamed>" });
-        (reads_clock || self.spin_seed().is_some()).then(|| thread.name.unwrap_or(default))
+        (reads_clock || self.has_guest() || self.spin_seed().is_some())
+            .then(|| thread.name.unwrap_or(default))
     }
 
     /// Blocks a thread that was interrupted in a spin loop until another one has run.
@@ -241,7 +318,8 @@ impl Kernel {
             all[*index].wait.is_none()
                 || all[*index].call.deadline.is_some_and(|deadline| deadline <= self.now)
         });
-        let Some(next) = next else { return false };
+        let idler = || all.iter().position(|thread| thread.wait == Some(Wait::Idle));
+        let Some(next) = next.or_else(idler) else { return false };
         *current = next;
         all[next].wait = None;
         true
@@ -285,6 +363,24 @@ impl Kernel {
         self.wait(Wait::Io, if is_busy { Some(MICROS_PER_MILLI) } else { timeout })
     }
 
+    /// Handles a sleep with which a runtime polls its other threads. Taken literally, such sleeps
+    /// would be most of the steps of a run.
+    pub fn back_off(&mut self, micros: u64) -> Result<()> {
+        let thread = self.threads.current();
+        if micros <= SHORT_BACK_OFF
+            && thread.back_offs < PROMPT_BACK_OFFS
+            && thread.call.deadline.is_none()
+        {
+            if thread.call.has_waited {
+                thread.back_offs += 1;
+                return Ok(());
+            }
+            return self.wait(Wait::Idle, None);
+        }
+        let stretched = micros.saturating_mul(BACK_OFF_FACTOR).min(MAX_STRETCHED_BACK_OFF);
+        self.wait(Wait::Time, Some(micros.max(stretched)))
+    }
+
     pub fn yield_thread(&mut self) -> Result<()> {
         let had_waited = self.threads.current().call.has_waited;
         self.wait_in_poll(Some(0))?;
@@ -300,7 +396,7 @@ impl Kernel {
         timeout: Option<u64>,
     ) -> Result {
         let call = self.threads.current().call;
-        if call.is_woken {
+        if call.is_woken || call.is_interrupted && self.next_signal().is_none() {
             return Ok(0);
         }
         if !call.has_waited && !is_unchanged {

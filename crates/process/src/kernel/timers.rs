@@ -92,7 +92,7 @@ impl Kernel {
 
     /// Expires the timers that are due, and finds the next one.
     pub(super) fn update_timers(&mut self) {
-        let mut shortest = INFINITE_TIMEOUT;
+        let mut shortest = self.expire_alarms();
         for id in 0..self.table.descriptions.len() {
             let Some(description) = &mut self.table.descriptions[id] else { continue };
             let Object::Timer(timer) = &mut description.object else { continue };

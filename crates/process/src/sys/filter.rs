@@ -14,8 +14,19 @@ use seccompiler::{
 /// The sixth argument of the harness's own calls. None of them uses a sixth argument.
 const MARK: u64 = 0x7370_6c69_7462_726e;
 
+/// `mmap` has no spare argument, so its mark is in the upper half of the descriptor.
+const UPPER_HALF: u64 = !0 << u32::BITS;
+/// The only flags with which a real file can be opened, and mapped.
+pub(super) const OPEN_FLAGS: c_int = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
+const MAP_FLAGS: c_int = MAP_PRIVATE | MAP_FIXED;
+
 /// The calls that pass if they have the mark. None of them opens a file or a socket.
-const HARNESS_CALLS: [c_long; 13] = [
+const HARNESS_CALLS: [c_long; 18] = [
+    SYS_pread64,
+    SYS_lstat,
+    SYS_readlink,
+    SYS_getdents64,
+    SYS_rt_sigaction,
     SYS_read,
     SYS_write,
     SYS_close,
@@ -45,18 +56,64 @@ pub(super) fn install() -> Result<(), Box<dyn Error>> {
         rules.insert(call, vec![rule(5, SeccompCmpOp::Eq, MARK)?]);
     }
     let anonymous = MAP_ANONYMOUS as u64;
-    rules.insert(SYS_mmap, vec![rule(3, SeccompCmpOp::MaskedEq(anonymous), anonymous)?]);
+    let equals = |argument, value| SeccompCondition::new(argument, Qword, SeccompCmpOp::Eq, value);
+    let marked =
+        SeccompCondition::new(4, Qword, SeccompCmpOp::MaskedEq(UPPER_HALF), MARK & UPPER_HALF)?;
+    let file = SeccompRule::new(vec![marked, equals(3, MAP_FLAGS as u64)?])?;
+    rules.insert(SYS_mmap, vec![rule(3, SeccompCmpOp::MaskedEq(anonymous), anonymous)?, file]);
+    let open = SeccompRule::new(vec![equals(5, MARK)?, equals(1, OPEN_FLAGS as u64)?])?;
+    rules.insert(SYS_open, vec![open]);
     let filter =
         SeccompFilter::new(rules, SeccompAction::Trap, SeccompAction::Allow, TargetArch::x86_64)?;
     Ok(seccompiler::apply_filter(&BpfProgram::try_from(filter)?)?)
 }
 
-/// Makes one of [`HARNESS_CALLS`] in the real kernel, with 0 as its fourth argument. Errors are
-/// negative.
+/// Adds a filter that traps every call from below `end`, a multiple of 4 GiB, even one for memory
+/// or with the mark. Returns whether that has succeeded.
+pub(super) fn trap_calls_below(end: usize) -> bool {
+    let upper_half = std::mem::offset_of!(seccomp_data, instruction_pointer) + size_of::<u32>();
+    let instruction = |code: u32, jt, k| sock_filter { code: code as u16, jt, jf: 0, k };
+    let mut code = [
+        instruction(BPF_LD | BPF_W | BPF_ABS, 0, upper_half as u32),
+        instruction(BPF_JMP | BPF_JGE | BPF_K, 1, (end >> u32::BITS) as u32),
+        instruction(BPF_RET | BPF_K, 0, SECCOMP_RET_TRAP),
+        instruction(BPF_RET | BPF_K, 0, SECCOMP_RET_ALLOW),
+    ];
+    let program = sock_fprog { len: code.len() as u16, filter: code.as_mut_ptr() };
+    let arguments =
+        [PR_SET_SECCOMP as usize, SECCOMP_MODE_FILTER as usize, &raw const program as usize];
+    // SAFETY: the program is readable.
+    unsafe { real_syscall(SYS_prctl, arguments) == 0 }
+}
+
+/// Maps a real file privately. An error is negative.
+///
+/// # Safety
+/// No Rust value may live in the range.
+pub(super) unsafe fn map_file(
+    start: usize,
+    length: usize,
+    protection: c_int,
+    file: RealFd,
+    offset: usize,
+) -> isize {
+    let fd = MARK & UPPER_HALF | file.0 as u64;
+    // SAFETY: the caller vouches for the range. Linux ignores the upper half of the descriptor.
+    unsafe {
+        syscall(SYS_mmap, start, length, protection as usize, MAP_FLAGS as usize, fd, offset)
+            as isize
+    }
+}
+
+/// Makes one of [`HARNESS_CALLS`] or an `open` in the real kernel, with up to four arguments.
+/// Missing ones are 0, and errors are negative.
 ///
 /// # Safety
 /// The arguments must be valid for the call.
-pub(super) unsafe fn real_syscall(call: c_long, [a, b, c]: [usize; 3]) -> isize {
+pub(super) unsafe fn real_syscall<const N: usize>(call: c_long, arguments: [usize; N]) -> isize {
+    let mut padded = [0; 4];
+    padded[..N].copy_from_slice(&arguments);
+    let [a, b, c, d] = padded;
     let result;
     // SAFETY: the caller vouches for the arguments, and all clobbered registers are declared. The
     // mark is erased, so that no later call of the program carries it by accident.
@@ -70,7 +127,7 @@ pub(super) unsafe fn real_syscall(call: c_long, [a, b, c]: [usize; 3]) -> isize 
             in("rdi") a,
             in("rsi") b,
             in("rdx") c,
-            in("r10") 0usize,
+            in("r10") d,
             out("r9") _,
             out("rcx") _,
             out("r11") _,

@@ -13,6 +13,8 @@
 //! - `symbols`: functions of libc that this crate replaces.
 //! - `calls`: decodes system calls for the simulated kernel.
 //! - `memory`: the pointers that they pass.
+//! - `guest`: runs an executable in a node. It has further invariants.
+//! - `real_files`: reads the real files that such a guest may see.
 //!
 //! # Invariants
 //!
@@ -23,12 +25,12 @@
 //!    across a switch of threads. A signal handler may read it while it is not lent.
 //! 3. **Arguments are trusted.** A pointer in a system call is valid for what the manual page says
 //!    the call does with it. A program that breaks this crashes its node instead of getting
-//!    `EFAULT`. Only `calls` dereferences arguments, and it keeps no reference after the call.
+//!    `EFAULT`. Only `calls` and `guest` dereference arguments, and keep no reference afterwards.
 //! 4. **One executable.** The harness and the origin run the same file, so a function is at the
 //!    same distance from [`anchor`] in both.
 //! 5. **Closed by default.** The origin installs the filter before its first fork, and runs no node
 //!    if that fails. Afterwards a system call reaches the real kernel only if it manages anonymous
-//!    memory or comes from `filter::real`.
+//!    memory or comes from `filter`, which can open a file only for reading, and no socket.
 
 #![allow(non_upper_case_globals, reason = "libc's names of system calls are matched on")]
 
@@ -37,9 +39,11 @@ mod arguments;
 mod calls;
 mod control;
 mod filter;
+mod guest;
 mod memory;
 mod node;
 mod origin;
+mod real_files;
 mod shared_memory;
 mod signals;
 mod spin;
@@ -47,8 +51,10 @@ mod symbols;
 
 pub(crate) use arguments::set_arguments;
 pub(crate) use control::Control;
+pub(crate) use guest::{exec, processor_name};
 pub(crate) use node::{mark_internal_thread, next_input, report, restarts};
 pub(crate) use origin::spawn;
+pub(crate) use real_files::RealFile;
 
 /// The address that code addresses are relative to when they cross between processes.
 fn anchor() -> usize {

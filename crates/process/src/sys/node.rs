@@ -18,7 +18,7 @@ use libc::*;
 use super::control::Descriptors;
 use super::filter::{self, RealFd, real_syscall};
 use super::memory::Pointer;
-use super::{allocator, anchor, calls, signals, spin};
+use super::{allocator, anchor, calls, guest, signals, spin};
 use crate::kernel::threads::{Call, Registers};
 use crate::kernel::{self, Kernel, Stop};
 use crate::settings::Model;
@@ -72,6 +72,10 @@ pub(crate) fn restarts() -> u32 {
 
 pub(super) fn uptime() -> u64 {
     now() - POWERED_ON.load(Relaxed)
+}
+
+pub(super) fn has_fsgsbase() -> bool {
+    HAS_FSGSBASE.load(Relaxed)
 }
 
 pub(super) fn has_skipped_pause() -> bool {
@@ -245,6 +249,10 @@ pub(super) fn end_abruptly(end: ExitReason) -> ! {
 
 /// Returns the return addresses that lie in the executable, relative to the anchor.
 pub(super) fn stack() -> Stack {
+    // The unwinder knows neither the code nor the thread-local storage of a guest.
+    if guest::is_running() {
+        return Stack::default();
+    }
     let file_of = |address: usize| {
         // SAFETY: `dladdr` accepts any address, and all zeros is a valid `Dl_info`.
         unsafe {
@@ -337,7 +345,13 @@ pub(super) fn pause_if_busy(is_clock_read: bool) {
 }
 
 pub(crate) fn next_input() -> Vec<u8> {
-    call(Kernel::next_input).expect("waiting for an input cannot fail")
+    loop {
+        let input = call(Kernel::next_input);
+        calls::run_handlers();
+        if let Ok(input) = input {
+            return input;
+        }
+    }
 }
 
 /// Runs other threads, and further steps, until it is the turn of thread `me`.
@@ -348,10 +362,16 @@ fn reschedule(me: usize) {
         while !kernel.pick_thread() {
             if !kernel.continue_step() {
                 link.send(&kernel.finish_step(None));
-                kernel.begin_step(link.receive(Some(kernel)));
+                let request = link.receive(Some(kernel));
+                // The function of `Streams::stdin` may read the clock.
+                NOW.store(kernel.now.max(request.at), Relaxed);
+                kernel.begin_step(request);
             }
         }
         NOW.store(kernel.now, Relaxed);
+        if kernel.has_guest() {
+            guest::activate(kernel);
+        }
         let next = kernel.threads.current().id;
         let registers = kernel.threads.current().registers;
         let saved = kernel.threads.find(me).map(|thread| &raw mut thread.registers.stack);

@@ -59,7 +59,8 @@ impl Kernel {
                 reported_errors: self.fs.errors.failed_syncs(inode),
             }),
         };
-        file.is_writable |= mode == O_RDWR;
+        // Only a guest's `mprotect` is seen.
+        file.is_writable |= writes || mode == O_RDWR && self.guest.is_none();
         Ok(file)
     }
 

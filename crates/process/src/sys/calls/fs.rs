@@ -87,7 +87,7 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
     }
 }
 
-fn path_at<'a>(directory: usize, path: usize) -> Result<Path<'a>> {
+pub(in crate::sys) fn path_at<'a>(directory: usize, path: usize) -> Result<Path<'a>> {
     let path = Pointer(path).c_str().to_str();
     path.map_or_else(|_| unsupported("a path that is not UTF-8"), |it| Ok((directory as i32, it)))
 }
@@ -114,7 +114,7 @@ fn write_stat(status: &Status, dest: usize) -> usize {
         (it.st_nlink, it.st_uid, it.st_gid) = (status.links as _, 1000, 1000);
         (it.st_size, it.st_blksize) = (status.size as _, BLOCK_SIZE as _);
         it.st_blocks = status.size.div_ceil(512) as _;
-        [it.st_atime, it.st_mtime, it.st_ctime] = [TIMESTAMP; 3];
+        [it.st_atime, it.st_mtime, it.st_ctime] = [status.modified.unwrap_or(TIMESTAMP); 3];
     });
     0
 }
@@ -137,7 +137,8 @@ fn write_statx(status: &Status, dest: usize, model: Model) -> usize {
         (it.stx_nlink, it.stx_uid, it.stx_gid) = (status.links as _, 1000, 1000);
         (it.stx_size, it.stx_blksize) = (status.size as _, BLOCK_SIZE as _);
         it.stx_blocks = status.size.div_ceil(512) as _;
-        [it.stx_atime.tv_sec, it.stx_mtime.tv_sec, it.stx_ctime.tv_sec] = [TIMESTAMP; 3];
+        [it.stx_atime.tv_sec, it.stx_mtime.tv_sec, it.stx_ctime.tv_sec] =
+            [status.modified.unwrap_or(TIMESTAMP); 3];
         if model != Model::V1 {
             it.stx_mask |= STATX_BTIME;
             it.stx_btime.tv_sec = TIMESTAMP;

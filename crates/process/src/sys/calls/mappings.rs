@@ -36,7 +36,7 @@ fn allocate() -> Result {
     mapped(unsafe { mmap(null_mut(), MAX_FILE_SIZE, PROT_READ | PROT_WRITE, flags, -1, 0) })
 }
 
-pub(super) fn map(
+pub(in crate::sys) fn map(
     kernel: &mut Kernel,
     [address, length, protection, flags, fd, offset]: [usize; 6],
 ) -> Result {

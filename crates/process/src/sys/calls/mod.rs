@@ -1,22 +1,26 @@
-//! Decodes system calls. This file has those for time, threads and the process; `net` and `fs`
-//! have the rest. A call that no table knows is unsupported.
+//! Decodes system calls. This file has those for time, threads and the process; `signals`, `net`
+//! and `fs` have the rest. A call that no table knows is unsupported.
 
 mod fs;
 mod mappings;
 mod net;
+mod signals;
 
 use libc::*;
 
 use super::memory::Pointer;
 use super::node;
 use super::spin::SYS_SPIN;
+use crate::executable::Failure;
 use crate::kernel::descriptors::MAX_OPEN_FILES;
-use crate::kernel::threads::{PID, Wait, thread_name};
+use crate::kernel::threads::{Wait, thread_name};
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::wire::ExitReason;
 
-pub(super) use mappings::reconciled;
+pub(super) use fs::path_at;
+pub(super) use mappings::{map as map_shared, reconciled};
 pub(super) use net::encode_address;
+pub(super) use signals::{interruptible, mask_call, run_handlers};
 
 /// The wall clock at the start of a run, in microseconds: 2024-01-01.
 const REALTIME_START: u64 = 1_704_067_200_000_000;
@@ -40,22 +44,17 @@ pub(super) fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
         }
         SYS_exit => node::exit_thread(),
         SYS_exit_group if a as u8 == 0 => node::end(ExitReason::Exited),
-        SYS_exit_group => {
-            node::end(ExitReason::Failed(format!("the process exited with code {}", a as u8)))
-        }
+        SYS_exit_group => signals::fail(Failure::Code(a as u8)),
         SYS_tgkill if c as i32 == SIGABRT => {
             node::end(ExitReason::Failed("the process aborted".into()))
         }
-        _ => {
-            let result = node::call(|kernel| dispatch(kernel, number, arguments));
-            return result.map_or_else(|error| -error as isize, |value| value as isize);
-        }
+        _ => return signals::call_and_handle(number, arguments),
     }
     0
 }
 
 /// Reads a clock, in microseconds.
-fn clock(id: clockid_t) -> u64 {
+pub(super) fn clock(id: clockid_t) -> u64 {
     match id {
         CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_TAI => {
             (REALTIME_START + node::now()).saturating_add_signed(node::clock_offset())
@@ -67,12 +66,12 @@ fn clock(id: clockid_t) -> u64 {
 }
 
 /// Returns a `timespec` or a `timeval`, whose fraction has `units` per microsecond.
-fn split_micros(micros: u64, units: u64) -> [u64; 2] {
+pub(super) fn split_micros(micros: u64, units: u64) -> [u64; 2] {
     [micros / 1_000_000, micros % 1_000_000 * units]
 }
 
 /// Reads a `timespec` or a `timeval` as microseconds, rounded up.
-fn read_duration(address: usize, units: u64) -> Option<u64> {
+pub(super) fn read_duration(address: usize, units: u64) -> Option<u64> {
     let [seconds, fraction]: [u64; 2] = Pointer(address).read()?;
     Some(seconds.saturating_mul(1_000_000).saturating_add(fraction.div_ceil(units)))
 }
@@ -82,7 +81,7 @@ fn milliseconds(argument: usize) -> Option<u64> {
     u64::try_from(argument as i32).ok().map(|it| it * 1000)
 }
 
-fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
+pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
     let [a, b, c, d, ..] = arguments;
     match number {
         SYS_futex => return futex(kernel, arguments),
@@ -96,9 +95,9 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         }
         SYS_clock_getres => Pointer(b).write(split_micros(1, 1000)),
         SYS_pause => kernel.wait(Wait::Time, None)?,
-        SYS_getpid => return Ok(PID),
+        SYS_getpid => return Ok(kernel.process().id),
         SYS_gettid => return Ok(kernel.threads.current().id),
-        SYS_getppid => return Ok(1),
+        SYS_getppid => return Ok(kernel.process().parent),
         SYS_getuid | SYS_geteuid | SYS_getgid | SYS_getegid => return Ok(1000),
         // Every node has two processors, whatever the real machine has.
         SYS_sched_getaffinity => {
@@ -120,17 +119,6 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
             info.procs = 1;
         }),
         SYS_prlimit64 => resource_limit(b as u32, Pointer(c), Pointer(d))?,
-        // Rust programs start with this signal ignored. By default, it would kill the process.
-        SYS_rt_sigaction if a as i32 == SIGPIPE => {
-            if Pointer(b).read() == Some(SIG_DFL) {
-                return unsupported("the default action of `SIGPIPE`");
-            }
-            Pointer(c).write([SIG_IGN, 0, 0, 0]);
-        }
-        // No signal is ever delivered to the program, so its handlers and masks have no effect.
-        SYS_rt_sigaction => Pointer(c).write([0u64; 4]),
-        SYS_rt_sigprocmask => Pointer(c).write(0u64),
-        SYS_sigaltstack => Pointer(b).fill(|it: &mut stack_t| it.ss_flags = SS_DISABLE),
         // Hints to a real scheduler, and names for debuggers.
         SYS_set_robust_list | SYS_rseq | SYS_sched_setaffinity | SYS_setpriority => {}
         SYS_prctl if a as i32 == PR_SET_VMA => {}
@@ -141,7 +129,7 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         SYS_clone3 | SYS_membarrier | SYS_copy_file_range | SYS_splice | SYS_faccessat2
         | SYS_openat2 | SYS_pidfd_open => return errno(ENOSYS),
         SYS_clone | SYS_fork | SYS_vfork | SYS_execve => return unsupported("a child process"),
-        _ => return net::dispatch(kernel, number, arguments),
+        _ => return signals::dispatch(kernel, number, arguments),
     }
     Ok(0)
 }

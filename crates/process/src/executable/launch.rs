@@ -1,0 +1,88 @@
+//! A resolved command, as a node receives it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use splitbrain::data;
+
+use super::{CommandLine, FOLDER, registry};
+
+/// The folders whose real contents no node sees, even if they are listed.
+pub(crate) const KERNEL_FOLDERS: [&str; 3] = ["/dev", "/proc", "/sys"];
+
+#[data(Saved)]
+pub(crate) struct Launch {
+    /// Differs for each resolution, so that no cached step outlives a change to the files.
+    pub id: registry::Id,
+    pub line: CommandLine,
+    /// The path of the program in the node, and its arguments.
+    pub arguments: Vec<String>,
+    pub environment: BTreeMap<String, String>,
+    pub directory: String,
+    pub mounts: Mounts,
+    pub traces_calls: bool,
+}
+
+/// The real files that a node sees. No path leads through a symbolic link.
+#[data(Saved)]
+#[derive(Default)]
+pub(crate) struct Mounts {
+    /// The real path of [`FOLDER`].
+    pub folder: Option<String>,
+    /// The paths in the node that are left out of that folder.
+    pub hidden: Vec<String>,
+    /// The files, folders and links that appear at their own paths.
+    pub readable: BTreeSet<String>,
+}
+
+impl Mounts {
+    /// Returns the real path for a path in the node, which must have no `..` and no link before
+    /// its last name.
+    pub fn real_path(&self, path: &str) -> Option<String> {
+        let is_hidden = self.hidden.iter().any(|hidden| is_within(path, hidden))
+            || is_source(path) && path.ends_with("/__pycache__");
+        let real = match &self.folder {
+            _ if is_hidden => return None,
+            Some(folder) if is_within(path, FOLDER) => {
+                normalize(&format!("{folder}{}", &path[FOLDER.len()..]))
+            }
+            _ if self.readable.iter().any(|top| is_within(path, top)) => path.to_string(),
+            _ => return None,
+        };
+        KERNEL_FOLDERS.iter().all(|top| !is_within(&real, top)).then_some(real)
+    }
+
+    /// Returns the path in the node for an absolute real path.
+    pub fn node_path(&self, real: &str) -> String {
+        match &self.folder {
+            Some(folder) if is_within(real, folder) => {
+                format!("{FOLDER}{}", &real[folder.trim_end_matches('/').len()..])
+            }
+            _ => real.to_string(),
+        }
+    }
+}
+
+/// Returns whether a path belongs to the user's own files, whose timestamps and cached bytecode
+/// differ between checkouts. Installed packages keep both, or Python would compile them again.
+pub(crate) fn is_source(path: &str) -> bool {
+    is_within(path, FOLDER) && !path.contains("/site-packages/")
+}
+
+/// Returns whether `path` is `top` or lies below it.
+pub(crate) fn is_within(path: &str, top: &str) -> bool {
+    let rest = path.strip_prefix(top.trim_end_matches('/'));
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Removes `.`, `..` and repeated slashes from an absolute path, without regard to links.
+pub(crate) fn normalize(path: &str) -> String {
+    let mut names = Vec::new();
+    for name in path.split('/').filter(|name| !["", "."].contains(name)) {
+        if name == ".." {
+            names.pop();
+        } else {
+            names.push(name);
+        }
+    }
+    format!("/{}", names.join("/"))
+}

@@ -1,0 +1,90 @@
+//! Connects the standard streams of an executable to inputs and events.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use splitbrain::data;
+
+use crate::Program;
+use crate::program::{from_json, to_json};
+
+/// How an executable has failed.
+#[data(Copy, Saved)]
+#[non_exhaustive]
+pub enum Failure {
+    /// It exited with this code, which is not 0.
+    Code(u8),
+    /// The signal with this number killed it.
+    Signal(i32),
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const NAMES: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM";
+        match *self {
+            Failure::Code(code) => write!(f, "exited with code {code}"),
+            Failure::Signal(signal) => {
+                match NAMES.split(' ').nth(signal.wrapping_sub(1) as usize) {
+                    Some(name) => write!(f, "was killed by SIG{name}"),
+                    None => write!(f, "was killed by signal {signal}"),
+                }
+            }
+        }
+    }
+}
+
+type Converter<T> = Box<dyn FnMut(&[u8]) -> T>;
+
+/// The functions of [`Streams`], with inputs and events as JSON.
+#[derive(Default)]
+pub(crate) struct Converters {
+    pub stdin: Option<Converter<Vec<u8>>>,
+    pub stdout: Option<Converter<Option<Vec<u8>>>>,
+    pub failure: Option<Box<dyn FnOnce(Failure) -> Vec<u8>>>,
+}
+
+/// What [`Host::exec_with`](crate::Host::exec_with) connects an executable to.
+///
+/// The functions run within the simulated kernel. They may read the clock; any other system call,
+/// or a panic, makes the check inconclusive.
+#[must_use]
+pub struct Streams<P> {
+    pub(crate) converters: Converters,
+    program: PhantomData<fn() -> P>,
+}
+
+impl<P: Program> Streams<P> {
+    /// Creates the default: stdin is empty, stdout is logged like stderr, and a failure violates
+    /// `no-panic`.
+    pub fn new() -> Self {
+        Streams { converters: Converters::default(), program: PhantomData }
+    }
+
+    /// Appends the bytes for each input to stdin, which is never full and never ends.
+    pub fn stdin(mut self, mut encode: impl FnMut(P::Input) -> Vec<u8> + 'static) -> Self {
+        self.converters.stdin = Some(Box::new(move |json| encode(from_json(json))));
+        self
+    }
+
+    /// Emits an event for each line of stdout, which `decode` gets without its newline. `None`
+    /// logs the line instead. Only the exit of the program ends a line without a newline.
+    ///
+    /// A line of more than 16 MiB makes the check inconclusive.
+    pub fn stdout(mut self, mut decode: impl FnMut(&[u8]) -> Option<P::Event> + 'static) -> Self {
+        self.converters.stdout = Some(Box::new(move |line| decode(line).as_ref().map(to_json)));
+        self
+    }
+
+    /// Emits an event if the program fails, instead of violating `no-panic`. Unlike a panic, this
+    /// keeps all log lines of the last step.
+    pub fn failure(mut self, event: impl FnOnce(Failure) -> P::Event + 'static) -> Self {
+        self.converters.failure = Some(Box::new(move |failure| to_json(&event(failure))));
+        self
+    }
+}
+
+impl<P: Program> Default for Streams<P> {
+    fn default() -> Self {
+        Streams::new()
+    }
+}

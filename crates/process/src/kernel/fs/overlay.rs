@@ -1,0 +1,330 @@
+//! The paths of a guest. As in overlayfs, the simulated disk is an upper layer, and a file of the
+//! lower layer, which is real or generated, is copied up before it changes.
+//!
+//! Paths are resolved here, one name at a time. The real kernel gets only paths within a mount,
+//! without `..` and without links, so neither leads out.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use libc::*;
+
+use super::{MAX_SYMLINKS, Path, ResolvedPath, check_size};
+use crate::contents::Contents;
+use crate::executable::FOLDER;
+use crate::executable::launch::{KERNEL_FOLDERS, Launch, Mounts, is_source, is_within, normalize};
+use crate::files::{Inode, ROOT};
+use crate::kernel::descriptors::Object;
+use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
+use crate::sys::RealFile;
+
+/// Lower inodes are numbered from here, in the order of their first use.
+const FIRST_INODE: u32 = 1 << 31;
+/// The number of failed lookups that a step remembers.
+const MAX_UNLISTED: usize = 256;
+const OWN_PROGRAM: &str = "/proc/self/exe";
+
+#[derive(Clone)]
+pub(super) enum Kind {
+    Directory,
+    Symlink(String),
+    Generated(String),
+    Real { path: String, size: usize, is_executable: bool, modified: Option<i64> },
+}
+
+/// A file, a directory or a link of the lower layer.
+pub(super) struct Entry {
+    pub path: String,
+    pub inode: u32,
+    pub kind: Kind,
+}
+
+pub(in crate::kernel) struct Overlay {
+    mounts: Mounts,
+    /// What exists without a real file.
+    generated: BTreeMap<String, Kind>,
+    cache: BTreeMap<String, Option<Rc<Entry>>>,
+    last_inode: u32,
+    /// The real files that this step has opened.
+    pub(super) reads: BTreeSet<String>,
+    /// The paths outside of the mounts that this step has not found, latest last.
+    unlisted: Vec<String>,
+}
+
+/// Where a path leads in each layer.
+#[derive(Clone)]
+pub(super) struct Location {
+    /// The path without links. That of the root is empty.
+    pub path: String,
+    pub upper: Option<u32>,
+    pub lower: Option<Rc<Entry>>,
+}
+
+impl Overlay {
+    pub fn new(launch: &Launch, files: BTreeMap<&str, String>) -> Overlay {
+        let mounts = launch.mounts.clone();
+        let mut generated = BTreeMap::new();
+        let leaves = mounts.readable.iter().chain(&mounts.folder).map(String::as_str);
+        let leaves = leaves.chain(files.keys().copied()).chain(KERNEL_FOLDERS);
+        let leaves = leaves.filter(|path| mounts.folder.is_none() || !is_within(path, FOLDER));
+        for path in leaves.chain([&*launch.directory]).chain(mounts.folder.iter().map(|_| FOLDER)) {
+            let parents = path.match_indices('/').map(|(index, _)| &path[..index]);
+            let paths = parents.chain([path.trim_end_matches('/')]);
+            generated.extend(paths.map(|path| (path.to_string(), Kind::Directory)));
+        }
+        generated
+            .extend(files.into_iter().map(|(path, text)| (path.into(), Kind::Generated(text))));
+        // Virtual environments and libraries refer to the folder by its real path.
+        if let Some(real) = mounts.folder.as_ref().filter(|real| !is_within(real, FOLDER)) {
+            generated.insert(real.clone(), Kind::Symlink(FOLDER.into()));
+        }
+        Overlay {
+            mounts,
+            generated,
+            cache: BTreeMap::new(),
+            last_inode: FIRST_INODE,
+            reads: BTreeSet::new(),
+            unlisted: Vec::new(),
+        }
+    }
+
+    /// Returns the real files that the step has opened.
+    pub fn finish_step(&mut self) -> Vec<String> {
+        self.unlisted.clear();
+        std::mem::take(&mut self.reads).into_iter().collect()
+    }
+
+    /// Looks up a path whose parent is a directory of the lower layer.
+    pub(super) fn entry(&mut self, path: &str) -> Option<Rc<Entry>> {
+        if let Some(known) = self.cache.get(path) {
+            return known.clone();
+        }
+        let kind = match self.generated.get(path).cloned() {
+            fallback @ (None | Some(Kind::Directory)) => self.inspect(path).or(fallback),
+            generated => generated,
+        };
+        self.last_inode += u32::from(kind.is_some());
+        let entry =
+            kind.map(|kind| Rc::new(Entry { path: path.into(), inode: self.last_inode, kind }));
+        self.cache.insert(path.into(), entry.clone());
+        entry
+    }
+
+    fn inspect(&self, path: &str) -> Option<Kind> {
+        let real = self.mounts.real_path(path)?;
+        let status = RealFile::status(&real)?;
+        match status.st_mode & S_IFMT {
+            S_IFDIR => Some(Kind::Directory),
+            S_IFREG => Some(Kind::Real {
+                path: real,
+                size: status.st_size as usize,
+                is_executable: status.st_mode & S_IXUSR != 0,
+                // Python and the JVM compare it with the time in their caches.
+                modified: (!is_source(path)).then_some(status.st_mtime),
+            }),
+            S_IFLNK => {
+                let mut target = RealFile::link_target(&real)?;
+                // The folder has another parent in the node.
+                if real != path && target.starts_with("..") {
+                    target = normalize(&format!("{real}/../{target}"));
+                }
+                Some(Kind::Symlink(self.mounts.node_path(&target)))
+            }
+            // Devices, sockets and pipes would be a way out.
+            _ => None,
+        }
+    }
+
+    /// Returns the names in a directory of the lower layer, with their types.
+    pub(super) fn list(&mut self, directory: &str) -> BTreeMap<String, u8> {
+        let prefix = format!("{directory}/");
+        let real = self.mounts.real_path(directory).and_then(|real| RealFile::list(&real));
+        let mut names = real.unwrap_or_default();
+        let generated = self.generated.keys().filter_map(|path| path.strip_prefix(&prefix));
+        let generated = generated.filter(|name| !name.is_empty() && !name.contains('/'));
+        names.extend(generated.map(|name| (name.to_string(), DT_UNKNOWN)));
+        names.retain(|name, kind| {
+            let path = format!("{prefix}{name}");
+            if matches!(*kind, DT_REG | DT_DIR | DT_LNK) {
+                return self.mounts.real_path(&path).is_some();
+            }
+            self.entry(&path).map(|entry| *kind = entry.status().entry_type()).is_some()
+        });
+        names
+    }
+
+    fn note_missing(&mut self, path: &str) {
+        let path = normalize(path);
+        let is_listed = self.mounts.real_path(&path).is_some()
+            || KERNEL_FOLDERS.iter().chain(&[FOLDER]).any(|top| is_within(&path, top));
+        if !is_listed {
+            self.unlisted.retain(|other| *other != path);
+            self.unlisted.drain(..self.unlisted.len().saturating_sub(MAX_UNLISTED));
+            self.unlisted.push(path);
+        }
+    }
+}
+
+impl Location {
+    fn exists(&self) -> bool {
+        self.upper.is_some() || self.lower.is_some()
+    }
+
+    fn has_lower_directory(&self) -> bool {
+        self.lower.as_ref().is_some_and(|entry| matches!(entry.kind, Kind::Directory))
+    }
+}
+
+impl Kernel {
+    /// Returns the path of a directory descriptor, or of the working directory.
+    fn base_path(&mut self, base: i32) -> Result<String> {
+        if base == AT_FDCWD {
+            return Ok(self.process().directory.clone());
+        }
+        match &self.table.get(self.table.id(base)?).object {
+            Object::Lower(open) => Ok(open.entry.path.clone()),
+            Object::File(file) => self.path_to(file.inode),
+            _ => errno(ENOTDIR),
+        }
+    }
+
+    fn is_directory_at(&self, location: &Location) -> bool {
+        location.upper.map_or(location.has_lower_directory(), |inode| self.is_directory(inode))
+    }
+
+    fn child_location(&mut self, parent: &Location, name: &str) -> Location {
+        let path = format!("{}/{name}", parent.path);
+        let upper = parent.upper.and_then(|directory| self.fs.image.child(directory, name));
+        let lower = if path == OWN_PROGRAM {
+            let kind = Kind::Symlink(self.process().program.clone());
+            Some(Rc::new(Entry { path: path.clone(), inode: FIRST_INODE, kind }))
+        } else {
+            parent.has_lower_directory().then(|| self.guest().overlay.entry(&path)).flatten()
+        };
+        Location { path, upper, lower }
+    }
+
+    /// Resolves a path, and returns its ancestors and its end. Only the end may be missing.
+    fn descend(
+        &mut self,
+        (base, path): Path<'_>,
+        follows: bool,
+    ) -> Result<(Vec<Location>, Location)> {
+        let mut rest = match path {
+            "" => return errno(ENOENT),
+            _ if path.starts_with('/') => path.to_string(),
+            _ => format!("{}/{path}", self.base_path(base)?),
+        };
+        let lower = self.guest().overlay.entry("");
+        let root = Location { path: String::new(), upper: Some(ROOT), lower };
+        'links: for _ in 0..=MAX_SYMLINKS {
+            let mut ancestors = Vec::new();
+            let mut current = root.clone();
+            let names = Vec::from_iter(rest.split('/').filter(|name| !name.is_empty()));
+            for (index, name) in names.iter().enumerate() {
+                if !self.is_directory_at(&current) {
+                    return errno(if current.exists() { ENOTDIR } else { ENOENT });
+                }
+                if *name == ".." {
+                    current = ancestors.pop().unwrap_or(current);
+                } else if *name != "." {
+                    let child = self.child_location(&current, name);
+                    let after = || names[index + 1..].join("/");
+                    if !child.exists() {
+                        self.guest().overlay.note_missing(&format!("{}/{}", child.path, after()));
+                    } else if let Some(target) = self.link_at(&child)
+                        && (follows || index + 1 < names.len())
+                    {
+                        let start = if target.starts_with('/') { "" } else { &current.path };
+                        rest = format!("{start}/{target}/{}", after());
+                        continue 'links;
+                    }
+                    ancestors.push(std::mem::replace(&mut current, child));
+                }
+            }
+            if path.ends_with('/') && current.exists() && !self.is_directory_at(&current) {
+                return errno(ENOTDIR);
+            }
+            return Ok((ancestors, current));
+        }
+        errno(ELOOP)
+    }
+
+    pub(super) fn link_at<'a>(&'a self, location: &'a Location) -> Option<&'a str> {
+        match (location.upper, location.lower.as_deref()) {
+            (Some(inode), _) => self.link_target(inode),
+            (None, Some(Entry { kind: Kind::Symlink(target), .. })) => Some(target),
+            (None, _) => None,
+        }
+    }
+
+    /// Resolves a path that has to exist.
+    pub(super) fn locate(&mut self, path: Path<'_>, follows: bool) -> Result<Location> {
+        let (_, location) = self.descend(path, follows || path.1.ends_with('/'))?;
+        if location.exists() { Ok(location) } else { errno(ENOENT) }
+    }
+
+    /// Returns the lower entry that a reader of `path` sees, or `None` if the simulated disk has
+    /// the answer. A directory of both layers counts as lower.
+    pub(super) fn lower_entry(
+        &mut self,
+        path: Path<'_>,
+        follows: bool,
+    ) -> Result<Option<Rc<Entry>>> {
+        if !self.has_guest() {
+            return Ok(None);
+        }
+        let location = self.locate(path, follows)?;
+        let is_merged = location.has_lower_directory() && self.is_directory_at(&location);
+        Ok(location.lower.filter(|_| location.upper.is_none() || is_merged))
+    }
+
+    /// Copies what exists of a path to the simulated disk, and resolves it there.
+    pub(super) fn copy_up(&mut self, path: Path<'_>, follows: bool) -> Result<ResolvedPath> {
+        let (ancestors, end) = self.descend(path, follows)?;
+        if KERNEL_FOLDERS.iter().any(|top| is_within(&end.path, top)) {
+            return errno(EACCES);
+        }
+        for location in ancestors.iter().chain([&end]).filter(|location| location.upper.is_none()) {
+            let Some(entry) = &location.lower else { continue };
+            let content = match &entry.kind {
+                Kind::Directory => Inode::Directory(BTreeMap::new()),
+                Kind::Symlink(target) => Inode::Symlink(target.clone()),
+                Kind::Generated(_) | Kind::Real { .. } => {
+                    check_size(entry.status().size)?;
+                    let mut bytes = vec![0; entry.status().size];
+                    self.open_entry(entry.clone())?.read(&mut bytes, None)?;
+                    Inode::File { contents: Contents::new(&bytes), read_only: false }
+                }
+            };
+            let resolved = self.walk_path(ROOT, &location.path, false, &mut 0)?;
+            self.create(resolved, content)?;
+        }
+        self.walk_path(ROOT, &end.path, false, &mut 0)
+    }
+
+    /// Checks that removing a name would not reveal a lower entry.
+    pub(super) fn check_not_lower(&mut self, path: Path<'_>) -> Result<()> {
+        match self.has_guest().then(|| self.locate(path, false)).transpose()? {
+            Some(Location { path, lower: Some(_), .. }) => {
+                unsupported(format!("the removal or renaming of the real path {path}"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Handles a guest's `chdir` and `fchdir`.
+    pub fn enter_directory(&mut self, path: Path<'_>) -> Result {
+        let location = self.locate(path, true)?;
+        self.is_directory_at(&location).then_some(()).ok_or(Stop::Errno(ENOTDIR))?;
+        self.process().directory = normalize(&location.path);
+        Ok(0)
+    }
+
+    /// Returns the paths outside of the mounts that this step has neither found nor created.
+    pub(in crate::kernel) fn unlisted_paths(&mut self) -> Vec<String> {
+        let mut paths = std::mem::take(&mut self.guest().overlay.unlisted);
+        paths.retain(|path| self.locate((AT_FDCWD, path), false).is_err());
+        paths
+    }
+}

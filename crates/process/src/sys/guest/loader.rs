@@ -1,0 +1,188 @@
+//! Does the work of `execve`: maps an ELF file and its interpreter, and builds the first stack.
+
+use std::rc::Rc;
+
+use libc::*;
+
+use super::frame::STACK_ALIGNMENT;
+use super::memory::{CURRENT, READ_WRITE, Space};
+use super::traps::Context;
+use super::{launch, spaces, vdso};
+use crate::contents::PAGE_SIZE;
+use crate::executable::format::{Elf, Format, MAX_INTERPRETERS};
+use crate::kernel::regions::{Backing, STACK};
+use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
+use crate::sys::RealFile;
+use crate::sys::memory::Pointer;
+use crate::sys::symbols::USER_ID;
+
+/// The room for arguments and the environment, as on Linux.
+const MAX_STRINGS_SIZE: usize = 2 << 20;
+pub(super) const CLOCK_TICKS: usize = 100;
+const RANDOM_BYTES: usize = 16;
+
+type Strings = Vec<Vec<u8>>;
+
+struct Binary {
+    path: String,
+    file: Rc<RealFile>,
+    elf: Elf,
+}
+
+/// Loads the program of the node's command.
+pub(super) fn start(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
+    let mut variables = launch().environment.clone();
+    variables.entry("HOSTNAME".into()).or_insert_with(|| kernel.names[kernel.me.index()].clone());
+    let environment = variables.iter().map(|(name, value)| format!("{name}={value}").into());
+    let path = &launch().arguments[0];
+    let arguments = launch().arguments.iter().cloned().map(String::into_bytes);
+    match execute(kernel, context, path, arguments.collect(), environment.collect()) {
+        Err(Stop::Errno(error)) => {
+            let kind = std::io::Error::from_raw_os_error(error).kind();
+            unsupported(format!("a program that cannot be loaded ({path}: {kind})"))
+        }
+        result => result,
+    }
+}
+
+pub(super) fn handle_execve(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
+    let [path, arguments, environment, ..] = context.frame.arguments();
+    let path = Pointer(path).c_str().to_string_lossy().into_owned();
+    execute(kernel, context, &path, read_strings(arguments), read_strings(environment))
+}
+
+fn read_strings(array: usize) -> Strings {
+    let pointers = (array..).step_by(size_of::<usize>()).map_while(|slot| Pointer(slot).read());
+    let pointers = pointers.take_while(|pointer| *pointer != 0);
+    pointers.map(|pointer| Pointer(pointer).c_str().to_bytes().to_vec()).collect()
+}
+
+/// Opens an ELF file. For a script, it opens the interpreter and adjusts the arguments.
+fn open_binary(kernel: &mut Kernel, name: &str, arguments: &mut Strings) -> Result<Binary> {
+    let mut name = name.to_string();
+    for _ in 0..MAX_INTERPRETERS {
+        let (path, file) = kernel.open_program(&name)?;
+        let format = Format::parse(&|offset, length| {
+            let mut bytes = vec![0; length];
+            let length = file.read_at(&mut bytes, offset).unwrap_or(0);
+            bytes.truncate(length);
+            bytes
+        });
+        match format.ok_or(Stop::Errno(ENOEXEC))? {
+            Format::Elf(elf) => return Ok(Binary { path, file, elf }),
+            Format::Script(words) => {
+                let script = std::mem::replace(&mut name, words[0].clone());
+                let words = words.into_iter().chain([script]).map(String::into_bytes);
+                arguments.splice(..arguments.len().min(1), words);
+            }
+        }
+    }
+    errno(ELOOP)
+}
+
+fn execute(
+    kernel: &mut Kernel,
+    context: &mut Context<'_>,
+    path: &str,
+    mut arguments: Strings,
+    environment: Strings,
+) -> Result {
+    let program = open_binary(kernel, path, &mut arguments)?;
+    let linker = program.elf.interpreter.as_ref();
+    let linker = linker.map(|path| open_binary(kernel, path, &mut Vec::new())).transpose()?;
+    let sizes = arguments.iter().chain(&environment).map(|text| text.len() + size_of::<usize>());
+    if path.len() + sizes.sum::<usize>() > MAX_STRINGS_SIZE {
+        return errno(E2BIG);
+    }
+
+    // From here on, there is no program to return an error to.
+    kernel.replace_program(program.path.clone());
+    spaces::activate(kernel);
+    let bases = CURRENT.with_borrow_mut(|space| -> Result<_> {
+        space.map(STACK, READ_WRITE, Backing::Anonymous)?;
+        Ok([program.map(space)?, linker.as_ref().map_or(Ok(0), |linker| linker.map(space))?])
+    });
+    let Ok([base, linker_base]) = bases else {
+        return unsupported(format!("the memory layout of {path}"));
+    };
+    let mut random = [0; RANDOM_BYTES];
+    kernel.fill_random(&mut random);
+
+    let mut top = STACK.end - size_of::<usize>();
+    // The stack is all zeros, so each string is terminated.
+    let mut push = |bytes: &[u8]| {
+        top -= bytes.len() + 1;
+        Pointer(top).slice_mut(bytes.len()).copy_from_slice(bytes);
+        top
+    };
+    let name = push(path.as_bytes());
+    // Programs that set their title rely on the strings being adjacent and in order.
+    let mut words = Vec::new();
+    for list in [&environment, &arguments] {
+        words.push(0);
+        words.extend(list.iter().rev().map(|text| push(text)));
+    }
+    words.push(arguments.len());
+    words.reverse();
+    let identity = [AT_UID, AT_EUID, AT_GID, AT_EGID].map(|key| (key, USER_ID as usize));
+    let auxiliary = identity.into_iter().chain([
+        (AT_SYSINFO_EHDR, vdso::START),
+        (AT_PHDR, base + program.headers_address()),
+        (AT_PHENT, size_of::<Elf64_Phdr>()),
+        (AT_PHNUM, program.elf.segments.len()),
+        (AT_PAGESZ, PAGE_SIZE),
+        (AT_BASE, linker_base),
+        (AT_ENTRY, base + program.elf.entry),
+        (AT_SECURE, 0),
+        (AT_CLKTCK, CLOCK_TICKS),
+        (AT_RANDOM, push(&random)),
+        (AT_PLATFORM, push(b"x86_64")),
+        (AT_EXECFN, name),
+        (AT_NULL, 0),
+    ]);
+    words.extend(auxiliary.flat_map(|(key, value)| [key as usize, value]));
+    let stack = (top - size_of_val(&words[..])) & !(STACK_ALIGNMENT - 1);
+    Pointer(stack).slice_mut(words.len()).copy_from_slice(&words);
+    let entry = linker.map_or(base + program.elf.entry, |linker| linker_base + linker.elf.entry);
+    context.frame.reset(entry, stack);
+    context.tls = 0;
+    Ok(0)
+}
+
+impl Binary {
+    /// Maps the segments, and returns the distance from their addresses in the file.
+    fn map(&self, space: &mut Space) -> Result {
+        let size = self.elf.loads().map(|segment| segment.address + segment.memory_size).max();
+        let base =
+            if self.elf.is_relocatable { space.free_pages(size.unwrap_or(0))?.start } else { 0 };
+        for segment in self.elf.loads() {
+            let rights = [(PF_R, PROT_READ), (PF_W, PROT_WRITE), (PF_X, PROT_EXEC)].into_iter();
+            let rights = rights.filter(|(flag, _)| segment.flags & flag != 0);
+            let protection = rights.map(|(_, right)| right).sum();
+            let start = base + segment.address;
+            let padding = start % PAGE_SIZE;
+            let has_zeros = segment.memory_size > segment.file_size;
+            if has_zeros {
+                let range = start - padding..start + segment.memory_size;
+                space.map(range, protection, Backing::Anonymous)?;
+            }
+            if segment.file_size > 0 {
+                let end = start + segment.file_size;
+                let backing = Backing::Real(self.file.clone(), segment.offset - padding);
+                space.map(start - padding..end, protection, backing)?;
+                if has_zeros && protection & PROT_WRITE != 0 {
+                    Pointer(end).slice_mut(end.next_multiple_of(PAGE_SIZE) - end).fill(0u8);
+                }
+            }
+        }
+        Ok(base)
+    }
+
+    fn headers_address(&self) -> usize {
+        let address = self.elf.loads().find_map(|segment| {
+            let distance = self.elf.headers.checked_sub(segment.offset)?;
+            (distance < segment.file_size).then(|| segment.address + distance)
+        });
+        address.unwrap_or(0)
+    }
+}

@@ -1,0 +1,246 @@
+//! The memory calls of a guest. Each updates its [`Regions`] and the real mappings alike.
+
+use std::cell::RefCell;
+use std::ops::Range;
+
+use libc::*;
+
+use crate::contents::PAGE_SIZE;
+use crate::kernel::regions::{Backing, HEAP, MAPPABLE, Region, Regions};
+use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
+use crate::sys::calls::map_shared;
+use crate::sys::filter;
+use crate::sys::memory::Pointer;
+
+pub(super) const READ_WRITE: i32 = PROT_READ | PROT_WRITE;
+const PROTECTIONS: i32 = READ_WRITE | PROT_EXEC;
+
+/// The memory of a process.
+#[derive(Clone, Default)]
+pub(super) struct Space {
+    pub id: usize,
+    pub regions: Regions,
+    /// The number of bytes below the break.
+    pub heap: usize,
+}
+
+thread_local! {
+    /// The space that is in place.
+    pub(super) static CURRENT: RefCell<Space> = RefCell::default();
+}
+
+/// A real failure would not repeat, so the guest never sees one.
+fn checked(result: isize) -> Result {
+    usize::try_from(result).or_else(|_| unsupported("a mapping that the real kernel refuses"))
+}
+
+/// Reserves addresses outside of the guest's.
+pub(super) fn reserve(length: usize) -> Result {
+    let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
+    // SAFETY: the kernel chooses an unused address.
+    checked(unsafe { mmap(std::ptr::null_mut(), length, PROT_NONE, flags, -1, 0) } as isize)
+}
+
+/// Creates a private mapping with the initial contents of a region.
+///
+/// # Safety
+/// No Rust value may live in the range.
+pub(super) unsafe fn map_real(start: usize, region: &Region) -> Result {
+    let Region { length, protection, .. } = *region;
+    let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED;
+    // SAFETY: the caller vouches for the range.
+    checked(unsafe {
+        match &region.backing {
+            Backing::Real(file, offset) => {
+                filter::map_file(start, length, protection, file.0, *offset)
+            }
+            _ => mmap(start as _, length, protection, flags, -1, 0) as isize,
+        }
+    })
+}
+
+/// # Safety
+/// No Rust value may live in the range.
+pub(super) unsafe fn protect_real(start: usize, length: usize, protection: i32) -> Result {
+    // SAFETY: the caller vouches for the range.
+    checked(unsafe { mprotect(start as _, length, protection) } as isize)
+}
+
+/// Moves and resizes a mapping. With a `length` of 0, it adds a view of a shared one.
+///
+/// # Safety
+/// No Rust value may live in either range.
+pub(super) unsafe fn move_real(from: usize, length: usize, to: Range<usize>) -> Result {
+    let flags = MREMAP_MAYMOVE | MREMAP_FIXED;
+    // SAFETY: the caller vouches for the ranges.
+    checked(unsafe { mremap(from as _, length, to.len(), flags, to.start) } as isize)
+}
+
+/// Returns the pages of a call, if they are the guest's.
+fn pages(start: usize, length: usize) -> Result<Range<usize>> {
+    if !start.is_multiple_of(PAGE_SIZE) {
+        return errno(EINVAL);
+    }
+    if start < MAPPABLE.start || start.saturating_add(length) > MAPPABLE.end {
+        return errno(ENOMEM);
+    }
+    Ok(start..(start + length).next_multiple_of(PAGE_SIZE))
+}
+
+impl Space {
+    /// Maps private memory at a fixed address.
+    pub fn map(&mut self, range: Range<usize>, protection: i32, backing: Backing) -> Result {
+        let length = pages(range.start, range.len())?.len();
+        let was_writable = protection & PROT_WRITE != 0;
+        let region = Region { length, protection, was_writable, backing };
+        // SAFETY: the pages are the guest's (invariant 6).
+        unsafe { map_real(range.start, &region)? };
+        self.regions.insert(range.start, region);
+        Ok(range.start)
+    }
+
+    pub fn unmap(&mut self, start: usize, length: usize) -> Result {
+        let range = pages(start, length).ok().filter(|_| length > 0).ok_or(Stop::Errno(EINVAL))?;
+        self.regions.remove(range);
+        // SAFETY: the pages are the guest's (invariant 6).
+        checked(unsafe { munmap(start as _, length) } as isize)
+    }
+
+    pub fn free_pages(&self, length: usize) -> Result<Range<usize>> {
+        pages(self.regions.find_free(length).ok_or(Stop::Errno(ENOMEM))?, length)
+    }
+
+    fn place(&self, hint: usize, length: usize, flags: i32) -> Result<Range<usize>> {
+        match pages(hint, length) {
+            _ if flags & (MAP_32BIT | MAP_HUGETLB) != 0 => errno(ENOMEM),
+            Ok(range) if self.regions.is_free(&range) => Ok(range),
+            range if flags & MAP_FIXED_NOREPLACE != 0 => range.and(errno(EEXIST)),
+            range if flags & MAP_FIXED != 0 => range,
+            _ => self.free_pages(length),
+        }
+    }
+
+    fn handle_mmap(&mut self, kernel: &mut Kernel, arguments: [usize; 6]) -> Result {
+        let [hint, length, protection, flags, fd, offset] = arguments;
+        let [protection, flags, fd] = [protection as i32 & PROTECTIONS, flags as i32, fd as i32];
+        if length == 0 || !offset.is_multiple_of(PAGE_SIZE) {
+            return errno(EINVAL);
+        }
+        let range = self.place(hint, length, flags)?;
+        let is_shared = flags & MAP_SHARED != 0;
+        let was_writable = protection & PROT_WRITE != 0;
+        if flags & MAP_ANONYMOUS != 0 {
+            let backing = if is_shared { Backing::SharedAnonymous } else { Backing::Anonymous };
+            return self.map(range, protection, backing);
+        }
+        if let Some(file) = kernel.real_file(fd) {
+            if is_shared && was_writable {
+                return errno(EACCES);
+            }
+            return self.map(range, protection, Backing::Real(file, offset));
+        }
+        let start = range.start;
+        let length = range.len();
+        if is_shared {
+            let flags = (MAP_SHARED | MAP_FIXED) as usize;
+            map_shared(kernel, [start, length, protection as usize, flags, fd as usize, offset])?;
+            let backing = Backing::Shared(kernel.status((fd, ""), AT_EMPTY_PATH)?.inode);
+            self.regions.insert(start, Region { length, protection, was_writable, backing });
+        } else {
+            kernel.read_file(fd, &mut [], Some(0))?;
+            self.map(range, READ_WRITE, Backing::Anonymous)?;
+            kernel.read_file(fd, Pointer(start).slice_mut(length), Some(offset))?;
+            self.protect(kernel, start, length, protection)?;
+        }
+        Ok(start)
+    }
+
+    fn protect(&mut self, kernel: &mut Kernel, start: usize, length: usize, new: i32) -> Result {
+        let range = self.mapped(start, length)?;
+        for region in self.regions.within(range) {
+            region.protection = new;
+            region.was_writable |= new & PROT_WRITE != 0;
+            if let Backing::Shared(inode) = region.backing
+                && let Some(file) = kernel.mapped_files().get_mut(&inode)
+            {
+                file.is_writable |= region.was_writable;
+            }
+        }
+        // SAFETY: the pages are the guest's (invariant 6).
+        unsafe { protect_real(start, length, new) }
+    }
+
+    fn mapped(&mut self, start: usize, length: usize) -> Result<Range<usize>> {
+        let range = pages(start, length)?;
+        if self.regions.covers(range.clone()) { Ok(range) } else { errno(ENOMEM) }
+    }
+
+    fn remap(&mut self, [start, length, wanted, flags, ..]: [usize; 6]) -> Result {
+        if flags as i32 & !MREMAP_MAYMOVE != 0 || length == 0 {
+            return unsupported("`mremap` to a fixed address or to a second view");
+        }
+        let old = self.mapped(start, length).map_err(|_| Stop::Errno(EFAULT))?;
+        let end = pages(start, wanted)?.end;
+        if end < old.end {
+            self.unmap(end, old.end - end)?;
+        }
+        if end <= old.end {
+            return Ok(start);
+        }
+        let region = self.regions.0[&start].clone();
+        if flags as i32 == 0 || region.length < old.len() {
+            return errno(ENOMEM);
+        }
+        let new = self.free_pages(wanted)?;
+        self.regions.remove(old.clone());
+        self.regions.insert(new.start, Region { length: new.len(), ..region });
+        // SAFETY: both ranges are the guest's (invariant 6).
+        unsafe { move_real(start, old.len(), new) }
+    }
+
+    fn set_break(&mut self, wanted: usize) -> Result {
+        if HEAP.contains(&wanted) {
+            let old = (HEAP.start + self.heap).next_multiple_of(PAGE_SIZE);
+            let new = wanted.next_multiple_of(PAGE_SIZE);
+            if new > old {
+                self.map(old..new, READ_WRITE, Backing::Anonymous)?;
+            } else if new < old {
+                self.unmap(new, old - new)?;
+            }
+            self.heap = wanted - HEAP.start;
+        }
+        Ok(HEAP.start + self.heap)
+    }
+}
+
+fn advise(start: usize, length: usize, advice: i32) -> Result {
+    pages(start, length)?;
+    match advice {
+        // With `MADV_FREE`, the real kernel would decide when a page becomes zero.
+        MADV_DONTNEED | MADV_FREE => {
+            // SAFETY: the pages are the guest's (invariant 6).
+            let result = unsafe { madvise(start as _, length, MADV_DONTNEED) };
+            if result == 0 { Ok(0) } else { errno(ENOMEM) }
+        }
+        // Hints.
+        MADV_NORMAL..=MADV_WILLNEED | MADV_DONTFORK..=MADV_DODUMP => Ok(0),
+        _ => errno(EINVAL),
+    }
+}
+
+pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
+    let [a, b, c, ..] = arguments;
+    CURRENT.with_borrow_mut(|space| match number {
+        SYS_mmap => space.handle_mmap(kernel, arguments),
+        SYS_munmap => space.unmap(a, b),
+        SYS_mprotect => space.protect(kernel, a, b, c as i32 & PROTECTIONS),
+        SYS_mremap => space.remap(arguments),
+        SYS_brk => space.set_break(a),
+        SYS_madvise => advise(a, b, c as i32),
+        SYS_mincore => {
+            Pointer(c).slice_mut(space.mapped(a, b)?.len() / PAGE_SIZE).fill(1u8);
+            Ok(0)
+        }
+        _ => unreachable!("not a memory call"),
+    })
+}

@@ -1,0 +1,80 @@
+//! Runs an executable, the *guest*, inside a node. There is no real `execve`, so the simulated
+//! kernel stays in the process, and the pointers in system calls remain plain pointers.
+//!
+//! - `loader`: does the work of `execve`.
+//! - `traps`: leaves and enters the guest; `frame` has the saved registers.
+//! - `calls`, `descriptors`, `processes`: the calls that a guest needs beyond `sys::calls`.
+//! - `memory`: its mappings; `spaces` copies and swaps them for its processes.
+//! - `vdso`, `processor`: clocks, `rdtsc` and `cpuid`.
+//! - `trace`: prints its calls.
+//!
+//! # Invariants
+//!
+//! These continue the list in [`sys`](super).
+//!
+//! 6. **Split addresses.** The guest has the addresses below [`END`], where no Rust value lives, so
+//!    any mapping there may be replaced. A second filter traps every system call from there.
+//! 7. **Own stacks and storage.** Each thread of the guest has a trap stack, on which this crate
+//!    runs with the thread-local storage of the thread that called [`exec`]. Until `traps` has
+//!    restored that storage, and in the handler of `SIGPROF`, nothing uses it or allocates.
+//! 8. **One space in place.** The memory of the current thread's process is at its own addresses.
+//!    That of the other processes is parked above [`END`].
+
+mod calls;
+mod descriptors;
+mod frame;
+mod loader;
+mod memory;
+mod processes;
+mod processor;
+mod spaces;
+mod trace;
+mod traps;
+mod vdso;
+
+use std::io::Write;
+use std::sync::OnceLock;
+
+use super::{anchor, filter, node};
+use crate::executable::Executable;
+use crate::executable::launch::Launch;
+use crate::executable::streams::Converters;
+use crate::wire::{ExitReason, Stack};
+
+pub(crate) use processor::processor_name;
+pub(super) use spaces::activate;
+
+/// Linux puts a position-independent program and its mappings above this address, in every layout.
+const END: usize = 0x1000_0000_0000;
+
+static LAUNCH: OnceLock<Launch> = OnceLock::new();
+
+pub(super) fn is_running() -> bool {
+    LAUNCH.get().is_some()
+}
+
+fn launch() -> &'static Launch {
+    LAUNCH.get().expect("the node runs an executable")
+}
+
+/// Replaces the linked program with an executable.
+pub(crate) fn exec(executable: &Executable, converters: Converters) -> ! {
+    let _ = std::io::stdout().flush();
+    let launches = node::with_kernel(|kernel| std::mem::take(&mut kernel.launches));
+    let Some(launch) = launches.into_iter().find(|launch| launch.line == executable.line) else {
+        refuse("an `Executable` that is not a field of its `Program`")
+    };
+    // Some allocators, such as mimalloc, ask for low addresses.
+    if anchor().min(launch.arguments.as_ptr() as usize) < END {
+        refuse("an executable in a test program with fixed addresses or such an allocator");
+    }
+    if !node::has_fsgsbase() || !filter::trap_calls_below(END) {
+        refuse("an executable on a machine without FSGSBASE (Linux 5.9) or seccomp filters");
+    }
+    node::with_kernel(|kernel| kernel.start_guest(LAUNCH.get_or_init(|| launch), converters));
+    traps::enter()
+}
+
+fn refuse(what: &str) -> ! {
+    node::end(ExitReason::Unsupported { what: what.into(), stack: Stack::default() })
+}
