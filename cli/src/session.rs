@@ -165,8 +165,8 @@ impl<'a> Session<'a> {
     }
 
     /// Returns how to print the reports of `model`.
-    pub(crate) fn style(&self, model: &dyn AnyModel) -> Style {
-        Style { program: self.opener(), details: self.details, parameters: model.parameters() }
+    pub(crate) fn style<'m>(&self, model: &'m dyn AnyModel) -> Style<'m> {
+        Style { program: self.opener(), details: self.details, model }
     }
 
     /// Runs `work`, prints its error or panic if there is one, and returns the exit code.

@@ -13,7 +13,7 @@ use crate::conformance::{
 };
 use crate::counterexample::minimize::{Minimized, minimize_run, minimize_trace};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
-use crate::explain::{RenderedTrace, render};
+use crate::explain::{RenderedTrace, Timeline, render};
 use crate::explore::Limits;
 use crate::facts::Facts;
 use crate::observer::{NoObserver, Observer};
@@ -412,6 +412,16 @@ pub(super) fn trace(
 ) -> Result<RenderedTrace, Error> {
     let (file, scenario) = restore(model, text, file_name)?;
     Ok(file.render(&scenario))
+}
+
+#[inline]
+pub(super) fn timeline(
+    model: &dyn AnyModel,
+    text: &str,
+    file_name: &str,
+) -> Result<Option<Timeline>, Error> {
+    let (file, scenario) = restore(model, text, file_name)?;
+    Ok(file.timeline(&scenario))
 }
 
 pub(super) fn reach(

@@ -3,6 +3,7 @@
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::Span;
+use crate::protocol::activity::Activity;
 use crate::random::below;
 
 /// The result of one call of [`Outbox::choose`](crate::Outbox::choose).
@@ -39,6 +40,8 @@ pub struct Choices {
     pub(crate) now: Option<u64>,
     /// The handler's descriptions of its choices. It is `None` unless a trace is being rendered.
     pub(crate) descriptions: Option<Vec<String>>,
+    /// What the handler has done. It is `None` unless a timeline is being built.
+    pub(crate) activities: Option<Vec<Activity>>,
 }
 
 impl Default for Choices {
@@ -55,7 +58,15 @@ impl Choices {
         let clock = None;
         let now = None;
         let descriptions = None;
-        Choices { chooser, recorded: Vec::new(), clock, read_clock: false, now, descriptions }
+        Choices {
+            chooser,
+            recorded: Vec::new(),
+            clock,
+            read_clock: false,
+            now,
+            descriptions,
+            activities: None,
+        }
     }
 
     /// Resets the record for the next handler call.
@@ -121,11 +132,36 @@ impl Choices {
 
     /// Describes a choice for traces, as words after "choosing". Once a handler has called this, a
     /// trace shows its descriptions that are not empty in place of the numbers of all its choices.
+    /// A timeline shows them as faults.
     #[doc(hidden)]
     pub fn describe(&mut self, description: impl FnOnce() -> String) {
+        match &mut self.activities {
+            Some(activities) => activities
+                .extend(Some(description()).filter(|text| !text.is_empty()).map(Activity::Fault)),
+            None => self.describe_schedule(description),
+        }
+    }
+
+    /// Like [`describe`](Choices::describe), for a choice that is not a fault.
+    #[doc(hidden)]
+    pub fn describe_schedule(&mut self, description: impl FnOnce() -> String) {
         if let Some(descriptions) = &mut self.descriptions {
             descriptions.push(description());
         }
+    }
+
+    /// Records an activity, if a timeline is being built.
+    #[doc(hidden)]
+    pub fn record(&mut self, activity: impl FnOnce() -> Activity) {
+        if let Some(activities) = &mut self.activities {
+            activities.push(activity());
+        }
+    }
+
+    /// Returns the activities of this step so far, if a timeline is being built.
+    #[doc(hidden)]
+    pub fn activities(&mut self) -> Option<&mut Vec<Activity>> {
+        self.activities.as_mut()
     }
 
     /// Returns the virtual time of a simulated run. Traces do not record it, so only timer delays

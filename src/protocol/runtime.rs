@@ -20,6 +20,12 @@ pub trait RuntimeHooks<P: Protocol> {
         None
     }
 
+    /// Returns the number of rows in which a failure is shown, if the handlers
+    /// [record](crate::engine::Choices::record) their activities. With `None`, it is shown as steps.
+    fn timeline_rows(&self) -> Option<usize> {
+        None
+    }
+
     /// Returns the timers that are not set in `state`, but that a real system may fire there. Only
     /// trace validation tries them: exploration and simulation do not.
     ///
@@ -108,6 +114,10 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn describe_choices(&self, state: &P::State) -> Option<String> {
         self.wrapped().runtime().describe_choices(P::state_in(state)?)
+    }
+
+    fn timeline_rows(&self) -> Option<usize> {
+        self.wrapped().runtime().timeline_rows()
     }
 
     fn optional_timers(&self, state: &P::State) -> Vec<P::Timer> {

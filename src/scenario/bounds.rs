@@ -144,8 +144,10 @@ impl<P: Protocol> Scenario<P> {
             all.push(Assumption::Inputs { clients: self.lanes.len(), inputs });
         }
         all.extend(self.describe_byzantine().into_iter().map(Assumption::Byzantine));
-        all.extend(self.protocol.leaves_out().map(Assumption::Other));
-        all.extend(self.protocol.assumes().map(Assumption::Declared));
+        let lines =
+            |text: Option<String>| to_strings(&Vec::from_iter(text.unwrap_or_default().lines()));
+        all.extend(lines(self.protocol.leaves_out()).into_iter().map(Assumption::Other));
+        all.extend(lines(self.protocol.assumes()).into_iter().map(Assumption::Declared));
         all.extend(self.timers.iter().map(TimerRule::assumption));
         all.extend(
             self.patience.iter().map(|rule| Assumption::Declared(rule.sentence.to_string())),

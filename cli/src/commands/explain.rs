@@ -42,6 +42,15 @@ pub(super) fn render(
     source: &str,
 ) -> Result<String, CliError> {
     let trace = || model.render(text, source);
+    if matches!(format, Format::Text | Format::Svg | Format::Html)
+        && let Some(timeline) = model.timeline(text, source)?
+    {
+        return Ok(match format {
+            Format::Svg => timeline.summary().to_svg(),
+            Format::Html => timeline.to_html(&trace()?),
+            _ => with_steps(&timeline.to_diagram(), &trace()?),
+        });
+    }
     Ok(match format {
         Format::Text => to_text(&trace()?),
         Format::Svg => trace()?.to_svg_highlighting(&model.highlights()),
@@ -69,8 +78,12 @@ fn contains_run(text: &str) -> bool {
 
 /// Returns the diagram, followed by the list of steps.
 pub(super) fn to_text(trace: &RenderedTrace) -> String {
+    with_steps(&trace.to_text(), trace)
+}
+
+fn with_steps(diagram: &str, trace: &RenderedTrace) -> String {
     let mut page = Page::new(false);
-    page.block(&trace.to_text());
+    page.block(diagram);
     page.gap();
     page.headline(Tone::Plain, "Step by step");
     page.gap();

@@ -52,8 +52,9 @@ pub trait Program: Data + Serialize + DeserializeOwned {
 
     /// Describes the payload of a packet for traces. Return `None` for the built-in rendering.
     ///
-    /// `port` is the server's port for TCP, and the destination port for UDP. A TCP payload may
-    /// hold several messages, or part of one.
+    /// `port` is the server's port for TCP, and the destination port for UDP. In a timeline, a TCP
+    /// payload is all that a node writes to a connection before it waits, which is usually one whole
+    /// message. In the list of steps it is one segment, which may be part of a message.
     fn describe(port: u16, payload: &[u8]) -> Option<String> {
         let _ = (port, payload);
         None

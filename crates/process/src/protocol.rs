@@ -2,13 +2,13 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::{Choices, Data, RuntimeHooks, Written};
+use splitbrain::engine::{Activity, Choices, Data, RuntimeHooks, Written};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, Span, data};
 
 use crate::assumptions;
 use crate::files::Image;
-use crate::machine::{Action, Context, Crash, Machine};
+use crate::machine::{Action, Context, Crash, Decoders, Machine};
 use crate::packet::Packet;
 use crate::power_failure::Recovery;
 use crate::program::{Output, Program, entry_point, from_json};
@@ -17,6 +17,8 @@ use crate::wire::Stimulus;
 
 /// The default limit of searches for a shorter counterexample, or for a saved violation.
 const DEFAULT_STATE_LIMIT: usize = 20_000;
+/// With this many rows, the message of a failed simulation has about 40 lines.
+const TIMELINE_ROWS: usize = 26;
 
 /// A [`Program`] as a protocol. Most scenarios start with [`Process::scenario`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -73,9 +75,18 @@ impl<P: Program> Process<P> {
         let settings = &self.settings;
         let me = out.me();
         let actions = Vec::new();
-        let mut context =
-            Context { settings, entry: entry_point::<P>, me, choices: out.choices(), actions };
+        let event = |json: &[u8]| format!("{:?}", from_json::<P::Event>(json));
+        let decoders = Decoders { payload: P::describe, event };
+        let mut context = Context {
+            settings,
+            entry: entry_point::<P>,
+            decoders,
+            me,
+            choices: out.choices(),
+            actions,
+        };
         f(machine, &mut context);
+        context.choices.record(|| Activity::Time(machine.clock()));
         let mut actions = context.actions;
         machine.flush(&mut actions);
         for action in actions {
@@ -238,8 +249,11 @@ impl<P: Program> Protocol for Process<P> {
     }
 
     fn action_at(&self, machine: &Machine, timer: &Timer) -> Option<String> {
-        let continues = *timer == Timer::Boot && machine.is_stalled();
-        if continues { Some("the process continues".to_string()) } else { self.action(timer) }
+        match timer {
+            Timer::Boot if machine.is_stalled() => Some("the process continues".to_string()),
+            Timer::Fsync => machine.describe_only_sync().or_else(|| self.action(timer)),
+            _ => self.action(timer),
+        }
     }
 
     fn runtime(&self) -> &dyn RuntimeHooks<Self> {
@@ -273,6 +287,10 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
     fn scheduled_like(&self, saved: &Self) -> Option<Self> {
         let settings = self.settings.with_choices_like(&saved.settings);
         Some(Process { program: self.program.clone(), settings })
+    }
+
+    fn timeline_rows(&self) -> Option<usize> {
+        Some(TIMELINE_ROWS)
     }
 
     fn affordable_states(&self) -> Option<usize> {

@@ -3,10 +3,9 @@
 
 use loona_hpack::Decoder;
 
+use crate::compact::{HTTP2_FRAME_HEADER as FRAME_HEADER, HTTP2_PARTIAL, HTTP2_PREFACE as PREFACE};
 use crate::describe;
 
-const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-const FRAME_HEADER: usize = 9;
 const END_HEADERS: u8 = 0x4;
 const PADDED: u8 = 0x8;
 const PRIORITY: u8 = 0x20;
@@ -61,7 +60,7 @@ impl Http2 {
         }
         self.frame = rest.to_vec();
         match (&messages[..], &control[..]) {
-            ([], []) => "h2 part of a frame".to_string(),
+            ([], []) => HTTP2_PARTIAL.to_string(),
             ([], _) => format!("h2 {}", control.join(" ")),
             _ => format!("h2 {}", messages.join(" ")),
         }
