@@ -118,6 +118,7 @@ impl<P: Protocol> Counterexample<P> {
         found_by: FoundBy,
         minimality: Minimality,
     ) -> Counterexample<P> {
+        let recorded = scenario.protocol.runtime().for_saving();
         Counterexample {
             format: FORMAT.to_string(),
             version: VERSION,
@@ -127,7 +128,7 @@ impl<P: Protocol> Counterexample<P> {
             parameters: scenario.parameters.clone(),
             nodes: scenario.nodes,
             links: scenario.links,
-            protocol: scenario.protocol.clone(),
+            protocol: recorded.unwrap_or_else(|| scenario.protocol.clone()),
             invariant: violation.invariant,
             reason: violation.reason,
             found_by,

@@ -72,6 +72,12 @@ pub trait RuntimeHooks<P: Protocol> {
         None
     }
 
+    /// Returns this protocol with a record of what its traces depend on outside of the scenario,
+    /// such as real files, for a counterexample. Returns `None` if there is nothing to record.
+    fn for_saving(&self) -> Option<P> {
+        None
+    }
+
     /// Returns whether the protocol has discovered, since the last call, that it merged distinct
     /// states. The search then restarts. Returns `None` if it never merges distinct states.
     fn learns(&self) -> Option<bool> {
@@ -152,6 +158,10 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn scheduled_like(&self, saved: &P) -> Option<P> {
         Some(self.rewrap(self.wrapped().runtime().scheduled_like(saved.inner())?))
+    }
+
+    fn for_saving(&self) -> Option<P> {
+        Some(self.rewrap(self.wrapped().runtime().for_saving()?))
     }
 
     fn learns(&self) -> Option<bool> {

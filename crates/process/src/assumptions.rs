@@ -6,9 +6,11 @@ use crate::wire::WAKEUPS_PER_STEP;
 
 const FIXED: &str = "the model of threads, time, panics, crashes, files and network in \
      docs/unmodified-programs.md#assumptions";
+const EXECUTABLES: &str = "executables switch threads only at system calls, and use no `rdrand`: \
+     docs/executables.md#limits";
 
 /// Returns what searches and simulations both assume.
-pub(crate) fn shared(settings: &Settings) -> String {
+pub(crate) fn shared(settings: &Settings, has_executables: bool) -> String {
     let Settings { sector_size, disk_latency, buffer, snapshots, .. } = settings;
     let mut absent = Vec::new();
     let mut items = Vec::new();
@@ -25,6 +27,7 @@ pub(crate) fn shared(settings: &Settings) -> String {
         "atomic {sector_size}-byte sectors, syncs of up to {disk_latency}, {buffer}-byte socket buffers"
     ));
     let restrictions = [
+        (has_executables, EXECUTABLES),
         (settings.crash_points == 0, "a node crashes only while all its threads wait"),
         (settings.lost_sectors == 0, "each file's writes reach the disk in order"),
         (settings.model == Model::V1, "no thread switch in a spin loop"),

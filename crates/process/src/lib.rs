@@ -70,6 +70,7 @@ mod transport;
 mod compact;
 mod contents;
 mod describe;
+pub mod executable;
 mod files;
 mod packet;
 mod program;
@@ -91,6 +92,7 @@ mod sys;
 mod sys;
 
 pub use debugger::debug;
+pub use executable::Executable;
 pub use machine::Machine;
 pub use packet::Packet;
 pub use program::{Host, Output, Program};

@@ -7,6 +7,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use splitbrain::{NodeId, data};
 
+use crate::executable::launch::Launch;
+use crate::executable::{Failure, registry};
 use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
 use crate::settings::Model;
@@ -21,6 +23,8 @@ pub(crate) const WAKEUPS_PER_STEP: u8 = 32;
 #[derive(Serialize, Deserialize, Debug)]
 pub(crate) struct Boot {
     pub program: Vec<u8>,
+    /// The executables among the fields of the program.
+    pub launches: Vec<Launch>,
     pub me: NodeId,
     pub names: Vec<String>,
     pub incarnation: u64,
@@ -129,6 +133,26 @@ pub(crate) enum ExitReason {
     },
     /// The allocator made a system call while the kernel was allocating.
     Reentered(Stack),
+    Guest(GuestExit),
+}
+
+/// Why an executable is gone, unless it has succeeded.
+#[derive(Serialize, Deserialize, Debug)]
+pub(crate) enum GuestExit {
+    Failed {
+        failure: Failure,
+        /// Whether the failure has been emitted as an event.
+        is_event: bool,
+        /// The paths outside of the readable folders that the last step looked for, latest last.
+        unlisted: Vec<String>,
+    },
+    /// The first process has left others behind.
+    Daemon,
+    /// The kernel has faulted on an argument.
+    BadPointer,
+    /// It has too much output, or an input that nothing receives. Holds a noun phrase.
+    Stream(String),
+    Unsupported(String),
 }
 
 #[derive(Serialize, Deserialize, Debug, Default)]
@@ -143,6 +167,8 @@ pub(crate) struct Reply {
     pub resets: Vec<Connection>,
     /// The path of the file that got the error of [`Request::write_error`], if any did.
     pub failed_write: Option<String>,
+    /// The command that has opened real files in this step, and their paths.
+    pub reads: Option<(registry::Id, Vec<String>)>,
     pub end: Option<ExitReason>,
 }
 
