@@ -228,7 +228,16 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     let tries = shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });
     let failure = simulated.failure.as_ref();
-    let found = failure.and_then(|failure| from_failure(scenario, failure, effort, &mut observer));
+    let found = failure.and_then(|failure| {
+        let found = from_failure(scenario, failure, effort, &mut observer)?;
+        // Shrinking may change the values in a reason to those of a known violation.
+        let shrunk = Violation { reason: found.file.reason.clone(), ..failure.violation.clone() };
+        if is_known(&shrunk) {
+            from_failure(scenario, failure, None, &mut observer)
+        } else {
+            Some(found)
+        }
+    });
     let counterexample = found.map(|found| (found.scenario, found.file));
     let is_paced = failure.is_some_and(|failure| RunId::of(failure.run).is_paced());
     let preempted = (is_paced && sampler == Sampler::Both).then(|| options.clone());

@@ -47,8 +47,11 @@ fn halve_fault_phase(shrinker: &mut Shrinker<'_, Rerun>) {
     while shrinker.failing.plan.stormy / 2 >= MIN_DURATION {
         let Rerun { plan, run, .. } = shrinker.failing.clone();
         let end = plan.stormy;
+        // Whole milliseconds keep the plan readable.
+        let half = MIN_DURATION * (end.as_micros() / 2 / MIN_DURATION.as_micros());
+        let rest = Span::micros(end.as_micros() - half.as_micros());
         let mut halves =
-            vec![plan.without_period(end / 2, end), plan.without_period(Span::ZERO, end / 2)];
+            vec![plan.without_period(half, end), plan.without_period(Span::ZERO, rest)];
         halves.dedup();
         let mut streams = (0..STREAMS).map(|offset| run.wrapping_add(offset));
         if !streams.any(|run| halves.iter().any(|half| attempt(shrinker, half.clone(), run))) {
