@@ -1,6 +1,9 @@
 //! The planted bugs.
 
 use openraft_store::Bug;
+use splitbrain::engine::NoObserver;
+use splitbrain::simulate::{Campaign, Fault, Plan, Plans, simulate};
+use splitbrain::{NodeId, Units};
 
 use crate::scenario;
 
@@ -8,4 +11,25 @@ use crate::scenario;
 fn a_stale_read_is_found_and_shrunk() {
     let checked = campaign::simulate(&scenario(Some(Bug::StaleRead)), 100);
     assert!(checked.assert_violates("consistent").length() <= 200);
+}
+
+/// openraft panics when a log has lost entries, before a client can notice.
+#[test]
+fn an_unsynced_log_is_found() {
+    campaign::simulate(&scenario(Some(Bug::UnsyncedLog)), 100).assert_violates("no-panic");
+}
+
+/// A lost vote matters only if a deposed leader reaches the voter before the new leader does.
+#[test]
+fn an_unsynced_vote_lets_a_deposed_leader_answer() {
+    let plan = Plan::fault_free(8.s())
+        .fault(1.s(), 5.s(), Fault::Crash(NodeId(0)))
+        .fault(6.s(), 2.s(), Fault::PowerCut(NodeId(1)))
+        .fault(6.s(), 10.ms(), Fault::PowerCut(NodeId(2)));
+    let campaign = Campaign { plans: Plans::Given(Box::new(plan)), ..Campaign::new(20, 1) };
+    let [correct, broken] = [None, Some(Bug::UnsyncedVote)]
+        .map(|bug| simulate(&scenario(bug), &campaign, &mut NoObserver).unwrap());
+    println!("after {} runs: {}", broken.runs, broken.verdict);
+    assert!(correct.verdict.holds(), "{}", correct.verdict);
+    assert_eq!(broken.failure.unwrap().violation.invariant, "consistent");
 }
