@@ -49,7 +49,8 @@ fn optional_faults(settings: &Settings) -> [(&'static str, Option<String>); 3] {
              most {clock_jumps} × a jump of ±{clock_jump}"
         )
     });
-    let hosts = settings.sigterm_nodes.iter().map(|node| settings.hosts[node.index()].as_str());
+    let hosts =
+        settings.sigterm_nodes.iter().filter_map(|node| settings.hosts.get(node.index()).cloned());
     let hosts = Vec::from_iter(hosts).join(", ");
     let sigterm = (!hosts.is_empty())
         .then(|| format!("for {hosts} until {sigterm_until}, and a kill {grace_period} later"));

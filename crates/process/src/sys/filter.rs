@@ -5,7 +5,7 @@ use std::error::Error;
 use std::io;
 
 use libc::*;
-use seccompiler::SeccompCmpArgLen::Qword;
+use seccompiler::SeccompCmpArgLen::{Dword, Qword};
 use seccompiler::{
     BpfProgram, SeccompAction, SeccompCmpOp, SeccompCondition, SeccompFilter, SeccompRule,
     TargetArch,
@@ -43,8 +43,10 @@ const HARNESS_CALLS: [c_long; 18] = [
 ];
 
 /// The calls that always pass. They affect only the memory of the process.
-const MEMORY_CALLS: [c_long; 6] =
-    [SYS_brk, SYS_munmap, SYS_mremap, SYS_mprotect, SYS_madvise, SYS_rt_sigreturn];
+const MEMORY_CALLS: [c_long; 5] = [SYS_brk, SYS_munmap, SYS_mremap, SYS_mprotect, SYS_rt_sigreturn];
+
+/// `madvise` passes too, unless its effect would depend on snapshots or on memory pressure.
+const TRAPPED_ADVICE: [c_int; 3] = [MADV_DONTFORK, MADV_WIPEONFORK, MADV_FREE];
 
 /// Makes every other system call of this process and its children raise `SIGSYS`.
 pub(super) fn install() -> Result<(), Box<dyn Error>> {
@@ -55,6 +57,10 @@ pub(super) fn install() -> Result<(), Box<dyn Error>> {
     for call in HARNESS_CALLS {
         rules.insert(call, vec![rule(5, SeccompCmpOp::Eq, MARK)?]);
     }
+    let other = TRAPPED_ADVICE
+        .map(|advice| SeccompCondition::new(2, Dword, SeccompCmpOp::Ne, advice as u64));
+    rules
+        .insert(SYS_madvise, vec![SeccompRule::new(other.into_iter().collect::<Result<_, _>>()?)?]);
     let anonymous = MAP_ANONYMOUS as u64;
     let equals = |argument, value| SeccompCondition::new(argument, Qword, SeccompCmpOp::Eq, value);
     let marked =

@@ -29,6 +29,9 @@ use crate::wire::{self, Entry, ExitReason, Reply};
 /// The `argv[0]` that makes a program the origin.
 pub(super) const NAME: &CStr = c"splitbrain-node";
 
+/// The size of the first stack, which also decides where Linux places mappings.
+const STACK_SIZE: u64 = 8 << 20;
+
 struct Origin {
     socket: UnixStream,
     /// Also the id of the process group of the origin and its nodes.
@@ -55,10 +58,11 @@ fn start() -> io::Result<Origin> {
     command.stdin(OwnedFd::from(child_socket)).stdout(Stdio::null()).process_group(0);
     // Fixed addresses keep hashers that are seeded with one, such as ahash, the same from test run
     // to test run. Some containers forbid this, which only matters to such programs.
-    // SAFETY: `personality` is a plain system call, so it is safe between `fork` and `exec`.
+    // SAFETY: these are plain system calls, so they are safe between `fork` and `exec`.
     unsafe {
         command.pre_exec(|| {
             personality(ADDR_NO_RANDOMIZE as c_ulong);
+            setrlimit(RLIMIT_STACK, &rlimit { rlim_cur: STACK_SIZE, rlim_max: STACK_SIZE });
             Ok(())
         })
     };
@@ -76,6 +80,8 @@ extern "C" fn stop() {
         // Only the id of a running child is sure to name the origin, and only its parent gets 0.
         if waitpid(*pid, null_mut(), WNOHANG) == 0 {
             kill(-pid, SIGHUP);
+            // A debugger may have left a node stopped.
+            kill(-pid, SIGCONT);
             // An origin that is still starting may ignore the signal.
             let _ = socket.shutdown(Shutdown::Both);
             waitpid(*pid, null_mut(), 0);
@@ -120,6 +126,7 @@ pub(super) extern "C" fn serve(_: c_int, argv: usize) -> ! {
         // Every node starts with the same stack, because the handler uses another.
         action.sa_flags = SA_RESTART | SA_ONSTACK;
         sigaction(SIGCHLD, &action, null_mut());
+        signal(SIGPIPE, SIG_IGN);
         signal(SIGHUP, on_hangup as *const () as usize);
         sigprocmask(SIG_SETMASK, &std::mem::zeroed(), null_mut());
         prctl(PR_SET_NAME, NAME.as_ptr());

@@ -11,7 +11,9 @@ use libc::*;
 use crate::kernel::fs::MAX_FILE_SIZE;
 
 /// A process with more shared mappings is not copied.
-const MAX_VIEWS: usize = 16;
+const MAX_VIEWS: usize = 32;
+/// Nor is one with a larger mapped file, which each snapshot would hold in full.
+const MAX_COPIED: usize = 64 << 20;
 
 /// The address, length, protection, offset and inode of a shared mapping, as bytes.
 type View = [[u8; size_of::<usize>()]; 5];
@@ -56,6 +58,9 @@ pub(super) fn unshare(views: &Views, blocks: impl Iterator<Item = (usize, usize)
         let Some([.., inode]) = views.clone().find(|[start, ..]| *start == block) else {
             return false;
         };
+        if used > MAX_COPIED {
+            return false;
+        }
         // SAFETY: the program is suspended, and the original waits until this returns. Each view
         // gets the same contents and protection at the same address. After a failure, the caller
         // exits.

@@ -172,3 +172,13 @@ pub fn shared_word(file: Option<&File>) -> &'static std::sync::atomic::AtomicU64
         &*address.unwrap().cast()
     }
 }
+
+pub fn word_wiped_on_fork() -> &'static std::sync::atomic::AtomicU64 {
+    let access = ProtFlags::READ | ProtFlags::WRITE;
+    // SAFETY: the mapping is aligned and never unmapped.
+    unsafe {
+        let address = rustix::mm::mmap_anonymous(null_mut(), 8, access, MapFlags::PRIVATE).unwrap();
+        rustix::mm::madvise(address, 8, rustix::mm::Advice::LinuxWipeOnFork).unwrap();
+        &*address.cast()
+    }
+}

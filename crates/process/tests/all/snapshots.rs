@@ -21,6 +21,7 @@ enum Sum {
     Heap,
     MappedFile,
     SharedMemory,
+    WipedOnFork,
 }
 
 impl Program for Sum {
@@ -34,6 +35,7 @@ impl Program for Sum {
             Sum::Heap => Box::leak(Box::default()),
             Sum::MappedFile => ffi::shared_word(Some(&file)),
             Sum::SharedMemory => ffi::shared_word(None),
+            Sum::WipedOnFork => ffi::word_wiped_on_fork(),
         };
         loop {
             sum.fetch_add(host.blocking_input(), Relaxed);
@@ -47,7 +49,7 @@ impl Program for Sum {
 
 #[test]
 fn branches_of_a_long_history_are_independent() {
-    for memory in [Sum::Heap, Sum::MappedFile, Sum::SharedMemory] {
+    for memory in [Sum::Heap, Sum::MappedFile, Sum::SharedMemory, Sum::WipedOnFork] {
         let mut process = Process::new(memory, &["a"]);
         process.crash_points(0);
         let scenario = splitbrain::Scenario::new("sum", process, 1).client([(To::Any, 1)]);

@@ -32,6 +32,13 @@ const MEMORY_BYTES: u64 = 8 << 30;
 /// Returns the result of a system call, or the negative error number.
 pub(super) fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
     let [a, b, c, ..] = arguments;
+    // This call may come from the allocator, so it must not pause. The other advice that is trapped
+    // concerns child processes, and a linked program has none.
+    if number == SYS_madvise {
+        // SAFETY: the program has given up the contents of these pages (invariant 3).
+        let has_failed = c as i32 == MADV_FREE && unsafe { madvise(a as _, b, MADV_DONTNEED) } != 0;
+        return if has_failed { -EINVAL as isize } else { 0 };
+    }
     node::pause_if_busy(matches!(number, SYS_clock_gettime | SYS_gettimeofday | SYS_time));
     // These do not borrow the kernel.
     match number {
