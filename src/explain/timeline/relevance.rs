@@ -26,6 +26,7 @@ const SAME_PATTERN: i32 = 10;
 const SAME_KIND: i32 = 2;
 /// The score that an exact repeat of a selected row needs to be shown, and not only counted.
 const MIN_REPEAT_SCORE: i32 = 50;
+const DETAILS_BEFORE_CRASH: usize = 4;
 /// The number of characters that are kept of a text, and of the context before a distant clue.
 const WIDTH: usize = 120;
 const CONTEXT: usize = 30;
@@ -36,8 +37,7 @@ fn base_score(kind: RowKind) -> i32 {
         RowKind::Silence => 60,
         RowKind::Event | RowKind::Notice => 45,
         RowKind::Message | RowKind::Undelivered => 40,
-        RowKind::Log => 25,
-        RowKind::Detail => 10,
+        RowKind::Log | RowKind::Detail => 25,
     }
 }
 
@@ -55,16 +55,20 @@ pub(super) fn select(
     };
     let mut is_kept = vec![rows.len() <= budget; rows.len()];
     let mut scores = scores(rows, &patterns, &clues);
-    let mut candidates = Vec::from_iter((0..rows.len()).filter(|&index| !is_kept[index]));
+    let mut candidates = candidates(rows);
+    let has_room = candidates.len() <= budget;
     for _ in 0..budget {
         let Some(&best) = candidates.iter().max_by_key(|&&index| scores[index]) else { break };
         is_kept[best] = true;
         candidates.retain(|&index| {
-            scores[index] -= SAME_PATTERN * i32::from(patterns[index] == patterns[best])
+            let is_detail = rows[index].kind == RowKind::Detail;
+            scores[index] -= SAME_PATTERN
+                * i32::from(!is_detail && patterns[index] == patterns[best])
                 + SAME_KIND * i32::from(rows[index].kind == rows[best].kind);
             let is_repeat =
                 similarity(index) == similarity(best) && rows[index].text == rows[best].text;
-            index != best && (!is_repeat || scores[index] >= MIN_REPEAT_SCORE)
+            index != best
+                && (has_room || is_detail || !is_repeat || scores[index] >= MIN_REPEAT_SCORE)
         });
     }
     let (kept, omitted): (Vec<_>, Vec<_>) = (0..rows.len()).partition(|&index| is_kept[index]);
@@ -77,6 +81,26 @@ pub(super) fn select(
     (shown.collect(), omitted.into_iter().map(|index| rows[index].kind).collect())
 }
 
+/// Returns the indices of the rows that may be selected. A write without the sync after it would
+/// mislead, so the only details are a node's last ones before a crash, and those of the last step.
+fn candidates(rows: &[Row]) -> Vec<usize> {
+    let last_step = rows.last().map(|row| row.step);
+    let mut details_left = BTreeMap::new();
+    let mut candidates = Vec::new();
+    for (index, row) in rows.iter().enumerate().rev() {
+        let left = details_left.entry(row.node).or_insert(0);
+        match row.kind {
+            RowKind::Crash => *left = DETAILS_BEFORE_CRASH,
+            RowKind::Detail if *left > 0 => *left -= 1,
+            RowKind::Detail if Some(row.step) != last_step => continue,
+            _ => {}
+        }
+        candidates.push(index);
+    }
+    candidates.reverse();
+    candidates
+}
+
 fn scores(rows: &[Row], patterns: &[usize], clues: &[Option<usize>]) -> Vec<i32> {
     let is_log = |row: &Row| matches!(row.kind, RowKind::Log | RowKind::Notice);
     let frequencies = count(patterns.iter().copied());
@@ -85,7 +109,12 @@ fn scores(rows: &[Row], patterns: &[usize], clues: &[Option<usize>]) -> Vec<i32>
     for (index, row) in rows.iter().enumerate() {
         let burst = if is_log(row) { bursts[&row.step] } else { 1 };
         let penalty = FREQUENCY * (frequencies[&patterns[index]] * burst).ilog2() as i32;
-        let bonus = if clues[index].is_some() { CLUE } else { -penalty };
+        let bonus = match (row.kind, clues[index]) {
+            // Only recency orders details, so a sync is selected before the writes that it covers.
+            (RowKind::Detail, _) => 0,
+            (_, Some(_)) => CLUE,
+            (_, None) => -penalty,
+        };
         scores.push(base_score(row.kind) + (RECENCY * index / rows.len()) as i32 + bonus);
         // The reply before an event shows which server has answered.
         if row.kind == RowKind::Event

@@ -170,7 +170,7 @@ fn apply(change: &Change, image: &mut Image) -> Option<Activity> {
     Some(Activity::Detail(match (change, change.file()) {
         (Change::Create { .. }, _) => return None,
         (Change::Write { bytes, .. }, Some(inode)) => {
-            format!("{} gets {text}: {}", image.describe(inode), describe::raw(&bytes.0))
+            format!("{} gets {text}: {}", image.describe(inode), compact::payload(&bytes.0))
         }
         (_, Some(inode)) => format!("{} gets {text}", image.describe(inode)),
         (_, None) => text,

@@ -133,6 +133,9 @@ fn a_summary_keeps_the_rows_with_the_offending_value() {
         assert_eq!(mentions.count(), 2, "{short}");
     }
     assert!(short.rows().iter().any(|row| row.repeats > 100), "{short}");
+    let last_step = full.rows().last().unwrap().step;
+    let rows = full.abridged(100).rows().to_vec();
+    assert!(rows.iter().all(|row| row.kind != RowKind::Detail || row.step == last_step));
     assert_eq!(full.abridged(0).rows(), []);
 }
 
@@ -153,7 +156,7 @@ fn all_formats_show_the_same_rows() {
     let mut unsynced = scenario(Case::UnsyncedFile).faults(faults);
     unsynced.protocol.crash_points(0);
     let timeline = timeline(&unsynced.explore());
-    pin(&timeline.to_string());
+    assert!(include_str!("../../../../docs/debugging.md").contains(&timeline.to_string()));
     pin(&timeline.abridged(3).to_diagram());
     for text in [RowKind::Crash, RowKind::Restart].map(|kind| texts(&timeline, kind)[0]) {
         assert!(timeline.to_svg().contains(&format!("{text}</text>")), "{text}");
