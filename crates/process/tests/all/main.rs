@@ -21,6 +21,7 @@ mod real_network;
 mod real_sockets;
 mod saved;
 mod semantics;
+mod shrinking;
 mod shutdown;
 mod snapshots;
 mod spinning;
