@@ -1,0 +1,66 @@
+//! Checks `g-counter` and `pn-counter`.
+
+use super::{Failure, Property, fail};
+use crate::case::Case;
+use crate::history::{Completion, Operation, Origin};
+use crate::json::excerpt;
+use crate::rpc::{Reply, Request};
+
+/// The least and the greatest of a range of integers.
+type Range = [i64; 2];
+
+pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
+    let mut adds = Vec::from_iter(history.iter().filter_map(|add| match add.request {
+        Request::AddDelta { delta } if add.completion() != Completion::Fail => Some((add, delta)),
+        _ => None,
+    }));
+    adds.sort_by_key(|(add, _)| add.invoked);
+    let sums = final_sums(&adds);
+    let mut adds = adds.iter().peekable();
+    let mut least = 0;
+    let mut greatest = 0;
+    for read in history {
+        let Some(Reply::Integer(value)) = read.reply() else { continue };
+        while let Some((_, delta)) = adds.next_if(|(add, _)| add.invoked < read.completed) {
+            least += delta.min(&0);
+            greatest += delta.max(&0);
+        }
+        let (property, allowed, source) = if read.origin == Origin::Final {
+            (Property::CounterSum, &sums[..], "the adds sum to")
+        } else {
+            (Property::NoInventedValues, &[[least, greatest]][..], "the adds so far allow only")
+        };
+        if !allowed.iter().any(|[low, high]| (low..=high).contains(&value)) {
+            let reason = format!("{}, but {source} {}", read.describe(case), describe(allowed));
+            return fail(property, reason, &[read]);
+        }
+    }
+    Ok(())
+}
+
+/// Returns the sums of all acknowledged adds and any subset of the others.
+fn final_sums(adds: &[(&Operation, i64)]) -> Vec<Range> {
+    let (acknowledged, unknown): (Vec<_>, Vec<_>) =
+        adds.iter().partition(|(add, _)| add.reply().is_some());
+    let sum = acknowledged.iter().map(|(_, delta): &(&Operation, i64)| delta).sum();
+    let mut sums: Vec<Range> = vec![[sum, sum]];
+    for (_, delta) in unknown {
+        sums.extend(sums.clone().iter().map(|[low, high]| [low + delta, high + delta]));
+        sums.sort_unstable();
+        sums.dedup_by(|[low, high], [_, end]| {
+            let touches = *low <= *end + 1;
+            if touches {
+                *end = *end.max(high);
+            }
+            touches
+        });
+    }
+    sums
+}
+
+fn describe(ranges: &[Range]) -> String {
+    let describe = |[low, high]: &Range| {
+        if low == high { low.to_string() } else { format!("between {low} and {high}") }
+    };
+    excerpt(&Vec::from_iter(ranges.iter().map(describe)).join(" or "))
+}

@@ -1,0 +1,217 @@
+//! Checks `kafka`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Failure, Property, fail};
+use crate::case::Case;
+use crate::history::{Completion, Operation, Origin};
+use crate::rpc::{Reply, Request};
+
+/// The part of a successful poll that concerns one log.
+struct Poll<'a> {
+    operation: &'a Operation,
+    /// The requested offset, unless the node returned the log unasked.
+    from: Option<i64>,
+    messages: &'a [(i64, i64)],
+}
+
+/// The operations on one key.
+#[derive(Default)]
+struct Log<'a> {
+    /// Each send, with its message.
+    sends: Vec<(i64, &'a Operation)>,
+    polls: Vec<Poll<'a>>,
+    /// Each commit, with its offset.
+    commits: Vec<(i64, &'a Operation)>,
+    /// Each committed offset that a node has reported.
+    listings: Vec<(i64, &'a Operation)>,
+}
+
+/// A message that is known to be at some offset.
+#[derive(Clone, Copy)]
+struct Entry<'a> {
+    message: i64,
+    send: &'a Operation,
+    /// The send or the poll that returned the offset.
+    source: &'a Operation,
+}
+
+type Entries<'a> = BTreeMap<i64, Entry<'a>>;
+
+pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
+    let mut logs = Vec::from_iter(logs(history));
+    // In numeric order, so that an early failure is reported.
+    logs.sort_by_key(|(key, _)| key.len());
+    for (key, log) in logs {
+        let checked = log.entries(case).and_then(|entries| {
+            log.check_sends(case)?;
+            log.polls.iter().try_for_each(|poll| poll.check(case, &entries))?;
+            log.check_listings(case, &entries)?;
+            log.check_final_polls(case)
+        });
+        checked.map_err(|failure| Failure {
+            reason: format!("in log {key:?}, {}", failure.reason),
+            ..failure
+        })?;
+    }
+    Ok(())
+}
+
+fn logs(history: &[Operation]) -> BTreeMap<&str, Log<'_>> {
+    let mut logs: BTreeMap<&str, Log<'_>> = BTreeMap::new();
+    for operation in history {
+        match (&operation.request, operation.reply()) {
+            (Request::Send { key, msg }, _) => {
+                logs.entry(key).or_default().sends.push((*msg, operation));
+            }
+            (Request::Poll { offsets }, Some(Reply::Messages(polled))) => {
+                for key in BTreeSet::from_iter(offsets.keys().chain(polled.keys())) {
+                    let from = offsets.get(key).copied();
+                    let messages = polled.get(key).map_or(&[][..], Vec::as_slice);
+                    logs.entry(key).or_default().polls.push(Poll { operation, from, messages });
+                }
+            }
+            (Request::CommitOffsets { offsets }, _) => {
+                for (key, offset) in offsets {
+                    logs.entry(key).or_default().commits.push((*offset, operation));
+                }
+            }
+            (_, Some(Reply::Offsets(offsets))) => {
+                for (key, offset) in offsets {
+                    logs.entry(key).or_default().listings.push((*offset, operation));
+                }
+            }
+            _ => {}
+        }
+    }
+    logs
+}
+
+impl<'a> Log<'a> {
+    /// Returns the offset and the message of each successful send.
+    fn acknowledged(&self) -> impl Iterator<Item = (i64, i64, &'a Operation)> {
+        self.sends.iter().filter_map(|(message, send)| match send.reply()? {
+            Reply::Integer(offset) => Some((*offset, *message, *send)),
+            _ => None,
+        })
+    }
+
+    /// Returns the content of the log, on which all sends and polls must agree.
+    fn entries(&self, case: &Case) -> Result<Entries<'a>, Failure> {
+        let sends = BTreeMap::from_iter(self.sends.iter().copied());
+        let polled = self.polls.iter().flat_map(|poll| {
+            poll.messages.iter().map(|(offset, message)| (*offset, *message, poll.operation))
+        });
+        let mut entries = Entries::new();
+        let mut offsets = BTreeMap::new();
+        for (offset, message, source) in self.acknowledged().chain(polled) {
+            let Some(send) = sends.get(&message).filter(|send| send.invoked < source.completed)
+            else {
+                let reason = format!("{}, but no client had sent {message}", source.describe(case));
+                return fail(Property::NoInventedValues, reason, &[source]);
+            };
+            if send.completion() == Completion::Fail {
+                let reason = format!("{}, although {}", source.describe(case), send.describe(case));
+                return fail(Property::NoInventedValues, reason, &[send, source]);
+            }
+            let conflict = |property, problem: String, other: Entry<'_>| {
+                let [first, second] = [other.source, source].map(|one| one.describe(case));
+                let reason = format!("{problem}: {first}, and {second}");
+                fail(property, reason, &[other.send, other.source, send, source])
+            };
+            let entry = *entries.entry(offset).or_insert(Entry { message, send, source });
+            if entry.message != message {
+                let problem = format!("offset {offset} holds both {} and {message}", entry.message);
+                return conflict(Property::UniqueOffsets, problem, entry);
+            }
+            let first = *offsets.entry(message).or_insert(offset);
+            if first != offset {
+                let problem = format!("message {message} is at offsets {first} and {offset}");
+                return conflict(Property::NoDuplicates, problem, entries[&first]);
+            }
+        }
+        Ok(entries)
+    }
+
+    fn check_sends(&self, case: &Case) -> Result<(), Failure> {
+        let mut latest = BTreeMap::new();
+        for (offset, _, send) in self.acknowledged() {
+            if let Some((previous, earlier)) = latest.insert(send.client, (offset, send))
+                && previous > offset
+            {
+                let [first, second] = [earlier, send].map(|send| send.describe(case));
+                let reason = format!("a client's offsets go back: {first}, and then {second}");
+                return fail(Property::MonotonicOffsets, reason, &[earlier, send]);
+            }
+        }
+        Ok(())
+    }
+
+    /// A consumer that starts at a listed offset must miss only messages that were committed.
+    fn check_listings(&self, case: &Case, entries: &Entries<'_>) -> Result<(), Failure> {
+        for (listed, listing) in &self.listings {
+            let Some((offset, entry)) = entries.range(..listed).next_back() else { continue };
+            let covers = |(committed, commit): &(i64, &Operation)| {
+                committed >= offset && commit.invoked < listing.completed
+            };
+            if !self.commits.iter().any(covers) {
+                let reason = format!(
+                    "{}, but no client had committed offset {offset}",
+                    listing.describe(case)
+                );
+                return fail(Property::NoSkippedMessages, reason, &[entry.send, listing]);
+            }
+        }
+        Ok(())
+    }
+
+    /// Some final poll must return each acknowledged message.
+    fn check_final_polls(&self, case: &Case) -> Result<(), Failure> {
+        let finals = || self.polls.iter().filter(|poll| poll.operation.origin == Origin::Final);
+        // Without any, `check_answered` reports the failure.
+        let Some(last) = finals().next_back() else { return Ok(()) };
+        // If the final polls ran out of time while they made progress, earlier polls count too.
+        let counts =
+            |poll: &&Poll<'_>| poll.operation.origin == Origin::Final || !last.messages.is_empty();
+        let polled = self.polls.iter().filter(counts).flat_map(|poll| poll.messages);
+        let polled = BTreeSet::from_iter(polled.map(|(offset, _)| *offset));
+        match self.acknowledged().find(|(offset, ..)| !polled.contains(offset)) {
+            Some((offset, _, send)) => {
+                let reason = format!(
+                    "{} got offset {offset}, but no final poll returned it",
+                    send.subject(case)
+                );
+                fail(Property::NoLostValues, reason, &[send])
+            }
+            None => Ok(()),
+        }
+    }
+}
+
+impl Poll<'_> {
+    fn check(&self, case: &Case, entries: &Entries<'_>) -> Result<(), Failure> {
+        let offsets = || self.messages.iter().map(|(offset, _)| *offset);
+        let Some(first) = offsets().next() else { return Ok(()) };
+        let from = self.from.unwrap_or(first);
+        let wrong = |property, detail: String, offset: i64| {
+            let reason = format!("{}, {detail}", self.operation.describe(case));
+            fail(property, reason, &[entries[&offset].send, entries[&first].send, self.operation])
+        };
+        if first < from {
+            let detail = format!("which starts before offset {from}");
+            return wrong(Property::MonotonicOffsets, detail, first);
+        }
+        let mut pairs = offsets().zip(offsets().skip(1));
+        if let Some((one, next)) = pairs.find(|(one, next)| one >= next) {
+            let detail = format!("in which offset {next} follows {one}");
+            return wrong(Property::MonotonicOffsets, detail, next);
+        }
+        match entries.range(from..).zip(offsets()).find(|((known, _), got)| *known != got) {
+            Some(((offset, entry), _)) => {
+                let detail = format!("which skips offset {offset} of {}", entry.send.subject(case));
+                wrong(Property::NoSkippedMessages, detail, *offset)
+            }
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Runs [Maelstrom](https://github.com/jepsen-io/maelstrom)'s workloads against unchanged nodes, in
+//! virtual time, with crashes, shrinking and replay. This is the library behind `splitbrain
+//! maelstrom test`, and it takes the same flags:
+//!
+//! ```no_run
+//! use splitbrain::engine::NoObserver;
+//! use splitbrain_maelstrom::{Options, test};
+//!
+//! let options = Options::parse(&["-w", "broadcast", "--bin", "node.py", "--nemesis", "kill"])?;
+//! let report = test(&options, &mut NoObserver)?;
+//! assert!(report.result.holds(), "{report}");
+//! # Ok::<(), splitbrain_maelstrom::Error>(())
+//! ```
+//!
+//! Nodes run only on Linux on x86-64 with glibc.
+
+#![warn(missing_docs)]
+
+// Maelstrom's protocol.
+mod json;
+mod message;
+mod rpc;
+mod services;
+mod topology;
+
+// From flags to a case.
+mod case;
+mod consistency;
+mod generator;
+mod nemesis;
+mod options;
+mod random;
+
+// From a case to a checked history.
+mod check;
+mod history;
+mod protocol;
+mod run;
+
+// From runs to a report.
+mod campaign;
+mod report;
+mod shrink;
+mod statistics;
+mod store;
+
+use std::path::{Path, PathBuf};
+
+use splitbrain::counterexample::FileError;
+use splitbrain::engine::{Interrupt, Observer};
+use splitbrain::play::Play;
+use splitbrain_process::executable::ResolveError;
+
+use campaign::Campaign;
+pub use check::Property;
+pub use options::{NodeOptions, Options};
+pub use report::{Counterexample, Report};
+pub use statistics::{Counts, Quantiles, Statistics};
+
+/// The usual folder for [`Report::save`]. Nodes do not see it.
+pub const STORE: &str = "store";
+/// The file that [`Report::save`] writes for [`replay`] and [`play`].
+pub const COUNTEREXAMPLE: &str = "counterexample.json";
+/// The `format` field of that file.
+pub const FORMAT: &str = "splitbrain-maelstrom-test";
+
+/// Why a test could not be started or saved.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "each variant has its message")]
+pub enum Error {
+    #[error("{0}")]
+    Options(String),
+    #[error(transparent)]
+    Executable(#[from] ResolveError),
+    #[error(transparent)]
+    File(#[from] FileError),
+    #[error("{path} is not a counterexample of `maelstrom test`: {why}")]
+    InvalidFile { path: PathBuf, why: String },
+    #[error("cannot create a folder in {path}: {source}")]
+    Folder { path: PathBuf, source: std::io::Error },
+    #[error("the test cannot be repeated: {0}")]
+    Abandoned(String),
+}
+
+/// Runs a test, and shrinks it if it fails.
+///
+/// # Errors
+/// If the options contradict each other, or `--bin` cannot be executed.
+pub fn test(options: &Options, observer: &mut dyn Observer) -> Result<Report, Error> {
+    let mut case = options.case(options.seed)?;
+    let mut campaign = Campaign::new(options.node().runner()?, &case, observer);
+    let mut runs = 1;
+    while campaign.run(case, options.runs) && runs < options.runs {
+        case = options.case(options.seed.wrapping_add(runs))?;
+        runs += 1;
+    }
+    campaign.require_coverage(&options.nemesis);
+    let mut report = campaign.finish(options.shrink_tries, options.logging);
+    report.notes.extend(options.notes());
+    Ok(report)
+}
+
+/// Repeats the requests and faults of a saved counterexample with `node`, which may have changed.
+///
+/// # Errors
+/// If the file is invalid, or the node cannot be executed.
+pub fn replay(
+    file: &Path,
+    node: &NodeOptions,
+    observer: &mut dyn Observer,
+) -> Result<Report, Error> {
+    let case = store::load(file)?;
+    let mut campaign = Campaign::new(node.runner()?, &case, observer);
+    campaign.run(case, 1);
+    campaign.require_success();
+    let mut report = campaign.finish(0, Default::default());
+    if report.result.holds() {
+        report.notes.push("this repeats one small test; run the full test again too".to_string());
+    }
+    Ok(report)
+}
+
+/// Repeats a saved counterexample with `node`, for stepping through it in a browser.
+///
+/// # Errors
+/// As [`replay`], and if the run cannot be finished.
+pub fn play(file: &Path, node: &NodeOptions) -> Result<Play, Error> {
+    let case = store::load(file)?;
+    let runner = node.runner()?;
+    Interrupt::default().run(|| runner.play(&runner.run(case).case)).map_err(Error::Abandoned)
+}

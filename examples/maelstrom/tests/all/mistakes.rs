@@ -1,0 +1,97 @@
+//! A beginner's mistakes, invalid flags, and the limits on output.
+
+use splitbrain::Verdict;
+use splitbrain_maelstrom::Property::*;
+use splitbrain_maelstrom::{Error, Report};
+
+use crate::golden::pin;
+use crate::{NODE, assert_holds, assert_violates, test, test_node, try_test};
+
+/// Sends one `echo` to a node with a mistake.
+fn run(mistake: &str) -> Report {
+    let flags = "-w echo --node-count 1 --time-limit 0.001 --shrink-tries 0";
+    test("tests/mistakes.py", &format!("{flags} {mistake}"))
+}
+
+#[test]
+fn each_mistake_has_a_plain_message() {
+    assert_holds(&run("none"));
+    for (mistake, property) in [
+        ("text", ValidMessages),
+        ("wrong-dest", ValidMessages),
+        ("unflushed", Initialized),
+        ("no-init-ok", Initialized),
+        ("no-in-reply-to", InReplyTo),
+        ("wrong-in-reply-to", InReplyTo),
+        ("wrong-type", ValidReplies),
+        ("exit", NoCrash),
+    ] {
+        let report = run(mistake);
+        assert_violates(&report, property);
+        pin(&report.result);
+    }
+}
+
+#[test]
+fn an_exception_is_shown() {
+    for (mistake, name) in [("exception", "KeyError"), ("missing-module", "ModuleNotFoundError")] {
+        assert!(assert_violates(&run(mistake), NoCrash).trace.contains(name));
+    }
+}
+
+#[test]
+fn requests_wait_for_a_slow_start() {
+    assert_holds(&run("slow-start"));
+}
+
+#[test]
+fn a_file_that_is_not_executable_is_an_error() {
+    assert!(matches!(try_test("lesson/node.py", ""), Err(Error::Executable(_))));
+    assert!(matches!(try_test("lesson/missing.py", ""), Err(Error::Options(_))));
+    assert!(matches!(try_test("lesson", ""), Err(Error::Options(_))));
+}
+
+#[test]
+fn a_line_may_have_16_mib() {
+    assert_holds(&run("longest-line"));
+}
+
+#[test]
+fn too_much_output_ends_the_run() {
+    for mistake in ["longer-line", "flood", "endless-exchange --max-output 1"] {
+        let result = run(mistake).result;
+        assert!(matches!(result, Verdict::Inconclusive { .. }), "{mistake}");
+        pin(&result);
+    }
+}
+
+#[test]
+fn invalid_flags_are_errors() {
+    for flags in [
+        "--node-count 0",
+        "--node-count 251",
+        "--nodes a,a",
+        "--nodes c1",
+        "--concurrency 0",
+        "--concurrency many",
+        "--rate NaN",
+        "--rate 100000",
+        "--time-limit 0",
+        "--availability 2",
+        "--key-count 0",
+        "--nemesis fire",
+        "--consistency-models eventual",
+    ] {
+        assert!(matches!(try_test(NODE, flags), Err(Error::Options(_))), "{flags}");
+    }
+}
+
+#[test]
+fn jepsens_flags_are_accepted() {
+    let report = test_node("echo", "--no-ssh --username me --test-count 2 --log-net-send");
+    assert_holds(&report);
+    assert_eq!([report.notes.len(), report.runs.len()], [2, 2]);
+    let requests = report.runs[1].operations.count as usize + report.nodes;
+    assert_eq!(report.log.lines().count(), 2 * requests);
+    assert_eq!(test(NODE, "-w g-set --nodes n1,n2 --time-limit 2 g-set").nodes, 2);
+}
