@@ -11,7 +11,8 @@ use splitbrain_summary::quantity;
 use crate::case::Case;
 use crate::nemesis::Nemesis;
 use crate::options::Logging;
-use crate::protocol::{Cluster, RECOVERY};
+use crate::message::{Address, Message};
+use crate::protocol::{Cluster, Event, RECOVERY};
 use crate::report::{Counterexample, Report};
 use crate::run::{Run, Runner};
 use crate::statistics::Statistics;
@@ -28,7 +29,9 @@ pub(crate) struct Campaign<'a> {
     evidence: Evidence,
     goals: BTreeMap<String, bool>,
     faults: BTreeMap<Nemesis, u64>,
-    steps: u64,
+    /// Whether any node has sent a message to another.
+has_peer_messages: bool,
+steps: u64,
     lasted: Span,
     last: Option<Run>,
     report: Report,
@@ -64,7 +67,7 @@ impl<'a> Campaign<'a> {
             evidence,
             goals: BTreeMap::new(),
             faults: BTreeMap::new(),
-            steps: 0,
+            has_peer_messages: false, steps: 0,
             lasted: Span::ZERO,
             last: None,
             report,
@@ -102,7 +105,11 @@ impl<'a> Campaign<'a> {
     fn add(&mut self, run: &Run) {
         let Run { case, tally, .. } = run;
         self.report.runs.push(Statistics::new(run));
-        self.steps += tally.steps;
+        self.has_peer_messages |= run.journal.events.iter().any(|(from, event)| {
+let Event::Sent(_, Message { dest: Address::Node(to), .. }) = event else { return false };
+from.index() < case.nodes.len() && from.index() != *to
+});
+self.steps += tally.steps;
         self.lasted = self.lasted + run.lasted;
         self.evidence.omitted.extend(run.undecided.iter().cloned().map(Omission::Unchecked));
         self.evidence.omitted.dedup();
@@ -120,21 +127,25 @@ impl<'a> Campaign<'a> {
         }
     }
 
-    /// Rules out a pass unless each type of request has succeeded, and notes each requested fault
-    /// that has not occurred.
-    pub fn require_coverage(&mut self, requested: &[Nemesis]) {
-        let unmet = self.goals.iter().filter(|(_, is_met)| !**is_met);
-        self.evidence.unreached.extend(unmet.map(|(goal, _)| goal.clone()));
-        for nemesis in requested {
-            self.faults.entry(*nemesis).or_default();
-            let needs_peer =
-                matches!(nemesis, Nemesis::Partition | Nemesis::Loss | Nemesis::Duplicate);
-            if needs_peer && self.report.nodes == 1 {
-                let why = format!("`{}` needs at least two nodes", nemesis.name());
-                self.evidence.omitted.push(Omission::FaultNotInjected(why));
-            }
-        }
-    }
+/// Rules out a pass unless each type of request has succeeded, and each fault has occurred.
+pub fn require_coverage(&mut self, requested: &[Nemesis]) {
+let unmet = self.goals.iter().filter(|(_, is_met)| !**is_met);
+self.evidence.unreached.extend(unmet.map(|(goal, _)| goal.clone()));
+for nemesis in requested {
+if *self.faults.entry(*nemesis).or_default() > 0 { continue; }
+let name = nemesis.name();
+match nemesis {
+Nemesis::Partition | Nemesis::Loss | Nemesis::Duplicate if self.report.nodes == 1 => {
+let why = format!("`{name}` needs at least two nodes");
+self.evidence.omitted.push(Omission::FaultNotInjected(why));
+}
+Nemesis::Loss | Nemesis::Duplicate if !self.has_peer_messages => {
+self.report.notes.push(format!("`{name}` had no message between nodes to hit"));
+}
+_ => self.evidence.unreached.push(format!("the fault `{name}`")),
+}
+}
+}
 
     /// Rules out a pass if there were operations, and none has succeeded.
     pub fn require_success(&mut self) {

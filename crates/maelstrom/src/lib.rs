@@ -56,13 +56,13 @@ pub use check::Property;
 pub use options::{NodeOptions, Options};
 pub use report::{Counterexample, Report};
 pub use statistics::{Counts, Quantiles, Statistics};
+pub use store::is_counterexample;
 
 /// The usual folder for [`Report::save`]. Nodes do not see it.
 pub const STORE: &str = "store";
 /// The file that [`Report::save`] writes for [`replay`] and [`play`].
 pub const COUNTEREXAMPLE: &str = "counterexample.json";
-/// The `format` field of that file.
-pub const FORMAT: &str = "splitbrain-maelstrom-test";
+
 
 /// Why a test could not be started or saved.
 #[derive(Debug, thiserror::Error)]

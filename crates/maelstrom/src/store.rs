@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use splitbrain::counterexample::{read, write_whole};
 
@@ -11,8 +12,9 @@ use crate::message::Message;
 use crate::options::Logging;
 use crate::protocol::Event;
 use crate::run::Run;
-use crate::{Error, FORMAT, history};
+use crate::{Error, history};
 
+const FORMAT: &str = "splitbrain-maelstrom-test";
 const VERSION: u32 = 1;
 
 /// The contents of files, by their relative paths.
@@ -29,6 +31,11 @@ struct SavedCase<C> {
 pub(crate) fn to_json(case: &Case) -> String {
     let saved = SavedCase { format: FORMAT.to_string(), version: VERSION, case };
     serde_json::to_string_pretty(&saved).expect("maps have strings as keys") + "\n"
+}
+
+/// Returns whether `text` has the format that [`replay`](crate::replay) reads.
+pub fn is_counterexample(text: &str) -> bool {
+serde_json::from_str::<SavedCase<IgnoredAny>>(text).is_ok_and(|saved| saved.format == FORMAT)
 }
 
 pub(crate) fn load(path: &Path) -> Result<Case, Error> {
