@@ -9,9 +9,9 @@ use splitbrain::{Evidence, Omission, Protocol, Span, Violation};
 use splitbrain_summary::quantity;
 
 use crate::case::Case;
+use crate::message::{Address, Message};
 use crate::nemesis::Nemesis;
 use crate::options::Logging;
-use crate::message::{Address, Message};
 use crate::protocol::{Cluster, Event, RECOVERY};
 use crate::report::{Counterexample, Report};
 use crate::run::{Run, Runner};
@@ -30,8 +30,8 @@ pub(crate) struct Campaign<'a> {
     goals: BTreeMap<String, bool>,
     faults: BTreeMap<Nemesis, u64>,
     /// Whether any node has sent a message to another.
-has_peer_messages: bool,
-steps: u64,
+    has_peer_messages: bool,
+    steps: u64,
     lasted: Span,
     last: Option<Run>,
     report: Report,
@@ -67,7 +67,8 @@ impl<'a> Campaign<'a> {
             evidence,
             goals: BTreeMap::new(),
             faults: BTreeMap::new(),
-            has_peer_messages: false, steps: 0,
+            has_peer_messages: false,
+            steps: 0,
             lasted: Span::ZERO,
             last: None,
             report,
@@ -106,10 +107,12 @@ impl<'a> Campaign<'a> {
         let Run { case, tally, .. } = run;
         self.report.runs.push(Statistics::new(run));
         self.has_peer_messages |= run.journal.events.iter().any(|(from, event)| {
-let Event::Sent(_, Message { dest: Address::Node(to), .. }) = event else { return false };
-from.index() < case.nodes.len() && from.index() != *to
-});
-self.steps += tally.steps;
+            let Event::Sent(_, Message { dest: Address::Node(to), .. }) = event else {
+                return false;
+            };
+            from.index() < case.nodes.len() && from.index() != *to
+        });
+        self.steps += tally.steps;
         self.lasted = self.lasted + run.lasted;
         self.evidence.omitted.extend(run.undecided.iter().cloned().map(Omission::Unchecked));
         self.evidence.omitted.dedup();
@@ -127,25 +130,29 @@ self.steps += tally.steps;
         }
     }
 
-/// Rules out a pass unless each type of request has succeeded, and each fault has occurred.
-pub fn require_coverage(&mut self, requested: &[Nemesis]) {
-let unmet = self.goals.iter().filter(|(_, is_met)| !**is_met);
-self.evidence.unreached.extend(unmet.map(|(goal, _)| goal.clone()));
-for nemesis in requested {
-if *self.faults.entry(*nemesis).or_default() > 0 { continue; }
-let name = nemesis.name();
-match nemesis {
-Nemesis::Partition | Nemesis::Loss | Nemesis::Duplicate if self.report.nodes == 1 => {
-let why = format!("`{name}` needs at least two nodes");
-self.evidence.omitted.push(Omission::FaultNotInjected(why));
-}
-Nemesis::Loss | Nemesis::Duplicate if !self.has_peer_messages => {
-self.report.notes.push(format!("`{name}` had no message between nodes to hit"));
-}
-_ => self.evidence.unreached.push(format!("the fault `{name}`")),
-}
-}
-}
+    /// Rules out a pass unless each type of request has succeeded, and each fault has occurred.
+    pub fn require_coverage(&mut self, requested: &[Nemesis]) {
+        let unmet = self.goals.iter().filter(|(_, is_met)| !**is_met);
+        self.evidence.unreached.extend(unmet.map(|(goal, _)| goal.clone()));
+        for nemesis in requested {
+            if *self.faults.entry(*nemesis).or_default() > 0 {
+                continue;
+            }
+            let name = nemesis.name();
+            match nemesis {
+                Nemesis::Partition | Nemesis::Loss | Nemesis::Duplicate
+                    if self.report.nodes == 1 =>
+                {
+                    let why = format!("`{name}` needs at least two nodes");
+                    self.evidence.omitted.push(Omission::FaultNotInjected(why));
+                }
+                Nemesis::Loss | Nemesis::Duplicate if !self.has_peer_messages => {
+                    self.report.notes.push(format!("`{name}` had no message between nodes to hit"));
+                }
+                _ => self.evidence.unreached.push(format!("the fault `{name}`")),
+            }
+        }
+    }
 
     /// Rules out a pass if there were operations, and none has succeeded.
     pub fn require_success(&mut self) {

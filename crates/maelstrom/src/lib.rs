@@ -63,7 +63,6 @@ pub const STORE: &str = "store";
 /// The file that [`Report::save`] writes for [`replay`] and [`play`].
 pub const COUNTEREXAMPLE: &str = "counterexample.json";
 
-
 /// Why a test could not be started or saved.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]

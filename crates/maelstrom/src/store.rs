@@ -35,7 +35,7 @@ pub(crate) fn to_json(case: &Case) -> String {
 
 /// Returns whether `text` has the format that [`replay`](crate::replay) reads.
 pub fn is_counterexample(text: &str) -> bool {
-serde_json::from_str::<SavedCase<IgnoredAny>>(text).is_ok_and(|saved| saved.format == FORMAT)
+    serde_json::from_str::<SavedCase<IgnoredAny>>(text).is_ok_and(|saved| saved.format == FORMAT)
 }
 
 pub(crate) fn load(path: &Path) -> Result<Case, Error> {
