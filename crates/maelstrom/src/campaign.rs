@@ -8,7 +8,7 @@ use splitbrain::engine::{Observer, Progress};
 use splitbrain::{Evidence, Omission, Protocol, Span, Violation};
 use splitbrain_summary::quantity;
 
-use crate::case::Case;
+use crate::case::{Case, Workload};
 use crate::message::{Address, Message};
 use crate::nemesis::Nemesis;
 use crate::options::Logging;
@@ -31,6 +31,7 @@ pub(crate) struct Campaign<'a> {
     faults: BTreeMap<Nemesis, u64>,
     /// Whether any node has sent a message to another.
     has_peer_messages: bool,
+    vacuous_runs: u64,
     steps: u64,
     lasted: Span,
     last: Option<Run>,
@@ -44,6 +45,9 @@ impl<'a> Campaign<'a> {
             vec!["a node gets its next message only when all its threads wait".to_string()];
         if first.workload.has_final_reads() {
             assumptions.push(format!("final reads {RECOVERY} after faults stop"));
+        }
+        if first.workload == Workload::TxnRwRegister {
+            assumptions.push("any order of writes that the reads do not contradict".to_string());
         }
         let kernel = Cluster::new(Arc::new(first.clone()), &runner.executable).assumes();
         assumptions.extend(kernel.iter().flat_map(|text| text.lines().map(String::from)));
@@ -68,6 +72,7 @@ impl<'a> Campaign<'a> {
             goals: BTreeMap::new(),
             faults: BTreeMap::new(),
             has_peer_messages: false,
+            vacuous_runs: 0,
             steps: 0,
             lasted: Span::ZERO,
             last: None,
@@ -116,7 +121,10 @@ impl<'a> Campaign<'a> {
         self.lasted = self.lasted + run.lasted;
         self.evidence.omitted.extend(run.undecided.iter().cloned().map(Omission::Unchecked));
         self.evidence.omitted.dedup();
-        for (goal, is_met) in check::goals(case, &run.journal.history) {
+        let goals = check::goals(case, &run.journal.history);
+        self.vacuous_runs +=
+            u64::from(run.journal.failure.is_none() && goals.values().any(|is_met| !is_met));
+        for (goal, is_met) in goals {
             *self.goals.entry(goal).or_default() |= is_met;
         }
         let begun = case.faults.iter().filter(|due| case.start + due.at <= run.lasted);
@@ -134,6 +142,10 @@ impl<'a> Campaign<'a> {
     pub fn require_coverage(&mut self, requested: &[Nemesis]) {
         let unmet = self.goals.iter().filter(|(_, is_met)| !**is_met);
         self.evidence.unreached.extend(unmet.map(|(goal, _)| goal.clone()));
+        if self.vacuous_runs > 0 && self.evidence.unreached.is_empty() {
+            let runs = quantity(self.vacuous_runs, "run");
+            self.report.notes.push(format!("in {runs}, some type of request never succeeded"));
+        }
         for nemesis in requested {
             if *self.faults.entry(*nemesis).or_default() > 0 {
                 continue;
@@ -147,17 +159,12 @@ impl<'a> Campaign<'a> {
                     self.evidence.omitted.push(Omission::FaultNotInjected(why));
                 }
                 Nemesis::Loss | Nemesis::Duplicate if !self.has_peer_messages => {
-                    self.report.notes.push(format!("`{name}` had no message between nodes to hit"));
+                    self.report
+                        .notes
+                        .push(format!("`{name}` had no effect: no node sent to another"));
                 }
                 _ => self.evidence.unreached.push(format!("the fault `{name}`")),
             }
-        }
-    }
-
-    /// Rules out a pass if there were operations, and none has succeeded.
-    pub fn require_success(&mut self) {
-        if self.report.runs.iter().any(|run| run.operations.count > 0 && run.operations.ok == 0) {
-            self.evidence.unreached.push("a successful operation".to_string());
         }
     }
 
@@ -169,8 +176,9 @@ impl<'a> Campaign<'a> {
                 self.observer.found(&format!("`{}` is violated", failure.property.name()));
                 let shrinks =
                     shrink_tries > 0 && shrink::is_shrinkable(&run.case, failure.property);
+                let original_reason = failure.reason.clone();
                 let run = if shrinks { self.shrink(run, shrink_tries) } else { run };
-                self.confirm(&run);
+                self.confirm(&run, original_reason);
             }
         }
         self.evidence.covered = format!("in {}", quantity(self.report.runs.len() as u64, "run"));
@@ -187,14 +195,14 @@ impl<'a> Campaign<'a> {
     }
 
     /// Reports a failure as a violation if it repeats.
-    fn confirm(&mut self, run: &Run) {
+    fn confirm(&mut self, run: &Run, original_reason: String) {
         let failure = run.journal.failure.as_ref().expect("the run has failed");
         let repeated = self.observer.interrupt(GRACE).run(|| {
             if self.runner.run(Case::clone(&run.case)).journal.failure.as_ref() != Some(failure) {
                 return Err("a second run differs, so a node is not deterministic".to_string());
             }
             let is_short = run.tally.steps <= MAX_RENDERED_STEPS;
-            Ok(if is_short { self.runner.timeline(&run.case) } else { None })
+            Ok(if is_short { self.runner.timeline(&run.case, failure) } else { None })
         });
         let timeline = match repeated.flatten() {
             Ok(timeline) => timeline,
@@ -216,6 +224,7 @@ impl<'a> Campaign<'a> {
         }
         self.report.counterexample = Some(Counterexample {
             property: failure.property,
+            original_reason,
             nodes: run.case.nodes.len(),
             requests: run.case.requests.len(),
             faults: run.case.faults.len(),

@@ -99,6 +99,8 @@ pub(crate) struct Case {
     pub start: Span,
     /// For how long there are requests and faults.
     pub duration: Span,
+    /// Whether requests may have been removed, so that a correct node may refuse all that remain.
+    pub is_shrunk: bool,
     pub faults: Vec<ScheduledFault>,
     pub requests: Vec<ScheduledRequest>,
 }

@@ -4,7 +4,7 @@ use splitbrain::invariants::Isolation::{self, *};
 
 /// A model, the strongest level that it implies, and the weakest level that implies it. The two
 /// differ if the model has no checker of its own.
-const MODELS: [(&str, Isolation, Isolation); 23] = [
+const MODELS: [(&str, Isolation, Isolation); 25] = [
     ("read-uncommitted", ReadUncommitted, ReadUncommitted),
     ("read-committed", ReadCommitted, ReadCommitted),
     ("read-atomic", ReadAtomic, ReadAtomic),
@@ -20,6 +20,8 @@ const MODELS: [(&str, Isolation, Isolation); 23] = [
     ("strong-session-serializable", StrongSessionSerializable, StrongSessionSerializable),
     ("strong-serializable", StrictSerializable, StrictSerializable),
     ("strict-serializable", StrictSerializable, StrictSerializable),
+    ("conflict-serializable", Serializable, Serializable),
+    ("causal-cerone", ReadAtomic, StrongSessionSnapshotIsolation),
     ("cursor-stability", ReadCommitted, RepeatableRead),
     ("monotonic-atomic-view", ReadCommitted, ReadAtomic),
     ("monotonic-view", ReadCommitted, SnapshotIsolation),

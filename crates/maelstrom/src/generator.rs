@@ -4,14 +4,14 @@ use splitbrain::Span;
 
 use crate::case::{Case, ScheduledRequest, Workload};
 use crate::random::Random;
-use crate::rpc::{Function, MicroOp, Operand, Request};
+use crate::rpc::{Function, MicroOp, Offsets, Operand, Request};
 
 const ECHO_PAYLOADS: u64 = 128;
 /// Registers hold, and counters change by, one of this many values.
 const SMALL_VALUES: u64 = 5;
 /// A register is replaced after this many requests, which bounds the linearizability search.
 const REQUESTS_PER_REGISTER: i64 = 100;
-/// One in this many requests of `kafka` assigns keys to its client.
+/// One in this many requests of `kafka` assigns keys to its client, and as many poll no key.
 const ASSIGN_ODDS: u64 = 64;
 
 pub(crate) struct Generator<'a> {
@@ -73,6 +73,9 @@ impl<'a> Generator<'a> {
             Workload::Kafka if self.random.one_in(ASSIGN_ODDS) => {
                 let keys = self.keys.iter().map(|(key, _)| key.to_string()).collect();
                 Request::ListCommittedOffsets { keys }
+            }
+            Workload::Kafka if self.random.one_in(ASSIGN_ODDS) => {
+                Request::Poll { offsets: Offsets::new() }
             }
             Workload::Kafka if reads => {
                 let keys = [self.key_to_read(), self.key_to_read()];

@@ -58,7 +58,7 @@ pub use report::{Counterexample, Report};
 pub use statistics::{Counts, Quantiles, Statistics};
 pub use store::is_counterexample;
 
-/// The usual folder for [`Report::save`]. Nodes do not see it.
+/// The usual folder for [`Report::save`].
 pub const STORE: &str = "store";
 /// The file that [`Report::save`] writes for [`replay`] and [`play`].
 pub const COUNTEREXAMPLE: &str = "counterexample.json";
@@ -112,7 +112,7 @@ pub fn replay(
     let case = store::load(file)?;
     let mut campaign = Campaign::new(node.runner()?, &case, observer);
     campaign.run(case, 1);
-    campaign.require_success();
+    campaign.require_coverage(&[]);
     let mut report = campaign.finish(0, Default::default());
     if report.result.holds() {
         report.notes.push("this repeats one small test; run the full test again too".to_string());

@@ -13,7 +13,7 @@ pub(crate) const MIN_LATENCY: Span = Span::micros(100);
 /// The longest time that an `fsync` takes.
 pub(crate) const DISK_LATENCY: Span = Span::millis(5);
 /// In a smaller ring, every node reaches every other.
-const MIN_RING: usize = 4;
+const MIN_RING: usize = 3;
 
 #[data(Copy, Named, ValueEnum)]
 pub(crate) enum Nemesis {
@@ -49,7 +49,8 @@ pub(crate) struct Network {
 pub(crate) enum FaultKind {
     /// The nodes are cut off from the others.
     Split,
-    /// The nodes form a ring in which each reaches only the nearest majority.
+    /// The nodes form a ring in which each hears only the nearest majority. If that is an even
+    /// number of nodes, some links work in one direction.
     Ring,
     Kill,
     Pause,
@@ -100,7 +101,16 @@ impl Fault {
                 let pairs = nodes.flat_map(|one| others.clone().map(move |other| [one, other]));
                 pairs.map(|pair| simulate::Fault::Circle { nodes: pair.into(), reach: 0 }).collect()
             }
-            FaultKind::Ring => vec![simulate::Fault::ring_of_majorities(nodes.collect())],
+            FaultKind::Ring => {
+                let size = self.nodes.len();
+                let majority = size / 2 + 1;
+                let at = |position: usize| NodeId::at(self.nodes[position % size]);
+                let cuts = (0..size).flat_map(|first| {
+                    let to = at(first + majority / 2);
+                    (majority..size).map(move |offset| (at(first + offset), to))
+                });
+                cuts.map(|(from, to)| simulate::Fault::OneWay { from, to }).collect()
+            }
             FaultKind::Kill => nodes.map(simulate::Fault::Crash).collect(),
             FaultKind::Pause => nodes.map(simulate::Fault::Pause).collect(),
         }
@@ -190,4 +200,16 @@ fn network(case: &Case) -> simulate::Network {
     }
     let link = Link { loss: Loss::Independent(loss), duplication, ..reliable };
     simulate::Network { topology: simulate::Topology::Mesh, link, special }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ring_of_three_works_in_one_direction() {
+        let cut = |(from, to)| simulate::Fault::OneWay { from: NodeId(from), to: NodeId(to) };
+        let ring = Fault { kind: FaultKind::Ring, nodes: vec![0, 1, 2] };
+        assert_eq!(ring.expand(3), [(2, 1), (0, 2), (1, 0)].map(cut));
+    }
 }

@@ -9,11 +9,13 @@ use splitbrain_process::executable::Command;
 use crate::Error;
 use crate::case::{Case, MAX_CLIENTS, MAX_DURATION, MILLION, Workload};
 use crate::generator::Generator;
-use crate::nemesis::{self, Distribution, FaultKind, Nemesis, Network};
+use crate::nemesis::{self, Distribution, FaultKind, Nemesis, Network, ScheduledFault};
+use crate::protocol::REQUEST_TIMEOUT;
 use crate::random::Random;
 use crate::run::{Runner, STARTS};
 use crate::topology::Topology;
 
+const DEFAULT_MAX_OUTPUT: u32 = 512;
 const DEFAULT_NODES: u8 = 5;
 /// The rate of `--nemesis loss` and `duplicate`, in millionths.
 const MESSAGE_FAULT_RATE: u32 = 200_000;
@@ -37,7 +39,7 @@ pub struct NodeOptions {
     #[arg(long, value_name = "PATH")]
     readable: Vec<PathBuf>,
     /// End a run when its messages and logs exceed this many MiB
-    #[arg(long, value_name = "MIB", default_value_t = 512)]
+    #[arg(long, value_name = "MIB", default_value_t = DEFAULT_MAX_OUTPUT)]
     max_output: u32,
 }
 
@@ -202,6 +204,9 @@ impl NodeOptions {
         let variables = self.env.iter().map(|(name, value)| format!("{name}={value}"));
         words.extend(variables.map(|variable| format!("--env {}", shell::word(&variable))));
         words.extend(self.readable.iter().map(|readable| path("--readable", readable)));
+        if self.max_output != DEFAULT_MAX_OUTPUT {
+            words.push(format!("--max-output {}", self.max_output));
+        }
         words.extend((!self.args.is_empty()).then(|| "--".to_string()));
         words.extend(self.args.iter().map(|argument| shell::word(argument)));
         words.join(" ")
@@ -215,7 +220,7 @@ impl NodeOptions {
             return Err(invalid("it is not a file".to_string()));
         };
         let program = format!("./{}", name.to_string_lossy());
-        let mut command = Command::new(program).folder(folder).hide(crate::STORE).args(&self.args);
+        let mut command = Command::new(program).folder(folder).args(&self.args);
         for (name, value) in &self.env {
             command = command.env(name, value);
         }
@@ -301,6 +306,7 @@ impl Options {
             clock_faults: has(Nemesis::Clock),
             start: STARTS[0],
             duration: self.time_limit,
+            is_shrunk: false,
             faults: Vec::new(),
             requests: Vec::new(),
         };
@@ -328,6 +334,16 @@ impl Options {
             if has(nemesis) {
                 case.faults.extend(nemesis::outages(&case, kind, interval, random));
             }
+        }
+        // As in Maelstrom, the end of the test does not rescue a request that a partition blocks.
+        let is_last = |due: &&mut ScheduledFault| {
+            due.fault.nemesis() == Nemesis::Partition && due.until == self.time_limit
+        };
+        if self.availability.is_some()
+            && let Some(last) = case.faults.iter_mut().find(is_last)
+        {
+            last.until = MAX_DURATION.min(last.until + REQUEST_TIMEOUT);
+            case.duration = last.until;
         }
         Ok(case)
     }

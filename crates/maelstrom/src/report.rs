@@ -47,6 +47,8 @@ pub struct Counterexample {
     /// What it violates.
     #[serde(skip)]
     pub property: Property,
+    /// The reason before shrinking, which refers to the saved history and logs.
+    pub original_reason: String,
     /// The number of nodes.
     pub nodes: usize,
     /// The number of requests, without final reads.

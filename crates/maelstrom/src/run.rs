@@ -16,6 +16,7 @@ use splitbrain_process::Executable;
 use crate::case::{Case, MAX_DURATION};
 use crate::check::{self, Failure, Property};
 use crate::history::Operation;
+use crate::json::excerpt;
 use crate::message::Message;
 use crate::nemesis;
 use crate::protocol::{Cluster, Event, INIT_TIMEOUT, REQUEST_TIMEOUT};
@@ -23,9 +24,12 @@ use crate::services::{SERVICES, ServiceName};
 
 /// When requests and faults start. The engine needs that time in advance, so a run is repeated with
 /// the next one if the nodes are not initialized by then. The last is after their timeouts.
-pub(crate) const STARTS: [Span; 3] = [
+pub(crate) const STARTS: [Span; 6] = [
     Span::millis(100),
     Span::seconds(1),
+    Span::seconds(2),
+    Span::seconds(4),
+    Span::seconds(8),
     Span::micros(INIT_TIMEOUT.as_micros() + 2 * REQUEST_TIMEOUT.as_micros()),
 ];
 /// Every step of a process is kept in memory until the run ends.
@@ -48,6 +52,7 @@ pub(crate) struct Journal {
     pub events: Vec<(NodeId, Event)>,
     pub history: Vec<Operation>,
     pub failure: Option<Failure>,
+    failed_node: Option<NodeId>,
     is_slow: bool,
     is_finished: bool,
     output: u64,
@@ -62,6 +67,14 @@ pub(crate) struct Run {
 }
 
 impl Journal {
+    /// Returns the last line on the stderr of a node that has violated the protocol.
+    pub fn last_log_line(&self) -> Option<&str> {
+        self.events.iter().rev().find_map(|(node, event)| match event {
+            Event::Log(_, line) if Some(*node) == self.failed_node => Some(&**line),
+            _ => None,
+        })
+    }
+
     fn record(&mut self, node: NodeId, event: &Event) -> InvariantResult {
         match event {
             Event::Sent(_, Message { body: text, .. }) | Event::Log(_, text) => {
@@ -72,6 +85,7 @@ impl Journal {
             Event::Completed(operation) => self.history.push(Operation::clone(operation)),
             Event::Failed(failure) => {
                 self.failure = Some(failure.clone());
+                self.failed_node = Some(node);
                 return violated(failure.reason.clone());
             }
             Event::SlowStart => {
@@ -120,10 +134,13 @@ impl Runner {
         Invariant::history_capturing("protocol", "Nodes obey the protocol.", (), move |(), seen| {
             let Observed::Event { node, event, .. } = seen else { return Ok(()) };
             let mut journal = journal.lock().expect("a panic ends the run");
-            if journal.output > u64::from(limit) * MEBIBYTE {
+            if journal.output > u64::from(limit) * MEBIBYTE
+                && let Event::Sent(_, Message { body: text, .. }) | Event::Log(_, text) = event
+            {
                 abandon(format!(
                     "the messages and logs of a run exceed {limit} MiB. Look for a message that \
-                     is forwarded or answered forever, or raise --max-output"
+                     is forwarded or answered forever, or raise --max-output. The last was {}",
+                    excerpt(text)
                 ));
             }
             journal.record(*node, event)
@@ -169,9 +186,15 @@ impl Runner {
         scenario.invariant(Invariant::history_capturing(name, description, Vec::new(), check))
     }
 
-    /// Returns the timeline of a case that fails.
-    pub fn timeline(&self, case: &Arc<Case>) -> Option<Timeline> {
-        let scenario = self.checked_scenario(case);
+    /// Returns the timeline of a case up to the operation that shows its failure.
+    pub fn timeline(&self, case: &Arc<Case>, failure: &Failure) -> Option<Timeline> {
+        let mut scenario = self.checked_scenario(case);
+        scenario.protocol.focus = Some(failure.clone());
+        // These two may depend on later operations, which the checkers do not name.
+        if !matches!(failure.property, Property::Isolation | Property::Linearizable) {
+            scenario = scenario.invariant(stop_at(failure.clone()));
+            scenario.invariants.reverse();
+        }
         let (outcome, steps) =
             simulate::record(&scenario, &nemesis::plan(case), (case.seed, 0), None);
         let found_by = FoundBy::Simulate { seed: case.seed, run: 0 };
@@ -188,4 +211,16 @@ impl Runner {
         }
         Play::new(&scenario, &steps)
     }
+}
+
+/// Returns a monitor that reports a known failure as soon as its last witness is complete.
+fn stop_at(failure: Failure) -> Invariant<Cluster> {
+    Invariant::history_capturing("reply", "Each reply is right.", (), move |(), seen| match seen {
+        Observed::Event { event: Event::Completed(operation), .. }
+            if failure.completions.last() == Some(&operation.completed) =>
+        {
+            violated(failure.reason.clone())
+        }
+        _ => Ok(()),
+    })
 }

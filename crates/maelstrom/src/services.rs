@@ -151,7 +151,7 @@ impl Sequential {
     }
 }
 
-/// Merges the key from one random replica into another, and applies the call to a third.
+/// Merges the key from one random replica into another, and applies the call to a random one.
 fn last_write_wins(
     replicas: &mut [Replica],
     key: Json,

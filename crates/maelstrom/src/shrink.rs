@@ -4,6 +4,7 @@
 //! steps instead, and without some deliveries even a correct node would never learn a value.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use splitbrain::Span;
@@ -11,7 +12,7 @@ use splitbrain::engine::{Observer, Progress};
 
 use crate::case::{Case, MILLION, ScheduledRequest, elapsed};
 use crate::check::{Failure, Property};
-use crate::nemesis::FaultKind;
+use crate::nemesis::{Distribution, FaultKind, Network};
 use crate::rpc::Request;
 use crate::run::{Run, Runner};
 
@@ -19,6 +20,8 @@ use crate::run::{Run, Runner};
 const STEPS_PER_TRY: u64 = 2_000;
 /// The number of seeds for a large reduction, in case the failure depends on random choices.
 const SEEDS: u64 = 3;
+/// In a list of up to this many items, removing one is a large reduction.
+const SHORT_LIST: usize = 8;
 /// The lengths to which the idle periods of a case are cut.
 const GAPS: [Span; 3] = [Span::millis(1), Span::millis(100), Span::seconds(1)];
 
@@ -26,6 +29,7 @@ struct Shrinker<'a> {
     runner: &'a Runner,
     observer: &'a mut dyn Observer,
     best: Run,
+    signature: Option<Signature>,
     tries: u64,
     max_tries: u64,
 }
@@ -47,21 +51,53 @@ pub(crate) fn shrink(
     max_tries: u64,
     observer: &mut dyn Observer,
 ) -> (Run, bool) {
-    let mut shrinker = Shrinker { runner, observer, best: failed, tries: 0, max_tries };
+    let signature = signature(&failed);
+    let mut shrinker = Shrinker { runner, observer, best: failed, signature, tries: 0, max_tries };
+    let property = shrinker.failure().property;
+    // With fewer nodes or less time, a correct node may be unavailable for another reason.
+    let is_liveness =
+        matches!(property, Property::Availability | Property::FinalReads | Property::Initialized);
+    let case = Arc::make_mut(&mut shrinker.best.case);
+    case.is_shrunk = true;
+    case.availability.take_if(|_| property != Property::Availability);
     loop {
         let before = shrinker.case();
         shrinker.keep_witnesses();
         shrinker.remove_faults();
-        shrinker.remove_nodes();
+        if !is_liveness {
+            shrinker.remove_nodes();
+        }
         shrinker.remove_requests();
         shrinker.simplify_requests();
         shrinker.remove_clients();
-        shrinker.shorten_gaps();
+        if !is_liveness {
+            shrinker.shorten_gaps();
+        }
         if shrinker.is_exhausted() || *shrinker.best.case == before {
             let is_complete = !shrinker.is_exhausted();
             return (shrinker.best, is_complete);
         }
     }
+}
+
+/// What distinguishes one bug from another: the property and, where that has many unrelated causes,
+/// the words that describe the failure. A node's output is free text, so nothing better is known.
+type Signature = (Property, BTreeSet<String>);
+
+fn signature(run: &Run) -> Option<Signature> {
+    let Failure { property, reason, .. } = run.journal.failure.as_ref()?;
+    let text = match property {
+        Property::NoCrash => run.journal.last_log_line().unwrap_or(reason),
+        Property::ValidMessages
+        | Property::ValidReplies
+        | Property::Initialized
+        | Property::Availability
+        | Property::FinalReads => reason,
+        _ => "",
+    };
+    let words = text.split(|letter: char| !letter.is_alphanumeric());
+    let words = words.filter(|word| word.chars().all(char::is_alphabetic));
+    Some((*property, words.map(String::from).collect()))
 }
 
 impl Shrinker<'_> {
@@ -102,8 +138,7 @@ impl Shrinker<'_> {
             return false;
         };
         self.tries += 1 + run.tally.steps / STEPS_PER_TRY;
-        let property = run.journal.failure.as_ref().map(|failure| failure.property);
-        let is_same = property == Some(self.failure().property);
+        let is_same = signature(&run) == self.signature;
         if is_same {
             self.best = run;
         }
@@ -156,12 +191,20 @@ impl Shrinker<'_> {
 
     fn remove_faults(&mut self) {
         self.attempt(|case| case.clock_faults = false);
-        // A fault that hits every message does not depend on the seed.
-        for rate in [0, MILLION] {
-            self.attempt(|case| case.network.loss = rate * case.network.loss.min(1));
-            self.attempt(|case| case.network.duplication = rate * case.network.duplication.min(1));
-        }
+        self.attempt(|case| case.network.distribution = Distribution::Constant);
+        self.attempt(|case| case.network.loss = 0);
+        self.attempt(|case| case.network.duplication = 0);
         self.remove_chunks(|case| &mut case.faults);
+        // If only these faults remain, they are the cause. Applied to every message, they no longer
+        // depend on the seed.
+        if self.best.case.faults.is_empty() && !self.best.case.clock_faults {
+            self.attempt(|case| {
+                let Network { loss, duplication, .. } = &mut case.network;
+                if let (rate @ 1.., 0) | (0, rate @ 1..) = (loss, duplication) {
+                    *rate = MILLION;
+                }
+            });
+        }
         for index in 0..self.best.case.faults.len() {
             for position in (0..self.best.case.faults[index].fault.nodes.len()).rev() {
                 self.attempt(|case| {
@@ -202,7 +245,8 @@ impl Shrinker<'_> {
         while size > 0 {
             for start in (0..len).step_by(size).rev() {
                 let end = len.min(start + size);
-                if self.attempt(|case| drop(list(case).drain(start..end))) {
+                let seeds = if (2..=SHORT_LIST).contains(&len) && size == 1 { SEEDS } else { 1 };
+                if self.attempt_with_seeds(seeds, |case| drop(list(case).drain(start..end))) {
                     len -= end - start;
                 }
             }
@@ -227,8 +271,14 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Removes the clients without requests, and so their final reads.
+    /// Tries one client per node, and removes those without requests.
     fn remove_clients(&mut self) {
+        self.attempt(|case| {
+            for due in &mut case.requests {
+                let is_same = |node: &usize| *node == case.clients[due.client];
+                due.client = case.clients.iter().position(is_same).expect("its own client");
+            }
+        });
         self.attempt(|case| {
             let used = BTreeSet::from_iter(case.requests.iter().map(|due| due.client));
             for due in &mut case.requests {

@@ -1,5 +1,7 @@
 //! The statistics of a run, as Maelstrom defines them.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
 use crate::check::set;
@@ -58,7 +60,13 @@ pub struct Quantiles {
 impl Counts {
     pub(crate) fn new(history: &[Operation]) -> Counts {
         let mut counts = Counts::default();
+        let mut retrying = BTreeSet::new();
         for operation in history {
+            // Maelstrom does not retry a final read, so it fails at most once.
+            let is_retried = operation.origin == Origin::Final && operation.reply().is_none();
+            if is_retried && !retrying.insert(operation.client) {
+                continue;
+            }
             match operation.completion() {
                 Completion::Ok => counts.ok += 1,
                 Completion::Fail => counts.fail += 1,

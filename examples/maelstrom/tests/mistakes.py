@@ -3,6 +3,7 @@
 
 import json
 import sys
+import time
 
 MAX_LINE = 16 << 20
 mistake = sys.argv[1]
@@ -24,12 +25,13 @@ for line in sys.stdin:
     body = request["body"]
     reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
     if body["type"] == "init":
+        peers = body["node_ids"][1:]
         if mistake == "no-init-ok":
             continue
         if mistake == "no-in-reply-to":
             del reply["in_reply_to"]
         if mistake == "slow-start":
-            __import__("time").sleep(9)
+            time.sleep(9)
     elif body["type"] == "echo":
         reply["echo"] = body["echo"]
         if mistake == "text":
@@ -41,6 +43,9 @@ for line in sys.stdin:
         elif mistake == "wrong-dest":
             request["src"] = "client"
         elif mistake == "exception":
+            body["payload"]
+        elif mistake == "two-exceptions":
+            peers[0]
             body["payload"]
         elif mistake == "exit":
             break

@@ -16,6 +16,8 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
     }));
     adds.sort_by_key(|(add, _)| add.invoked);
     let sums = final_sums(&adds);
+    let witnesses = |read| Vec::from_iter(adds.iter().map(|(add, _)| *add).chain([read]));
+    let mut first_final = None;
     let mut adds = adds.iter().peekable();
     let mut least = 0;
     let mut greatest = 0;
@@ -32,7 +34,14 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
         };
         if !allowed.iter().any(|[low, high]| (low..=high).contains(&value)) {
             let reason = format!("{}, but {source} {}", read.describe(case), describe(allowed));
-            return fail(property, reason, &[read]);
+            return fail(property, reason, &witnesses(read));
+        }
+        if read.origin == Origin::Final {
+            let first = *first_final.get_or_insert(read);
+            if first.outcome != read.outcome {
+                let reason = format!("{}, but {}", read.describe(case), first.describe(case));
+                return fail(property, reason, &witnesses(read));
+            }
         }
     }
     Ok(())

@@ -38,7 +38,9 @@ struct Entry<'a> {
 
 type Entries<'a> = BTreeMap<i64, Entry<'a>>;
 
-pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
+/// Returns the reason if the final polls were cut off.
+pub(super) fn check(case: &Case, history: &[Operation]) -> Result<Option<String>, Failure> {
+    let mut unread = None;
     let mut logs = Vec::from_iter(logs(history));
     // In numeric order, so that an early failure is reported.
     logs.sort_by_key(|(key, _)| key.len());
@@ -46,15 +48,43 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
         let checked = log.entries(case).and_then(|entries| {
             log.check_sends(case)?;
             log.polls.iter().try_for_each(|poll| poll.check(case, &entries))?;
-            log.check_listings(case, &entries)?;
-            log.check_final_polls(case)
+            unread = unread.or_else(|| log.first_unread(&entries));
+            log.check_listings(case, &entries)
         });
         checked.map_err(|failure| Failure {
             reason: format!("in log {key:?}, {}", failure.reason),
             ..failure
         })?;
     }
-    Ok(())
+    unread.map_or(Ok(None), |(offset, entry)| explain_unread(case, history, offset, entry))
+}
+
+/// A message that no final poll has returned is lost, unless some client was still making progress.
+fn explain_unread(
+    case: &Case,
+    history: &[Operation],
+    offset: i64,
+    entry: Entry<'_>,
+) -> Result<Option<String>, Failure> {
+    let finals = history.iter().filter(|poll| poll.origin == Origin::Final);
+    let last_polls = BTreeMap::from_iter(finals.clone().map(|poll| (poll.client, poll)));
+    let has_messages = |poll: &Operation| matches!(poll.reply(), Some(Reply::Messages(logs)) if logs.values().any(|log| !log.is_empty()));
+    if last_polls.into_values().any(has_messages) {
+        return Ok(Some(
+            "the final polls ran out of time before the end of the logs; return more \
+             messages per poll, or lower --rate"
+                .to_string(),
+        ));
+    }
+    let Some(poll) = finals.into_iter().find(|poll| !has_messages(poll)) else { return Ok(None) };
+    let reason = format!(
+        "{} is at offset {offset}, but no final poll returned it: {}",
+        entry.send.subject(case),
+        poll.describe(case)
+    );
+    let property =
+        if poll.reply().is_some() { Property::NoLostValues } else { Property::FinalReads };
+    fail(property, reason, &[entry.send, entry.source, poll])
 }
 
 fn logs(history: &[Operation]) -> BTreeMap<&str, Log<'_>> {
@@ -165,26 +195,12 @@ impl<'a> Log<'a> {
         Ok(())
     }
 
-    /// Some final poll must return each acknowledged message.
-    fn check_final_polls(&self, case: &Case) -> Result<(), Failure> {
-        let finals = || self.polls.iter().filter(|poll| poll.operation.origin == Origin::Final);
-        // Without any, `check_answered` reports the failure.
-        let Some(last) = finals().next_back() else { return Ok(()) };
-        // If the final polls ran out of time while they made progress, earlier polls count too.
-        let counts =
-            |poll: &&Poll<'_>| poll.operation.origin == Origin::Final || !last.messages.is_empty();
-        let polled = self.polls.iter().filter(counts).flat_map(|poll| poll.messages);
-        let polled = BTreeSet::from_iter(polled.map(|(offset, _)| *offset));
-        match self.acknowledged().find(|(offset, ..)| !polled.contains(offset)) {
-            Some((offset, _, send)) => {
-                let reason = format!(
-                    "{} got offset {offset}, but no final poll returned it",
-                    send.subject(case)
-                );
-                fail(Property::NoLostValues, reason, &[send])
-            }
-            None => Ok(()),
-        }
+    /// Returns the first message that no final poll has returned.
+    fn first_unread(&self, entries: &Entries<'a>) -> Option<(i64, Entry<'a>)> {
+        let finals = self.polls.iter().filter(|poll| poll.operation.origin == Origin::Final);
+        let polled = BTreeMap::from_iter(finals.flat_map(|poll| poll.messages).copied());
+        let (offset, entry) = entries.iter().find(|(offset, _)| !polled.contains_key(offset))?;
+        Some((*offset, *entry))
     }
 }
 

@@ -13,10 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use splitbrain::data;
 
 use crate::case::{Case, MILLION, Workload};
-use crate::history::{Operation, Origin};
+use crate::history::{Moment, Operation, Origin};
 use crate::json::Json;
 use crate::nemesis::Nemesis;
-use crate::rpc::{Function, MicroOp, Reply, Request};
+use crate::rpc::{Outcome, Reply, Request};
 use crate::statistics::Counts;
 
 /// What a failed test violates.
@@ -59,7 +59,7 @@ pub enum Property {
     MonotonicOffsets,
     /// Neither a poll nor a committed offset passes over a message.
     NoSkippedMessages,
-    /// A transaction sees its own writes.
+    /// A transaction sees its own writes, once it has made them.
     ReadOwnWrites,
     /// Transactions do not overwrite each other's registers in a cycle (G0).
     NoWriteCycle,
@@ -72,13 +72,16 @@ pub(crate) struct Failure {
     pub property: Property,
     pub reason: String,
     /// The indices of the scheduled requests that show it.
-    pub witnesses: Vec<usize>,
+    pub witnesses: BTreeSet<usize>,
+    /// When the operations that show it, including final reads, were completed.
+    pub completions: BTreeSet<Moment>,
 }
 
 impl Failure {
     pub fn new(property: Property, reason: String, witnesses: &[&Operation]) -> Failure {
         let scheduled = witnesses.iter().filter_map(|operation| operation.origin.index());
-        Failure { property, reason, witnesses: scheduled.collect() }
+        let completions = witnesses.iter().map(|operation| operation.completed).collect();
+        Failure { property, reason, witnesses: scheduled.collect(), completions }
     }
 }
 
@@ -94,7 +97,7 @@ pub(crate) fn check(case: &Case, history: &[Operation]) -> Result<Vec<String>, F
         Workload::UniqueIds => check_ids(case, history)?,
         Workload::Broadcast | Workload::GSet => set::check(case, history)?,
         Workload::GCounter | Workload::PnCounter => counter::check(case, history)?,
-        Workload::Kafka => kafka::check(case, history)?,
+        Workload::Kafka => undecided.extend(kafka::check(case, history)?),
         Workload::LinKv => undecided.extend(register::check(case, history)?),
         Workload::TxnListAppend | Workload::TxnRwRegister => {
             undecided = transactions::check(case, history)?;
@@ -108,36 +111,46 @@ pub(crate) fn check(case: &Case, history: &[Operation]) -> Result<Vec<String>, F
 /// Returns what must succeed at least once for a pass to mean something, and whether it did.
 pub(crate) fn goals(case: &Case, history: &[Operation]) -> BTreeMap<String, bool> {
     let required: &[&str] = match case.workload {
+        _ if case.is_shrunk => &[],
         Workload::Echo => &["echo"],
         Workload::UniqueIds => &["generate"],
         Workload::Broadcast => &["broadcast", "read"],
         Workload::GSet | Workload::GCounter | Workload::PnCounter => &["add", "read"],
         Workload::Kafka => &["send", "poll"],
         Workload::LinKv => &["write", "read"],
-        Workload::TxnListAppend | Workload::TxnRwRegister => &[READING_TXN, WRITING_TXN],
+        Workload::TxnListAppend | Workload::TxnRwRegister => &[SHARED_READ],
     };
     let mut goals = BTreeMap::from_iter(required.iter().map(|name| (*name, false)));
+    let mut restarts = BTreeMap::new();
+    for kill in case.faults.iter().rev().filter(|due| due.fault.nemesis() == Nemesis::Kill) {
+        restarts.extend(kill.fault.nodes.iter().map(|node| (*node, case.start + kill.until)));
+    }
     for operation in history {
-        *goals.entry(operation.request.name()).or_default() |= operation.reply().is_some();
-        if let Some(Reply::Txn(txn)) = operation.reply() {
-            for MicroOp(function, ..) in txn {
-                let goal = if *function == Function::Read { READING_TXN } else { WRITING_TXN };
-                goals.insert(goal, true);
-            }
+        let succeeds = operation.reply().is_some() || case.is_shrunk && is_answered(operation);
+        *goals.entry(operation.request.name()).or_default() |= succeeds;
+        if restarts.get(&operation.node).is_some_and(|at| *at < operation.invoked.at) {
+            *goals.entry("request at a restarted node").or_default() |= is_answered(operation);
+        }
+        if transactions::reads_from_another(operation) {
+            goals.insert(SHARED_READ, true);
         }
     }
     goals.into_iter().map(|(name, is_met)| (format!("a successful {name}"), is_met)).collect()
 }
 
-const READING_TXN: &str = "txn that reads";
-const WRITING_TXN: &str = "txn that writes";
+const SHARED_READ: &str = "read of another transaction's write";
+
+/// Returns whether an operation has succeeded, or has an error that reports the value of a key.
+fn is_answered(operation: &Operation) -> bool {
+    operation.reply().is_some() || register::observation(operation).is_some()
+}
 
 fn check_echo(case: &Case, history: &[Operation]) -> Result<(), Failure> {
     let has_outages = case.faults.iter().any(|due| due.fault.nemesis() != Nemesis::Partition);
     for operation in history {
         let is_right = match (&operation.request, operation.reply()) {
             (Request::Echo { echo }, Some(Reply::Value(value))) => *value == Json::string(echo),
-            _ => has_outages,
+            _ => has_outages && matches!(operation.outcome, Outcome::Timeout { .. }),
         };
         if !is_right {
             return fail(Property::Echo, operation.describe(case), &[operation]);
@@ -180,12 +193,10 @@ fn check_availability(case: &Case, history: &[Operation]) -> Result<(), Failure>
 
 /// Finds a type of request that never succeeds without faults, or a node without a final read.
 fn check_answered(case: &Case, history: &[Operation]) -> Result<(), Failure> {
-    let is_answered = |operation: &&Operation| {
-        operation.reply().is_some() || register::observation(operation).is_some()
-    };
-    let answered = history.iter().filter(is_answered);
+    let answered = history.iter().filter(|operation| is_answered(operation));
     let types = BTreeSet::from_iter(answered.map(|operation| operation.request.name()));
-    if case.faults.is_empty()
+    if !case.is_shrunk
+        && case.faults.is_empty()
         && case.network.loss == 0
         && let Some(first) = history.iter().find(|one| !types.contains(one.request.name()))
     {
@@ -193,11 +204,12 @@ fn check_answered(case: &Case, history: &[Operation]) -> Result<(), Failure> {
         return fail(Property::Answered, reason, &[first]);
     }
     let finals = || history.iter().filter(|operation| operation.origin == Origin::Final);
-    let nodes = BTreeSet::from_iter(finals().filter(is_answered).map(|read| read.node));
+    let nodes =
+        BTreeSet::from_iter(finals().filter(|read| is_answered(read)).map(|read| read.node));
     match finals().find(|read| !nodes.contains(&read.node)) {
         Some(read) => {
             let reason = format!("{}, although faults had stopped", read.describe(case));
-            fail(Property::FinalReads, reason, &[])
+            fail(Property::FinalReads, reason, &[read])
         }
         None => Ok(()),
     }

@@ -86,7 +86,7 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
             continue;
         }
         for (value, Element { add, known, .. }) in &elements {
-            if let Some(known) = known.filter(|known| known.completed < read.invoked)
+            if let Some(known) = known
                 && values.binary_search(value).is_err()
             {
                 let detail = format!("which lacks {value}, although {}", known.describe(case));

@@ -7,7 +7,6 @@ use super::Property::*;
 use super::*;
 use crate::Options;
 use crate::history::Moment;
-use crate::rpc::Outcome;
 
 fn case(flags: &str) -> Case {
     let flags = format!("--bin node --rate 0 -w {flags}");
@@ -117,6 +116,7 @@ fn every_node_ends_with_exactly_the_added_elements() {
         ("add 1; add 2 > !11; final read > [1,2]", Some(NoInventedValues)),
         ("add 1; final read > []; final read > [1]", Some(NoLostValues)),
         ("add 1; add 2 > ?; read > [2]; final read > [1]", Some(NoLostValues)),
+        ("add 1; add 2 > ?; final read > [1]; final read > [1,2]", Some(NoLostValues)),
         ("add 1; final read > [1,1]", Some(NoDuplicates)),
         ("add 1; final read > [1]; final read > ?", Some(FinalReads)),
         ("add 1; final read > [1.0]", Some(ValidReplies)),
@@ -137,7 +137,8 @@ fn a_stable_latency_ends_at_the_last_read_that_misses_the_element() {
 fn a_counter_ends_at_a_possible_sum() {
     let table = [
         ("add 3; add -5; read > 0; read > -5; final read > -2", None),
-        ("add 1; add 4 > ?; add -2 > !1000; final read > 3; final read > -1", None),
+        ("add 1; add 4 > ?; add -2 > !1000; final read > 3; final read > 3", None),
+        ("add 1; add 4 > ?; final read > 5; final read > 1", Some(CounterSum)),
         ("add 1; add 4 > ?; add -2 > ?; final read > 2", Some(CounterSum)),
         ("add 1; add 4 > !14; final read > 5", Some(CounterSum)),
         ("add 1; final read > 0; final read > 1", Some(CounterSum)),
@@ -182,9 +183,17 @@ fn logs_keep_each_message_at_one_offset() {
         (r#"send 1 > 0; list > {"k":1}; commit 0"#, Some(NoSkippedMessages)),
         (r#"send 1 > 0; poll 0 > {"k":[[0,1]]}; final poll 0 > {}"#, Some(NoLostValues)),
         ("send 1 > 0; poll 0 > {}; final poll 0 > ?", Some(FinalReads)),
+        (
+            r#"send 1 > 0; send 2 > 1; final poll 0 > {"k":[[0,1]]}; final poll 1 > !13"#,
+            Some(FinalReads),
+        ),
+        (r#"send 1 > ?; poll 0 > {"k":[[0,1]]}; final poll 0 > {}"#, Some(NoLostValues)),
         ("poll 0 > null", Some(ValidReplies)),
     ];
     assert_verdicts("kafka", &table);
+    let case = case("kafka");
+    let cut_off = history(&case, r#"send 1 > 0; send 2 > 1; final poll 0 > {"k":[[0,1]]}"#);
+    assert_eq!(check(&case, &cut_off.unwrap()).map(|undecided| undecided.len()), Ok(1));
 }
 
 /// Expands `w 1 2, r 1 2; …` to committed transactions.
@@ -222,6 +231,7 @@ fn transactions_are_checked_at_the_requested_level() {
             Some(NoWriteCycle),
         ),
         ("rw-register", "read-uncommitted", "w 1 1, w 1 2, r 1 1", Some(ReadOwnWrites)),
+        ("rw-register", "read-uncommitted", "r 1 5, w 1 5", Some(ReadOwnWrites)),
         ("rw-register", "read-uncommitted", "r 1 0", Some(Isolation)),
         ("rw-register", "cursor-stability", "w 1 1; r 1 1", None),
     ] {
@@ -237,4 +247,19 @@ fn a_model_without_a_checker_is_undecided_between_its_neighbours() {
     let case = case("txn-rw-register --consistency-models cursor-stability");
     let lost_update = history(&case, &transactions("r 1 null, w 1 1; r 1 null, w 1 2")).unwrap();
     assert_eq!(check(&case, &lost_update).map(|undecided| undecided.len()), Ok(1));
+}
+
+#[test]
+fn a_node_that_does_too_little_misses_a_goal() {
+    let is_vacuous = |case: &Case, text: &str| {
+        let history = history(case, text).unwrap();
+        assert_eq!(check(case, &history), Ok(Vec::new()));
+        goals(case, &history).values().any(|is_met| !is_met)
+    };
+    let weak = case("txn-rw-register --consistency-models read-committed");
+    assert!(is_vacuous(&weak, &transactions("w 1 1, r 1 1; r 1 null")));
+    assert!(!is_vacuous(&weak, &transactions("w 1 1; r 1 1")));
+    let shrunk = Case { is_shrunk: true, ..case("broadcast") };
+    assert!(is_vacuous(&shrunk, "add 1 > !11; final read > []"));
+    assert!(!is_vacuous(&shrunk, "final read > []"));
 }

@@ -86,6 +86,17 @@ fn steps(operation: &Operation) -> &[MicroOp] {
     }
 }
 
+/// Returns whether a transaction has read a value from a key that it had not yet written.
+pub(super) fn reads_from_another(operation: &Operation) -> bool {
+    let txn = steps(operation);
+    txn.iter().enumerate().any(|(index, MicroOp(function, key, value))| {
+        let is_empty = *value == Operand::Null || *value == Operand::List(Vec::new());
+        *function == Function::Read
+            && !is_empty
+            && txn[..index].iter().all(|MicroOp(_, other, _)| other != key)
+    })
+}
+
 fn convert(case: &Case, index: usize, operation: &Operation) -> Txn {
     let access = |MicroOp(function, key, value): &MicroOp| match (function, value) {
         (Function::Write, Operand::Integer(value)) => Access::Write(*key, *value),
@@ -119,10 +130,24 @@ fn explain<T>(
 }
 
 /// Both workloads execute the steps of a transaction in order, whatever the consistency model. So
-/// a read never returns a version that is older than the transaction's own write.
+/// a read returns neither a later write of its transaction, nor a version that it has replaced.
 fn check_own_writes(case: &Case, operation: &Operation) -> Result<(), Failure> {
     let Some(Reply::Txn(txn)) = operation.reply() else { return Ok(()) };
     for (index, MicroOp(function, key, value)) in txn.iter().enumerate() {
+        let is_seen = |MicroOp(later, other, written): &MicroOp| {
+            let is_same = match (value, written) {
+                (Operand::List(list), Operand::Integer(written)) => list.contains(written),
+                _ => value == written,
+            };
+            *later != Function::Read && other == key && is_same
+        };
+        if *function == Function::Read && txn[index..].iter().any(is_seen) {
+            let reason = format!(
+                "{}, which reads what it writes to key {key} only later",
+                operation.describe(case)
+            );
+            return fail(Property::ReadOwnWrites, reason, &[operation]);
+        }
         let mut earlier = txn[..index].iter().rev().filter(|MicroOp(_, other, _)| other == key);
         let write = earlier.find(|MicroOp(function, ..)| *function != Function::Read);
         let (Function::Read, Some(MicroOp(_, _, Operand::Integer(own)))) = (function, write) else {

@@ -88,7 +88,7 @@ pub(crate) struct Clients {
     /// The nodes that are not initialized.
     starting: BTreeSet<NodeId>,
     clients: Vec<Client>,
-    /// The highest acknowledged offset of each log.
+    /// The highest known offset of each log.
     log_ends: Offsets,
 }
 
@@ -282,10 +282,6 @@ impl Clients {
                 ));
             }
         };
-        out.choices().record(|| {
-            let client = case.name(case.client_address(index));
-            Activity::Event(format!("{client} gives up on {}", pending.request))
-        });
         self.complete(cluster, index, Outcome::Timeout { other_reply }, out);
     }
 
@@ -295,6 +291,12 @@ impl Clients {
         let Pending { origin, request, invoked, .. } = pending.take().expect("a request");
         let operation =
             Operation { origin, client, node: *node, request, outcome, invoked, completed };
+        let is_witness = |failure: &Failure| failure.completions.contains(&completed);
+        if cluster.focus.as_ref().is_some_and(is_witness)
+            || matches!(operation.outcome, Outcome::Timeout { .. })
+        {
+            out.choices().record(|| Activity::Event(operation.describe(&cluster.case)));
+        }
         let offsets = self.track_offsets(&operation);
         let has_read = operation.request == Request::Read && operation.reply().is_some();
         out.cancel_timer(Timer::Clients(ClientTimer::Timeout(client)));
@@ -326,6 +328,7 @@ impl Clients {
                 for (key, log) in logs {
                     if let Some((last, _)) = log.iter().max() {
                         raise(&mut polled, key, *last);
+                        raise(&mut self.log_ends, key, *last);
                         raise(positions, key, last.saturating_add(1));
                     }
                 }
@@ -357,6 +360,6 @@ impl Pending {
         let [request, reply, why] = [&self.request.to_string(), reply, why].map(excerpt);
         let reason = format!("{node} answered {request} with {reply}, but {why}");
         let witnesses = self.origin.index().into_iter().collect();
-        Event::Failed(Failure { property, reason, witnesses })
+        Event::Failed(Failure { witnesses, ..Failure::new(property, reason, &[]) })
     }
 }

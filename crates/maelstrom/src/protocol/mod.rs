@@ -28,7 +28,7 @@ const TIMELINE_ROWS: usize = 20;
 /// The number of different starts of each process, which runs and shrinking attempts share.
 const SNAPSHOTS: u8 = 4;
 /// The offset of a faulty clock, and the size of its jumps.
-pub(crate) const CLOCK_ERROR: Span = Span::seconds(1);
+const CLOCK_ERROR: Span = Span::seconds(1);
 const CLOCK_JUMPS: u8 = 4;
 const CLOCK_DRIFT_PPM: u32 = 10_000;
 
@@ -38,6 +38,8 @@ type Out = Outbox<Cluster>;
 #[data]
 pub(crate) struct Cluster {
     pub case: Arc<Case>,
+    /// The failure that a timeline is to explain.
+    pub focus: Option<Failure>,
     process: Inner,
 }
 
@@ -95,7 +97,7 @@ impl Cluster {
             process.clock_offset(CLOCK_ERROR).clock_drift(CLOCK_DRIFT_PPM);
             process.clock_jumps(CLOCK_JUMPS, CLOCK_ERROR);
         }
-        Cluster { case, process }
+        Cluster { case, focus: None, process }
     }
 
     fn send(&self, now: Span, message: Message, out: &mut Out) {

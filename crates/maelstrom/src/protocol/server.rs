@@ -155,7 +155,7 @@ impl Server {
             };
             match Message::parse(&line, |name| case.address(name)) {
                 Ok(message) if message.dest == Address::Client(me) => {
-                    record_setup(now, "sends", &message, out);
+                    record_setup(cluster, now, "sends", &message, out);
                     advances = advances || self.is_setup_reply(case, &message, out);
                 }
                 Ok(message) => cluster.send(now, message, out),
@@ -235,7 +235,7 @@ impl Server {
         out.set_timer(Timer::Setup, extension + timeout);
         let body = request.body(self.stage as i64).into();
         let message = Message { src: Address::Client(me), dest: Address::Node(me), body };
-        record_setup(now, "gets", &message, out);
+        record_setup(cluster, now, "gets", &message, out);
         self.write(cluster, &message, out);
     }
 }
@@ -256,8 +256,11 @@ fn embed<T>(
     result
 }
 
-fn record_setup(now: Span, verb: &str, message: &Message, out: &mut Out) {
-    out.choices().record(|| Activity::Detail(format!("{verb} {}", excerpt(&message.body))));
+fn record_setup(cluster: &Cluster, now: Span, verb: &str, message: &Message, out: &mut Out) {
+    // These rows would only distract from a failure that operations show.
+    if cluster.focus.as_ref().is_none_or(|failure| failure.completions.is_empty()) {
+        out.choices().record(|| Activity::Detail(format!("{verb} {}", excerpt(&message.body))));
+    }
     out.emit(Event::Sent(now, message.clone()));
     out.emit(Event::Received(now, message.clone()));
 }

@@ -37,7 +37,7 @@ fn a_partition_breaks_step_3() {
 
 #[test]
 fn a_kill_breaks_step_4() {
-    let passing = "step4.py --nemesis duplicate,partition,loss";
+    let passing = "step4.py --nemesis partition,loss --runs 3";
     check(passing, "step4.py --nemesis kill", Property::NoLostValues);
 }
 

@@ -40,6 +40,12 @@ fn an_exception_is_shown() {
 }
 
 #[test]
+fn shrinking_does_not_replace_an_exception_with_another() {
+    let report = run("two-exceptions --node-count 3 --shrink-tries 20");
+    assert_eq!(assert_violates(&report, NoCrash).nodes, 2);
+}
+
+#[test]
 fn requests_wait_for_a_slow_start() {
     assert_holds(&run("slow-start"));
 }
