@@ -11,11 +11,17 @@ pub(crate) const FAIRNESS: &str = "the specification's";
 pub(crate) const DEADLOCK: &str = "no action is enabled in ";
 pub(crate) const GOAL_PANIC: &str = "the goal `";
 pub(crate) const NONDETERMINISM: &str = "the handler of `";
+const NOT_LINEARIZABLE: &str = " cannot be placed: ";
 
 // Only earlier releases wrote these.
 const LEGACY_RECOVERY: &str = "once calm, ";
 const LEGACY_CONVERGENCE: &str = "without further faults, not within ";
 const LEGACY_DEADLOCK: &str = "it is not so in ";
+
+/// Removes the list of possible answers from a violation of linearizability.
+pub(crate) fn without_possible_answers(reason: &str) -> &str {
+    reason.split_once(NOT_LINEARIZABLE).map_or(reason, |(operation, _)| operation)
+}
 
 /// A kind of violation that the steps and the invariant's name do not determine. It decides how a
 /// counterexample is replayed, and is saved as the field `violation`.

@@ -12,14 +12,17 @@
 mod checked;
 mod failure;
 mod keys;
+mod known;
 #[doc(hidden)]
 pub mod memory;
+mod options;
 mod progress;
 mod real_system;
 mod regression;
 mod watch;
 
 pub use checked::{CheckSize, Checked};
+pub use options::SimulationOptions;
 pub use regression::{assert_fixed, assert_fixed_with, assert_reproduces};
 #[doc(hidden)]
 pub use watch::{LimitReached, LimitWatcher};

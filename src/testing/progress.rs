@@ -15,13 +15,14 @@ use crate::words::pluralize;
 const STATUS_DELAY: Duration = Duration::from_secs(2);
 /// Without a terminal, a progress line is printed at this interval.
 const LINE_INTERVAL: Duration = Duration::from_secs(30);
-/// The time limit for shrinking a counterexample.
+/// The default time limit for shrinking a counterexample.
 const SHRINK_LIMIT: Duration = Duration::from_secs(60);
 
 /// Reports the progress of a check and enforces its limits.
 pub(super) struct TestObserver {
     pub(super) limits: LimitWatcher,
     status: StatusLine,
+    pub(super) shrink_limit: Duration,
     /// When shrinking must end, once it has started.
     shrink_deadline: Option<Duration>,
     /// Whether shrinking reached its time limit.
@@ -46,6 +47,7 @@ impl TestObserver {
                 describe_limit,
             ),
             status: StatusLine { name: name.to_string(), is_terminal, last_print: None },
+            shrink_limit: SHRINK_LIMIT,
             shrink_deadline: None,
             shrink_timed_out: false,
         }
@@ -67,7 +69,7 @@ impl TestObserver {
 impl Observer for TestObserver {
     fn found(&mut self, violation: &str) {
         self.status.name = format!("{}: {violation}", self.status.name);
-        self.shrink_deadline = Some(self.limits.elapsed() + SHRINK_LIMIT);
+        self.shrink_deadline = self.limits.elapsed().checked_add(self.shrink_limit);
     }
 
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
@@ -143,9 +145,8 @@ fn describe_progress(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -
             Some(of) => format!("{runs} of {}", pluralize(of, "run")),
             None => pluralize(runs, "run"),
         },
-        Progress::Shrinking { steps, .. } => {
-            let seconds = SHRINK_LIMIT.as_secs();
-            format!("shrinking for up to {seconds} s, {} so far", pluralize(steps, "step"))
+        Progress::Shrinking { tries, steps } => {
+            format!("shrinking, {} after {}", pluralize(steps, "step"), pluralize(tries, "attempt"))
         }
     }
 }

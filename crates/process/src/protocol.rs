@@ -101,7 +101,9 @@ impl<P: Program> Process<P> {
     }
 
     fn boot(&self, machine: &mut Machine, out: &mut Outbox<Self>) {
-        self.handle(machine, out, |it, context| it.boot(to_exact_json(&self.program), context));
+        let program = to_exact_json(&self.program);
+        let launches = self.verified_launches().unwrap_or_else(|error| abandon(error));
+        self.handle(machine, out, |machine, context| machine.boot(program, launches, context));
     }
 }
 
@@ -265,7 +267,7 @@ impl<P: Program> Protocol for Process<P> {
     }
 
     fn assumes(&self) -> Option<String> {
-        Some(assumptions::shared(&self.settings))
+        Some(assumptions::shared(&self.settings, self.has_executables()))
     }
 }
 
@@ -291,6 +293,10 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
 
     fn timeline_rows(&self) -> Option<usize> {
         Some(TIMELINE_ROWS)
+    }
+
+    fn for_saving(&self) -> Option<Self> {
+        self.has_executables().then(|| self.clone().record_files().clone())
     }
 
     fn affordable_states(&self) -> Option<usize> {

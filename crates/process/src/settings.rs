@@ -3,6 +3,8 @@
 use splitbrain::{NodeId, Span, data};
 
 use crate::clock::MILLION;
+use crate::executable::Uncompared;
+use crate::executable::hashes::RealFiles;
 use crate::program::Program;
 use crate::protocol::Process;
 
@@ -41,6 +43,8 @@ pub(crate) struct Settings {
     pub sigterm_until: Span,
     pub grace_period: Span,
     pub snapshots: u8,
+    #[serde(skip_serializing_if = "Uncompared::is_none")]
+    pub real_files: Uncompared<Option<RealFiles>>,
 }
 
 impl Settings {
@@ -73,6 +77,7 @@ impl Settings {
             clock_drift: 0,
             clock_jumps: 0,
             clock_jump: Span::ZERO,
+            real_files: Uncompared(None),
             sigterm_nodes: Vec::new(),
             sigterm_until: Span::ZERO,
             grace_period: Span::ZERO,

@@ -6,6 +6,8 @@ use super::sockets::{Domain, Socket};
 use super::{Kernel, Result, errno, unsupported};
 use crate::settings::Model;
 
+const DEFAULT_HOP_LIMIT: i32 = 64;
+
 /// The level and the number of an option or of a control message.
 pub(crate) type OptionId = (i32, i32);
 
@@ -17,8 +19,8 @@ enum Values {
     Flag,
     /// Only the lowest byte counts.
     Byte,
-    /// A byte, or -1 for the default.
-    TrafficClass,
+    /// A byte, or -1 for this default.
+    ByteOr(i32),
     UpTo(i32),
 }
 
@@ -26,14 +28,14 @@ fn values(option: OptionId) -> Result<Values> {
     Ok(match option {
         (SOL_SOCKET, SO_REUSEADDR | SO_KEEPALIVE | SO_RCVBUF | SO_SNDBUF)
         | (SOL_IP, IP_TTL)
-        | (SOL_IPV6, IPV6_UNICAST_HOPS)
         | (SOL_TCP, TCP_NODELAY | TCP_QUICKACK | TCP_USER_TIMEOUT)
         | (SOL_TCP, TCP_KEEPIDLE | TCP_KEEPINTVL | TCP_KEEPCNT) => Values::Inert,
         (SOL_IP, IP_RECVTOS | IP_PKTINFO)
         | (SOL_IPV6, IPV6_V6ONLY | IPV6_RECVTCLASS | IPV6_RECVPKTINFO | IPV6_DONTFRAG)
         | (SOL_UDP, UDP_GRO) => Values::Flag,
         (SOL_IP, IP_TOS) => Values::Byte,
-        (SOL_IPV6, IPV6_TCLASS) => Values::TrafficClass,
+        (SOL_IPV6, IPV6_TCLASS) => Values::ByteOr(0),
+        (SOL_IPV6, IPV6_UNICAST_HOPS) => Values::ByteOr(DEFAULT_HOP_LIMIT),
         (SOL_IP, IP_MTU_DISCOVER) | (SOL_IPV6, IPV6_MTU_DISCOVER) => Values::UpTo(IP_PMTUDISC_OMIT),
         (SOL_UDP, UDP_SEGMENT) => Values::UpTo(u16::MAX.into()),
         _ => return unsupported(format!("the socket option {}", option_name(option))),
@@ -46,7 +48,6 @@ pub(crate) fn check_supported(option: OptionId) -> Result<()> {
 
 impl Socket {
     pub(super) fn option(&self, option: OptionId) -> i32 {
-        const DEFAULT_HOP_LIMIT: i32 = 64;
         self.options.get(&option).copied().unwrap_or(match option {
             (SOL_IP, IP_MTU_DISCOVER) | (SOL_IPV6, IPV6_MTU_DISCOVER) => IP_PMTUDISC_WANT,
             (SOL_IPV6, IPV6_UNICAST_HOPS) => DEFAULT_HOP_LIMIT,
@@ -85,9 +86,10 @@ impl Kernel {
             (Values::Inert, _) => value,
             (Values::Flag, _) => (value != 0).into(),
             (Values::Byte, _) => (value as u8).into(),
-            (Values::TrafficClass, -1..) if value <= u8::MAX.into() => value.max(0),
+            (Values::ByteOr(default), -1) => default,
+            (Values::ByteOr(_), 0..) if value <= u8::MAX.into() => value,
             (Values::UpTo(max), 0..) if value <= max => value,
-            (Values::TrafficClass | Values::UpTo(_), _) => return errno(EINVAL),
+            (Values::ByteOr(_) | Values::UpTo(_), _) => return errno(EINVAL),
         };
         socket.options.insert(option, value);
         Ok(0)

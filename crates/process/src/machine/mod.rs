@@ -18,6 +18,8 @@ use splitbrain::{NodeId, Span, data};
 pub(crate) use self::activities::Decoders;
 use crate::clock::Clock;
 use crate::disk::Files;
+use crate::executable::launch::Launch;
+use crate::executable::registry;
 use crate::files::{Image, ROOT};
 use crate::history::{self, History};
 use crate::packet::{Body, Connection, Segment};
@@ -170,13 +172,19 @@ impl Machine {
     }
 
     /// Starts the process.
-    pub(crate) fn boot(&mut self, program: Vec<u8>, context: &mut Context<'_>) {
+    pub(crate) fn boot(
+        &mut self,
+        program: Vec<u8>,
+        launches: Vec<Launch>,
+        context: &mut Context<'_>,
+    ) {
         let Settings { hosts, buffer, cpu_seconds, model, .. } = context.settings;
         let seed = if self.is_timed { context.choices.sample(1 << 16) } else { 0 };
         let shared_seed =
             seed.checked_rem(context.settings.snapshots.into()).filter(|_| self.now == 0);
         let boot = Boot {
             program,
+            launches,
             me: context.me,
             names: hosts.clone(),
             incarnation: self.incarnation,
@@ -391,6 +399,9 @@ impl Machine {
         self.now = self.now.max(self.clock.to_global(reply.now));
         self.record_failure(&reply, context);
         self.resets = reply.resets;
+        if let Some((command, paths)) = reply.reads {
+            registry::note_reads(command, paths);
+        }
         if let Some(end) = &reply.end {
             exit::check(end, &reply.effects, &context.settings.hosts[context.me.index()]);
         }
