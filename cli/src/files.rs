@@ -57,6 +57,11 @@ pub(crate) fn find_model<'a>(
     text: &str,
     source: &str,
 ) -> Result<&'a dyn AnyModel, FileError> {
+    #[cfg(feature = "programs")]
+    if splitbrain_maelstrom::is_counterexample(text) {
+        let why = "open it with `maelstrom replay` or `maelstrom play`, and --bin".to_string();
+        return Err(FileError::Unknown { place: source.to_string(), why });
+    }
     let header = Header::parse(text, source)?;
     match catalog.models().collect::<Vec<_>>()[..] {
         [only] if header.model == header.scenario && only.scenario(&header.scenario).is_ok() => {

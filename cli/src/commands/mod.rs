@@ -16,6 +16,8 @@ mod hits;
 #[cfg(feature = "histories")]
 mod linearize;
 mod list;
+#[cfg(feature = "programs")]
+mod maelstrom;
 #[cfg(feature = "dev-tools")]
 mod pages;
 mod play;
@@ -55,6 +57,9 @@ pub(crate) fn dispatch(session: &mut Session<'_>, invocation: &Invocation) -> Re
         Command::Explain(explain) => explain::explain(session, explain),
         Command::Reach(reach) => reach::reach(session, invocation, reach),
         Command::Play(play) => play::play(session, invocation, play),
+        #[cfg(feature = "programs")]
+        Command::Maelstrom(flags) => maelstrom::maelstrom(session, flags),
+        #[cfg(not(feature = "programs"))]
         Command::Maelstrom(_) => Err(CliError::needs_feature("maelstrom", "programs")),
         Command::CheckLog(flags) => check_log::check_log(session, invocation, flags),
         Command::GenTests(flags) => gen_tests::gen_tests(session, invocation, flags),

@@ -8,7 +8,7 @@ use splitbrain::engine::{Activity, Transfer};
 use super::{Context, Machine};
 use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
-use crate::wire::{Effect, ExitReason, Reply, Stimulus};
+use crate::wire::{Effect, ExitReason, GuestExit, Reply, Stimulus};
 use crate::{compact, describe};
 
 /// The functions that know the types of a program.
@@ -33,7 +33,9 @@ impl Machine {
 
     /// Records the last effects of a process that fails, which are never applied.
     pub(super) fn record_failure(&self, reply: &Reply, context: &mut Context<'_>) {
-        if !matches!(reply.end, None | Some(ExitReason::Exited)) {
+        let is_event =
+            matches!(&reply.end, Some(ExitReason::Guest(GuestExit::Failed { is_event: true, .. })));
+        if !is_event && !matches!(reply.end, None | Some(ExitReason::Exited)) {
             self.record_effects(&reply.effects, None, context);
             context.choices.record(|| Activity::Event("the process fails".to_string()));
         }
