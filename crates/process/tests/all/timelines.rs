@@ -80,12 +80,12 @@ fn serve() {
     let (mut stream, _) = TcpListener::bind("0.0.0.0:7").unwrap().accept().unwrap();
     spawn(|| {
         for round in 0.. {
-            writeln!(std::io::stderr(), "compacting segment s{round}").unwrap();
+            eprintln!("compacting segment s{round}");
             sleep(Duration::from_millis(200));
         }
     });
     for line in BufReader::new(stream.try_clone().unwrap()).lines().map_while(Result::ok) {
-        writeln!(std::io::stderr(), "handling a request").unwrap();
+        eprintln!("handling a request");
         writeln!(stream, "{line}").unwrap();
     }
 }
