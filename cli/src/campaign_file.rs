@@ -1,5 +1,6 @@
 //! The campaign file: a campaign's settings and its results so far, from which it can resume.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,6 +14,7 @@ use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Campaign, CampaignState, Plans, Sampler, Until};
 
 use crate::print::quantity;
+use crate::programs::Programs;
 use crate::session::CliError;
 use crate::shard::Shard;
 
@@ -37,6 +39,9 @@ struct File {
     results: CampaignState,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     part: Option<ShardInfo>,
+    /// Records of the user's programs. There is a new one whenever they have read other files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    programs: Vec<Value>,
 }
 
 /// The fields that only a shard's file has.
@@ -84,6 +89,9 @@ pub(crate) struct CampaignFile {
     /// The scenario's default parameters.
     defaults: BTreeMap<String, u64>,
     until: Amount,
+    programs: Option<&'static dyn Programs>,
+    /// All distinct records of `programs`, so that an edit between two writes is noticed too.
+    records: RefCell<Vec<Value>>,
 }
 
 impl CampaignFile {
@@ -91,6 +99,7 @@ impl CampaignFile {
     pub(crate) fn new(
         path: &Path,
         model: &dyn AnyModel,
+        programs: Option<&'static dyn Programs>,
         request: &Request,
         campaign: &Campaign,
         sampler: Sampler,
@@ -109,7 +118,14 @@ impl CampaignFile {
         }
         let default_request = Request { parameters: BTreeMap::new(), ..request.clone() };
         let defaults = model.describe(&default_request)?.parameters;
-        Ok(CampaignFile { path: path.to_path_buf(), campaign: identity, defaults, until })
+        Ok(CampaignFile {
+            path: path.to_path_buf(),
+            campaign: identity,
+            defaults,
+            until,
+            programs,
+            records: RefCell::default(),
+        })
     }
 
     /// Returns the file's contents if it exists.
@@ -127,6 +143,7 @@ impl CampaignFile {
             Err(error) => return Err(error.into()),
         };
         let file = self.parse(&text)?;
+        self.adopt_records(&file)?;
         if let Some(ShardInfo { shard, .. }) = file.part {
             return Err(CliError(format!(
                 "{} is shard {shard} of a campaign; resume it with --shard {shard}, or read it with --merge",
@@ -145,6 +162,7 @@ impl CampaignFile {
     /// The file is damaged, or is not a shard of this campaign.
     pub(crate) fn read_shard(&self, text: &str, model: &str) -> Result<ShardResults, CliError> {
         let mut file = self.parse(text)?;
+        self.adopt_records(&file)?;
         let path = self.path.display();
         let Some(ShardInfo { shard, checksum, digests }) = file.part.take() else {
             return Err(CliError(format!(
@@ -173,7 +191,7 @@ impl CampaignFile {
     /// # Errors
     /// The file cannot be written.
     pub(crate) fn write(&self, results: CampaignState, elapsed: Duration) -> Result<(), CliError> {
-        self.save(&self.file(results, elapsed))
+        self.save(&self.file(results, elapsed)?)
     }
 
     /// Writes a shard's file, which also has the fingerprint of each run.
@@ -184,14 +202,18 @@ impl CampaignFile {
         digests: &[u64],
         elapsed: Duration,
     ) -> Result<(), CliError> {
-        let file = self.file(results, elapsed);
+        let file = self.file(results, elapsed)?;
         let digests: String = digests.iter().map(|digest| format!("{digest:016x}")).collect();
         let checksum = file.checksum(shard, &digests)?;
         self.save(&File { part: Some(ShardInfo { shard, checksum, digests }), ..file })
     }
 
-    fn file(&self, results: CampaignState, elapsed: Duration) -> File {
-        File {
+    fn file(&self, results: CampaignState, elapsed: Duration) -> Result<File, CliError> {
+        let current = self.programs.map(Programs::record).transpose()?;
+        let mut programs = self.records.borrow_mut();
+        let added = current.filter(|record| !programs.contains(record));
+        programs.extend(added);
+        Ok(File {
             format: FORMAT.to_string(),
             version: VERSION,
             campaign: self.campaign.clone(),
@@ -199,7 +221,29 @@ impl CampaignFile {
             elapsed_millis: millis(elapsed),
             results,
             part: None,
+            programs: programs.clone(),
+        })
+    }
+
+    /// Keeps the file's records for the next write, unless the programs have changed since.
+    fn adopt_records(&self, file: &File) -> Result<(), CliError> {
+        let Some(programs) = self.programs else { return Ok(()) };
+        if file.programs.is_empty() {
+            return Err(self.invalid("it has no field `programs`"));
         }
+        for record in &file.programs {
+            let changes =
+                programs.changes_since(record).map_err(|error| self.invalid(&error.to_string()))?;
+            if !changes.is_empty() {
+                return Err(CliError(format!(
+                    "{} belongs to another campaign: {}; undo that, or name another file",
+                    self.path.display(),
+                    changes.join("; ")
+                )));
+            }
+        }
+        self.records.replace(file.programs.clone());
+        Ok(())
     }
 
     fn save(&self, file: &File) -> Result<(), CliError> {

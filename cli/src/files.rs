@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use splitbrain::catalog::{AnyModel, Catalog};
 use splitbrain::counterexample::{FileError, Header, decoded, read, try_to_write};
 
-use crate::arguments::{Command, Simulate};
+use crate::arguments::{Command, SimulationFlags};
 use crate::session::CliError;
 
 /// The name of standard input in messages.
@@ -63,12 +63,11 @@ pub(crate) fn find_model<'a>(
             Ok(only)
         }
         _ => catalog.model_of(text, source).map_err(|unknown| {
-            let flag = match header.model.as_str() {
-                "cluster" => "--cluster FILE",
-                "maelstrom" => "--bin FILE",
-                _ => return unknown,
-            };
-            let why = format!("a counterexample does not choose what is executed; add {flag}");
+            if header.model != "cluster" {
+                return unknown;
+            }
+            let why =
+                "a counterexample does not choose what is executed; add --cluster FILE".to_string();
             FileError::Unknown { place: source.to_string(), why }
         }),
     }
@@ -85,11 +84,18 @@ pub(crate) fn check_outputs(command: &Command) -> Result<(), CliError> {
 /// Returns the output files that the command line names, and one file in each output directory.
 fn output_paths(command: &Command) -> Vec<PathBuf> {
     let file_in = |dir: &Option<PathBuf>| dir.as_deref().map(|dir| dir.join("any"));
-    let files = match command {
-        Command::Simulate(Simulate { flags, .. }) if flags.print_plan => vec![],
-        Command::Simulate(Simulate { flags, .. }) => {
-            vec![flags.long.report.clone(), flags.long.campaign.clone(), file_in(&flags.corpus)]
+    let simulation = |flags: &SimulationFlags| {
+        if flags.print_plan {
+            return Vec::new();
         }
+        vec![flags.long.report.clone(), flags.long.campaign.clone(), file_in(&flags.corpus)]
+    };
+    let files = match command {
+        Command::Simulate(simulate) => simulation(&simulate.flags),
+        #[cfg(feature = "programs")]
+        Command::Run(run) => simulation(&run.flags),
+        #[cfg(not(feature = "programs"))]
+        Command::Run(_) => vec![],
         Command::Explore(flags) => {
             vec![file_in(&flags.large.spill).filter(|_| flags.large.is_leader())]
         }
@@ -103,7 +109,6 @@ fn output_paths(command: &Command) -> Vec<PathBuf> {
             [file_in(&flags.save)].into_iter().chain(tables).collect()
         }
         Command::Show(_)
-        | Command::Run(_)
         | Command::Check(_)
         | Command::Replay(_)
         | Command::Play(_)

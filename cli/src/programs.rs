@@ -1,23 +1,69 @@
-//! Finds the model of a counterexample: in the catalog, or from the programs that the user names.
+//! What differs when commands work on the user's executables instead of a model of the catalog.
 
+use serde_json::Value;
 use splitbrain::catalog::AnyModel;
+use splitbrain::report::SimulateReport;
+use splitbrain::settings::DETERMINISTIC;
+use splitbrain::{Evidence, Omission, Violation};
 
 use crate::arguments::ProgramFlags;
 use crate::files::find_model;
+use crate::print::command::Command;
+use crate::print::quantity;
 use crate::session::{CliError, Session};
 
-/// Returns the model in which the counterexample `text` replays. The model of the user's programs
-/// may rewrite `text`.
+/// Returns the model in which the counterexample `text` replays.
 pub(crate) fn open<'a>(
     session: &mut Session<'a>,
     flags: &ProgramFlags,
-    text: &mut String,
+    text: &str,
     source: &str,
 ) -> Result<&'a dyn AnyModel, CliError> {
-    match (&flags.cluster, &flags.bin) {
-        (None, None) => Ok(find_model(session.catalog, text, source)?),
-        (Some(_), _) => Err(CliError::needs_feature("--cluster", "programs")),
-
-        (None, Some(_)) => Err(CliError::needs_feature("--bin", "programs")),
+    match &flags.cluster {
+        None => Ok(find_model(session.catalog, text, source)?),
+        #[cfg(feature = "programs")]
+        Some(path) => crate::commands::run::open(session, path, text, source),
+        #[cfg(not(feature = "programs"))]
+        Some(_) => Err(CliError::needs_feature("--cluster", "programs")),
     }
+}
+
+/// The user's programs, as far as a simulation needs more than their model.
+pub(crate) trait Programs: Sync {
+    /// Returns the command that simulates them.
+    fn command(&self, program: &str) -> Command;
+    /// Returns their settings, and the hashes of the files that they have read so far.
+    fn record(&self) -> serde_json::Result<Value>;
+    /// Describes each file that has changed since `record` was made.
+    fn changes_since(&self, record: &Value) -> serde_json::Result<Vec<String>>;
+}
+
+/// Returns the omission for a failure that only says that a run did not repeat. In a model that is
+/// a bug, but for an executable it is a limit of the simulator.
+pub(crate) fn unrepeatable(invariant: &str, reason: &str) -> Option<Omission> {
+    (invariant == DETERMINISTIC)
+        .then(|| Omission::Unchecked(format!("a run does not repeat: {reason}")))
+}
+
+/// Removes the [`unrepeatable`] failures from a report, which is inconclusive if no other is left.
+pub(crate) fn discard_unrepeatable(report: &mut SimulateReport) {
+    let mut evidence = Evidence::default();
+    let mut kept = Vec::new();
+    for failure in report.failure.take().into_iter().chain(report.other_failures.drain(..)) {
+        match unrepeatable(&failure.invariant, &failure.reason) {
+            Some(omission) => evidence.omitted.push(omission),
+            None => kept.push(failure),
+        }
+    }
+    if !evidence.omitted.is_empty() {
+        evidence.covered = format!("in {}", quantity(report.runs, "run"));
+        evidence.violation = kept.first().map(|first| Violation {
+            invariant: first.invariant.clone(),
+            reason: first.reason.clone(),
+        });
+        report.verdict = evidence.verdict();
+    }
+    let mut kept = kept.into_iter();
+    report.failure = kept.next();
+    report.other_failures = kept.collect();
 }

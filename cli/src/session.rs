@@ -5,15 +5,17 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
-use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Catalog, Error, RequestError};
 use splitbrain::counterexample::{FileError, write_to_first_free};
+use splitbrain::engine::Interrupt;
 use splitbrain::report::CounterexampleReport;
+use splitbrain::{Evidence, Omission, Verdict};
 
 use crate::arguments::{Common, SaveFlags};
-use crate::print::Style;
 use crate::print::command::Opener;
 use crate::print::numbers::add_string_copies;
+use crate::print::{Page, Style, Tone};
+use crate::programs::Programs;
 
 /// Exit codes.
 pub mod exit {
@@ -92,6 +94,8 @@ pub struct Session<'a> {
     pub(crate) program: &'static str,
     /// The flags that name the user's programs, as they follow a counterexample in a command.
     program_flags: &'static str,
+    /// The user's programs, if a simulation has to record them.
+    pub(crate) programs: Option<&'static dyn Programs>,
     /// The program's version.
     pub version: &'static str,
     /// The models.
@@ -138,6 +142,7 @@ impl<'a> Session<'a> {
         Session {
             program,
             program_flags: "",
+            programs: None,
             version,
             catalog,
             json,
@@ -159,6 +164,11 @@ impl<'a> Session<'a> {
         self.program_flags = format!(" --{flag} {path}").leak();
     }
 
+    /// Returns whether the command works on the user's executables.
+    pub(crate) fn runs_programs(&self) -> bool {
+        !self.program_flags.is_empty()
+    }
+
     /// Returns the builder of commands that open a counterexample.
     pub(crate) fn opener(&self) -> Opener {
         Opener { name: self.program, flags: self.program_flags }
@@ -175,13 +185,35 @@ impl<'a> Session<'a> {
         verbose: u8,
         work: impl FnOnce(&mut Session<'a>) -> Result<u8, CliError>,
     ) -> u8 {
-        match log_to_stderr(verbose).and_then(|()| catch_panic(|| work(self))) {
+        let work = || {
+            let result = Interrupt::default().run(|| work(self));
+            result.unwrap_or_else(|reason| {
+                let (text, value) = self.abandoned("", reason);
+                if self.json {
+                    self.print_json(&value)?
+                } else {
+                    self.print(&text)?
+                }
+                Ok(exit::INCONCLUSIVE)
+            })
+        };
+        match log_to_stderr(verbose).and_then(|()| catch_panic(work)) {
             Ok(code) => code,
             Err(error) => {
                 self.print_error(&error);
                 exit::ERROR
             }
         }
+    }
+
+    /// Returns the report, as text and as JSON, of work that could not be carried out faithfully.
+    pub(crate) fn abandoned(&self, prefix: &str, reason: String) -> (String, Value) {
+        let mut page = Page::new(self.colour);
+        page.headline(Tone::Unsure, &format!("? {prefix}inconclusive"));
+        page.row("why", &reason);
+        let omitted = vec![Omission::Stopped(reason)];
+        let verdict = Evidence { omitted, ..Evidence::default() }.verdict();
+        (page.finish(), serde_json::json!({ "result": verdict, "exit_code": verdict.exit_code() }))
     }
 
     /// Writes `text` to standard output. A closed pipe is not an error.

@@ -16,16 +16,28 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Other", &["completions"]),
 ];
 
+/// The commands that are of no use without a model.
+const MODEL_COMMANDS: [&str; 9] =
+    ["check", "explore", "simulate", "list", "show", "reach", "bugs", "check-log", "gen-tests"];
+
 /// Adds the grouped list of commands, the exit codes and the examples.
 pub(super) fn with_help(mut command: clap::Command, catalog: &Catalog) -> clap::Command {
     let name = command.get_name().to_string();
+    let mut start = ["list", "show MODEL", "check MODEL"].as_slice();
+    if cfg!(feature = "programs") && catalog.models().next().is_none() {
+        start = &["run cluster.toml", "maelstrom test --help"];
+        for subcommand in MODEL_COMMANDS {
+            command = command.mut_subcommand(subcommand, |sub| sub.hide(true));
+        }
+    }
+    let start: String = start.iter().map(|line| format!("  {name} {line}\n")).collect();
     let groups = groups(&command);
     command = command
         .help_template(format!(
             "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}Options:\n{{options}}{{after-help}}"
         ))
         .after_help(format!(
-            "Start here:\n  {name} list\n  {name} show MODEL\n  {name} check MODEL\n\nExit codes: \
+            "Start here:\n{start}\nExit codes: \
              0 holds, 1 violated, 2 invalid input, 3 inconclusive, 4 vacuous (a goal was never reached)"
         ));
     let first = catalog.models().next();
@@ -84,6 +96,14 @@ fn examples(name: &str, model: &str, bug: &str) -> Vec<(&'static str, Vec<String
                 line(&format!("simulate {model} --seed 7 --first-run 42 --runs 1")),
                 line(&format!("simulate {model} --print-plan --preset partitions > plan.toml")),
                 line(&format!("simulate {model} --plan plan.toml")),
+            ],
+        ),
+        (
+            "run",
+            vec![
+                line("run cluster.toml"),
+                line("run cluster.toml --for 1h --campaign night.json"),
+                line("replay found/one.json --cluster cluster.toml"),
             ],
         ),
         ("bugs", vec![line(&format!("bugs {model}")), line("bugs --save counterexamples")]),

@@ -35,8 +35,11 @@ pub(crate) use large::LargeSearchFlags;
 pub(crate) use parse::parameter_name;
 pub(crate) use parse::{command, parse};
 pub(crate) use programs::ProgramFlags;
+#[cfg(feature = "programs")]
+pub(crate) use programs::Run;
 pub(crate) use recheck::RecheckFlags;
 
+#[cfg(not(feature = "programs"))]
 type Run = CompiledOut;
 #[cfg(not(feature = "completions"))]
 type Completions = CompiledOut;
@@ -357,6 +360,9 @@ pub(crate) struct SimulationFlags {
     /// Do not shrink the failed run
     #[arg(long)]
     pub(crate) no_shrink: bool,
+    /// Make at most N attempts to shrink it
+    #[arg(long, value_name = "N", conflicts_with = "no_shrink")]
+    pub(crate) shrink_tries: Option<u64>,
     #[command(flatten)]
     pub(crate) resources: ResourceLimits,
     /// Check only this invariant

@@ -28,8 +28,8 @@ const SCENARIO_COMMANDS: [&str; 7] =
 /// Flags that are newer than some models' parameters of the same name. For such a model, the flag
 /// is prefixed with its command: `--explore-checkpoint`.
 const PREFIXABLE: [&str; 28] = [
+    "shrink-tries",
     "cluster",
-    "bin",
     "details",
     "no-symmetry",
     "symmetric",

@@ -10,7 +10,17 @@ pub(crate) struct ProgramFlags {
     /// The cluster file, for a counterexample of `run`
     #[arg(long, value_name = "FILE", hide = cfg!(not(feature = "programs")))]
     pub(crate) cluster: Option<PathBuf>,
-    /// The node's executable, for a counterexample of `maelstrom`
-    #[arg(long, value_name = "FILE", hide = cfg!(not(feature = "programs")), conflicts_with = "cluster")]
-    pub(crate) bin: Option<PathBuf>,
+}
+
+#[cfg(feature = "programs")]
+#[derive(Args, Debug)]
+#[command(mut_arg("runs", |runs| runs.default_value("100")))]
+#[command(mut_arg("check_determinism", |flag| {
+    flag.help("Execute every run twice; the verdict is inconclusive if the two executions differ")
+}))]
+pub(crate) struct Run {
+    /// The cluster file, which names the nodes, the clients, the faults and the checks
+    pub(crate) file: PathBuf,
+    #[command(flatten)]
+    pub(crate) flags: super::SimulationFlags,
 }

@@ -12,8 +12,8 @@ use crate::session::{CliError, Session, exit};
 
 /// Renders a file.
 pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8, CliError> {
-    let (source, mut text) = read_input(&explain.file)?;
-    let model = crate::programs::open(session, &explain.programs, &mut text, &source)?;
+    let (source, text) = read_input(&explain.file)?;
+    let model = crate::programs::open(session, &explain.programs, &text, &source)?;
     let output = render(model, explain.format, &text, &source)?;
     let out = explain.out.as_deref().filter(|path| !is_stdio(path));
     if let Some(path) = out {

@@ -21,6 +21,8 @@ mod pages;
 mod play;
 mod reach;
 mod replay;
+#[cfg(feature = "programs")]
+pub(crate) mod run;
 mod shards;
 mod show;
 mod shrink;
@@ -28,7 +30,7 @@ mod simulate;
 
 use serde_json::Value;
 
-use crate::arguments::{Check, Command, Explore, Invocation, Simulate, SimulationFlags};
+use crate::arguments::{Check, Command, Explore, Invocation};
 use crate::files::check_outputs;
 use crate::print::Page;
 use crate::session::{CliError, Session};
@@ -40,7 +42,6 @@ pub(crate) fn dispatch(session: &mut Session<'_>, invocation: &Invocation) -> Re
         invocation.command,
         Command::Check(Check { details: true, .. })
             | Command::Explore(Explore { details: true, .. })
-            | Command::Simulate(Simulate { flags: SimulationFlags { details: true, .. }, .. })
     );
     match &invocation.command {
         Command::List(list) => list::list(session, list),
@@ -49,6 +50,9 @@ pub(crate) fn dispatch(session: &mut Session<'_>, invocation: &Invocation) -> Re
         Command::Bugs(bugs) => bugs::bugs(session, bugs),
         Command::Explore(explore) => explore::explore(session, invocation, explore),
         Command::Simulate(simulate) => simulate::simulate(session, invocation, simulate),
+        #[cfg(feature = "programs")]
+        Command::Run(flags) => run::run(session, flags),
+        #[cfg(not(feature = "programs"))]
         Command::Run(_) => Err(CliError::needs_feature("run", "programs")),
         Command::Shrink(shrink) => shrink::shrink(session, shrink),
         Command::Replay(replay) => replay::replay(session, replay),

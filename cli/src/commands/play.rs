@@ -59,9 +59,8 @@ fn subject(
             play.subject
         )));
     }
-    let (source, mut text) = read_input(path)?;
-    Ok(crate::programs::open(session, &play.programs, &mut text, &source)?
-        .play_file(&text, &source)?)
+    let (source, text) = read_input(path)?;
+    Ok(crate::programs::open(session, &play.programs, &text, &source)?.play_file(&text, &source)?)
 }
 
 /// Opens the user's browser. Failure is ignored, because the address has been printed.

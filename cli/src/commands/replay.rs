@@ -1,6 +1,9 @@
 //! `replay`: checks whether saved counterexamples still violate their invariants.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
+use splitbrain::engine::{Interrupt, Observer, Progress};
 use splitbrain::report::{Recheck, ReplayReport};
 
 use crate::arguments::{RecheckFlags, Replay};
@@ -18,10 +21,23 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
             code = exit::most_severe(code, exit::INCONCLUSIVE);
             break;
         }
-        let result = read_input(file)
-            .and_then(|(path, text)| Ok((replay_file(session, replay, text, &path)?, path)));
+        let gap = if index > 0 { "\n" } else { "" };
+        let result = Interrupt::default().run(|| {
+            let (path, text) = read_input(file)?;
+            Ok::<_, CliError>((replay_file(session, replay, &text, &path)?, path))
+        });
         match result {
-            Ok((report, path)) => {
+            Err(reason) => {
+                code = exit::most_severe(code, exit::INCONCLUSIVE);
+                let path = input_name(file);
+                let (text, mut value) = session.abandoned(&format!("{path}: "), reason);
+                value["file"] = json!(path);
+                values.push(value);
+                if !session.json {
+                    session.print(&format!("{gap}{text}"))?;
+                }
+            }
+            Ok(Ok((report, path))) => {
                 let file_code = exit_code(&report);
                 code = exit::most_severe(code, file_code);
                 let mut value = serde_json::to_value(&report)?;
@@ -31,11 +47,10 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
                 if !session.json {
                     let mut page = Page::new(session.colour);
                     print::replay::print(&mut page, &path, &report);
-                    let gap = if index > 0 { "\n" } else { "" };
                     session.print(&format!("{gap}{}", page.finish()))?;
                 }
             }
-            Err(error) => {
+            Ok(Err(error)) => {
                 code = exit::ERROR;
                 session.eprintln(&format!("error: {}", error.0));
                 values.push(json!({
@@ -53,7 +68,7 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
 fn replay_file(
     session: &mut Session<'_>,
     replay: &Replay,
-    mut text: String,
+    text: &str,
     path: &str,
 ) -> Result<ReplayReport, CliError> {
     let RecheckFlags { states, runs, accept_sample, resources } = &replay.again;
@@ -64,9 +79,31 @@ fn replay_file(
     if *accept_sample {
         effort = effort.accept_sample();
     }
-    let model = crate::programs::open(session, &replay.programs, &mut text, path)?;
+    let model = crate::programs::open(session, &replay.programs, text, path)?;
+    if session.runs_programs() && states.is_none() && runs.is_none() {
+        return Ok(model.recheck(text, path, replay.without_bug, &effort, &mut NoSearch)?);
+    }
     let mut watcher = Watcher::new(path, resources, session.progress)?;
-    Ok(model.recheck(&text, path, replay.without_bug, &effort, &mut watcher)?)
+    Ok(model.recheck(text, path, replay.without_bug, &effort, &mut watcher)?)
+}
+
+/// Stops the search for another violation before it starts. With executables it can take hours.
+struct NoSearch;
+
+impl NoSearch {
+    fn reason() -> Option<String> {
+        Some("the saved violation does not repeat; --runs N looks for another".to_string())
+    }
+}
+
+impl Observer for NoSearch {
+    fn look(&mut self, _: &Progress<'_>) -> Option<String> {
+        NoSearch::reason()
+    }
+
+    fn interrupt(&self, _: Duration) -> Interrupt {
+        Interrupt::when(NoSearch::reason)
+    }
 }
 
 fn exit_code(report: &ReplayReport) -> u8 {

@@ -66,7 +66,8 @@ pub(super) fn run(
     simulate: &SimulationFlags,
 ) -> Result<u8, CliError> {
     let sampler = simulate.long.sampler();
-    let campaign_file = CampaignFile::new(path, model, request, campaign, sampler, None)?;
+    let campaign_file =
+        CampaignFile::new(path, model, session.programs, request, campaign, sampler, None)?;
     let file_name = path.display();
     let mut part = shard.part_of(campaign);
     let mut digests = Vec::new();
@@ -102,7 +103,7 @@ pub(super) fn run(
     );
     drop(writer.watcher);
     writer.write_result?;
-    let (results, stopped) = result.map_err(|error| match part.from {
+    let (mut results, stopped) = result.map_err(|error| match part.from {
         Some(_) => with_file_name(&file_name.to_string(), error),
         None => error.into(),
     })?;
@@ -111,7 +112,14 @@ pub(super) fn run(
     let progress = model.describe(request)?.progress;
     let checks_progress =
         progress.is_some_and(|(goal, ..)| campaign.only.as_ref().is_none_or(|only| *only == goal));
-    let unchecked = unchecked_runs(&results, checks_progress);
+    let mut unchecked = unchecked_runs(&results, checks_progress);
+    if session.runs_programs() {
+        results.kept.retain(|kept| {
+            let omission = crate::programs::unrepeatable(&kept.invariant, &kept.reason);
+            unchecked.extend(omission.iter().map(ToString::to_string));
+            omission.is_none()
+        });
+    }
     let omitted = stopped.iter().cloned().map(Omission::Stopped);
     let omitted = omitted.chain(unchecked.iter().cloned().map(Omission::Unchecked)).collect();
     let violation = results
@@ -219,7 +227,7 @@ pub(super) fn merge(
     campaign: &mut Campaign,
     flags: &CampaignFlags,
 ) -> Result<(), CliError> {
-    let parts = read_all(model, request, campaign, flags.sampler(), &flags.merge)?;
+    let parts = read_all(session, model, request, campaign, flags.sampler(), &flags.merge)?;
     if parts.values().any(|(_, part)| part.results.paced().is_some()) {
         for (file_name, _) in parts.values().filter(|(_, part)| part.results.paced().is_none()) {
             session.eprintln(&format!(
@@ -271,6 +279,7 @@ const MAX_GAPS: usize = 10;
 
 /// Reads the shards, and returns them by number with the names of their files.
 fn read_all(
+    session: &Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
     campaign: &Campaign,
@@ -280,8 +289,15 @@ fn read_all(
     let mut parts: BTreeMap<u16, (String, ShardResults)> = BTreeMap::new();
     for path in paths {
         let (file_name, text) = read_input(path)?;
-        let campaign_file =
-            CampaignFile::new(Path::new(&file_name), model, request, campaign, sampler, None)?;
+        let campaign_file = CampaignFile::new(
+            Path::new(&file_name),
+            model,
+            session.programs,
+            request,
+            campaign,
+            sampler,
+            None,
+        )?;
         let part = campaign_file.read_shard(&text, model.name())?;
         let shard = part.shard;
         if let Some((other, first)) =

@@ -17,10 +17,10 @@ use crate::session::{CliError, Session, file_text};
 
 /// Shrinks a file, and saves the result next to it or to `--out`.
 pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, CliError> {
-    let (source, mut text) = read_input(&shrink.file)?;
+    let (source, text) = read_input(&shrink.file)?;
     let path = shrink.out.clone().map_or_else(|| default_output(&shrink.file), Ok)?;
     let path = Some(path).filter(|path| !is_stdio(path));
-    let model = crate::programs::open(session, &shrink.programs, &mut text, &source)?;
+    let model = crate::programs::open(session, &shrink.programs, &text, &source)?;
     let defaults = Effort::default();
     let effort = Effort {
         tries: shrink.tries.unwrap_or(defaults.tries),

@@ -54,6 +54,7 @@ pub(super) fn simulate_scenario(
     request: Request,
     simulate: &SimulationFlags,
 ) -> Result<u8, CliError> {
+    session.details = simulate.details;
     let only = simulate.only.as_deref();
     super::explore::validate_invariant(model, &request, only, Engine::Simulate)?;
     if simulate.first_run.checked_add(simulate.runs).is_none() {
@@ -84,7 +85,8 @@ pub(super) fn simulate_scenario(
         return shards::run(session, model, &request, &campaign, shard, path, simulate);
     }
     shards::merge(session, model, &request, &mut campaign, &simulate.long)?;
-    let effort = (!simulate.no_shrink).then(Effort::default);
+    let tries = simulate.shrink_tries.unwrap_or(Effort::default().tries);
+    let effort = (!simulate.no_shrink).then(|| Effort { tries, ..Effort::default() });
     let resources = &simulate.resources;
     let save_flags = &simulate.saving;
     let plan_file = simulate.plan.as_deref();
@@ -171,6 +173,7 @@ type CampaignReport = (SimulateReport, PacedRuns, Facts);
 
 /// Runs a campaign. With `--campaign`, it resumes from that file and saves its progress there.
 fn run_campaign(
+    session: &Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
     campaign: &Campaign,
@@ -195,7 +198,15 @@ fn run_campaign(
         };
         return Ok((report?, None));
     };
-    let campaign_file = CampaignFile::new(path, model, request, campaign, sampler, flags.for_time)?;
+    let campaign_file = CampaignFile::new(
+        path,
+        model,
+        session.programs,
+        request,
+        campaign,
+        sampler,
+        flags.for_time,
+    )?;
     let saved = campaign_file.load(model.name())?;
     let Some(SavedCampaign { results, elapsed, system, changes }) = saved else {
         watcher.save_to(campaign_file);
@@ -245,12 +256,15 @@ pub(super) fn run_and_report(
     let mut watcher = Watcher::new(&title, resources, session.progress)?;
     watcher.threads = campaign.threads;
     let ((mut report, paced, facts), mut save_error) =
-        run_campaign(model, request, campaign, effort, flags, &mut watcher)?;
+        run_campaign(session, model, request, campaign, effort, flags, &mut watcher)?;
+    if session.runs_programs() {
+        crate::programs::discard_unrepeatable(&mut report);
+    }
     if let Verdict::Inconclusive { why, .. } = &mut report.verdict {
         why.push_str(watcher.remedy());
     }
     drop(watcher);
-    if has_saved_runs && report.verdict.holds() {
+    if has_saved_runs && report.verdict.holds() && session.programs.is_none() {
         session.eprintln("note: the saved runs are assumed to be of the same code");
     }
     let label = request.bug.as_deref().unwrap_or(&request.scenario);
@@ -284,7 +298,7 @@ pub(super) fn run_and_report(
     let program = session.program;
     let rerun = |seed: u64, run: u64, plan: Option<&str>| {
         let command =
-            rerun_command(program, model, request, campaign, plan_file, plan).option("seed", seed);
+            rerun_command(session, model, request, campaign, plan_file, plan).option("seed", seed);
         command.option("first-run", run_argument(run)).option("runs", 1).to_string()
     };
     let commands = failures(&report).zip(&plans);
@@ -413,15 +427,19 @@ fn failures(report: &SimulateReport) -> impl Iterator<Item = &FailureReport> {
 
 /// Returns the command that repeats runs of a campaign, without their seed and numbers.
 fn rerun_command(
-    program: &str,
+    session: &Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
     campaign: &Campaign,
     plan_file: Option<&str>,
     saved_plan: Option<&str>,
 ) -> Command {
-    let command = Command::new(program, "simulate").name(model.name());
-    let mut command = command.option("scenario", &request.scenario);
+    let mut command = match session.programs {
+        Some(programs) => programs.command(session.program),
+        None => Command::new(session.program, "simulate")
+            .name(model.name())
+            .option("scenario", &request.scenario),
+    };
     if let Some(bug) = &request.bug {
         command = command.option("bug", bug);
     }

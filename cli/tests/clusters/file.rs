@@ -1,0 +1,48 @@
+//! What a cluster file can say, and its errors.
+
+use super::golden::pin_case;
+use super::{Project, exit};
+
+#[test]
+fn a_node_gets_its_files_and_environment() {
+    let settings = r#"command = "sh start.sh"
+        env.WHO = "{name}-{number}-{env.CARGO_PKG_NAME}"
+        files."start.sh" = 'test "${WHO}" = n1-1-splitbrain-cli && exec ./register serve {address.n1}'"#;
+    let project = Project::new(&[(r#"command = "./register serve {address}""#, settings)]);
+    project.run(exit::HOLDS);
+    project.edit("cluster.toml", "{number}", "2");
+    project.run(exit::VIOLATED);
+}
+
+#[test]
+fn an_invalid_file_is_an_error() {
+    for edit in [
+        ("[faults]", "[fault]"),
+        ("command", "cmd"),
+        ("kinds", "kind"),
+        ("linearizable", "linearisable"),
+        ("kill", "crash"),
+        (r#""1s""#, "1"),
+        ("1s", "0s"),
+        (r#""register""#, "'map'"),
+        ("[checks]", "[checks]\nisolation = 'serializable'"),
+        ("[checks]", "[checks]\nforbidden_logs = ['(']"),
+        ("[faults]", "[faults]\nclock_drift_ppm = 500001"),
+        ("[[clients]]", "[[nodes]]"),
+        ("[[clients]]", "[[clients]]\nmay_crash = true"),
+        ("[[nodes]]", "[[nodes]]\nmay_crash = false"),
+        ("[[nodes]]", "[[nodes]]\nfiles.'../a' = ''"),
+        ("[[nodes]]", "[[nodes]]\nfiles = { a = '', 'a/b' = '' }"),
+        ("c1", "n1"),
+        ("c1", "Client_1"),
+        ("./register request n1", ""),
+        ("./register", "no-such-program"),
+        ("request n1", "request 'n1"),
+        ("request n1", "request n1 > log"),
+        ("{address}", "{address.n2}"),
+        ("{address}", "{env.NO_SUCH_VARIABLE}"),
+    ] {
+        let report = Project::new(&[edit]).run(exit::ERROR);
+        pin_case(&format!("{edit:?}"), report["error"].as_str().unwrap());
+    }
+}

@@ -1,0 +1,96 @@
+//! Counterexamples and campaign files, in later processes.
+
+use std::fs;
+use std::io::Write;
+
+use super::golden::pin;
+use super::{Project, exit};
+
+const FORGET: (&str, &str) = ("SERVER_BUG", "FORGET");
+
+/// Returns a project with a counterexample, and the path of that in it.
+fn violated(edits: &[(&str, &str)]) -> (Project, String) {
+    let project = Project::new(edits);
+    let saved = project.run(exit::VIOLATED)["saved"].as_str().unwrap().to_string();
+    (project, saved)
+}
+
+/// Changes the program's file, but not its behaviour.
+fn change_program(project: &Project) {
+    let mut program = fs::File::options().append(true).open(project.path("register")).unwrap();
+    program.write_all(b"changed").unwrap();
+}
+
+#[test]
+fn a_counterexample_shrinks_and_replays_from_another_folder() {
+    for bug in [FORGET, ("SERVER_BUG", "READ_ONLY")] {
+        let (project, saved) = violated(&[bug]);
+        let copy = Project::new(&[bug]);
+        let cluster = format!("--cluster {}", copy.path("cluster.toml").display());
+        let shrunk = project
+            .expect(exit::HOLDS, &format!("shrink {saved} {cluster} --out short.json --tries 100"));
+        if bug == FORGET {
+            assert!(shrunk["counterexample"]["steps"].as_u64() < shrunk["before"].as_u64());
+        }
+        let report = project.expect(exit::VIOLATED, &format!("replay short.json {cluster}"));
+        assert_eq!(report["replays"][0]["as_recorded"], true);
+        project.expect(exit::HOLDS, &format!("explain short.json {cluster}"));
+    }
+}
+
+#[test]
+fn a_counterexample_never_chooses_what_is_executed() {
+    let (project, saved) =
+        violated(&[FORGET, ("[[nodes]]", "[[nodes]]\nfiles.script = 'original'")]);
+    for command in ["replay", "shrink", "explain", "play"] {
+        project.expect(exit::ERROR, &format!("{command} {saved}"));
+        for (old, new) in [("./register", "/bin/true"), ("FORGET", "EXIT"), ("original", "edited")]
+        {
+            fs::copy(project.path(&saved), project.path("edited.json")).unwrap();
+            project.edit("edited.json", old, new);
+            project.expect(
+                exit::INCONCLUSIVE,
+                &format!("{command} edited.json --cluster cluster.toml"),
+            );
+        }
+    }
+}
+
+#[test]
+fn a_replay_names_what_has_changed() {
+    let (project, saved) = violated(&[FORGET]);
+    let replay = format!("replay {saved} --cluster cluster.toml");
+    project.edit("cluster.toml", "[checks]", "[checks] # A comment changes nothing.");
+    project.expect(exit::VIOLATED, &replay);
+    project.edit("cluster.toml", "2s", "3s");
+    pin(&project.expect(exit::INCONCLUSIVE, &replay)["replays"][0]["result"]["why"]);
+    project.edit("cluster.toml", "3s", "2s");
+    change_program(&project);
+    pin(&project.expect(exit::INCONCLUSIVE, &replay)["replays"][0]["result"]["why"]);
+}
+
+#[test]
+fn a_campaign_resumes_and_merges_only_with_the_same_files() {
+    let project = Project::new(&[]);
+    let run =
+        |code, flags: &str| project.expect(code, &format!("run cluster.toml --runs 6 {flags}"));
+    let whole = run(exit::HOLDS, "--threads 1");
+    project.expect(exit::HOLDS, "run cluster.toml --runs 3 --campaign all.json");
+    let first_shard = "--shard 1/2 --campaign 1.json";
+    run(exit::HOLDS, first_shard);
+    run(exit::HOLDS, "--shard 2/2 --campaign 2.json");
+    let continuations = ["--campaign all.json", "--merge 1.json 2.json"];
+    for flags in continuations {
+        assert_eq!(run(exit::HOLDS, flags), whole);
+    }
+    let assert_refused = || {
+        for flags in continuations.into_iter().chain([first_shard]) {
+            pin(&run(exit::ERROR, flags)["error"]);
+        }
+    };
+    project.edit("cluster.toml", "SERVER_BUG", "UNUSED");
+    assert_refused();
+    project.edit("cluster.toml", "UNUSED", "SERVER_BUG");
+    change_program(&project);
+    assert_refused();
+}

@@ -1,0 +1,242 @@
+//! The syntax of a cluster file, and the ranges of its values.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
+
+use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
+use splitbrain::{Span, data};
+
+use crate::history::Check;
+
+/// The number of addresses in the simulated network.
+const MAX_HOSTS: usize = 254;
+const MAX_DRIFT_PPM: u32 = 500_000;
+const MIN_DURATION: Span = Span::millis(1);
+const MAX_DURATION: Span = Span::millis(7 * 24 * 3_600 * 1_000);
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClusterFile {
+    #[serde(default)]
+    pub nodes: Vec<Group>,
+    #[serde(default)]
+    pub clients: Vec<Group>,
+    #[serde(default)]
+    pub faults: Faults,
+    #[serde(default)]
+    pub checks: Checks,
+    #[serde(default)]
+    pub simulation: Simulation,
+}
+
+/// Hosts that differ only in the values of placeholders.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Group {
+    pub names: Vec<String>,
+    pub command: CommandLine,
+    #[serde(default)]
+    pub env: BTreeMap<String, String>,
+    #[serde(default)]
+    pub files: BTreeMap<String, String>,
+    #[serde(default)]
+    pub readable: Vec<String>,
+    pub may_crash: Option<bool>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(untagged, expecting = "expected a string or a list of strings")]
+pub(crate) enum CommandLine {
+    Text(String),
+    Words(Vec<String>),
+}
+
+#[data(Copy, Saved)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum FaultKind {
+    Partition,
+    Pause,
+    Kill,
+    PowerFailure,
+    Wipe,
+    Sigterm,
+    Loss,
+    Duplicate,
+    Slow,
+}
+
+#[data(Saved)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Faults {
+    pub kinds: BTreeSet<FaultKind>,
+    pub duration: Duration,
+    pub network_latency: Duration,
+    pub disk_latency: Duration,
+    pub disk_errors: u8,
+    pub grace_period: Duration,
+    pub clock_offset: Option<Duration>,
+    pub clock_jump: Option<Duration>,
+    pub clock_drift_ppm: u32,
+}
+
+impl Default for Faults {
+    fn default() -> Faults {
+        Faults {
+            kinds: [FaultKind::Partition, FaultKind::Pause, FaultKind::Kill].into(),
+            duration: Duration(Span::millis(10_000)),
+            network_latency: Duration(Span::millis(10)),
+            disk_latency: Duration(Span::millis(10)),
+            disk_errors: 0,
+            grace_period: Duration(Span::millis(5_000)),
+            clock_offset: None,
+            clock_jump: None,
+            clock_drift_ppm: 0,
+        }
+    }
+}
+
+#[data(Saved)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Checks {
+    pub linearizable: Option<String>,
+    pub isolation: Option<String>,
+    pub initial: Option<String>,
+    pub forbidden_logs: Vec<String>,
+    pub progress: Progress,
+    pub recovery: Duration,
+    pub local_operations: bool,
+}
+
+impl Default for Checks {
+    fn default() -> Checks {
+        Checks {
+            linearizable: None,
+            isolation: None,
+            initial: None,
+            forbidden_logs: Vec::new(),
+            progress: Progress::Operations,
+            recovery: Duration(Span::millis(20_000)),
+            local_operations: false,
+        }
+    }
+}
+
+/// What must happen after faults stop.
+#[data(Copy, Saved)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Progress {
+    /// A client's reads and updates succeed.
+    Operations,
+    /// All clients exit.
+    Exit,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Simulation {
+    pub snapshots: u8,
+    pub cpu_seconds: Option<NonZeroU32>,
+}
+
+impl Default for Simulation {
+    fn default() -> Simulation {
+        Simulation { snapshots: 4, cpu_seconds: None }
+    }
+}
+
+/// A span of virtual time, written with its unit.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(try_from = "toml::Value", into = "String")]
+pub(crate) struct Duration(pub Span);
+
+impl TryFrom<toml::Value> for Duration {
+    type Error = &'static str;
+
+    fn try_from(value: toml::Value) -> Result<Duration, Self::Error> {
+        let parsed = value.as_str().and_then(|text| humantime::parse_duration(text).ok());
+        let span = parsed.and_then(|time| time.as_micros().try_into().ok()).map(Span::micros);
+        span.filter(|span| (MIN_DURATION..=MAX_DURATION).contains(span))
+            .map(Duration)
+            .ok_or(r#"expected a duration from "1ms" to "7d", such as "1.5s""#)
+    }
+}
+
+impl From<Duration> for String {
+    fn from(Duration(span): Duration) -> String {
+        humantime::format_duration(std::time::Duration::from_micros(span.as_micros())).to_string()
+    }
+}
+
+impl ClusterFile {
+    pub fn parse(text: &str) -> Result<ClusterFile, String> {
+        // Multi-line strings become commands and configuration files.
+        let file: ClusterFile = toml::from_str(&text.replace("\r\n", "\n"))
+            .map_err(|error| error.to_string().trim_end().to_string())?;
+        file.validate_hosts()?;
+        file.validate_faults()?;
+        Check::new(&file.checks)?;
+        for pattern in &file.checks.forbidden_logs {
+            regex_lite::Regex::new(pattern).map_err(|error| {
+                format!("`{pattern}` in `forbidden_logs` is not a regular expression: {error}")
+            })?;
+        }
+        Ok(file)
+    }
+
+    fn validate_hosts(&self) -> Result<(), String> {
+        for (table, groups) in [("nodes", &self.nodes), ("clients", &self.clients)] {
+            if groups.is_empty() || groups.iter().any(|group| group.names.is_empty()) {
+                return Err(format!(
+                    "expected [[{table}]] with a `command` and one or more `names`"
+                ));
+            }
+        }
+        let mut names = BTreeSet::new();
+        for name in self.nodes.iter().chain(&self.clients).flat_map(|group| &group.names) {
+            let is_valid = name.starts_with(|first: char| first.is_ascii_lowercase())
+                && name.chars().all(|letter| matches!(letter, 'a'..='z' | '0'..='9' | '-' | '.'));
+            if !is_valid || name == "localhost" {
+                return Err(format!(
+                    "`{name}` cannot be a host name: start with a letter, use only a-z, 0-9, `-` \
+                     and `.`, and avoid `localhost`"
+                ));
+            }
+            if !names.insert(name) {
+                return Err(format!("two hosts are called `{name}`"));
+            }
+        }
+        if names.len() > MAX_HOSTS {
+            return Err(format!("a cluster has at most {MAX_HOSTS} hosts, not {}", names.len()));
+        }
+        Ok(())
+    }
+
+    fn validate_faults(&self) -> Result<(), String> {
+        if self.clients.iter().any(|group| group.may_crash == Some(true)) {
+            return Err(
+                "clients cannot crash, because they record the history; remove `may_crash`".into(),
+            );
+        }
+        let crashes =
+            [FaultKind::Kill, FaultKind::PowerFailure, FaultKind::Wipe, FaultKind::Sigterm];
+        if crashes.iter().any(|kind| self.faults.kinds.contains(kind))
+            && self.nodes.iter().all(|group| group.may_crash == Some(false))
+        {
+            return Err("no node may crash; list only other faults in `kinds` of [faults]".into());
+        }
+        if self.faults.clock_drift_ppm > MAX_DRIFT_PPM {
+            return Err(format!("`clock_drift_ppm` is at most {MAX_DRIFT_PPM}"));
+        }
+        Ok(())
+    }
+}
+
+/// Returns the variant called `name`, which is the value of `key`.
+pub(crate) fn variant<T: ValueEnum>(key: &str, name: &str) -> Result<T, String> {
+    T::from_str(name, true).map_err(|_| {
+        let values = T::value_variants().iter().filter_map(T::to_possible_value);
+        let names: Vec<String> = values.map(|value| value.get_name().to_string()).collect();
+        format!("`{key}` is `{name}`; expected one of {}", names.join(", "))
+    })
+}

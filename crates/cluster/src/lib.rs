@@ -1,0 +1,130 @@
+//! Turns a cluster file into a scenario: unmodified servers and clients, their faults, and the
+//! checks of what the clients print. `docs/clusters.md` in the repository describes the file.
+//!
+//! ```no_run
+//! let cluster = splitbrain_cluster::Cluster::load("cluster.toml".as_ref())?;
+//! cluster.scenario().simulate(100, 1).assert_holds();
+//! # Ok::<(), splitbrain_cluster::Error>(())
+//! ```
+
+#![warn(missing_docs)]
+
+mod file;
+mod history;
+mod nodes;
+mod operation;
+mod resolve;
+mod scenario;
+
+use std::path::{Path, PathBuf};
+
+use splitbrain::Scenario;
+use splitbrain::catalog::{AnyModel, Scenarios};
+use splitbrain::counterexample::{Counterexample, FileError, Header, read};
+use splitbrain_process::Process;
+use splitbrain_process::executable::Difference;
+
+pub use nodes::{Event, Nodes};
+pub use operation::Operation;
+
+/// The name of every cluster's model in reports and saved files.
+const MODEL: &str = "cluster";
+/// The number of changed files that are named. An upgrade of Python changes hundreds.
+const MAX_NAMED: usize = 5;
+
+/// An error in loading a cluster file, or a file that was saved for it.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// A file cannot be read, or is not a counterexample of a cluster.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// The cluster file is invalid, or names a program that cannot run.
+    #[error("{}: {reason}", path.display())]
+    Invalid {
+        /// The cluster file.
+        path: PathBuf,
+        /// What is wrong.
+        reason: String,
+    },
+}
+
+/// A cluster file whose programs have been found.
+#[derive(Debug)]
+pub struct Cluster {
+    path: PathBuf,
+    scenario: Scenario<Process<Nodes>>,
+}
+
+impl Cluster {
+    /// Reads a cluster file. Relative paths in it start at its folder.
+    ///
+    /// # Errors
+    /// The file cannot be read or is invalid, or one of its programs cannot be executed.
+    pub fn load(path: &Path) -> Result<Cluster, Error> {
+        let invalid = |reason| Error::Invalid { path: path.to_path_buf(), reason };
+        let file = file::ClusterFile::parse(&read(path)?).map_err(invalid)?;
+        let folder = Path::new(".").join(path.parent().unwrap_or(path));
+        let nodes = resolve::resolve(&file, &folder).map_err(invalid)?;
+        let name = path.file_stem().unwrap_or_default().to_string_lossy();
+        let mut scenario = scenario::build(&name, nodes, &file.simulation);
+        scenario.model = MODEL.to_string();
+        Ok(Cluster { path: path.to_path_buf(), scenario })
+    }
+
+    /// Returns the path of the cluster file.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the scenario, which is named after the file.
+    pub fn scenario(&self) -> &Scenario<Process<Nodes>> {
+        &self.scenario
+    }
+
+    /// Returns a model with that scenario. Before it opens a counterexample, make sure that
+    /// [`changes_since_counterexample`](Self::changes_since_counterexample) is empty.
+    pub fn model(&self) -> Box<dyn AnyModel> {
+        Box::new(Scenarios::new(MODEL).simulate(self.scenario.clone()))
+    }
+
+    /// Returns the cluster's settings, with the hashes of the real files that nodes have read.
+    pub fn record(&self) -> Process<Nodes> {
+        let mut process = self.scenario.protocol.clone();
+        process.record_files();
+        process
+    }
+
+    /// Describes the first few changes since a [`record`](Self::record) was made.
+    pub fn changes_since(&self, record: &Process<Nodes>) -> Vec<String> {
+        let current = &self.scenario.protocol;
+        let mut changes = Vec::new();
+        if current != record {
+            let part = current.program.difference(&record.program);
+            changes.push(format!("{} has changed in {part}", self.path.display()));
+        }
+        let mut differences = current.changes_since(record);
+        // Most programs behave the same on another processor, and repeating a run confirms that.
+        differences.retain(|difference| !matches!(difference, Difference::Processor { .. }));
+        changes.extend(differences.iter().take(MAX_NAMED).map(ToString::to_string));
+        changes
+    }
+
+    /// Describes the first few changes since the counterexample `text` was saved. `source`
+    /// names it in errors.
+    ///
+    /// # Errors
+    /// The text is not a counterexample of a cluster file of this name.
+    pub fn changes_since_counterexample(
+        &self,
+        text: &str,
+        source: &str,
+    ) -> Result<Vec<String>, Error> {
+        let Header { model, scenario, .. } = Header::parse(text, source)?;
+        if model != MODEL || scenario != self.scenario.name {
+            let reason = format!("{source} does not belong to it, but to `{model} {scenario}`");
+            return Err(Error::Invalid { path: self.path.clone(), reason });
+        }
+        Ok(self.changes_since(&Counterexample::parse(text, source)?.protocol))
+    }
+}

@@ -1,0 +1,167 @@
+//! The program of every host: it executes a command, and turns a client's output into events.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use splitbrain::{Nothing, data};
+use splitbrain_process::executable::{Failure, Streams};
+use splitbrain_process::{Executable, Host, Program};
+
+use crate::file::{Checks, FaultKind, Faults};
+use crate::operation::{Access, Operation, Type};
+
+const SIGTERM: i32 = 15;
+/// The exit code with which shells and the JVM report `SIGTERM`.
+const SIGTERM_CODE: u8 = 143;
+/// The number of characters of a malformed line that an error quotes.
+const MAX_QUOTED: usize = 200;
+
+/// The hosts of a cluster, with its faults and checks.
+#[data(Saved)]
+pub struct Nodes {
+    pub(crate) nodes: Vec<Node>,
+    pub(crate) faults: Faults,
+    pub(crate) checks: Checks,
+}
+
+#[data(Saved)]
+pub(crate) struct Node {
+    pub name: String,
+    pub role: Role,
+    pub executable: Executable,
+    pub files: BTreeMap<String, String>,
+}
+
+#[data(Copy, Saved)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Role {
+    Server { may_crash: bool },
+    Client,
+}
+
+/// What the checks observe of a host, besides its log.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Event {
+    /// A client printed the start or the end of an operation.
+    Operation(Operation),
+    /// A client printed something else. Holds an error message.
+    Malformed(String),
+    /// The process failed. Holds a description of its exit code or signal.
+    Failed(String),
+    /// The process ended because of an injected `SIGTERM`.
+    Terminated,
+}
+
+impl fmt::Debug for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Event::Operation(operation) => operation.fmt(f),
+            Event::Malformed(text) | Event::Failed(text) => f.write_str(text),
+            Event::Terminated => f.write_str("the process terminates"),
+        }
+    }
+}
+
+impl Nodes {
+    /// Names the first part of the cluster file that differs from `saved`.
+    pub(crate) fn difference(&self, saved: &Nodes) -> String {
+        match self.nodes.iter().zip(&saved.nodes).find(|(node, other)| node != other) {
+            _ if self.nodes.len() != saved.nodes.len() => "its number of hosts".to_string(),
+            Some((node, _)) => format!("the settings or the program of {}", node.name),
+            None if self.faults != saved.faults => "[faults]".to_string(),
+            None if self.checks != saved.checks => "[checks]".to_string(),
+            None => "[simulation]".to_string(),
+        }
+    }
+}
+
+impl Program for Nodes {
+    type Input = Nothing;
+    type Event = Event;
+
+    fn run(self, host: Host<Self>) {
+        let node = &self.nodes[host.id().index()];
+        let gets_sigterm = self.faults.kinds.contains(&FaultKind::Sigterm)
+            && node.role == Role::Server { may_crash: true };
+        let mut streams = Streams::new().failure(move |failure| match failure {
+            Failure::Signal(SIGTERM) | Failure::Code(SIGTERM_CODE) if gets_sigterm => {
+                Event::Terminated
+            }
+            other => Event::Failed(other.to_string()),
+        });
+        if node.role == Role::Client {
+            #[allow(clippy::disallowed_types, reason = "a node's clock is simulated")]
+            let start = std::time::Instant::now();
+            let fault_phase = std::time::Duration::from_micros(self.faults.duration.0.as_micros());
+            let mut client = Client { name: node.name.clone(), ..Client::default() };
+            streams = streams
+                .stdout(move |line: &[u8]| client.read(line, start.elapsed() >= fault_phase));
+        }
+        host.exec_with(&node.executable, streams)
+    }
+
+    fn files(&self, host: &str) -> Vec<(String, Vec<u8>)> {
+        let files = self.nodes.iter().filter(|node| node.name == host).flat_map(|node| &node.files);
+        files.map(|(path, text)| (path.clone(), text.clone().into_bytes())).collect()
+    }
+}
+
+/// Pairs the lines of one client, and notices when its operations succeed again.
+#[derive(Default)]
+struct Client {
+    name: String,
+    /// The open invocation of each process, and whether it came after faults had stopped.
+    pending: BTreeMap<String, (Operation, bool)>,
+    attempted: BTreeSet<Access>,
+    /// The accesses that began after faults had stopped, and succeeded.
+    recovered: BTreeSet<Access>,
+}
+
+impl Client {
+    fn read(&mut self, line: &[u8], faults_stopped: bool) -> Option<Event> {
+        if line.trim_ascii().is_empty() {
+            return None;
+        }
+        let parsed = Operation::parse(&self.name, line);
+        Some(match parsed.and_then(|operation| self.pair(operation, faults_stopped)) {
+            Ok(operation) => Event::Operation(operation),
+            Err(reason) => {
+                let line: String = String::from_utf8_lossy(line).chars().take(MAX_QUOTED).collect();
+                Event::Malformed(format!("{} printed `{line}`: {reason}", self.name))
+            }
+        })
+    }
+
+    fn pair(
+        &mut self,
+        mut operation: Operation,
+        faults_stopped: bool,
+    ) -> Result<Operation, String> {
+        match (operation.kind, self.pending.remove(&operation.process)) {
+            (Type::Invoke, None) => {
+                self.attempted.extend(operation.accesses());
+                self.pending.insert(operation.process.clone(), (operation.clone(), faults_stopped));
+            }
+            (Type::Invoke, Some((open, _))) => {
+                return Err(format!(
+                    "`{open:?}` has not ended; print `ok`, `fail` or `info` first, or give each \
+                     thread its own `process`"
+                ));
+            }
+            (_, None) => return Err("expected an `invoke` before the operation starts".to_string()),
+            (kind, Some((invocation, is_after_faults))) => {
+                if operation.key.is_some() && operation.key != invocation.key {
+                    return Err(format!("expected the key of `{invocation:?}`"));
+                }
+                if kind == Type::Ok && is_after_faults {
+                    self.recovered.extend(invocation.accesses());
+                    operation.shows_progress = self.recovered == self.attempted;
+                }
+                operation.key = invocation.key;
+            }
+        }
+        Ok(operation)
+    }
+}

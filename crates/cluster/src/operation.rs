@@ -1,0 +1,161 @@
+//! A line of a client: the start or the end of an operation.
+
+use std::fmt;
+
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+use serde_json::value::RawValue;
+use splitbrain::counterexample::what_is_wrong;
+use splitbrain::data;
+use splitbrain_histories::{has_answer, is_read};
+
+/// The default of `f`.
+const TRANSACTION: &str = "txn";
+const HINT: &str = r#"print operations such as {"type": "invoke", "f": "write", "value": 1} to stdout, and anything else to stderr"#;
+
+#[data(Copy, Saved)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Type {
+    Invoke,
+    Ok,
+    Fail,
+    Info,
+}
+
+impl Type {
+    fn name(self) -> &'static str {
+        match self {
+            Type::Invoke => "invoke",
+            Type::Ok => "ok",
+            Type::Fail => "fail",
+            Type::Info => "info",
+        }
+    }
+}
+
+#[data(Copy)]
+pub(crate) enum Access {
+    Read,
+    Update,
+}
+
+/// What a client prints. Values stay unparsed, so that large numbers keep their digits.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Line {
+    #[serde(rename = "type")]
+    kind: Type,
+    f: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    value: Option<Box<RawValue>>,
+    key: Option<Value>,
+    #[serde(alias = "client")]
+    process: Option<Value>,
+    node: Option<Value>,
+    error: Option<Value>,
+    // The simulator knows the true order of lines.
+    #[serde(default, rename = "time")]
+    _time: IgnoredAny,
+    #[serde(default, rename = "index")]
+    _index: IgnoredAny,
+}
+
+/// Distinguishes `null` from a missing field.
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<RawValue>>, D::Error> {
+    Box::deserialize(deserializer).map(Some)
+}
+
+/// The start or the end of a client's operation.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Operation {
+    /// The client's host, followed by the line's `process` if it has one: `c1` or `c1/2`.
+    pub(crate) process: String,
+    pub(crate) kind: Type,
+    f: String,
+    /// The key, the value and the error are JSON.
+    pub(crate) key: Option<String>,
+    value: Option<String>,
+    error: Option<String>,
+    server: Option<String>,
+    /// Whether the client's reads and updates have now both succeeded since faults stopped.
+    pub(crate) shows_progress: bool,
+}
+
+impl Operation {
+    pub(crate) fn parse(host: &str, line: &[u8]) -> Result<Operation, String> {
+        if !line.trim_ascii().starts_with(b"{") {
+            return Err(HINT.to_string());
+        }
+        let line: Line = serde_json::from_slice(line).map_err(|error| {
+            if error.is_data() { what_is_wrong(&error) } else { format!("it is not JSON; {HINT}") }
+        })?;
+        let f = line.f.unwrap_or_else(|| TRANSACTION.to_string());
+        if line.kind == Type::Ok && is_read(&f) && line.value.is_none() {
+            return Err("expected the `value` that was read, or null if there was none".to_string());
+        }
+        let unquoted =
+            |value: Value| value.as_str().map_or_else(|| value.to_string(), String::from);
+        let suffix = line.process.map(|process| format!("/{}", unquoted(process)));
+        Ok(Operation {
+            process: format!("{host}{}", suffix.unwrap_or_default()),
+            kind: line.kind,
+            f,
+            key: line.key.map(|key| key.to_string()),
+            value: line.value.map(|value| value.get().to_string()),
+            error: line.error.map(|error| error.to_string()),
+            server: line.node.map(unquoted),
+            shows_progress: false,
+        })
+    }
+
+    /// Returns the line in the format of `splitbrain linearize` and `splitbrain check-isolation`.
+    pub fn to_json(&self) -> String {
+        let [process, kind, f] = [&self.process, self.kind.name(), &self.f].map(Value::from);
+        let mut json = format!(r#"{{"process":{process},"type":{kind},"f":{f}"#);
+        for (name, value) in [("key", &self.key), ("value", &self.value), ("error", &self.error)] {
+            json.extend(value.iter().map(|value| format!(r#","{name}":{value}"#)));
+        }
+        json + "}"
+    }
+
+    /// Returns the name of the operation or, for a transaction, those of its parts.
+    fn functions(&self) -> Vec<String> {
+        let value = self.value.as_deref().filter(|_| !is_read(&self.f)).unwrap_or_default();
+        match serde_json::from_str::<Vec<(String, IgnoredAny, IgnoredAny)>>(value) {
+            Ok(parts) if !parts.is_empty() => parts.into_iter().map(|(f, ..)| f).collect(),
+            _ => vec![self.f.clone()],
+        }
+    }
+
+    pub(crate) fn accesses(&self) -> Vec<Access> {
+        let access = |f: &String| if is_read(f) { Access::Read } else { Access::Update };
+        self.functions().iter().map(access).collect()
+    }
+
+    /// Returns whether its result depends on earlier operations, and so can be wrong.
+    pub(crate) fn has_answer(&self) -> bool {
+        self.functions().iter().any(|f| has_answer(f))
+    }
+}
+
+impl fmt::Debug for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some((_, process)) = self.process.split_once('/') {
+            write!(f, "process {process}: ")?;
+        }
+        write!(f, "{} {}", self.kind.name(), self.f)?;
+        let is_result = self.kind == Type::Ok && is_read(&self.f);
+        let value = self.value.as_ref().filter(|value| is_result || *value != "null");
+        let parts = [
+            (" ", self.key.as_ref()),
+            (if is_result { " → " } else { " " }, value),
+            (" at ", self.server.as_ref()),
+            (": ", self.error.as_ref()),
+        ];
+        for (separator, part) in parts {
+            part.map_or(Ok(()), |part| write!(f, "{separator}{part}"))?;
+        }
+        Ok(())
+    }
+}

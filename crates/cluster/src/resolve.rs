@@ -1,0 +1,159 @@
+//! Expands the groups of a cluster file into hosts, and finds their programs.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use splitbrain::NodeId;
+use splitbrain_process::executable::{Command, FOLDER};
+
+use crate::file::{ClusterFile, CommandLine, Group};
+use crate::nodes::{Node, Nodes, Role};
+
+/// The first three bytes of each address, as `Host::address` documents them.
+const NETWORK: &str = "192.0.2";
+/// What only a shell understands as a word of its own.
+const SHELL_OPERATORS: [&str; 9] = ["&&", "||", "|", ";", "&", "<", ">", ">>", "2>&1"];
+
+pub(crate) fn resolve(file: &ClusterFile, folder: &Path) -> Result<Nodes, String> {
+    let servers = file
+        .nodes
+        .iter()
+        .map(|group| (group, Role::Server { may_crash: group.may_crash.unwrap_or(true) }));
+    let clients = file.clients.iter().map(|group| (group, Role::Client));
+    let names = order_hosts(file);
+    let mut nodes = Vec::new();
+    for (group, role) in servers.chain(clients) {
+        for (name, number) in group.names.iter().zip(1..) {
+            let placeholders = Placeholders { name, number, names: &names };
+            let node = resolve_node(group, role, &placeholders, folder);
+            nodes.push(node.map_err(|reason| format!("{name}: {reason}"))?);
+        }
+    }
+    nodes.sort_by_key(|node| names.iter().position(|name| *name == node.name));
+    Ok(Nodes { nodes, faults: file.faults.clone(), checks: file.checks.clone() })
+}
+
+/// Returns the hosts in the order of their ids. Reports replace the id `n1` with the name of that
+/// node, so a host that is called `n1` must have that id.
+fn order_hosts(file: &ClusterFile) -> Vec<&str> {
+    let groups = file.nodes.iter().chain(&file.clients);
+    let mut names: Vec<&str> = groups.flat_map(|group| &group.names).map(String::as_str).collect();
+    for id in (0..=u8::MAX).map(NodeId).take(names.len()) {
+        if let Some(index) = names.iter().position(|name| *name == id.to_string()) {
+            names.swap(index, id.index());
+        }
+    }
+    names
+}
+
+fn resolve_node(
+    group: &Group,
+    role: Role,
+    placeholders: &Placeholders<'_>,
+    folder: &Path,
+) -> Result<Node, String> {
+    let words = split(&group.command)?;
+    let (program, arguments) = words.split_first().ok_or("the command is empty")?;
+    let mut command = Command::new(placeholders.expand(program)?)
+        .folder(folder)
+        // Saving a counterexample, or running Python outside, must not change what nodes see.
+        .hide("found")
+        .hide("__pycache__")
+        // A line must appear in the step that prints it.
+        .env("PYTHONUNBUFFERED", "1");
+    for argument in arguments {
+        command = command.arg(placeholders.expand(argument)?);
+    }
+    for (name, value) in &group.env {
+        command = command.env(name, placeholders.expand(value)?);
+    }
+    for path in &group.readable {
+        command = command.readable(placeholders.expand(path)?);
+    }
+    Ok(Node {
+        name: placeholders.name.to_string(),
+        role,
+        executable: command.resolve().map_err(|error| error.to_string())?,
+        files: files(group, placeholders)?,
+    })
+}
+
+fn split(command: &CommandLine) -> Result<Vec<String>, String> {
+    let words = match command {
+        CommandLine::Words(words) => return Ok(words.clone()),
+        CommandLine::Text(text) => shlex::split(text).ok_or("the command has an unclosed quote")?,
+    };
+    match words.iter().find(|word| SHELL_OPERATORS.contains(&word.as_str())) {
+        Some(operator) => Err(format!(
+            "no shell interprets the `{operator}` in the command; write \"sh -c '...'\", or a list \
+             of arguments"
+        )),
+        None => Ok(words),
+    }
+}
+
+/// Returns the contents of a host's files by their absolute paths.
+fn files(
+    group: &Group,
+    placeholders: &Placeholders<'_>,
+) -> Result<BTreeMap<String, String>, String> {
+    let mut files = BTreeMap::new();
+    for (name, text) in &group.files {
+        let name = placeholders.expand(name)?;
+        let relative = name.trim_start_matches("./");
+        let path =
+            if name.starts_with('/') { name.clone() } else { format!("{FOLDER}/{relative}") };
+        let is_normal = path.split('/').skip(1).all(|part| !["", ".", ".."].contains(&part));
+        if !is_normal || [FOLDER, "/tmp"].contains(&path.as_str()) {
+            return Err(format!("`{name}` in `files` must be the path of a file, without `..`"));
+        }
+        let overlaps = |other: &&String| {
+            Path::new(&path).starts_with(other) || Path::new(other).starts_with(&path)
+        };
+        if let Some(other) = files.keys().find(overlaps) {
+            return Err(format!("`files` cannot have both {other} and {path}"));
+        }
+        files.insert(path, placeholders.expand(text)?);
+    }
+    Ok(files)
+}
+
+struct Placeholders<'a> {
+    name: &'a str,
+    /// The position in the group, from 1.
+    number: usize,
+    /// All hosts, in the order of their addresses.
+    names: &'a [&'a str],
+}
+
+impl Placeholders<'_> {
+    fn expand(&self, text: &str) -> Result<String, String> {
+        let mut parts = text.split('{');
+        let mut expanded = parts.next().unwrap_or_default().to_string();
+        for part in parts {
+            let (placeholder, rest) = part.split_once('}').unwrap_or_default();
+            match self
+                .value(placeholder)
+                .map_err(|reason| format!("{{{placeholder}}}: {reason}"))?
+            {
+                Some(value) => expanded.extend([&value, rest]),
+                // JSON and shell scripts have braces of their own.
+                None => expanded.extend(["{", part]),
+            }
+        }
+        Ok(expanded)
+    }
+
+    fn value(&self, placeholder: &str) -> Result<Option<String>, String> {
+        Ok(Some(match placeholder.split_once('.').unwrap_or((placeholder, self.name)) {
+            _ if placeholder == "name" => self.name.to_string(),
+            _ if placeholder == "number" => self.number.to_string(),
+            ("address", host) => {
+                let index = self.names.iter().position(|name| *name == host);
+                format!("{NETWORK}.{}", index.ok_or("there is no such host")? + 1)
+            }
+            ("env", variable) => std::env::var(variable).map_err(|error| error.to_string())?,
+            _ => return Ok(None),
+        }))
+    }
+}

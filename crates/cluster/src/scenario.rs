@@ -1,0 +1,223 @@
+//! Builds the scenario of a cluster: its faults, invariants and goals.
+//!
+//! No closure here captures a value, because a campaign could then be neither resumed nor merged.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use regex_lite::Regex;
+use splitbrain::invariants::InvariantResult;
+use splitbrain::invariants::interrupt::abandon;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::{Faults, Goal, Invariant, NodeId, Observed, Scenario, violated};
+use splitbrain_process::{Machine, Output, Process};
+
+use crate::file::{Checks, Duration, FaultKind, Progress, Simulation};
+use crate::history::History;
+use crate::nodes::{Event, Nodes, Role};
+use crate::operation::{Access, Operation, Type};
+
+type Cluster = Process<Nodes>;
+
+/// How often each wall clock may jump in a run.
+const CLOCK_JUMPS: u8 = 2;
+
+pub(crate) fn build(name: &str, nodes: Nodes, simulation: &Simulation) -> Scenario<Cluster> {
+    let checks = nodes.checks.clone();
+    // A scenario's names are static.
+    let hosts: Vec<&'static str> =
+        nodes.nodes.iter().map(|node| &*node.name.clone().leak()).collect();
+    let mut scenario = Process::scenario(name, nodes, &hosts);
+    scenario.protocol.snapshots(simulation.snapshots);
+    if let Some(seconds) = simulation.cpu_seconds {
+        scenario.protocol.cpu_seconds(seconds.get());
+    }
+    with_checks(with_faults(scenario), checks)
+}
+
+fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
+    let Nodes { nodes, faults, checks } = scenario.protocol.program.clone();
+    let has = |kind| faults.kinds.contains(&kind);
+    let (crashing, crashing_hosts): (Vec<NodeId>, Vec<&str>) = nodes
+        .iter()
+        .zip(0..)
+        .filter(|(node, _)| node.role == Role::Server { may_crash: true })
+        .map(|(node, id)| (NodeId(id), node.name.as_str()))
+        .unzip();
+    let kinds = FaultKinds {
+        partitions: has(FaultKind::Partition),
+        pauses: has(FaultKind::Pause),
+        crashes: has(FaultKind::Kill),
+        power: has(FaultKind::PowerFailure),
+        wipes: has(FaultKind::Wipe),
+        loss: has(FaultKind::Loss),
+        duplication: has(FaultKind::Duplicate),
+        slow: has(FaultKind::Slow),
+        ..FaultKinds::NONE
+    };
+    let crashes = u16::from(kinds.crashes || kinds.power || kinds.wipes);
+    let process = &mut scenario.protocol;
+    process.network_latency(faults.network_latency.0).disk_latency(faults.disk_latency.0);
+    process.disk_errors(faults.disk_errors).clock_drift(faults.clock_drift_ppm);
+    if let Some(Duration(offset)) = faults.clock_offset {
+        process.clock_offset(offset);
+    }
+    if let Some(Duration(distance)) = faults.clock_jump {
+        process.clock_jumps(CLOCK_JUMPS, distance);
+    }
+    if has(FaultKind::Sigterm) {
+        process.sigterm(&crashing_hosts, faults.duration.0, faults.grace_period.0);
+    }
+    if crashes == 0 {
+        process.crash_points(0);
+    }
+    // Faults may stop early, which clients do not see.
+    let simulation = SimulationConfig::default()
+        .lasts(faults.duration.0, faults.duration.0 + checks.recovery.0)
+        .fault_kinds(kinds)
+        .progress(progress(checks.progress))
+        .counts("successful operations", |event| successful(event).is_some());
+    let budget = Faults {
+        crashes,
+        restarts: crashes,
+        wipes: kinds.wipes.into(),
+        // A packet to a node that is down is lost.
+        drops: (kinds.partitions || kinds.loss || crashes > 0).into(),
+        duplicates: kinds.duplication.into(),
+    };
+    scenario.faults(budget).may_crash(crashing).simulation(simulation)
+}
+
+fn progress(progress: Progress) -> Goal<Cluster> {
+    match progress {
+        Progress::Operations => {
+            Goal::event("progress", "A client's reads and updates succeed.", |event| {
+                successful(event).is_some_and(|operation| operation.shows_progress)
+            })
+        }
+        Progress::Exit => Goal::nodes("progress", "All clients exit.", clients_have_exited),
+    }
+}
+
+fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Cluster> {
+    let description = "No process exits with an error or dies of a signal that was not injected.";
+    scenario = scenario
+        .invariant(Invariant::history("no-crash", description, (), check_exit))
+        .goal(Goal::event("successful-operation", "An operation succeeds.", |event| {
+            successful(event).is_some()
+        }));
+    if !checks.forbidden_logs.is_empty() {
+        let description = "No log line matches a pattern of `forbidden_logs`.";
+        let patterns = checks.forbidden_logs.clone();
+        scenario = scenario.invariant(Invariant::history(
+            "logs",
+            description,
+            patterns,
+            |patterns, observed| check_log(patterns, observed),
+        ));
+    }
+    if checks.progress == Progress::Operations {
+        let description = "A client is left to observe progress.";
+        scenario =
+            scenario.invariant(Invariant::nodes("clients-run", description, |cluster, nodes| {
+                if clients_have_exited(cluster, nodes) {
+                    let remedy = r#"let them loop forever, or set progress = "exit" in [checks]"#;
+                    abandon(format!(
+                        "all clients have exited, so none can observe progress; {remedy}"
+                    ));
+                }
+                Ok(())
+            }));
+    }
+    let (name, description) = match (&checks.linearizable, &checks.isolation) {
+        (Some(object), _) => {
+            ("linearizable", format!("The history is linearizable as a {object}."))
+        }
+        (None, Some(level)) => {
+            ("isolation", format!("The transactions satisfy the level {level}."))
+        }
+        (None, None) => return scenario,
+    };
+    let invocations = (!checks.local_operations).then(BTreeMap::new);
+    let monitor = (History::new(checks), invocations);
+    scenario
+        .invariant(Invariant::history(name, &description, monitor, check_history))
+        .goal(Goal::event("successful-update", "An update succeeds.", |event| {
+            successful(event)
+                .is_some_and(|operation| operation.accesses().contains(&Access::Update))
+        }))
+        .goal(Goal::event(
+            "checked-answer",
+            "An operation returns an answer that could be wrong.",
+            |event| successful(event).is_some_and(Operation::has_answer),
+        ))
+}
+
+/// Returns the operation of an event. Every reader of operations calls this, so that a malformed
+/// line ends the check whichever invariants are enabled.
+fn operation(event: &Output<Event>) -> Option<&Operation> {
+    match event {
+        Output::Event(Event::Operation(operation)) => Some(operation),
+        Output::Event(Event::Malformed(reason)) => abandon(reason.clone()),
+        Output::Event(Event::Failed(_) | Event::Terminated) | Output::Log(_) => None,
+    }
+}
+
+fn successful(event: &Output<Event>) -> Option<&Operation> {
+    operation(event).filter(|operation| operation.kind == Type::Ok)
+}
+
+fn clients_have_exited(cluster: &Cluster, nodes: &splitbrain::Nodes<Cluster>) -> bool {
+    let mut hosts = cluster.program.nodes.iter().zip(nodes.iter());
+    hosts.all(|(host, node)| host.role != Role::Client || !node.state.is_running())
+}
+
+fn check_exit((): &mut (), observed: &Observed<'_, Cluster>) -> InvariantResult {
+    match observed {
+        Observed::Event { node, event: Output::Event(Event::Failed(failure)), .. } => {
+            violated(format!("{node} {failure}"))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_log(patterns: &[String], observed: &Observed<'_, Cluster>) -> InvariantResult {
+    thread_local! {
+        /// A monitor must be comparable, so it holds only the text of each pattern.
+        static COMPILED: RefCell<BTreeMap<String, Regex>> = RefCell::default();
+    }
+    let Observed::Event { node, event: Output::Log(line), .. } = observed else { return Ok(()) };
+    let matches = |pattern: &&String| {
+        let compile = || Regex::new(pattern).expect("the file has valid patterns");
+        COMPILED.with_borrow_mut(|compiled| {
+            compiled.entry(pattern.to_string()).or_insert_with(compile).is_match(line)
+        })
+    };
+    patterns.iter().find(matches).map_or(Ok(()), |pattern| {
+        violated(format!("the log of {node} matches `{pattern}` ({line})"))
+    })
+}
+
+/// `invocations` has the state of each client after the step that began its operation. A client
+/// that prints late would make concurrent operations look sequential, and a correct server wrong.
+fn check_history(
+    (history, invocations): &mut (History, Option<BTreeMap<String, Machine>>),
+    observed: &Observed<'_, Cluster>,
+) -> InvariantResult {
+    let Observed::Event { event, state, .. } = *observed else { return Ok(()) };
+    let Some(operation) = operation(event) else { return Ok(()) };
+    if let Some(invocations) = invocations {
+        let process = &operation.process;
+        if operation.kind == Type::Invoke {
+            invocations.insert(process.clone(), state.clone());
+        } else if invocations.remove(process).as_ref() == Some(state) && operation.kind == Type::Ok
+        {
+            abandon(format!(
+                "{process} printed `{operation:?}` together with its `invoke`; print and flush \
+                 that before sending the request, or set local_operations = true in [checks] if \
+                 operations can succeed without waiting"
+            ));
+        }
+    }
+    history.record(operation)
+}
