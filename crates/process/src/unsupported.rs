@@ -2,6 +2,8 @@
 
 use std::io::{self, PipeReader, PipeWriter};
 
+use crate::executable::Executable;
+use crate::executable::streams::Converters;
 use crate::wire::{Effect, Entry, Stack};
 
 pub(crate) enum Control {}
@@ -40,4 +42,12 @@ pub(crate) fn set_arguments(_: Vec<String>) {}
 
 pub(crate) fn restarts() -> u32 {
     unreachable!("no node runs on this target")
+}
+
+pub(crate) fn exec(_: &Executable, _: Converters) -> ! {
+    unreachable!("no node runs on this target")
+}
+
+pub(crate) fn processor_name() -> String {
+    std::env::consts::ARCH.to_string()
 }
