@@ -4,6 +4,7 @@ use serde_json::Value;
 use splitbrain::catalog::AnyModel;
 use splitbrain::report::SimulateReport;
 use splitbrain::settings::DETERMINISTIC;
+use splitbrain::simulate::RunId;
 use splitbrain::{Evidence, Omission, Violation};
 
 use crate::arguments::ProgramFlags;
@@ -45,13 +46,20 @@ pub(crate) fn unrepeatable(invariant: &str, reason: &str) -> Option<Omission> {
         .then(|| Omission::Unchecked(format!("a run does not repeat: {reason}")))
 }
 
-/// Removes the [`unrepeatable`] failures from a report, which is inconclusive if no other is left.
+/// Removes the failures that no replay has confirmed. If no other is left, the report is inconclusive.
 pub(crate) fn discard_unrepeatable(report: &mut SimulateReport) {
     let mut evidence = Evidence::default();
     let mut kept = Vec::new();
     for failure in report.failure.take().into_iter().chain(report.other_failures.drain(..)) {
         match unrepeatable(&failure.invariant, &failure.reason) {
             Some(omission) => evidence.omitted.push(omission),
+            None if failure.counterexample.is_none() => {
+                let run = RunId::of(failure.run);
+                evidence.omitted.push(Omission::Unchecked(format!(
+                    "{run} failed `{}` ({}), but repeating it gave another result or was interrupted",
+                    failure.invariant, failure.reason
+                )));
+            }
             None => kept.push(failure),
         }
     }

@@ -51,6 +51,7 @@ fn each_bug_violates_its_check() {
         (&[("serve {address}", "print")], "progress"),
         (&[("SERVER_BUG", "EXIT")], "no-crash"),
         (&[("./register request n1", "sh -c 'exit 1'")], "no-crash"),
+        (&[("request n1", "print")], "clients-run"),
         (&[LOGS], "logs"),
     ] {
         let report = Project::new(edits).run(exit::VIOLATED);
@@ -120,11 +121,9 @@ fn a_malformed_line_is_quoted() {
 }
 
 #[test]
-fn a_client_that_buffers_or_exits_is_inconclusive() {
+fn a_client_that_buffers_is_inconclusive() {
     let buffering = [("CLIENT_BUG", "BUFFER"), ("2s", "20s"), (r#""kill""#, "")];
-    for edits in [&buffering[..], &[("request n1", "print")]] {
-        pin(&Project::new(edits).run(exit::INCONCLUSIVE)["why"]);
-    }
+    pin(&Project::new(&buffering).run(exit::INCONCLUSIVE)["why"]);
 }
 
 #[test]

@@ -122,7 +122,7 @@ fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Clus
             scenario.invariant(Invariant::nodes("clients-run", description, |cluster, nodes| {
                 if clients_have_exited(cluster, nodes) {
                     let remedy = r#"let them loop forever, or set progress = "exit" in [checks]"#;
-                    abandon(format!(
+                    return violated(format!(
                         "all clients have exited, so none can observe progress; {remedy}"
                     ));
                 }
