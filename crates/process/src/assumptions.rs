@@ -1,6 +1,7 @@
 //! The assumptions and bounds that are printed with a verdict, one item per line. Those that no
 //! setting changes are only named by topic; `docs/unmodified-programs.md` lists them.
 
+use crate::machine::FALLIBLE_WRITES;
 use crate::settings::{Model, Settings};
 use crate::wire::WAKEUPS_PER_STEP;
 
@@ -24,7 +25,7 @@ pub(crate) fn shared(settings: &Settings, has_executables: bool) -> String {
         items.push(format!("no {}", absent.join(", no ")));
     }
     items.push(format!(
-        "atomic {sector_size}-byte sectors, syncs of up to {disk_latency}, {buffer}-byte socket buffers"
+        "atomic {sector_size}-byte sectors, simulated syncs of up to {disk_latency}, {buffer}-byte socket buffers"
     ));
     let restrictions = [
         (has_executables, EXECUTABLES),
@@ -42,11 +43,11 @@ pub(crate) fn shared(settings: &Settings, has_executables: bool) -> String {
 fn optional_faults(settings: &Settings) -> [(&'static str, Option<String>); 3] {
     let Settings { clock_offset, clock_drift, clock_jumps, clock_jump, .. } = *settings;
     let Settings { disk_errors, sigterm_until, grace_period, .. } = *settings;
-    let disk = (disk_errors > 0).then(|| format!("per node: at most {disk_errors}"));
+    let disk = (disk_errors > 0).then(|| format!("per node: at most {disk_errors}, simulated in the first {FALLIBLE_WRITES} writes of a step"));
     let clock = ((clock_offset.as_micros(), clock_drift, clock_jumps) != (0, 0, 0)).then(|| {
         format!(
             "per node: an offset of 0 or ±{clock_offset}, a drift of 0 or ±{clock_drift} ppm, at \
-             most {clock_jumps} × a jump of ±{clock_jump}"
+             most {clock_jumps} × a jump of ±{clock_jump} while all threads wait"
         )
     });
     let hosts =
@@ -70,6 +71,7 @@ pub(crate) fn search_bounds(settings: &Settings) -> String {
          first, middle or last of a write\n\
          with such a loss, no torn write and no last writes lost in other files; writes torn only \
          in the middle\n\
+         a sync can outlast any timer\n\
          crash points before the outputs of a step: at most {crash_points}\n\
          late deliveries per process: at most {late_deliveries}, each 1 ms before a wake-up\n\
          a timeout covers up to {WAKEUPS_PER_STEP} wake-ups that have no effect; a node's clock \

@@ -30,16 +30,35 @@ pub(crate) struct Files {
     /// The `fsync` calls in progress, oldest first: a log, and how many of its changes they cover.
     syncs: Vec<(u32, usize)>,
     tail: Option<Tail>,
+    /// The files that have had a failed sync, with the size of their sectors.
+    failed: BTreeMap<u32, usize>,
 }
 
 impl Files {
     pub fn new(image: Image) -> Files {
         let (unsynced, syncs) = Default::default();
-        Files { current: image.clone(), durable: image, unsynced, syncs, tail: None }
+        Files {
+            current: image.clone(),
+            durable: image,
+            unsynced,
+            syncs,
+            tail: None,
+            failed: BTreeMap::new(),
+        }
     }
 
-    pub fn change(&mut self, change: Change) {
+    pub fn change(&mut self, mut change: Change) {
         self.current.apply(&change);
+        // A sector is written whole, including the bytes that a failed sync has left behind.
+        if let Change::Write { inode, offset, bytes } = &mut change
+            && let Some(&sector) = self.failed.get(inode)
+            && let Some(contents) = self.current.contents(*inode)
+        {
+            let end = (*offset + bytes.0.len()).next_multiple_of(sector).min(contents.len());
+            *offset -= *offset % sector;
+            bytes.0.resize(end - *offset, 0);
+            contents.read(*offset, &mut bytes.0);
+        }
         let Some(log) = log_for(&change) else { return self.durable.apply(&change) };
         self.unsynced.entry(log).or_default().push(change);
     }
@@ -105,7 +124,7 @@ impl Files {
 
     /// Completes the pending `fsync` with this index. If it `fails`, the data that it covers stays
     /// readable but never reaches the disk, because Linux marks those pages as clean.
-    pub fn finish_sync(&mut self, index: usize, fails: bool) {
+    pub fn finish_sync(&mut self, index: usize, fails: bool, sector_size: usize) {
         let (log, covered) = self.syncs.remove(index);
         if fails && log == DIRECTORIES {
             return;
@@ -114,6 +133,7 @@ impl Files {
         for change in changes.drain(..covered) {
             match change {
                 Change::Write { inode, offset, bytes } if fails => {
+                    self.failed.insert(inode, sector_size);
                     self.durable.file_mut(inode).grow(offset + bytes.0.len())
                 }
                 _ => self.durable.apply(&change),

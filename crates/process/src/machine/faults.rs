@@ -11,7 +11,8 @@ use crate::wire::{DiskError, Effect, Reply, Request};
 /// many rates, so that faults come early in some runs and late in others.
 const FAULT_RATES: u32 = 8;
 /// Likewise, it fails one of the first 1, 2, 4 and so on writes of a step.
-const WRITE_RANGES: u32 = 10;
+const WRITE_RANGES: u32 = 14;
+pub(crate) const FALLIBLE_WRITES: u32 = 1 << (WRITE_RANGES - 1);
 const ERRORS: [DiskError; 2] = [DiskError::Io, DiskError::NoSpace];
 
 impl Machine {

@@ -16,6 +16,7 @@ use splitbrain::settings::Delay;
 use splitbrain::{NodeId, Span, data};
 
 pub(crate) use self::activities::Decoders;
+pub(crate) use self::faults::FALLIBLE_WRITES;
 use crate::clock::Clock;
 use crate::disk::Files;
 use crate::executable::launch::Launch;
@@ -348,7 +349,7 @@ impl Machine {
         if !fails {
             context.choices.record(|| Activity::Detail(self.describe_sync(index)));
         }
-        Arc::make_mut(&mut self.files).finish_sync(index, fails);
+        Arc::make_mut(&mut self.files).finish_sync(index, fails, context.settings.sector_size);
         if self.files.is_syncing() {
             context.actions.push(Action::Set(Timer::Fsync, disk_delay(context.settings)));
         }

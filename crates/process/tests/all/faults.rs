@@ -147,6 +147,44 @@ fn a_second_fsync_does_not_save_the_data_of_a_failed_one() {
     assert_search_needs(|process| process.disk_errors(1), Bug::RetriesSync, faults);
 }
 
+/// Continues after a failed `fsync` or `msync`, with another byte of the same sector.
+#[data(Saved)]
+struct Rewrite {
+    is_mapped: bool,
+}
+
+impl Program for Rewrite {
+    type Input = Nothing;
+    type Event = Result<String, String>;
+
+    fn run(self, host: Host<Self>) {
+        if host.restarts() > 0 {
+            assert_ne!(fs::read("/log").unwrap_or_default(), b"\0b");
+            return host.emit(Ok("intact".into()));
+        }
+        let file = File::create_new("/log").unwrap();
+        for (offset, byte) in [(0, b"a"), (1, b"b")] {
+            while file.write_all_at(byte, offset).is_err() {}
+            let _ = if self.is_mapped {
+                crate::ffi::Mapping::new(&file, 0..1).unwrap().sync(true)
+            } else {
+                file.sync_all()
+            };
+        }
+    }
+}
+
+#[test]
+fn recovering_from_a_failed_sync_is_no_violation() {
+    let [written, mapped] = [false, true].map(|is_mapped| {
+        let mut scenario = crate::scenario(Rewrite { is_mapped }, &["a"]);
+        scenario.protocol.disk_errors(1);
+        scenario.faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE }).explore()
+    });
+    written.assert_holds();
+    assert!(matches!(mapped.verdict, splitbrain::Verdict::Inconclusive { .. }));
+}
+
 #[test]
 fn a_write_can_fail_at_once_or_halfway() {
     assert_search_needs(DISK_ERRORS, Bug::IgnoresIoError, Faults::NONE);

@@ -8,7 +8,7 @@ use libc::{EACCES, ENODEV, O_ACCMODE, O_RDWR, O_WRONLY};
 use super::errors::report_once;
 use crate::contents::{PAGE_SIZE, blocks};
 use crate::files::Change;
-use crate::kernel::{Kernel, Result, Stop, errno};
+use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::packet::Bytes;
 use crate::wire::Effect;
 
@@ -113,6 +113,15 @@ impl Kernel {
     }
 
     pub fn sync_mapped(&mut self, inode: u32) -> Result {
+        // Storing the same bytes again would save them, but such a store cannot be seen.
+        if self
+            .fs
+            .mapped
+            .get(&inode)
+            .is_some_and(|file| file.is_writable && file.reported_errors > 0)
+        {
+            return unsupported("`msync` of a file whose sync has failed before");
+        }
         self.start_sync(inode, 0);
         self.await_sync()?;
         let file = self.fs.mapped.get_mut(&inode).expect("a mapped file");
