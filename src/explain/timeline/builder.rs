@@ -62,8 +62,7 @@ impl Builder<'_> {
             Activity::Time(time) if act != Some(&AnyAct::Crash) => Some(*time),
             _ => None,
         });
-        let now = Moment { step, node, time };
-        self.links.advance(now);
+        let now = self.links.advance(step, node, time);
         match act {
             Some(act @ (AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped)) => {
                 self.add_crash_or_restart(now, act, &mut activities);

@@ -20,6 +20,9 @@ pub(super) struct Moment {
     pub step: usize,
     pub node: NodeId,
     pub time: Option<Span>,
+    /// The latest time of any node so far. Delays count from it, because a node's own clock can be
+    /// behind in a search or a shrunk trace.
+    latest: Option<Span>,
 }
 
 impl Moment {
@@ -29,7 +32,7 @@ impl Moment {
 
     /// Returns the time until `end`, if it is long.
     fn long_delay(self, end: Option<Span>) -> Option<Span> {
-        let delay = Span::micros(end?.as_micros().checked_sub(self.time?.as_micros())?);
+        let delay = Span::micros(end?.as_micros().checked_sub(self.latest?.as_micros())?);
         (delay >= LONG_DELAY).then_some(delay)
     }
 }
@@ -76,8 +79,10 @@ pub(super) struct Links {
 }
 
 impl Links {
-    pub fn advance(&mut self, now: Moment) {
-        self.latest = self.latest.max(now.time);
+    /// Starts a step.
+    pub fn advance(&mut self, step: usize, node: NodeId, time: Option<Span>) -> Moment {
+        self.latest = self.latest.max(time);
+        Moment { step, node, time, latest: self.latest }
     }
 
     pub fn send(
