@@ -5,6 +5,7 @@ use std::path::Path;
 use splitbrain::invariants::interrupt::abandon;
 
 use crate::executable::Failure;
+use crate::executable::launch::is_kernel_path;
 use crate::sys;
 use crate::wire::{Effect, ExitReason, GuestExit, Stack};
 
@@ -56,8 +57,8 @@ pub(crate) fn check(end: &ExitReason, effects: &[Effect], host: &str) {
             unsupported(host, "a system call from within the memory allocator", stack)
         }
         ExitReason::BusyWait { stack, .. } if *stack == Stack::default() => abandon(format!(
-            "{host} used up `cpu_seconds` in one step, in a loop that cannot be preempted; make \
-             the loop sleep or yield, or raise the limit if it is a long computation"
+            "{host} used up `cpu_seconds` in one step, in a loop that cannot be preempted or in \
+             the simulated kernel; make the loop sleep or yield, or raise the limit"
         )),
         ExitReason::BusyWait { thread, stack } => abandon(format!(
             "the thread `{}` of {host} used up `Process::cpu_seconds` in a loop that cannot be \
@@ -76,7 +77,9 @@ fn check_guest(exit: &GuestExit, effects: &[Effect], host: &str) {
             let hidden =
                 unlisted.iter().rev().map(String::as_str).filter(|path| may_be_needed(path));
             let hidden = Vec::from_iter(hidden.take(NAMED_PATHS)).join(", ");
-            if !hidden.is_empty() {
+            if let Some(path) = unlisted.iter().rfind(|path| is_kernel_path(path)) {
+                format!("{host} {failure} after looking for {path}, which is not simulated{log}")
+            } else if !hidden.is_empty() {
                 format!(
                     "{host} {failure} after looking for {hidden}, which this machine has but nodes \
                      cannot see; list what it needs as `readable`{log}"

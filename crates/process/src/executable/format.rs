@@ -9,6 +9,9 @@ use crate::contents::PAGE_SIZE;
 pub(crate) const MAX_INTERPRETERS: usize = 6;
 /// The number of bytes in which Linux looks for a `#!` line.
 const HEAD_SIZE: usize = 256;
+/// The type and the name of the note with Go's build id, and the start of Go's data.
+const GO_NOTE: &[u8] = b"\x04\0\0\0Go\0\0";
+const GO_INFO: &[u8] = b"\xff Go buildinf:";
 const MAX_TABLE_SIZE: usize = 1 << 16;
 const MAX_ADDRESS: u64 = 1 << 40;
 
@@ -23,6 +26,9 @@ pub(crate) enum Format {
 
 pub(crate) struct Elf {
     pub is_relocatable: bool,
+    pub is_go: bool,
+    pub has_executable_stack: bool,
+    pub alignment: usize,
     pub entry: usize,
     /// The offset of the program headers in the file.
     pub headers: usize,
@@ -57,6 +63,8 @@ impl Elf {
         let (header, _) = pod::from_bytes::<FileHeader64<LE>>(head).ok()?;
         let is_native = header.e_ident.magic == ELFMAG
             && header.e_ident.class == ELFCLASS64
+            && header.e_ident.data == ELFDATA2LSB
+            && usize::from(header.e_phentsize.get(LE)) == size_of::<ProgramHeader64<LE>>()
             && header.e_machine.get(LE) == EM_X86_64;
         if !is_native || ![ET_EXEC, ET_DYN].contains(&header.e_type.get(LE)) {
             return None;
@@ -75,6 +83,16 @@ impl Elf {
         }));
         let interpreter = segments.iter().find(|segment| segment.kind == PT_INTERP);
         let elf = Elf {
+            is_go: read(0, PAGE_SIZE).windows(GO_NOTE.len()).any(|bytes| bytes == GO_NOTE)
+                || segments.iter().any(|segment| read(segment.offset, GO_INFO.len()) == GO_INFO),
+            has_executable_stack: segments
+                .iter()
+                .any(|segment| segment.kind == PT_GNU_STACK && segment.flags & PF_X != 0),
+            alignment: table
+                .iter()
+                .map(|header| header.p_align.get(LE).min(MAX_ADDRESS) as usize)
+                .fold(PAGE_SIZE, usize::max)
+                .checked_next_power_of_two()?,
             is_relocatable: header.e_type.get(LE) == ET_DYN,
             entry: header.e_entry.get(LE) as usize,
             headers,

@@ -48,7 +48,7 @@ impl Mounts {
             _ if self.readable.iter().any(|top| is_within(path, top)) => path.to_string(),
             _ => return None,
         };
-        KERNEL_FOLDERS.iter().all(|top| !is_within(&real, top)).then_some(real)
+        (!is_kernel_path(&real)).then_some(real)
     }
 
     /// Returns the path in the node for an absolute real path.
@@ -66,6 +66,10 @@ impl Mounts {
 /// differ between checkouts. Installed packages keep both, or Python would compile them again.
 pub(crate) fn is_source(path: &str) -> bool {
     is_within(path, FOLDER) && !path.contains("/site-packages/")
+}
+
+pub(crate) fn is_kernel_path(path: &str) -> bool {
+    KERNEL_FOLDERS.iter().any(|top| is_within(path, top))
 }
 
 /// Returns whether `path` is `top` or lies below it.

@@ -214,12 +214,21 @@ impl Kernel {
     }
 
     fn create(&mut self, resolved: ResolvedPath, content: Inode) -> Result<u32> {
+        self.create_as(Effect::Changes, resolved, content)
+    }
+
+    fn create_as(
+        &mut self,
+        effect: fn(Vec<Change>) -> Effect,
+        resolved: ResolvedPath,
+        content: Inode,
+    ) -> Result<u32> {
         let ResolvedPath { name: Some(name), inode: None } = resolved else { return errno(EEXIST) };
         let inode = self.fs.image.next_inode();
         let link = Change::Relink { remove: None, add: Some((name, inode)) };
         let changes = vec![Change::Create { inode, content }, link];
         changes.iter().for_each(|change| self.fs.image.apply(change));
-        self.report(Effect::Changes(changes));
+        self.report(effect(changes));
         Ok(inode)
     }
 
@@ -466,8 +475,11 @@ impl Kernel {
     /// Returns the status of a path, or of its descriptor if the path is empty and `flags` allow
     /// it.
     pub fn status(&mut self, path: Path<'_>, flags: i32) -> Result<Status> {
+        // grep prints nothing if its output has the inode of /dev/null.
+        let id = self.table.id(path.0).ok().filter(|_| self.has_guest());
+        let inode = id.map_or(0, |id| u32::MAX - id as u32);
         let special =
-            |kind| Ok(Status { inode: 0, mode: kind | 0o666, links: 1, size: 0, modified: None });
+            |kind| Ok(Status { inode, mode: kind | 0o666, links: 1, size: 0, modified: None });
         let inode = match path {
             (fd @ 0.., "") if flags & AT_EMPTY_PATH != 0 => {
                 match &self.table.get(self.table.id(fd)?).object {

@@ -22,6 +22,9 @@ pub(crate) struct Process {
     pub space: usize,
     /// The path of a guest's ELF file.
     pub program: String,
+    pub is_go: bool,
+    /// The limit on the stack, if a guest has set one.
+    pub stack_limit: usize,
     /// The working directory of a guest.
     pub directory: String,
     pub close_on_exec: BTreeSet<i32>,

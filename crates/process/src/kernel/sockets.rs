@@ -99,6 +99,11 @@ impl Socket {
             }
     }
 
+    /// Sets `SO_REUSEPORT`, which works as long as the port is not actually shared.
+    pub fn set_reuse_port(&mut self, value: i32) {
+        self.options.insert((SOL_SOCKET, SO_REUSEPORT), value);
+    }
+
     pub fn is_udp(&self) -> bool {
         matches!(self.state, State::Udp(_))
     }
@@ -215,6 +220,7 @@ impl Kernel {
         let socket = self.socket(fd)?;
         let is_udp = socket.is_udp();
         let shares_port = socket.shares_port();
+        let reuses_port = socket.option((SOL_SOCKET, SO_REUSEPORT)) != 0;
         let is_dual_stack = socket.is_dual_stack();
         let is_ephemeral = requested.port() == 0;
         // Each process starts at another port. The seed has no part in it, because the shrinker
@@ -239,6 +245,9 @@ impl Kernel {
                 self.socket(fd)?.local = Some(requested);
                 return Ok(requested.port());
             };
+            if !is_ephemeral && reuses_port {
+                return unsupported("a port that two sockets share with `SO_REUSEPORT`");
+            }
             if !is_ephemeral && shares_port && self.socket_at(other).shares_port() {
                 return unsupported("a port that two UDP sockets share with `SO_REUSEADDR`");
             }

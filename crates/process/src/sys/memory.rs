@@ -2,6 +2,9 @@
 
 use std::ffi::CStr;
 
+use super::node;
+use crate::wire::{ExitReason, GuestExit};
+
 /// An argument that is a pointer.
 ///
 /// Its methods are not marked `unsafe` only to keep the tables in `calls` readable. The type is
@@ -11,6 +14,16 @@ use std::ffi::CStr;
 pub(super) struct Pointer(pub usize);
 
 impl Pointer {
+    /// Ends the node if a slice here would be undefined behaviour even without an access.
+    fn checked<T>(self, length: usize) -> *mut T {
+        let start = self.0 as *mut T;
+        if start.is_null() || !start.is_aligned() || std::alloc::Layout::array::<T>(length).is_err()
+        {
+            node::end_abruptly(ExitReason::Guest(GuestExit::BadPointer));
+        }
+        start
+    }
+
     /// Reads a value, unless the pointer is null.
     pub fn read<T: Copy>(self) -> Option<T> {
         // SAFETY: invariant 3.
@@ -35,7 +48,11 @@ impl Pointer {
 
     pub fn slice<'a, T>(self, length: usize) -> &'a [T] {
         // SAFETY: invariant 3. An empty slice may have any pointer, so that is not used.
-        if length == 0 { &[] } else { unsafe { std::slice::from_raw_parts(self.0 as _, length) } }
+        if length == 0 {
+            &[]
+        } else {
+            unsafe { std::slice::from_raw_parts(self.checked(length), length) }
+        }
     }
 
     /// The memory may be uninitialised, so callers only write to it, unless the call also reads it.
@@ -45,7 +62,7 @@ impl Pointer {
         }
         // SAFETY: invariant 3. The caller of the system call is suspended, so this is the only
         // access.
-        unsafe { std::slice::from_raw_parts_mut(self.0 as _, length) }
+        unsafe { std::slice::from_raw_parts_mut(self.checked(length), length) }
     }
 
     /// Reads a string. Null is the empty string.

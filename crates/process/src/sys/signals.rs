@@ -79,6 +79,10 @@ fn on_tick(context: &mut mcontext_t) {
         }
         // The kernel is borrowed, so the ticks of the next second try again.
         None if seconds == limit => {}
-        Some(None) | None => node::end_abruptly(ExitReason::Spun(limit)),
+        None => node::end_abruptly(ExitReason::BusyWait {
+            thread: Default::default(),
+            stack: Default::default(),
+        }),
+        Some(None) => node::end_abruptly(ExitReason::Spun(limit)),
     }
 }

@@ -12,15 +12,18 @@ use libc::*;
 use super::{MAX_SYMLINKS, Path, ResolvedPath, check_size};
 use crate::contents::Contents;
 use crate::executable::FOLDER;
-use crate::executable::launch::{KERNEL_FOLDERS, Launch, Mounts, is_source, is_within, normalize};
+use crate::executable::launch::{
+    KERNEL_FOLDERS, Launch, Mounts, is_kernel_path, is_source, is_within, normalize,
+};
 use crate::files::{Inode, ROOT};
 use crate::kernel::descriptors::Object;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::RealFile;
+use crate::wire::Effect;
 
 /// Lower inodes are numbered from here, in the order of their first use.
 const FIRST_INODE: u32 = 1 << 31;
-/// The number of failed lookups that a step remembers.
+/// The number of failed lookups that are remembered.
 const MAX_UNLISTED: usize = 256;
 const OWN_PROGRAM: &str = "/proc/self/exe";
 
@@ -47,8 +50,9 @@ pub(in crate::kernel) struct Overlay {
     last_inode: u32,
     /// The real files that this step has opened.
     pub(super) reads: BTreeSet<String>,
-    /// The paths outside of the mounts that this step has not found, latest last.
-    unlisted: Vec<String>,
+    /// The paths outside of the mounts that were not found, latest last, each with its step.
+    unlisted: Vec<(String, u64)>,
+    step: u64,
 }
 
 /// Where a path leads in each layer.
@@ -65,7 +69,7 @@ impl Overlay {
         let mounts = launch.mounts.clone();
         let mut generated = BTreeMap::new();
         let leaves = mounts.readable.iter().chain(&mounts.folder).map(String::as_str);
-        let leaves = leaves.chain(files.keys().copied()).chain(KERNEL_FOLDERS);
+        let leaves = leaves.chain(files.keys().copied()).chain(KERNEL_FOLDERS).chain(["/dev/shm"]);
         let leaves = leaves.filter(|path| mounts.folder.is_none() || !is_within(path, FOLDER));
         for path in leaves.chain([&*launch.directory]).chain(mounts.folder.iter().map(|_| FOLDER)) {
             let parents = path.match_indices('/').map(|(index, _)| &path[..index]);
@@ -85,12 +89,13 @@ impl Overlay {
             last_inode: FIRST_INODE,
             reads: BTreeSet::new(),
             unlisted: Vec::new(),
+            step: 0,
         }
     }
 
     /// Returns the real files that the step has opened.
     pub fn finish_step(&mut self) -> Vec<String> {
-        self.unlisted.clear();
+        self.step += 1;
         std::mem::take(&mut self.reads).into_iter().collect()
     }
 
@@ -155,12 +160,11 @@ impl Overlay {
 
     fn note_missing(&mut self, path: &str) {
         let path = normalize(path);
-        let is_listed = self.mounts.real_path(&path).is_some()
-            || KERNEL_FOLDERS.iter().chain(&[FOLDER]).any(|top| is_within(&path, top));
+        let is_listed = self.mounts.real_path(&path).is_some() || is_within(&path, FOLDER);
         if !is_listed {
-            self.unlisted.retain(|other| *other != path);
+            self.unlisted.retain(|(other, _)| *other != path);
             self.unlisted.drain(..self.unlisted.len().saturating_sub(MAX_UNLISTED));
-            self.unlisted.push(path);
+            self.unlisted.push((path, self.step));
         }
     }
 }
@@ -282,8 +286,12 @@ impl Kernel {
     /// Copies what exists of a path to the simulated disk, and resolves it there.
     pub(super) fn copy_up(&mut self, path: Path<'_>, follows: bool) -> Result<ResolvedPath> {
         let (ancestors, end) = self.descend(path, follows)?;
-        if KERNEL_FOLDERS.iter().any(|top| is_within(&end.path, top)) {
-            return errno(EACCES);
+        if is_kernel_path(&end.path) {
+            // Shells look for a terminal, and runtimes try to tune the kernel.
+            if end.path == "/dev/tty" || !is_within(&end.path, "/dev") {
+                return errno(EACCES);
+            }
+            return unsupported(format!("a write to {}", end.path));
         }
         for location in ancestors.iter().chain([&end]).filter(|location| location.upper.is_none()) {
             let Some(entry) = &location.lower else { continue };
@@ -298,7 +306,7 @@ impl Kernel {
                 }
             };
             let resolved = self.walk_path(ROOT, &location.path, false, &mut 0)?;
-            self.create(resolved, content)?;
+            self.create_as(Effect::CopyUp, resolved, content)?;
         }
         self.walk_path(ROOT, &end.path, false, &mut 0)
     }
@@ -321,9 +329,17 @@ impl Kernel {
         Ok(0)
     }
 
-    /// Returns the paths outside of the mounts that this step has neither found nor created.
+    /// Returns the paths outside of the mounts whose absence may have caused a failure: those
+    /// that this step has logged, or has looked for outside of the folders that all runtimes probe.
     pub(in crate::kernel) fn unlisted_paths(&mut self) -> Vec<String> {
-        let mut paths = std::mem::take(&mut self.guest().overlay.unlisted);
+        let current = self.guest().overlay.step;
+        let mut unlisted = std::mem::take(&mut self.guest().overlay.unlisted);
+        unlisted.retain(|(path, step)| {
+            let names_it =
+                |effect: &Effect| matches!(effect, Effect::Log(line) if line.contains(path));
+            *step == current && !is_kernel_path(path) || self.effects.iter().any(names_it)
+        });
+        let mut paths = Vec::from_iter(unlisted.into_iter().map(|(path, _)| path));
         paths.retain(|path| self.locate((AT_FDCWD, path), false).is_err());
         paths
     }

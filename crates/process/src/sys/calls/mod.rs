@@ -83,6 +83,11 @@ pub(super) fn read_duration(address: usize, units: u64) -> Option<u64> {
     Some(seconds.saturating_mul(1_000_000).saturating_add(fraction.div_ceil(units)))
 }
 
+fn is_valid_time(address: usize) -> bool {
+    const NANOS_PER_SECOND: i64 = 1_000_000_000;
+    matches!(Pointer(address).read::<[i64; 2]>(), Some([0..=i64::MAX, 0..NANOS_PER_SECOND]))
+}
+
 /// Reads a timeout in milliseconds. A negative one never ends.
 fn milliseconds(argument: usize) -> Option<u64> {
     u64::try_from(argument as i32).ok().map(|it| it * 1000)
@@ -95,6 +100,8 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_getrandom => return Ok(kernel.fill_random(Pointer(a).slice_mut(b))),
         SYS_sched_yield => kernel.yield_thread()?,
         SYS_SPIN => kernel.wait_in_spin()?,
+        SYS_nanosleep if !is_valid_time(a) => return errno(EINVAL),
+        SYS_clock_nanosleep if !is_valid_time(c) => return errno(EINVAL),
         SYS_nanosleep => kernel.wait(Wait::Time, read_duration(a, 1000))?,
         SYS_clock_nanosleep => {
             let start = if b as i32 == TIMER_ABSTIME { clock(a as i32) } else { 0 };

@@ -84,6 +84,9 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         SYS_mmap | SYS_munmap | SYS_mprotect | SYS_mremap | SYS_brk | SYS_madvise | SYS_mincore => {
             return memory::dispatch(kernel, number, arguments);
         }
+        SYS_futex if kernel.processes.all.len() > 1 && memory::is_shared(a) => {
+            return unsupported("a `futex` that processes share");
+        }
         SYS_wait4 => return processes::handle_wait4(kernel, arguments),
         SYS_waitid => return processes::handle_waitid(kernel, arguments),
         SYS_set_tid_address => {
@@ -91,7 +94,7 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
             return Ok(kernel.threads.current().id);
         }
         // Go preempts with this signal. Its target is in a system call, where Go would ignore it.
-        SYS_tgkill if c as i32 == SIGURG => {}
+        SYS_tgkill if c as i32 == SIGURG && kernel.process().is_go => {}
         // All processes are in one group and one session.
         SYS_getpgrp | SYS_getpgid | SYS_getsid | SYS_setsid => {
             return Ok(kernel.processes.all[0].id);
@@ -103,9 +106,16 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         SYS_setuid | SYS_setgid | SYS_setpgid | SYS_getgroups => {}
 
         // Servers adjust their limits as a matter of course. None is enforced.
-        SYS_setrlimit => {}
+        SYS_setrlimit => return dispatch(kernel, SYS_prlimit64, [0, a, b, 0, 0, 0]),
         SYS_getrlimit => return calls::dispatch(kernel, SYS_prlimit64, [0, a, 0, b, 0, 0]),
-        SYS_prlimit64 => return calls::dispatch(kernel, number, [0, b, 0, d, 0, 0]),
+        SYS_prlimit64 => {
+            if let (RLIMIT_STACK, Some(limit)) = (b as u32, Pointer(c).read()) {
+                kernel.process().stack_limit = limit;
+                memory::CURRENT
+                    .with_borrow_mut(|space| space.grow_stack(limit, memory::READ_WRITE))?;
+            }
+            return calls::dispatch(kernel, number, [0, b, 0, d, 0, 0]);
+        }
         SYS_getrusage => Pointer(b).fill(|_: &mut rusage| {}),
         SYS_getcpu => [a, b].into_iter().for_each(|address| Pointer(address).write(0u32)),
         SYS_getpriority => return Ok(DEFAULT_PRIORITY),
@@ -142,9 +152,8 @@ fn dispatch_time(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> 
             Pointer(a).fill(|_: &mut tms| {});
             return Ok((clock(CLOCK_MONOTONIC) * CLOCK_TICKS as u64 / MICROS_PER_SECOND) as usize);
         }
-        // Only Go's scheduler makes this call without room for the remaining time. Sleeps in Go
-        // programs use timers, and those in glibc use `clock_nanosleep`.
-        SYS_nanosleep if b == 0 => {
+        // In Go, only the scheduler makes this call. The sleeps of programs use timers.
+        SYS_nanosleep if b == 0 && kernel.process().is_go => {
             kernel.back_off(read_duration(a, NANOS_PER_MICRO).ok_or(Stop::Errno(EFAULT))?)?;
         }
         SYS_alarm => {

@@ -87,8 +87,10 @@ fn decode(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result 
             errno(ESOCKTNOSUPPORT)
         }
         (SYS_socket, _) if c as i32 == IPPROTO_MPTCP => errno(EPROTONOSUPPORT),
-        (SYS_setsockopt | SYS_getsockopt, SOL_SOCKET) if c as i32 == SO_REUSEPORT => {
-            errno(ENOPROTOOPT)
+        (SYS_getsockopt, SOL_SOCKET) if c as i32 == SO_REUSEPORT => errno(ENOPROTOOPT),
+        (SYS_setsockopt, SOL_SOCKET) if c as i32 == SO_REUSEPORT => {
+            kernel.socket(fd)?.set_reuse_port(Pointer(d).read().unwrap_or(0));
+            Ok(0)
         }
         // Runtimes set these on every UDP socket. Sending to such an address stays unsupported.
         (SYS_setsockopt, level)
@@ -159,6 +161,9 @@ fn handle_select(
 ) -> Result {
     const EVENTS: [i16; 3] = [POLLIN | POLLHUP | POLLERR, POLLOUT | POLLERR, POLLPRI];
     let count = usize::try_from(count).map_err(|_| Stop::Errno(EINVAL))?;
+    // As on Linux, a count beyond the table is cut. The sets are then often shorter.
+    let table = kernel.open_descriptors().last().map_or(0, |last| *last as usize + 1);
+    let count = count.min(table.next_multiple_of(BITS_PER_WORD));
     let words = count.div_ceil(BITS_PER_WORD);
     let mut results = Vec::new();
     for (set, events) in sets.into_iter().zip(EVENTS).filter(|(set, _)| *set != 0) {

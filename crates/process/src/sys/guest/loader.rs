@@ -98,8 +98,10 @@ fn execute(
     // From here on, there is no program to return an error to.
     kernel.replace_program(program.path.clone());
     spaces::activate(kernel);
+    kernel.process().is_go = program.elf.is_go;
+    let execution = if program.elf.has_executable_stack { PROT_EXEC } else { 0 };
     let bases = CURRENT.with_borrow_mut(|space| -> Result<_> {
-        space.map(STACK, READ_WRITE, Backing::Anonymous)?;
+        space.grow_stack(kernel.process().stack_limit, READ_WRITE | execution)?;
         Ok([program.map(space)?, linker.as_ref().map_or(Ok(0), |linker| linker.map(space))?])
     });
     let Ok([base, linker_base]) = bases else {
@@ -153,8 +155,12 @@ impl Binary {
     /// Maps the segments, and returns the distance from their addresses in the file.
     fn map(&self, space: &mut Space) -> Result {
         let size = self.elf.loads().map(|segment| segment.address + segment.memory_size).max();
-        let base =
-            if self.elf.is_relocatable { space.free_pages(size.unwrap_or(0))?.start } else { 0 };
+        let free = space.free_pages(size.unwrap_or(0) + self.elf.alignment)?;
+        let base = if self.elf.is_relocatable {
+            free.start.next_multiple_of(self.elf.alignment)
+        } else {
+            0
+        };
         for segment in self.elf.loads() {
             let rights = [(PF_R, PROT_READ), (PF_W, PROT_WRITE), (PF_X, PROT_EXEC)].into_iter();
             let rights = rights.filter(|(flag, _)| segment.flags & flag != 0);

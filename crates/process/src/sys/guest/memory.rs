@@ -6,13 +6,14 @@ use std::ops::Range;
 use libc::*;
 
 use crate::contents::PAGE_SIZE;
-use crate::kernel::regions::{Backing, HEAP, MAPPABLE, Region, Regions};
+use crate::kernel::regions::{Backing, HEAP, MAPPABLE, Region, Regions, STACK};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::calls::map_shared;
 use crate::sys::filter;
 use crate::sys::memory::Pointer;
 
 pub(super) const READ_WRITE: i32 = PROT_READ | PROT_WRITE;
+const MAX_STACK_SIZE: usize = 1 << 30;
 const PROTECTIONS: i32 = READ_WRITE | PROT_EXEC;
 
 /// The memory of a process.
@@ -38,7 +39,13 @@ fn checked(result: isize) -> Result {
 pub(super) fn reserve(length: usize) -> Result {
     let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
     // SAFETY: the kernel chooses an unused address.
-    checked(unsafe { mmap(std::ptr::null_mut(), length, PROT_NONE, flags, -1, 0) } as isize)
+    let start =
+        checked(unsafe { mmap(std::ptr::null_mut(), length, PROT_NONE, flags, -1, 0) } as isize)?;
+    if start < super::END {
+        unsupported("more addresses than the real process has")
+    } else {
+        Ok(start)
+    }
 }
 
 /// Creates a private mapping with the initial contents of a region.
@@ -99,6 +106,18 @@ impl Space {
         Ok(range.start)
     }
 
+    /// Maps the stack of the first thread, with its default size or a larger `limit`.
+    pub fn grow_stack(&mut self, limit: usize, protection: i32) -> Result<()> {
+        let start =
+            STACK.end - limit.clamp(STACK.len(), MAX_STACK_SIZE).next_multiple_of(PAGE_SIZE);
+        let end =
+            self.regions.0.range(HEAP.end..STACK.end).next().map_or(STACK.end, |(end, _)| *end);
+        if start < end {
+            self.map(start..end, protection, Backing::Anonymous)?;
+        }
+        Ok(())
+    }
+
     pub fn unmap(&mut self, start: usize, length: usize) -> Result {
         let range = pages(start, length).ok().filter(|_| length > 0).ok_or(Stop::Errno(EINVAL))?;
         self.regions.remove(range);
@@ -112,7 +131,8 @@ impl Space {
 
     fn place(&self, hint: usize, length: usize, flags: i32) -> Result<Range<usize>> {
         match pages(hint, length) {
-            _ if flags & (MAP_32BIT | MAP_HUGETLB) != 0 => errno(ENOMEM),
+            _ if flags & MAP_32BIT != 0 => unsupported("`MAP_32BIT`"),
+            _ if flags & MAP_HUGETLB != 0 => errno(ENOMEM),
             Ok(range) if self.regions.is_free(&range) => Ok(range),
             range if flags & MAP_FIXED_NOREPLACE != 0 => range.and(errno(EEXIST)),
             range if flags & MAP_FIXED != 0 => range,
@@ -187,15 +207,21 @@ impl Space {
         if end <= old.end {
             return Ok(start);
         }
-        let region = self.regions.0[&start].clone();
-        if flags as i32 == 0 || region.length < old.len() {
+        if flags as i32 == 0 {
             return errno(ENOMEM);
         }
         let new = self.free_pages(wanted)?;
-        self.regions.remove(old.clone());
-        self.regions.insert(new.start, Region { length: new.len(), ..region });
-        // SAFETY: both ranges are the guest's (invariant 6).
-        unsafe { move_real(start, old.len(), new) }
+        let mut from = start;
+        while from < old.end {
+            let region = self.regions.0.remove(&from).expect("the range is mapped");
+            let to = new.start + (from - start);
+            let length = if from + region.length == old.end { new.end - to } else { region.length };
+            // SAFETY: both ranges are the guest's (invariant 6).
+            unsafe { move_real(from, region.length, to..to + length)? };
+            from += region.length;
+            self.regions.insert(to, Region { length, ..region });
+        }
+        Ok(new.start)
     }
 
     fn set_break(&mut self, wanted: usize) -> Result {
@@ -211,6 +237,14 @@ impl Space {
         }
         Ok(HEAP.start + self.heap)
     }
+}
+
+/// Returns whether a mapped address belongs to a shared mapping of a file.
+pub(super) fn is_shared(address: usize) -> bool {
+    CURRENT.with_borrow(|space| {
+        let last = space.regions.0.range(..=address).next_back();
+        last.is_some_and(|(_, region)| matches!(region.backing, Backing::Shared(_)))
+    })
 }
 
 fn advise(start: usize, length: usize, advice: i32) -> Result {
