@@ -30,6 +30,11 @@ pub enum Activity {
     Suspend,
     /// The suspended activities of the node happen.
     Resume,
+    /// Among suspended activities: unless they resume, the last message on the stream `id` has only
+    /// this length and text.
+    Truncated { to: NodeId, id: Vec<u8>, length: usize, text: Option<String> },
+    /// The program starts to run, or stops. A node without a program is not expected to receive.
+    Running(bool),
 }
 
 /// Matches what a node receives with what another has sent to it.

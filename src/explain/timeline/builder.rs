@@ -38,6 +38,9 @@ pub(super) fn rows(scenario: &AnyScenario, trace: &[AnyStep]) -> (Vec<Row>, Opti
         }
         builder.add_step(number, step.node, Some(&step.act), &mut out);
     }
+    for node in scenario.node_ids() {
+        builder.discard_suspended(node);
+    }
     (builder.links.finish(builder.rows, scenario), divergence)
 }
 
@@ -103,15 +106,35 @@ impl Builder<'_> {
             false
         });
         let mut text = act.to_string();
-        if let Some((step, _)) = self.suspended[now.node.index()].take() {
+        if let Some(step) = self.discard_suspended(now.node) {
             text += &format!(" between two system calls of step {step}");
         }
         if !choices.is_empty() {
             text += &format!(" (choosing {})", choices.join(", and "));
         }
         let is_crash = *act == AnyAct::Crash;
-        self.is_down[now.node.index()] = is_crash;
+        self.set_running(now.node, !is_crash);
         self.rows.push(now.row(if is_crash { RowKind::Crash } else { RowKind::Restart }, text));
+    }
+
+    fn set_running(&mut self, node: NodeId, is_running: bool) {
+        self.is_down[node.index()] = !is_running;
+        if !is_running {
+            self.scenario.node_ids().for_each(|from| self.links.end_silence(from, node));
+        }
+    }
+
+    /// Discards the rest of a node's stalled step, if it has one, and returns the step's number.
+    fn discard_suspended(&mut self, node: NodeId) -> Option<usize> {
+        let (step, activities) = self.suspended[node.index()].take()?;
+        for activity in activities {
+            if let Activity::Truncated { to, id, length, text } = activity
+                && let Some(row) = self.links.truncate(&(node, to, id), length, text)
+            {
+                self.rows.insert(self.rows.partition_point(|other| other.step < row.step), row);
+            }
+        }
+        Some(step)
     }
 
     fn add_activities(&mut self, now: Moment, activities: Vec<Activity>) {
@@ -127,7 +150,8 @@ impl Builder<'_> {
                 Activity::Trigger(text) if rest.as_slice().iter().any(is_output) => {
                     push(RowKind::Detail, text);
                 }
-                Activity::Time(_) | Activity::Trigger(_) => {}
+                Activity::Time(_) | Activity::Trigger(_) | Activity::Truncated { .. } => {}
+                Activity::Running(is_running) => self.set_running(now.node, is_running),
                 Activity::Send { to, transfer, text } => {
                     let is_down = self.is_down.get(to.index()) == Some(&true);
                     self.links.send(now, to, transfer, text, is_down);
@@ -149,5 +173,8 @@ impl Builder<'_> {
 }
 
 fn is_output(activity: &Activity) -> bool {
-    !matches!(activity, Activity::Time(_) | Activity::Trigger(_) | Activity::Receive { .. })
+    !matches!(
+        activity,
+        Activity::Time(_) | Activity::Running(_) | Activity::Trigger(_) | Activity::Receive { .. }
+    )
 }

@@ -43,6 +43,7 @@ struct Message {
     text: Option<String>,
     length: usize,
     received: usize,
+    last_delivery: Option<Moment>,
 }
 
 impl Message {
@@ -104,16 +105,41 @@ impl Links {
             Transfer::Stream { id, length } => (id, length),
         };
         let channel = self.channels.entry((sent.node, to, id)).or_default();
-        channel.in_flight.push_back(Message { sent, text, length, received: 0 });
+        channel.in_flight.push_back(Message {
+            sent,
+            text,
+            length,
+            received: 0,
+            last_delivery: None,
+        });
+    }
+
+    pub fn end_silence(&mut self, from: NodeId, to: NodeId) {
+        if let Some(backlog) = self.backlogs.remove(&(from, to))
+            && let Some(duration) = backlog.since.long_delay(self.latest)
+        {
+            self.silences.push((backlog, duration));
+        }
+    }
+
+    /// Shortens the last message of a channel. Returns its row if that much has already arrived.
+    pub fn truncate(
+        &mut self,
+        channel: &(NodeId, NodeId, Vec<u8>),
+        length: usize,
+        text: Option<String>,
+    ) -> Option<Row> {
+        let queue = &mut self.channels.get_mut(channel)?.in_flight;
+        let message = queue.back_mut()?;
+        message.length = length;
+        message.text = text;
+        let arrival = message.last_delivery.filter(|_| message.received >= length)?;
+        queue.pop_back()?.row(arrival, RowKind::Message, None)
     }
 
     /// Returns the rows of the messages that a delivery completes.
     pub fn receive(&mut self, now: Moment, from: NodeId, transfer: Transfer) -> Vec<Row> {
-        if let Some(backlog) = self.backlogs.remove(&(from, now.node))
-            && let Some(duration) = backlog.since.long_delay(now.time)
-        {
-            self.silences.push((backlog, duration));
-        }
+        self.end_silence(from, now.node);
         let mut complete = Vec::new();
         let mut is_duplicate = false;
         match transfer {
@@ -129,6 +155,7 @@ impl Links {
                 let queue = &mut self.channels.entry((from, now.node, id)).or_default().in_flight;
                 while let Some(message) = queue.front_mut() {
                     message.received += length;
+                    message.last_delivery = Some(now);
                     let Some(rest) = message.received.checked_sub(message.length) else { break };
                     length = rest;
                     complete.extend(queue.pop_front());

@@ -9,7 +9,7 @@ use super::{Context, Machine};
 use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
 use crate::wire::{Effect, ExitReason, Reply, Stimulus};
-use crate::{compact, describe};
+use crate::{compact, crash_points, describe};
 
 /// The functions that know the types of a program.
 #[derive(Clone, Copy)]
@@ -97,13 +97,22 @@ impl Machine {
         let mut image = self.files.current.clone();
         let mut written = BTreeSet::new();
         for (index, effect) in effects.iter().enumerate() {
-            activities.extend((stall == Some(index)).then_some(Activity::Suspend));
+            if stall == Some(index) {
+                activities.push(Activity::Suspend);
+                let mut done = effects.to_vec();
+                crash_points::withhold(&mut done, index);
+                for &(to, connection) in &written {
+                    let (length, text) = message(&done, connection, decoders);
+                    let id = stream_id(connection, me, Some(self.incarnation));
+                    activities.push(Activity::Truncated { to, id, length, text });
+                }
+            }
             match effect {
                 &Effect::Segment(to, connection, ref segment) => {
                     let id = stream_id(connection, me, Some(self.incarnation));
                     let (transfer, text) = match segment {
                         Segment::Connect { .. } | Segment::Accept => (handshake(&id), None),
-                        Segment::Data { .. } if written.insert(connection) => {
+                        Segment::Data { .. } if written.insert((to, connection)) => {
                             let (length, text) = message(&effects[index..], connection, decoders);
                             (Transfer::Stream { id, length }, text)
                         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use splitbrain::explain::{RowKind, Timeline};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::testing::Checked;
-use splitbrain::{Faults, Goal, Nothing, Scenario, Span, Units, data};
+use splitbrain::{Faults, Goal, NodeId, Nothing, Scenario, Span, Units, data};
 use splitbrain_process::{Host, Process, Program};
 
 use crate::golden::pin;
@@ -26,6 +26,8 @@ enum Case {
     Heartbeats,
     UnsyncedFile,
     Panic,
+    TwoWrites,
+    ExitedReceiver,
 }
 
 impl Program for Case {
@@ -46,7 +48,19 @@ impl Program for Case {
                     host.emit(Err(format!("{LOST_VALUE} is lost")));
                 }
             }
-            (Case::Heartbeats, name) => {
+            (Case::TwoWrites, "server") => {
+                let (stream, _) = TcpListener::bind("0.0.0.0:8").unwrap().accept().unwrap();
+                if std::io::read_to_string(stream).is_ok_and(|text| text == "head") {
+                    host.emit(Err("no body".to_string()));
+                }
+            }
+            (Case::TwoWrites, _) => {
+                let mut stream = TcpStream::connect("server:8").unwrap();
+                stream.write_all(b"head").unwrap();
+                stream.write_all(b"body").unwrap();
+            }
+            (Case::ExitedReceiver, "server") => {}
+            (Case::Heartbeats | Case::ExitedReceiver, name) => {
                 let socket = UdpSocket::bind("0.0.0.0:9").unwrap();
                 loop {
                     sleep(Duration::from_millis(100));
@@ -148,6 +162,22 @@ fn only_faults_cause_silences() {
     };
     assert!((0..20).any(|run| is_silent(FaultKinds { partitions: true, ..FaultKinds::NONE }, run)));
     assert!(!(0..5).any(|run| is_silent(FaultKinds::NONE, run)));
+}
+
+#[test]
+fn a_node_that_has_exited_is_not_cut_off() {
+    let timeline = scenario(Case::ExitedReceiver).simulation(endless(2.s())).timeline_of_run(1, 0);
+    assert!(!texts(&timeline, RowKind::Undelivered).is_empty());
+    assert_eq!(texts(&timeline, RowKind::Silence), [""; 0]);
+}
+
+#[test]
+fn a_message_has_only_the_bytes_that_were_written_before_a_kill() {
+    let faults = Faults { crashes: 1, ..Faults::NONE };
+    let timeline =
+        timeline(&scenario(Case::TwoWrites).faults(faults).may_crash([NodeId(1)]).explore());
+    assert_eq!(texts(&timeline, RowKind::Message), [r#""head""#], "{timeline}");
+    assert_eq!(texts(&timeline, RowKind::Undelivered), [""; 0]);
 }
 
 #[test]
