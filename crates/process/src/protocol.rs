@@ -87,6 +87,7 @@ impl<P: Program> Process<P> {
         };
         f(machine, &mut context);
         context.choices.record(|| Activity::Time(machine.clock()));
+        context.choices.record(|| Activity::Running(machine.is_running()));
         let mut actions = context.actions;
         machine.flush(&mut actions);
         for action in actions {
