@@ -108,6 +108,8 @@ impl Kernel {
                 Domain::Unix => AF_UNIX,
                 Domain::Pipe => return errno(ENOTSOCK),
             },
+            // The JDK probes it. No packet comes from a device's queue, as on loopback.
+            (SOL_SOCKET, SO_INCOMING_NAPI_ID) => 0,
             (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => buffer as i32,
             (level, _) if model != Model::V1 && !socket.has_level(level) => {
                 return errno(EOPNOTSUPP);

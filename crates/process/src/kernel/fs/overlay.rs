@@ -25,6 +25,8 @@ use crate::wire::Effect;
 const FIRST_INODE: u32 = 1 << 31;
 /// The number of failed lookups that are remembered.
 const MAX_UNLISTED: usize = 256;
+/// How long a program may take to exit for lack of a file. The JVM first waits for its threads.
+const RECENT_MICROS: u64 = 1_000_000;
 const OWN_PROGRAM: &str = "/proc/self/exe";
 
 #[derive(Clone)]
@@ -50,9 +52,8 @@ pub(in crate::kernel) struct Overlay {
     last_inode: u32,
     /// The real files that this step has opened.
     pub(super) reads: BTreeSet<String>,
-    /// The paths outside of the mounts that were not found, latest last, each with its step.
+    /// The paths outside of the mounts that were not found, latest last, each with its time.
     unlisted: Vec<(String, u64)>,
-    step: u64,
 }
 
 /// Where a path leads in each layer.
@@ -89,13 +90,11 @@ impl Overlay {
             last_inode: FIRST_INODE,
             reads: BTreeSet::new(),
             unlisted: Vec::new(),
-            step: 0,
         }
     }
 
     /// Returns the real files that the step has opened.
     pub fn finish_step(&mut self) -> Vec<String> {
-        self.step += 1;
         std::mem::take(&mut self.reads).into_iter().collect()
     }
 
@@ -158,13 +157,13 @@ impl Overlay {
         names
     }
 
-    fn note_missing(&mut self, path: &str) {
+    fn note_missing(&mut self, path: &str, now: u64) {
         let path = normalize(path);
         let is_listed = self.mounts.real_path(&path).is_some() || is_within(&path, FOLDER);
         if !is_listed {
             self.unlisted.retain(|(other, _)| *other != path);
             self.unlisted.drain(..self.unlisted.len().saturating_sub(MAX_UNLISTED));
-            self.unlisted.push((path, self.step));
+            self.unlisted.push((path, now));
         }
     }
 }
@@ -235,7 +234,10 @@ impl Kernel {
                     let child = self.child_location(&current, name);
                     let after = || names[index + 1..].join("/");
                     if !child.exists() {
-                        self.guest().overlay.note_missing(&format!("{}/{}", child.path, after()));
+                        let now = self.now;
+                        self.guest()
+                            .overlay
+                            .note_missing(&format!("{}/{}", child.path, after()), now);
                     } else if let Some(target) = self.link_at(&child)
                         && (follows || index + 1 < names.len())
                     {
@@ -330,14 +332,14 @@ impl Kernel {
     }
 
     /// Returns the paths outside of the mounts whose absence may have caused a failure: those
-    /// that this step has logged, or has looked for outside of the folders that all runtimes probe.
+    /// that this step has logged, and recent ones outside of the folders that all runtimes probe.
     pub(in crate::kernel) fn unlisted_paths(&mut self) -> Vec<String> {
-        let current = self.guest().overlay.step;
         let mut unlisted = std::mem::take(&mut self.guest().overlay.unlisted);
-        unlisted.retain(|(path, step)| {
+        unlisted.retain(|(path, time)| {
             let names_it =
                 |effect: &Effect| matches!(effect, Effect::Log(line) if line.contains(path));
-            *step == current && !is_kernel_path(path) || self.effects.iter().any(names_it)
+            self.now - time <= RECENT_MICROS && !is_kernel_path(path)
+                || self.effects.iter().any(names_it)
         });
         let mut paths = Vec::from_iter(unlisted.into_iter().map(|(path, _)| path));
         paths.retain(|path| self.locate((AT_FDCWD, path), false).is_err());

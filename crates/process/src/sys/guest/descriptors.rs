@@ -52,6 +52,11 @@ fn decode(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result 
                 Pointer(c).write(kernel.unread(fd)? as i32);
                 Ok(0)
             }
+            // No interface is listed, so libuuid uses a random address.
+            SIOCGIFCONF => {
+                Pointer(c).write(0i32);
+                Ok(0)
+            }
             TIOCGPGRP => errno(ENOTTY),
             FICLONE => errno(EOPNOTSUPP),
             _ => calls::dispatch(kernel, number, arguments),

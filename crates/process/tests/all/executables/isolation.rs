@@ -43,7 +43,12 @@ fn a_listing_shows_neither_unlisted_nor_hidden_names() {
 #[test]
 fn a_failure_for_lack_of_an_unlisted_file_is_inconclusive() {
     let root = folders();
-    let read = |path| run(shell("cat $0").arg(root.path().join(path).to_str().unwrap()), &[]);
+    let read = |path| {
+        run(
+            shell("cat $0 || { sleep 0.1; exit 1; }").arg(root.path().join(path).to_str().unwrap()),
+            &[],
+        )
+    };
     assert!(read("listed-not/file").unwrap_err().contains("listed-not/file"));
     assert!(read("listed-not/missing").is_ok());
     assert!(run(shell("cat /proc/meminfo"), &[]).is_err());

@@ -64,6 +64,9 @@ pub(super) fn get(
     let value = match option {
         (SOL_SOCKET, SO_RCVTIMEO) => timeout(socket.receive_timeout),
         (SOL_SOCKET, SO_SNDTIMEO) => timeout(socket.send_timeout),
+        (SOL_SOCKET, SO_LINGER) => {
+            [socket.resets_on_close.into(), 0].map(c_int::to_ne_bytes).concat()
+        }
         (SOL_SOCKET, SO_PEERCRED)
             if socket.domain == Domain::Unix && socket.peer_address().is_ok() =>
         {
