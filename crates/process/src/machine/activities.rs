@@ -135,6 +135,7 @@ impl Machine {
                     activities.extend(group.iter().filter_map(|change| apply(change, &mut image)));
                 }
                 Effect::Sync(_) | Effect::Appended(..) => {}
+                Effect::CopyUp(changes) => changes.iter().for_each(|change| image.apply(change)),
             }
         }
         activities.push(Activity::Time(self.clock()));
