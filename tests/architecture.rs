@@ -116,6 +116,7 @@ fn builds_verdict(code: &str) -> bool {
 fn only_one_function_derives_verdicts() {
     let all = ["src", "cli/src", "async/src", "crates/drive/src", "crates/hosts/src"]
         .into_iter()
+        .chain(["crates/cluster/src", "crates/maelstrom/src"])
         .flat_map(sources);
     let builders: Vec<String> =
         all.filter(|(_, code)| builds_verdict(code)).map(|(path, _)| path).collect();
@@ -177,6 +178,8 @@ fn dependencies_point_one_way() {
         ("crates/hosts/Cargo.toml", 2),
         ("crates/summary/Cargo.toml", 2),
         ("crates/process/Cargo.toml", 2),
+        ("crates/cluster/Cargo.toml", 2),
+        ("crates/maelstrom/Cargo.toml", 2),
         ("async/Cargo.toml", 2),
         ("models/raft/Cargo.toml", 2),
         ("models/raft/check/Cargo.toml", 2),
