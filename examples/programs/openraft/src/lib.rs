@@ -9,7 +9,8 @@ use std::error::Error;
 use std::io::Cursor;
 use std::sync::Arc;
 
-use openraft::{Config, EmptyNode, Raft, SnapshotPolicy};
+use openraft::storage::RaftLogStorage;
+use openraft::{Config, EmptyNode, LogId, Raft, SnapshotPolicy};
 use serde::{Deserialize, Serialize};
 use tokio::io::BufReader;
 use tokio::net::{TcpListener, TcpStream};
@@ -30,6 +31,8 @@ const ENTRIES_PER_SNAPSHOT: u64 = 16;
 pub enum Bug {
     /// A server that believes that it leads answers reads without asking a majority.
     StaleRead,
+    /// A restarted leader answers reads from its snapshot, before it has applied its log again.
+    ReadBeforeReplay,
     /// Entries are acknowledged without an `fsync`.
     UnsyncedLog,
     /// Votes are granted without an `fsync`.
@@ -48,12 +51,13 @@ pub async fn serve(id: u64, bug: Option<Bug>) -> Result<(), Box<dyn Error>> {
         ..Config::default()
     };
     let listener = TcpListener::bind(("0.0.0.0", PORT)).await?;
-    let (log, machine) = disk::open("/data", bug)?;
+    let (mut log, machine) = disk::open("/data", bug)?;
+    let recovered = log.get_log_state().await?.last_log_id;
     let raft = Raft::new(id, Arc::new(config.validate()?), Dialer, log, machine.clone()).await?;
     if id == 1 && !raft.is_initialized().await? {
         raft.initialize(BTreeSet::from_iter(1..=SERVERS.len() as u64)).await?;
     }
-    let server = Server { id, raft, machine, bug };
+    let server = Server { id, raft, machine, recovered, bug };
     loop {
         tokio::spawn(server.clone().handle(listener.accept().await?.0));
     }
@@ -64,6 +68,8 @@ struct Server {
     id: u64,
     raft: Raft<Types>,
     machine: disk::Machine,
+    /// The last entry of the log when the server started.
+    recovered: Option<LogId<u64>>,
     bug: Option<Bug>,
 }
 
@@ -91,6 +97,12 @@ impl Server {
             Request::Get(key) => {
                 if self.bug != Some(Bug::StaleRead) {
                     raft.ensure_linearizable().await.ok()?;
+                    // A restarted leader keeps its term, but forgets what it has committed.
+                    if self.machine.last_applied() < self.recovered
+                        && self.bug != Some(Bug::ReadBeforeReplay)
+                    {
+                        return None;
+                    }
                 }
                 Reply::Found(self.machine.get(key))
             }

@@ -26,10 +26,20 @@ fn an_unsynced_vote_lets_a_deposed_leader_answer() {
         .fault(1.s(), 5.s(), Fault::Crash(NodeId(0)))
         .fault(6.s(), 2.s(), Fault::PowerCut(NodeId(1)))
         .fault(6.s(), 10.ms(), Fault::PowerCut(NodeId(2)));
+    assert_plan_exposes(plan, Bug::UnsyncedVote);
+}
+
+fn assert_plan_exposes(plan: Plan, bug: Bug) {
     let campaign = Campaign { plans: Plans::Given(Box::new(plan)), ..Campaign::new(20, 1) };
-    let [correct, broken] = [None, Some(Bug::UnsyncedVote)]
-        .map(|bug| simulate(&scenario(bug), &campaign, &mut NoObserver).unwrap());
+    let [correct, broken] =
+        [None, Some(bug)].map(|bug| simulate(&scenario(bug), &campaign, &mut NoObserver).unwrap());
     println!("after {} runs: {}", broken.runs, broken.verdict);
     assert!(correct.verdict.holds(), "{}", correct.verdict);
     assert_eq!(broken.failure.unwrap().violation.invariant, "consistent");
+}
+
+#[test]
+fn a_restarted_leader_must_apply_its_log_before_it_answers() {
+    let plan = Plan::fault_free(10.s()).crash_loop(5.s(), NodeId(0), [10.ms(), 600.ms()], 8);
+    assert_plan_exposes(plan, Bug::ReadBeforeReplay);
 }
