@@ -379,6 +379,7 @@ impl TraceShrinker<'_> {
             Replay::Breaks { steps, violation } => {
                 steps == trace.len()
                     && lenient::same_kind(&self.scenario, &violation, &self.violation)
+                    && self.accepts_times(&self.scenario, trace, &violation)
             }
             Replay::RanToEnd | Replay::WentAnotherWay(_) => false,
         }
@@ -411,12 +412,14 @@ impl TraceShrinker<'_> {
                 continue;
             }
             let mut replayer = Replayer::new(scenario, strategy, &mut self.cache);
-            match lenient::fails(scenario, steps, &self.violation, &mut replayer) {
-                Some((trace, violation)) if trace.len() < self.failing.len() => {
-                    self.accept(trace, violation);
-                    return true;
-                }
-                Some(_) | None => was_ambiguous = replayer.was_ambiguous,
+            let failed = lenient::fails(scenario, steps, &self.violation, &mut replayer);
+            was_ambiguous = replayer.was_ambiguous;
+            if let Some((trace, violation)) = failed
+                && trace.len() < self.failing.len()
+                && self.accepts_times(scenario, &trace, &violation)
+            {
+                self.accept(trace, violation);
+                return true;
             }
         }
         false

@@ -258,7 +258,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     }
     let mut system = scenario.describe_simulation(&simulated.tally);
     let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
-    if observer.shrink_timed_out || is_out_of_time && counterexample.is_some() {
+    if observer.shrink_timed_out || is_out_of_time && effort.is_some() && counterexample.is_some() {
         system.push_str(
             "; shrinking reached its time limit, so the counterexample may not be minimal",
         );

@@ -25,7 +25,12 @@ impl KnownViolation {
         let name = format!("the known violation of `{}` ({:?})", self.invariant, self.text);
         let mut runs = simulated.known.iter().filter(|(_, found)| self.matches(scenario, found));
         let Some((first, _)) = runs.next() else { return format!("{name} did not occur") };
-        format!("{name} ended {}, first {}", pluralize(runs.count() + 1, "run"), RunId::of(*first))
+        format!(
+            "{name} ended {}, first {}; the rest of such a run is not checked, including \
+             the rest of the failing step",
+            pluralize(runs.count() + 1, "run"),
+            RunId::of(*first)
+        )
     }
 }
 

@@ -4,7 +4,8 @@
 //!
 //! - `cause` simulates again with less time and fewer faults, clients and requests.
 //! - `prune` removes groups of steps, and `baseline` replays what remains.
-//! - The stages for plain state machines follow only if the trace has become short.
+//! - The stages for plain state machines follow only if the trace has become short. `timing`
+//!   rejects their results if those depend on impossible times.
 //!
 //! `stall` shrinks the plan of a run that makes no progress.
 
@@ -12,6 +13,7 @@ mod baseline;
 mod cause;
 mod prune;
 pub(super) mod stall;
+mod timing;
 
 use crate::protocol::Protocol;
 use crate::shrink::{Effort, Minimality, Origin, TraceShrinker, steps};

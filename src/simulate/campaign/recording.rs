@@ -38,9 +38,12 @@ fn record_and_confirm(
     failed: &Violation,
 ) -> Failure {
     let scenario = runner.prepared.scenario;
-    let only = runner.campaign.only.as_deref();
-    let (outcome, journal) =
-        runner.prepared.run_recorded(&plan, (seed, run), only, RecordLevel::All, None);
+    let record =
+        |only| runner.prepared.run_recorded(&plan, (seed, run), only, RecordLevel::All, None);
+    let (mut outcome, mut journal) = record(runner.campaign.only.as_deref());
+    if outcome.violation.as_ref().is_some_and(runner.is_known) {
+        (outcome, journal) = record(Some(&failed.invariant));
+    }
     let name = format!("{} of seed {seed}", RunId::of(run));
     let mut trace = journal.steps;
     let nondeterministic =

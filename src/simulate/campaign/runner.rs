@@ -157,7 +157,7 @@ impl<'a> Runner<'a> {
             Some(run) => self.execute(run),
             None => self.repeat(self.corpus[index as usize].clone()),
         };
-        let known = Vec::from_iter(self.take_known(entry.run, &mut outcome));
+        let known = Vec::from_iter(self.take_known(&entry, &mut outcome));
         let first_digest = outcome.digest;
         let steps = outcome.tally.steps;
         let mut round = Round { outcome, first_digest, paced: PacedRuns::default(), entry, known };
@@ -173,11 +173,26 @@ impl<'a> Runner<'a> {
         round
     }
 
-    fn take_known(&self, run: u64, outcome: &mut Outcome) -> Option<(u64, Violation)> {
+    fn take_known(&self, entry: &Entry, outcome: &mut Outcome) -> Option<(u64, Violation)> {
         let violation = outcome.violation.take_if(|violation| (self.is_known)(violation))?;
+        outcome.violation = self.hidden_by(&violation, entry, outcome.tally.steps);
         // As for any failed run, a check of convergence is not missing.
         outcome.asked_to_settle = 1;
-        Some((run, violation))
+        Some((entry.run, violation))
+    }
+
+    /// Returns a new violation in the same step as a known one, since a run reports only the first.
+    fn hidden_by(&self, known: &Violation, entry: &Entry, steps: u64) -> Option<Violation> {
+        self.prepared.scenario.find_invariant(&known.invariant)?;
+        let mut scenario = self.prepared.scenario.clone();
+        scenario.storm.steps = steps;
+        let prepared = PreparedScenario::new(&scenario);
+        let others = scenario.invariants.iter().filter(|other| other.name != known.invariant);
+        others
+            .filter_map(|other| {
+                prepared.run(&entry.plan, (entry.seed, entry.run), Some(other.name)).violation
+            })
+            .find(|violation| !(self.is_known)(violation))
     }
 
     /// Adds paced runs, at least one, until they have about as many steps as the timed run.
@@ -186,7 +201,7 @@ impl<'a> Runner<'a> {
         let mut spent = 0;
         for index in 0..PACED_PER_TIMED {
             let (entry, mut outcome) = self.execute(RunId::Paced(timed, index).number());
-            round.known.extend(self.take_known(entry.run, &mut outcome));
+            round.known.extend(self.take_known(&entry, &mut outcome));
             round.paced.runs += 1;
             round.paced.steps += outcome.tally.steps;
             // Starting a node costs as much as a step.

@@ -1,7 +1,7 @@
 //! Bounded latency, shrinking long runs, and known violations.
 
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use splitbrain::engine::NoObserver;
 use splitbrain::shrink::{Effort, Origin, shrink, shrink_run};
 use splitbrain::simulate::{Fault, FaultKinds, Plan, SimulationConfig, StallKind, record, run};
 use splitbrain::testing::SimulationOptions;
-use splitbrain::{NodeId, Nothing, Scenario, Units, Verdict, data};
-use splitbrain_process::{Host, Process, Program};
+use splitbrain::{Invariant, NodeId, Nothing, Observed, Scenario, Units, Verdict, data, violated};
+use splitbrain_process::{Host, Output, Process, Program};
 
 const SERVER: NodeId = NodeId(0);
 const INTERVAL: Duration = Duration::from_millis(100);
@@ -145,4 +145,48 @@ fn a_known_violation_that_ends_every_run_is_no_pass() {
     scenario.storm.progress = Some(splitbrain::Goal::event("never", "Nothing.", |_| false));
     let options = SimulationOptions::new(2, 1).known_violation("never", "");
     scenario.simulate_using(&options).assert_holds_except_known();
+}
+
+#[test]
+fn a_known_violation_does_not_hide_another_in_the_same_step() {
+    let scenario = scenario(Reports::RandomErrors, FaultKinds::NONE).invariant(Invariant::history(
+        "second",
+        "No errors.",
+        (),
+        |(), observed| match observed {
+            Observed::Event { event: Output::Event(Err(_)), .. } => violated("an error"),
+            _ => Ok(()),
+        },
+    ));
+    let options = SimulationOptions::new(20, 1).known_violation("correct", "");
+    scenario.simulate_using(&options).assert_violates("second");
+}
+
+/// One node sends a datagram after a second. The other reports its time unless it is punctual.
+#[data(Saved)]
+struct Deadline;
+
+impl Program for Deadline {
+    type Input = Nothing;
+    type Event = Result<String, String>;
+
+    #[allow(clippy::disallowed_types, reason = "in a node, `Instant` reads the virtual clock")]
+    fn run(self, host: Host<Self>) {
+        let socket = UdpSocket::bind("0.0.0.0:1").unwrap();
+        let start = std::time::Instant::now();
+        if host.name() == "a" {
+            sleep(Duration::from_secs(1));
+            socket.send_to(b"!", "b:1").unwrap();
+        }
+        socket.recv(&mut [0]).unwrap();
+        if let millis @ (..1000 | 1050..) = start.elapsed().as_millis() {
+            host.emit(Err(millis.to_string()));
+        }
+    }
+}
+
+#[test]
+fn shrinking_does_not_deliver_a_late_message_before_it_was_sent() {
+    let checked = crate::scenario(Deadline, &["a", "b"]).simulate(50, 1);
+    assert!(checked.assert_violates("correct").reason.parse::<u64>().unwrap() >= 1050);
 }
