@@ -20,6 +20,8 @@ const VALUE_STRIDE: usize = 10;
 const SWITCH_ODDS: usize = 8;
 /// The number of possible pauses up to the mean.
 const PAUSE_STEPS: u32 = 50;
+/// The timeout of final reads grows only while this many fit in the recovery time.
+const MIN_FINAL_ATTEMPTS: u32 = 8;
 
 pub(super) struct Client<S: Service> {
     workload: Workload<S>,
@@ -82,8 +84,16 @@ impl<S: Service> Client<S> {
     fn final_reads(&mut self) {
         let reads: BTreeSet<S::Operation> = (0..self.workload.keys).map(Model::read).collect();
         for read in reads {
+            let mut start = Instant::now();
             while (0..self.servers).filter(|&server| self.final_read(server, read)).count() == 0 {
+                // The network may be too slow for the timeout, even without faults.
+                let Workload { timeout, recovery, .. } = self.workload;
+                if start.elapsed() >= timeout {
+                    self.workload.timeout =
+                        (2 * timeout).min(recovery / MIN_FINAL_ATTEMPTS).max(timeout);
+                }
                 thread::sleep(self.workload.interval);
+                start = Instant::now();
             }
         }
     }

@@ -28,6 +28,8 @@ pub use register::{KeyValue, Register};
 pub use set::Set;
 
 const CLIENT_NAMES: [&str; 8] = ["c1", "c2", "c3", "c4", "c5", "c6", "c7", "c8"];
+/// The final reads get the recovery time once for this many keys.
+const KEYS_PER_RECOVERY: u32 = 4;
 
 /// A server, and a client function for it. The value is their shared configuration.
 pub trait Service: Data + Serialize + DeserializeOwned {
@@ -90,6 +92,8 @@ pub enum Event<O: Operation> {
     Complete(O, Outcome<Reply<O>>),
     /// The final reads have succeeded.
     Finished,
+    /// A client has started again, which makes the check inconclusive.
+    Restarted,
 }
 
 /// A [`Service`] and its clients, as a [`Program`]. All durations are in virtual time.
@@ -157,7 +161,8 @@ impl<S: Service> Workload<S> {
         Workload { timeout, ..self }
     }
 
-    /// Sets the time that the final reads are given at least. The default is 60 seconds.
+    /// Sets the time that the final reads are given at least, for every four keys. The default is
+    /// 60 seconds.
     pub fn recovery(self, recovery: Duration) -> Self {
         Workload { recovery, ..self }
     }
@@ -169,7 +174,8 @@ impl<S: Service> Workload<S> {
             millis.ms()
         };
         // Faults may stop early, which clients do not see.
-        let recovery_phase = self.duration + self.timeout + self.recovery;
+        let recovery_phase =
+            self.duration + self.timeout + self.recovery * self.keys.div_ceil(KEYS_PER_RECOVERY);
         SimulationConfig::default()
             .lasts(span(self.duration), span(recovery_phase))
             .progress(Self::finished("final-reads"))
@@ -223,6 +229,11 @@ impl<S: Service> Workload<S> {
                         operation.complete(client, outcome, monitor)?
                     }
                     Event::Finished => {}
+                    Event::Restarted => abandon(
+                        "a client restarted, and would reuse its values: list only servers in \
+                         `sigterm`"
+                            .to_string(),
+                    ),
                 }
             }
             Observed::Crash { node, .. } if node.index() >= *servers => abandon(
@@ -242,6 +253,7 @@ impl<S: Service> Program for Workload<S> {
     fn run(self, host: Host<Self>) {
         let servers = host.names().len() - self.clients;
         match host.id().index().checked_sub(servers) {
+            Some(_) if host.restarts() > 0 => host.emit(Event::Restarted),
             Some(index) => client::Client::new(self, host, servers).run(index),
             None => self.service.serve(host),
         }
