@@ -6,7 +6,7 @@ mod store;
 use std::net::TcpStream;
 use std::time::Duration;
 
-use splitbrain::simulate::{SimulationConfig, plan_of, record};
+use splitbrain::simulate::{Latency, Plan, SimulationConfig, plan_of, record, run};
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Faults, Scenario, Units, Verdict, data};
 use splitbrain_process::workload::{KeyValue, Outcome, Queue, Register, Service, Set, Workload};
@@ -159,6 +159,23 @@ fn a_crash_of_a_client_is_inconclusive() {
     let scenario = scenario(SetService(None), &["s1"]).may_crash([splitbrain::NodeId(1)]);
     let verdict = scenario.simulate(50, 1).verdict;
     assert!(matches!(verdict, Verdict::Inconclusive { .. }), "{verdict:?}");
+}
+
+#[test]
+fn sigterm_for_a_client_is_inconclusive() {
+    let mut scenario = scenario(SetService(None), &["s1"]);
+    scenario.protocol.sigterm(&["c1"], 1.s(), 10.ms());
+    let verdict = scenario.simulate(50, 1).verdict;
+    assert!(matches!(verdict, Verdict::Inconclusive { .. }), "{verdict:?}");
+}
+
+#[test]
+fn final_reads_succeed_on_a_slow_network() {
+    let plan = Plan { latency: Latency::Constant(150.ms()), ..Plan::fault_free(1.s()) };
+    let workload = Workload::new(KeyValueService(None));
+    for workload in [workload.clone().keys(150), workload.timeout(Duration::from_millis(200))] {
+        assert_eq!(run(&workload.scenario("slow", &["s1"]), &plan, 1).violation, None);
+    }
 }
 
 #[test]
