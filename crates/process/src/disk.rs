@@ -63,6 +63,11 @@ impl Files {
         self.unsynced.entry(log).or_default().push(change);
     }
 
+    pub fn change_durably(&mut self, change: &Change) {
+        self.current.apply(change);
+        self.durable.apply(change);
+    }
+
     /// Makes a group of changes that [`Files::undo`] can take back.
     pub fn change_tentatively(&mut self, group: Vec<Change>) {
         let new = || Tail { before: self.current.clone(), groups: Vec::new() };
