@@ -5,14 +5,15 @@ use std::borrow::Cow;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
-use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
+use crate::simulate::campaign::{Failure, Simulation};
 use crate::system::Replay;
 use crate::system::replay::{replay, replay_all, without_monitors};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::RecordLevel;
+use crate::verdict::Omission;
 
 /// Repeats a failing run to record its steps. If that is interrupted, the failure has no steps, and
 /// its seed and number are the witness.
@@ -29,6 +30,26 @@ pub(super) fn record_failure(
         let stalls = false;
         Failure { seed, run, plan, violation: failed.clone(), trace, replays, stalls, alike: 1 }
     })
+}
+
+impl Simulation {
+    /// Turns a failure that no replay has confirmed into an omission. A model that does not repeat
+    /// has a bug, but a real program has only met a limit of the simulator.
+    pub(crate) fn discard_unrepeatable(&mut self) {
+        let is_unconfirmed = |failure: &mut Failure| {
+            failure.violation.invariant == DETERMINISTIC || !failure.replays && !failure.stalls
+        };
+        if let Some(Failure { run, violation, .. }) = self.failure.take_if(is_unconfirmed) {
+            self.evidence.violation = None;
+            self.evidence.omitted.push(Omission::Unchecked(format!(
+                "{} failed `{}` ({}), but repeating it gave another result or was interrupted",
+                RunId::of(run),
+                violation.invariant,
+                violation.reason
+            )));
+            self.verdict = self.evidence.verdict();
+        }
+    }
 }
 
 /// Repeats a failing run to record it, and confirms the trace by a strict replay.

@@ -104,3 +104,31 @@ fn runs_are_identical_on_one_thread_and_on_two() {
         }
     }
 }
+
+/// Fails on a datagram that differs in every execution.
+#[data(Saved)]
+struct Unrepeatable;
+
+impl Program for Unrepeatable {
+    type Input = Nothing;
+    type Event = Result<String, String>;
+
+    fn run(self, host: Host<Self>) {
+        let socket = std::net::UdpSocket::bind("0.0.0.0:1").unwrap();
+        if host.name() == "a" {
+            socket.send_to(&crate::ffi::rdtsc().to_ne_bytes(), "b:1").unwrap();
+        }
+        socket.recv(&mut [0]).unwrap();
+        host.emit(Err("received".into()));
+    }
+}
+
+#[test]
+fn a_failure_that_does_not_repeat_is_inconclusive() {
+    let checked = crate::scenario(Unrepeatable, &["a", "b"]).simulate(5, 1);
+    assert!(
+        matches!(checked.verdict, splitbrain::Verdict::Inconclusive { .. }),
+        "{}",
+        checked.verdict
+    );
+}
