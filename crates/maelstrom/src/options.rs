@@ -2,11 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::{Args, FromArgMatches, value_parser};
+use clap::{Args, FromArgMatches, ValueEnum, value_parser};
 use splitbrain::{Span, counterexample, shell};
 use splitbrain_process::executable::Command;
 
-use crate::Error;
 use crate::case::{Case, MAX_CLIENTS, MAX_DURATION, MILLION, Workload};
 use crate::generator::Generator;
 use crate::nemesis::{self, Distribution, FaultKind, Nemesis, Network, ScheduledFault};
@@ -14,6 +13,7 @@ use crate::protocol::REQUEST_TIMEOUT;
 use crate::random::Random;
 use crate::run::{Runner, STARTS};
 use crate::topology::Topology;
+use crate::{Error, STORE};
 
 const DEFAULT_MAX_OUTPUT: u32 = 512;
 const DEFAULT_NODES: u8 = 5;
@@ -221,11 +221,18 @@ impl NodeOptions {
         };
         let program = format!("./{}", name.to_string_lossy());
         let mut command = Command::new(program).folder(folder).args(&self.args);
+        // Saved results must not change the next run. A node may have its own `store`, though.
+        let results = folder.join(STORE);
+        let has_results = |workload: &Workload| results.join(workload.name()).is_dir();
+        if Workload::value_variants().iter().any(has_results) || !results.exists() {
+            command = command.hide(STORE);
+        }
         for (name, value) in &self.env {
             command = command.env(name, value);
         }
         for path in &self.readable {
-            command = command.readable(path);
+            let invalid = |error| Error::Options(format!("--readable {}: {error}", path.display()));
+            command = command.readable(path.canonicalize().map_err(invalid)?);
         }
         Ok(Runner { executable: command.resolve()?, max_output: self.max_output })
     }

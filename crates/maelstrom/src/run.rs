@@ -13,7 +13,7 @@ use splitbrain::{
 };
 use splitbrain_process::Executable;
 
-use crate::case::{Case, MAX_DURATION};
+use crate::case::{Case, MAX_DURATION, Workload};
 use crate::check::{self, Failure, Property};
 use crate::history::Operation;
 use crate::json::excerpt;
@@ -190,8 +190,14 @@ impl Runner {
     pub fn timeline(&self, case: &Arc<Case>, failure: &Failure) -> Option<Timeline> {
         let mut scenario = self.checked_scenario(case);
         scenario.protocol.focus = Some(failure.clone());
-        // These two may depend on later operations, which the checkers do not name.
-        if !matches!(failure.property, Property::Isolation | Property::Linearizable) {
+        // Some failures depend on later operations, which the checkers do not name. Others show in
+        // final reads, and a cut would leave the replies to the other ones undelivered.
+        let needs_the_end = matches!(
+            failure.property,
+            Property::Isolation | Property::Linearizable | Property::CounterSum
+        ) || failure.property == Property::NoLostValues
+            && case.workload != Workload::Kafka;
+        if !needs_the_end {
             scenario = scenario.invariant(stop_at(failure.clone()));
             scenario.invariants.reverse();
         }

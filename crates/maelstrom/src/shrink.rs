@@ -70,7 +70,8 @@ pub(crate) fn shrink(
         shrinker.remove_requests();
         shrinker.simplify_requests();
         shrinker.remove_clients();
-        if !is_liveness {
+        // This comes last, because tight timing makes a failure depend on every other detail.
+        if !is_liveness && *shrinker.best.case == before {
             shrinker.shorten_gaps();
         }
         if shrinker.is_exhausted() || *shrinker.best.case == before {
@@ -219,7 +220,8 @@ impl Shrinker<'_> {
 
     fn remove_nodes(&mut self) {
         for count in [1, 2, self.best.case.nodes.len().div_ceil(2)] {
-            self.attempt(|case| {
+            let seeds = if self.best.case.requests.len() <= SHORT_LIST { SEEDS } else { 1 };
+            self.attempt_with_seeds(seeds, |case| {
                 while case.nodes.len() > count {
                     let nodes = (0..case.nodes.len()).rev();
                     let idlest = nodes.min_by_key(|node| involvement(case, *node));

@@ -2,10 +2,13 @@
 
 use splitbrain_maelstrom::Statistics;
 
-use crate::{NODE, assert_holds, test};
+use crate::{NODE, assert_holds, is_thorough, test};
 
 /// The challenges with limits: on messages per operation, and the median and maximum latency.
 const LIMITS: [(&str, f64, u64, u64); 2] = [("3d", 30.0, 400, 600), ("3e", 20.0, 1_000, 2_000)];
+
+/// The challenges that the quick suite skips, because another is nearly the same.
+const SIMILAR: [&str; 4] = ["3e", "3e-partitions", "5c", "6b"];
 
 fn challenges() -> impl Iterator<Item = (&'static str, &'static str)> {
     include_str!("../../challenges.txt").lines().map(|line| line.split_once(' ').unwrap())
@@ -14,8 +17,8 @@ fn challenges() -> impl Iterator<Item = (&'static str, &'static str)> {
 fn run(flags: &str, bug: &str) -> Statistics {
     let workload = flags.split(' ').nth(1).unwrap();
     let shorter = match workload {
-        _ if std::env::var_os("THOROUGH").is_some() => "",
-        "broadcast" => "--time-limit 1.5",
+        _ if is_thorough() => "",
+        "broadcast" => "--time-limit 1",
         _ => "--time-limit 0.2",
     };
     let mut report = test(NODE, &format!("{flags} {shorter} {workload} {bug}"));
@@ -35,10 +38,10 @@ fn limits_met(run: &Statistics) -> Vec<&'static str> {
 #[test]
 fn the_rust_node_passes_every_challenge() {
     let mut virtual_ms = 0;
-    for (name, flags) in challenges() {
+    for (name, flags) in challenges().filter(|(name, _)| is_thorough() || !SIMILAR.contains(name)) {
         let run = run(flags, "");
         if LIMITS.iter().any(|(limited, ..)| *limited == name) {
-            assert!(limits_met(&run).contains(&name));
+            assert_eq!(limits_met(&run), ["3d", "3e"]);
         }
         virtual_ms += run.virtual_ms;
     }

@@ -16,6 +16,10 @@ use splitbrain_maelstrom::{Counterexample, Error, Options, Property, Report};
 const NODE: &str = env!("CARGO_BIN_EXE_maelstrom-node");
 const MAX_LINES: usize = 25;
 
+fn is_thorough() -> bool {
+    std::env::var_os("THOROUGH").is_some()
+}
+
 fn try_test(bin: &str, flags: &str) -> Result<Report, Error> {
     let words = Vec::from_iter(["--bin", bin].into_iter().chain(flags.split_whitespace()));
     let report = splitbrain_maelstrom::test(&Options::parse(&words)?, &mut NoObserver)?;

@@ -5,7 +5,7 @@ use splitbrain_maelstrom::Property::*;
 use splitbrain_maelstrom::{Error, Report};
 
 use crate::golden::pin;
-use crate::{NODE, assert_holds, assert_violates, test, test_node, try_test};
+use crate::{NODE, assert_holds, assert_violates, is_thorough, test, test_node, try_test};
 
 /// Sends one `echo` to a node with a mistake.
 fn run(mistake: &str) -> Report {
@@ -59,7 +59,9 @@ fn a_file_that_is_not_executable_is_an_error() {
 
 #[test]
 fn a_line_may_have_16_mib() {
-    assert_holds(&run("longest-line"));
+    if is_thorough() {
+        assert_holds(&run("longest-line"));
+    }
 }
 
 #[test]
