@@ -18,6 +18,9 @@ const MAX_SPINS: u32 = 32;
 /// After this many polls or yields in one step, each further one waits for a millisecond. Otherwise
 /// a busy loop would never see time pass or a packet arrive.
 const BUSY_POLLS: u32 = 1000;
+/// A thread of an executable that has waited like that this many times, and never of its own
+/// accord in between, is a main loop that polls. It gets only this many polls in a step.
+const MAIN_LOOP_POLLS: u32 = 10;
 /// A thread that never waits is paused each time it has made this many calls of any kind, including
 /// clock reads. The first pause is a millisecond, and each further one is twice as long.
 const BUSY_CALLS: u64 = 100_000;
@@ -97,6 +100,8 @@ pub(crate) struct Thread {
     spins: u32,
     /// The number of back-offs in this step that took no time.
     back_offs: u8,
+    /// The number of its last waits that were imposed on a poll.
+    busy_waits: u32,
     pub name: Option<ThreadName>,
     /// Whether the thread belongs to this crate, and not to the program.
     pub is_internal: bool,
@@ -348,6 +353,7 @@ impl Kernel {
         thread.wait = Some(wait);
         thread.ticket = ticket;
         thread.calls = 0;
+        thread.busy_waits = 0;
         thread.spins = if wait == Wait::Spin { thread.spins + 1 } else { 0 };
         Err(Stop::Blocked)
     }
@@ -359,8 +365,15 @@ impl Kernel {
     /// Handles a poll that found nothing ready.
     pub fn wait_in_poll(&mut self, timeout: Option<u64>) -> Result<()> {
         self.threads.polls += u32::from(timeout == Some(0));
-        let is_busy = timeout == Some(0) && self.threads.polls > BUSY_POLLS;
-        self.wait(Wait::Io, if is_busy { Some(MICROS_PER_MILLI) } else { timeout })
+        let busy_waits = self.threads.current().busy_waits;
+        let is_main_loop = self.has_guest() && busy_waits >= MAIN_LOOP_POLLS;
+        let limit = if is_main_loop { MAIN_LOOP_POLLS } else { BUSY_POLLS };
+        let is_busy = timeout == Some(0) && self.threads.polls > limit;
+        let result = self.wait(Wait::Io, if is_busy { Some(MICROS_PER_MILLI) } else { timeout });
+        if timeout == Some(0) {
+            self.threads.current().busy_waits = busy_waits.saturating_add(is_busy.into());
+        }
+        result
     }
 
     /// Handles a sleep with which a runtime polls its other threads. Taken literally, such sleeps
@@ -402,6 +415,8 @@ impl Kernel {
         if !call.has_waited && !is_unchanged {
             return errno(libc::EAGAIN);
         }
+        // Ruby waits again until the clock is past its deadline, and not only at it.
+        let timeout = timeout.map(|micros| micros.max(self.has_guest().into()));
         self.wait(Wait::Futex(address), timeout)?;
         errno(libc::ETIMEDOUT)
     }
