@@ -47,10 +47,10 @@ impl Pointer {
     }
 
     pub fn slice<'a, T>(self, length: usize) -> &'a [T] {
-        // SAFETY: invariant 3. An empty slice may have any pointer, so that is not used.
         if length == 0 {
             &[]
         } else {
+            // SAFETY: invariant 3. An empty slice may have any pointer, so that is not used.
             unsafe { std::slice::from_raw_parts(self.checked(length), length) }
         }
     }
