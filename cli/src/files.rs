@@ -63,7 +63,7 @@ pub(crate) fn find_model<'a>(
             Ok(only)
         }
         _ => catalog.model_of(text, source).map_err(|unknown| {
-            if header.model != "cluster" {
+            if header.model != "run" {
                 return unknown;
             }
             let why =

@@ -39,29 +39,22 @@ pub(crate) trait Programs: Sync {
     fn changes_since(&self, record: &Value) -> serde_json::Result<Vec<String>>;
 }
 
-/// Returns the omission for a failure that only says that a run did not repeat. In a model that is
-/// a bug, but for an executable it is a limit of the simulator.
-pub(crate) fn unrepeatable(invariant: &str, reason: &str) -> Option<Omission> {
-    (invariant == DETERMINISTIC)
-        .then(|| Omission::Unchecked(format!("a run does not repeat: {reason}")))
-}
-
-/// Removes the failures that no replay has confirmed. If no other is left, the report is inconclusive.
+/// Removes the failures that no replay has confirmed, and makes the report inconclusive if no other
+/// is left. Nondeterminism is a bug in a model, but with an executable it is a limit of the simulator.
 pub(crate) fn discard_unrepeatable(report: &mut SimulateReport) {
     let mut evidence = Evidence::default();
     let mut kept = Vec::new();
     for failure in report.failure.take().into_iter().chain(report.other_failures.drain(..)) {
-        match unrepeatable(&failure.invariant, &failure.reason) {
-            Some(omission) => evidence.omitted.push(omission),
-            None if failure.counterexample.is_none() => {
-                let run = RunId::of(failure.run);
-                evidence.omitted.push(Omission::Unchecked(format!(
-                    "{run} failed `{}` ({}), but repeating it gave another result or was interrupted",
-                    failure.invariant, failure.reason
-                )));
-            }
-            None => kept.push(failure),
+        if failure.invariant != DETERMINISTIC && failure.counterexample.is_some() {
+            kept.push(failure);
+            continue;
         }
+        evidence.omitted.push(Omission::Unchecked(format!(
+            "{} failed `{}` ({}), but repeating it gave another result or was interrupted",
+            RunId::of(failure.run),
+            failure.invariant,
+            failure.reason
+        )));
     }
     if !evidence.omitted.is_empty() {
         evidence.covered = format!("in {}", quantity(report.runs, "run"));

@@ -12,8 +12,12 @@ async def ignore(error):
 
 async def call(server, value):
     global has_stream
-    connecting = nats.connect(server, allow_reconnect=False, error_cb=ignore)
-    async with await asyncio.wait_for(connecting, 1) as connection:
+    async with asyncio.timeout(1):
+        connection = await nats.connect(server, allow_reconnect=False, error_cb=ignore)
+    async with connection:
+        # If the server closes during the handshake, nats-py 2.9.0 loops forever at the next await.
+        if not connection.is_connected:
+            raise ConnectionResetError
         stream = connection.jetstream(timeout=1)
         if not has_stream:
             await stream.add_stream(name="test", subjects=["x.*", "barrier"], num_replicas=3)

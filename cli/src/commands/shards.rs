@@ -114,11 +114,18 @@ pub(super) fn run(
         progress.is_some_and(|(goal, ..)| campaign.only.as_ref().is_none_or(|only| *only == goal));
     let mut unchecked = unchecked_runs(&results, checks_progress);
     if session.runs_programs() {
-        results.kept.retain(|kept| {
-            let omission = crate::programs::unrepeatable(&kept.invariant, &kept.reason);
-            unchecked.extend(omission.iter().map(ToString::to_string));
-            omission.is_none()
-        });
+        // A shard does not replay its failures, and only one that repeats is a violation.
+        for kept in std::mem::take(&mut results.kept) {
+            let single = Campaign { first: kept.run, runs: 1, from: None, ..part.clone() };
+            let mut watcher = Watcher::new(&title, &simulate.resources, session.progress)?;
+            let mut report = model.simulate(request, &single, None, &mut watcher)?;
+            crate::programs::discard_unrepeatable(&mut report);
+            if report.failure.is_some_and(|failure| failure.run == kept.run) {
+                results.kept.push(kept);
+            } else {
+                unchecked.push(format!("the failure of {} did not repeat", RunId::of(kept.run)));
+            }
+        }
     }
     let omitted = stopped.iter().cloned().map(Omission::Stopped);
     let omitted = omitted.chain(unchecked.iter().cloned().map(Omission::Unchecked)).collect();

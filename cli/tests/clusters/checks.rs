@@ -50,7 +50,10 @@ fn each_bug_violates_its_check() {
         (&[("SERVER_BUG", "READ_ONLY")], "progress"),
         (&[("serve {address}", "print")], "progress"),
         (&[("SERVER_BUG", "EXIT")], "no-crash"),
-        (&[("./register request n1", "sh -c 'exit 1'")], "no-crash"),
+        (
+            &[("./register request n1", "sh -c 'exec >&2; echo panic: cause; echo stack; exit 2'")],
+            "no-crash",
+        ),
         (&[("request n1", "print")], "clients-run"),
         (&[LOGS], "logs"),
     ] {
@@ -132,9 +135,7 @@ fn a_run_that_does_not_repeat_is_never_a_violation() {
         return;
     }
     let project = Project::new(&[("CLIENT_BUG", "RDRAND"), ("SERVER_BUG", "FORGET")]);
-    for flags in
-        ["--runs 100", "--check-determinism", "--check-determinism --shard 1/2 --campaign 1.json"]
-    {
+    for flags in ["--runs 100", "--check-determinism", "--shard 1/2 --campaign 1.json"] {
         let report = project.expect(exit::INCONCLUSIVE, &format!("run cluster.toml {flags}"));
         assert_eq!(report["failure"], Value::Null);
     }

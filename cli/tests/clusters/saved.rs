@@ -94,3 +94,17 @@ fn a_campaign_resumes_and_merges_only_with_the_same_files() {
     change_program(&project);
     assert_refused();
 }
+
+#[test]
+fn a_shard_reports_its_violation() {
+    let project = Project::new(&[FORGET]);
+    project.expect(exit::VIOLATED, "run cluster.toml --shard 1/1 --campaign 1.json");
+    project.expect(exit::VIOLATED, "run cluster.toml --merge 1.json --no-shrink");
+}
+
+#[test]
+fn the_page_shows_the_files_of_its_example() {
+    let page = include_str!("../../../docs/clusters.md");
+    assert!(page.contains(include_str!("../../../examples/clusters/retry/client.py")));
+    assert!(page.contains(include_str!("../../../examples/clusters/retry/cluster.toml")));
+}

@@ -28,7 +28,7 @@ pub use nodes::{Event, Nodes};
 pub use operation::Operation;
 
 /// The name of every cluster's model in reports and saved files.
-const MODEL: &str = "cluster";
+const MODEL: &str = "run";
 /// The number of changed files that are named. An upgrade of Python changes hundreds.
 const MAX_NAMED: usize = 5;
 
@@ -66,7 +66,7 @@ impl Cluster {
         let file = file::ClusterFile::parse(&read(path)?).map_err(invalid)?;
         let folder = Path::new(".").join(path.parent().unwrap_or(path));
         let nodes = resolve::resolve(&file, &folder).map_err(invalid)?;
-        let name = path.file_stem().unwrap_or_default().to_string_lossy();
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
         let mut scenario = scenario::build(&name, nodes, &file.simulation);
         scenario.model = MODEL.to_string();
         Ok(Cluster { path: path.to_path_buf(), scenario })

@@ -5,15 +5,12 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use splitbrain::{Nothing, data};
-use splitbrain_process::executable::{Failure, Streams};
+use splitbrain_process::executable::Streams;
 use splitbrain_process::{Executable, Host, Program};
 
-use crate::file::{Checks, FaultKind, Faults};
+use crate::file::{Checks, Faults};
 use crate::operation::{Access, Operation, Type};
 
-const SIGTERM: i32 = 15;
-/// The exit code with which shells and the JVM report `SIGTERM`.
-const SIGTERM_CODE: u8 = 143;
 /// The number of characters of a malformed line that an error quotes.
 const MAX_QUOTED: usize = 200;
 
@@ -50,8 +47,6 @@ pub enum Event {
     Malformed(String),
     /// The process failed. Holds a description of its exit code or signal.
     Failed(String),
-    /// The process ended because of an injected `SIGTERM`.
-    Terminated,
 }
 
 impl fmt::Debug for Event {
@@ -59,7 +54,6 @@ impl fmt::Debug for Event {
         match self {
             Event::Operation(operation) => operation.fmt(f),
             Event::Malformed(text) | Event::Failed(text) => f.write_str(text),
-            Event::Terminated => f.write_str("the process terminates"),
         }
     }
 }
@@ -83,14 +77,7 @@ impl Program for Nodes {
 
     fn run(self, host: Host<Self>) {
         let node = &self.nodes[host.id().index()];
-        let gets_sigterm = self.faults.kinds.contains(&FaultKind::Sigterm)
-            && node.role == Role::Server { may_crash: true };
-        let mut streams = Streams::new().failure(move |failure| match failure {
-            Failure::Signal(SIGTERM) | Failure::Code(SIGTERM_CODE) if gets_sigterm => {
-                Event::Terminated
-            }
-            other => Event::Failed(other.to_string()),
-        });
+        let mut streams = Streams::new().failure(|failure| Event::Failed(failure.to_string()));
         if node.role == Role::Client {
             #[allow(clippy::disallowed_types, reason = "a node's clock is simulated")]
             let start = std::time::Instant::now();

@@ -9,7 +9,7 @@ use regex_lite::Regex;
 use splitbrain::invariants::InvariantResult;
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Goal, Invariant, NodeId, Observed, Scenario, violated};
+use splitbrain::{Faults, Goal, Invariant, NodeId, Observed, Scenario, Span, violated};
 use splitbrain_process::{Machine, Output, Process};
 
 use crate::file::{Checks, Duration, FaultKind, Progress, Simulation};
@@ -21,6 +21,10 @@ type Cluster = Process<Nodes>;
 
 /// How often each wall clock may jump in a run.
 const CLOCK_JUMPS: u8 = 2;
+/// How Go and Java begin a stack trace. Python ends it with the error.
+const STACK_TRACE_HEADINGS: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread "];
+/// How long before a failure a log line may explain it.
+const STACK_TRACE_TIME: Span = Span::millis(1_000);
 
 pub(crate) fn build(name: &str, nodes: Nodes, simulation: &Simulation) -> Scenario<Cluster> {
     let checks = nodes.checks.clone();
@@ -102,7 +106,7 @@ fn progress(progress: Progress) -> Goal<Cluster> {
 fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Cluster> {
     let description = "No process exits with an error or dies of a signal that was not injected.";
     scenario = scenario
-        .invariant(Invariant::history("no-crash", description, (), check_exit))
+        .invariant(Invariant::history("no-crash", description, BTreeMap::new(), check_exit))
         .goal(Goal::event("successful-operation", "An operation succeeds.", |event| {
             successful(event).is_some()
         }));
@@ -159,7 +163,7 @@ fn operation(event: &Output<Event>) -> Option<&Operation> {
     match event {
         Output::Event(Event::Operation(operation)) => Some(operation),
         Output::Event(Event::Malformed(reason)) => abandon(reason.clone()),
-        Output::Event(Event::Failed(_) | Event::Terminated) | Output::Log(_) => None,
+        Output::Event(Event::Failed(_)) | Output::Log(_) => None,
     }
 }
 
@@ -172,13 +176,30 @@ fn clients_have_exited(cluster: &Cluster, nodes: &splitbrain::Nodes<Cluster>) ->
     hosts.all(|(host, node)| host.role != Role::Client || !node.state.is_running())
 }
 
-fn check_exit((): &mut (), observed: &Observed<'_, Cluster>) -> InvariantResult {
-    match observed {
-        Observed::Event { node, event: Output::Event(Event::Failed(failure)), .. } => {
-            violated(format!("{node} {failure}"))
+/// `causes` has the log line of each host that would best explain a failure, with its time: the
+/// heading of a stack trace, or else the last line.
+fn check_exit(
+    causes: &mut BTreeMap<NodeId, (Span, String)>,
+    observed: &Observed<'_, Cluster>,
+) -> InvariantResult {
+    let Observed::Event { node, event, state } = *observed else { return Ok(()) };
+    let cause = causes
+        .get(&node)
+        .filter(|(time, _)| state.clock() <= *time + STACK_TRACE_TIME)
+        .map(|(_, line)| line);
+    let is_heading =
+        |line: &String| STACK_TRACE_HEADINGS.iter().any(|start| line.starts_with(start));
+    match event {
+        Output::Event(Event::Failed(failure)) => {
+            let cause = cause.map(|line| format!(" ({line})")).unwrap_or_default();
+            return violated(format!("{node} {failure}{cause}"));
         }
-        _ => Ok(()),
+        Output::Log(line) if !line.is_empty() && !cause.is_some_and(is_heading) => {
+            causes.insert(node, (state.clock(), line.clone()));
+        }
+        Output::Event(_) | Output::Log(_) => {}
     }
+    Ok(())
 }
 
 fn check_log(patterns: &[String], observed: &Observed<'_, Cluster>) -> InvariantResult {
