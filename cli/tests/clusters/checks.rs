@@ -48,7 +48,8 @@ fn each_bug_violates_its_check() {
         (&[POWER], "linearizable"),
         (&[("SERVER_BUG", "SYNC"), ("kill", "wipe")], "linearizable"),
         (&[("SERVER_BUG", "READ_ONLY")], "progress"),
-        (&[("serve {address}", "print")], "progress"),
+        (&[("serve {address}", "print")], "servers-run"),
+        (&[("serve {address}", "print"), ("[[nodes]]", "[[nodes]]\nmay_exit = true")], "progress"),
         (&[("SERVER_BUG", "EXIT")], "no-crash"),
         (
             &[("./register request n1", "sh -c 'exec >&2; echo panic: cause; echo stack; exit 2'")],
@@ -127,6 +128,11 @@ fn a_malformed_line_is_quoted() {
 fn a_client_that_buffers_is_inconclusive() {
     let buffering = [("CLIENT_BUG", "BUFFER"), ("2s", "20s"), (r#""kill""#, "")];
     pin(&Project::new(&buffering).run(exit::INCONCLUSIVE)["why"]);
+}
+
+#[test]
+fn reads_alone_are_no_progress() {
+    Project::new(&[("CLIENT_BUG", "WRITE_ONCE")]).run(exit::INCONCLUSIVE);
 }
 
 #[test]

@@ -35,6 +35,7 @@ duration = "1s"
 [checks]
 linearizable = "register"
 initial = "0"
+settle = "200ms"
 recovery = "2s"
 "#;
 

@@ -44,6 +44,7 @@ static void request(int udp) {
     for (int id = 1;; id++) {
         usleep(100000);
         struct message sent = {id, id % 4 == 1 ? id : 0}, reply = {0};
+        if (id > 1 && getenv("WRITE_ONCE")) sent.value = 0;
         if (sent.value && getenv("RDRAND")) __asm__ volatile("rdrand %0" : "=r"(sent.value));
         const char *f = sent.value ? "write" : "read";
         record("invoke", f, sent.value);

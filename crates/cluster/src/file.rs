@@ -43,6 +43,8 @@ pub(crate) struct Group {
     #[serde(default)]
     pub readable: Vec<String>,
     pub may_crash: Option<bool>,
+    #[serde(default)]
+    pub may_exit: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -104,6 +106,7 @@ pub(crate) struct Checks {
     pub initial: Option<String>,
     pub forbidden_logs: Vec<String>,
     pub progress: Progress,
+    pub settle: Duration,
     pub recovery: Duration,
     pub local_operations: bool,
 }
@@ -116,6 +119,7 @@ impl Default for Checks {
             initial: None,
             forbidden_logs: Vec::new(),
             progress: Progress::Operations,
+            settle: Duration(Span::millis(5_000)),
             recovery: Duration(Span::millis(20_000)),
             local_operations: false,
         }

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use splitbrain::{Nothing, data};
+use splitbrain::{Nothing, Span, data};
 use splitbrain_process::executable::Streams;
 use splitbrain_process::{Executable, Host, Program};
 
-use crate::file::{Checks, Faults};
+use crate::file::{Checks, FaultKind, Faults, Progress};
 use crate::operation::{Access, Operation, Type};
 
 /// The number of characters of a malformed line that an error quotes.
@@ -26,6 +26,7 @@ pub struct Nodes {
 pub(crate) struct Node {
     pub name: String,
     pub role: Role,
+    pub may_exit: bool,
     pub executable: Executable,
     pub files: BTreeMap<String, String>,
 }
@@ -59,6 +60,14 @@ impl fmt::Debug for Event {
 }
 
 impl Nodes {
+    /// Returns the time from which operations count as progress. Progress ends a run, so the last
+    /// faults must have had time to show their effects.
+    pub(crate) fn settled(&self) -> Span {
+        let Faults { kinds, duration, grace_period, .. } = &self.faults;
+        let grace = if kinds.contains(&FaultKind::Sigterm) { grace_period.0 } else { Span::ZERO };
+        duration.0 + grace + self.checks.settle.0
+    }
+
     /// Names the first part of the cluster file that differs from `saved`.
     pub(crate) fn difference(&self, saved: &Nodes) -> String {
         match self.nodes.iter().zip(&saved.nodes).find(|(node, other)| node != other) {
@@ -81,10 +90,14 @@ impl Program for Nodes {
         if node.role == Role::Client {
             #[allow(clippy::disallowed_types, reason = "a node's clock is simulated")]
             let start = std::time::Instant::now();
-            let fault_phase = std::time::Duration::from_micros(self.faults.duration.0.as_micros());
-            let mut client = Client { name: node.name.clone(), ..Client::default() };
-            streams = streams
-                .stdout(move |line: &[u8]| client.read(line, start.elapsed() >= fault_phase));
+            let settled = self.settled();
+            let deadline = (self.checks.progress == Progress::Operations)
+                .then(|| settled + self.checks.recovery.0);
+            let mut client =
+                Client { name: node.name.clone(), settled, deadline, ..Client::default() };
+            streams = streams.stdout(move |line: &[u8]| {
+                client.read(line, Span::micros(start.elapsed().as_micros() as u64))
+            });
         }
         host.exec_with(&node.executable, streams)
     }
@@ -101,18 +114,22 @@ struct Client {
     name: String,
     /// The open invocation of each process, and whether it came after faults had stopped.
     pending: BTreeMap<String, (Operation, bool)>,
+    settled: Span,
+    /// When progress is due, if operations have to show it.
+    deadline: Option<Span>,
+    /// The accesses that began after faults had stopped.
     attempted: BTreeSet<Access>,
-    /// The accesses that began after faults had stopped, and succeeded.
+    /// Those that also succeeded.
     recovered: BTreeSet<Access>,
 }
 
 impl Client {
-    fn read(&mut self, line: &[u8], faults_stopped: bool) -> Option<Event> {
+    fn read(&mut self, line: &[u8], now: Span) -> Option<Event> {
         if line.trim_ascii().is_empty() {
             return None;
         }
         let parsed = Operation::parse(&self.name, line);
-        Some(match parsed.and_then(|operation| self.pair(operation, faults_stopped)) {
+        Some(match parsed.and_then(|operation| self.pair(operation, now)) {
             Ok(operation) => Event::Operation(operation),
             Err(reason) => {
                 let line: String = String::from_utf8_lossy(line).chars().take(MAX_QUOTED).collect();
@@ -121,14 +138,14 @@ impl Client {
         })
     }
 
-    fn pair(
-        &mut self,
-        mut operation: Operation,
-        faults_stopped: bool,
-    ) -> Result<Operation, String> {
+    fn pair(&mut self, mut operation: Operation, now: Span) -> Result<Operation, String> {
+        let faults_stopped = now >= self.settled;
+        let both = BTreeSet::from([Access::Read, Access::Update]);
         match (operation.kind, self.pending.remove(&operation.process)) {
             (Type::Invoke, None) => {
-                self.attempted.extend(operation.accesses());
+                if faults_stopped {
+                    self.attempted.extend(operation.accesses());
+                }
                 self.pending.insert(operation.process.clone(), (operation.clone(), faults_stopped));
             }
             (Type::Invoke, Some((open, _))) => {
@@ -144,7 +161,13 @@ impl Client {
                 }
                 if kind == Type::Ok && is_after_faults {
                     self.recovered.extend(invocation.accesses());
-                    operation.shows_progress = self.recovered == self.attempted;
+                    operation.shows_progress = self.recovered == both;
+                    if self.attempted != both && self.deadline.is_some_and(|time| now >= time) {
+                        return Err(
+                            "to check progress, a client must keep both reading and updating"
+                                .to_string(),
+                        );
+                    }
                 }
                 operation.key = invocation.key;
             }

@@ -129,8 +129,9 @@ impl Operation {
     }
 
     pub(crate) fn accesses(&self) -> Vec<Access> {
-        let access = |f: &String| if is_read(f) { Access::Read } else { Access::Update };
-        self.functions().iter().map(access).collect()
+        let updates = self.functions().iter().any(|f| !is_read(f));
+        let read = self.has_answer().then_some(Access::Read);
+        read.into_iter().chain(updates.then_some(Access::Update)).collect()
     }
 
     /// Returns whether its result depends on earlier operations, and so can be wrong.

@@ -73,6 +73,7 @@ fn resolve_node(
     Ok(Node {
         name: placeholders.name.to_string(),
         role,
+        may_exit: group.may_exit || role == Role::Client,
         executable: command.resolve().map_err(|error| error.to_string())?,
         files: files(group, placeholders)?,
     })

@@ -10,7 +10,7 @@ use splitbrain::invariants::InvariantResult;
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Goal, Invariant, NodeId, Observed, Scenario, Span, violated};
-use splitbrain_process::{Machine, Output, Process};
+use splitbrain_process::{Machine, Output, Process, Timer};
 
 use crate::file::{Checks, Duration, FaultKind, Progress, Simulation};
 use crate::history::History;
@@ -77,7 +77,7 @@ fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
     }
     // Faults may stop early, which clients do not see.
     let simulation = SimulationConfig::default()
-        .lasts(faults.duration.0, faults.duration.0 + checks.recovery.0)
+        .lasts(faults.duration.0, process.program.settled() + checks.recovery.0)
         .fault_kinds(kinds)
         .progress(progress(checks.progress))
         .counts("successful operations", |event| successful(event).is_some());
@@ -110,6 +110,7 @@ fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Clus
         .goal(Goal::event("successful-operation", "An operation succeeds.", |event| {
             successful(event).is_some()
         }));
+    scenario = scenario.invariant(Invariant::node("servers-run", "No server exits.", check_server));
     if !checks.forbidden_logs.is_empty() {
         let description = "No log line matches a pattern of `forbidden_logs`.";
         let patterns = checks.forbidden_logs.clone();
@@ -174,6 +175,18 @@ fn successful(event: &Output<Event>) -> Option<&Operation> {
 fn clients_have_exited(cluster: &Cluster, nodes: &splitbrain::Nodes<Cluster>) -> bool {
     let mut hosts = cluster.program.nodes.iter().zip(nodes.iter());
     hosts.all(|(host, node)| host.role != Role::Client || !node.state.is_running())
+}
+
+fn check_server(
+    cluster: &Cluster,
+    id: NodeId,
+    node: &splitbrain::Node<Cluster>,
+) -> InvariantResult {
+    let will_start = !node.up || node.timers.iter().any(|(timer, _)| *timer == Timer::Boot);
+    if node.state.is_running() || will_start || cluster.program.nodes[id.index()].may_exit {
+        return Ok(());
+    }
+    violated(format!("{id} has exited; if that is intended, set may_exit = true"))
 }
 
 /// `causes` has the log line of each host that would best explain a failure, with its time: the
