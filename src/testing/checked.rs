@@ -224,6 +224,9 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     }
     let mut simulated = simulate(scenario, &campaign, sampler, &is_known, &mut observer)
         .map_err(|why| scenario.invalid(&why))?;
+    if has_costly_steps(scenario) {
+        simulated.discard_unrepeatable();
+    }
     let states = scenario.protocol.runtime().affordable_states().unwrap_or(SHRINK_STATES);
     let tries = shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });
@@ -258,7 +261,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     }
     let mut system = scenario.describe_simulation(&simulated.tally);
     let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
-    if observer.shrink_timed_out || is_out_of_time && counterexample.is_some() {
+    if observer.shrink_timed_out || is_out_of_time && effort.is_some() && counterexample.is_some() {
         system.push_str(
             "; shrinking reached its time limit, so the counterexample may not be minimal",
         );

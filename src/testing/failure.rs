@@ -9,6 +9,7 @@ use crate::explain::{RenderedTrace, Timeline};
 use crate::play::Play;
 use crate::protocol::Protocol;
 use crate::shell;
+use crate::shrink::Minimality;
 use crate::simulate::RunId;
 use crate::system::untyped::AnyScenario;
 use crate::testing::watch::LimitWatcher;
@@ -28,8 +29,9 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
         None => writeln!(text, "  found by {}, {steps} ({minimality})\n", file.found_by),
         Some(run) => writeln!(
             text,
-            "  found by {}; showing the shrunk fault plan, with the random choices of {}: {steps}\n",
+            "  found by {}; showing the {}fault plan, with the random choices of {}: {steps}\n",
             file.found_by,
+            if file.minimality == Minimality::AsFound { "" } else { "shrunk " },
             RunId::of(run.run)
         ),
     };

@@ -8,6 +8,8 @@ mod help;
 #[cfg(feature = "histories")]
 mod histories;
 mod large;
+#[cfg(feature = "programs")]
+pub(crate) mod maelstrom;
 mod parse;
 mod programs;
 mod recheck;
@@ -31,6 +33,8 @@ pub(crate) use conformance::{CheckLog, GenTests};
 #[cfg(feature = "histories")]
 pub(crate) use histories::{CheckIsolation, Linearize};
 pub(crate) use large::LargeSearchFlags;
+#[cfg(feature = "programs")]
+use maelstrom::Maelstrom;
 #[cfg(feature = "completions")]
 pub(crate) use parse::parameter_name;
 pub(crate) use parse::{command, parse};
@@ -47,6 +51,7 @@ type Completions = CompiledOut;
 type Linearize = CompiledOut;
 #[cfg(not(feature = "histories"))]
 type CheckIsolation = CompiledOut;
+#[cfg(not(feature = "programs"))]
 type Maelstrom = CompiledOut;
 
 /// A model checker and simulator for distributed protocols.

@@ -17,14 +17,24 @@ pub(super) fn play(
     invocation: &Invocation,
     play: &Play,
 ) -> Result<u8, CliError> {
-    let server = Server::bind(session.catalog, subject(session, invocation, play)?, play.port)?;
+    let subject = subject(session, invocation, play)?;
+    serve(session, subject, play.port, play.no_open)
+}
+
+pub(super) fn serve(
+    session: &mut Session<'_>,
+    subject: splitbrain::play::Play,
+    port: u16,
+    no_open: bool,
+) -> Result<u8, CliError> {
+    let server = Server::bind(session.catalog, subject, port)?;
     let address = server.address();
     if session.json {
         session.print_json(&json!({ "address": address }))?
     } else {
         session.print(&format!("{address}  (press Ctrl-C to stop)\n"))?
     }
-    if !play.no_open && !session.json {
+    if !no_open && !session.json {
         open_browser(address);
     }
     server.serve();

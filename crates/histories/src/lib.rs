@@ -67,6 +67,16 @@ pub fn value(text: &str) -> Result<Datum, ParseError> {
     }
 }
 
+/// Returns whether the operation called `f` only fetches values, as `read` and `dequeue` do.
+pub fn is_read(f: &str) -> bool {
+    function::Function::from_name(f).is_fetch()
+}
+
+/// Returns whether the result of the operation called `f` depends on the state of the object.
+pub fn has_answer(f: &str) -> bool {
+    function::Function::from_name(f).has_answer()
+}
+
 /// A position in a file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Position {
@@ -85,6 +95,16 @@ pub struct ParseError {
 }
 
 impl ParseError {
+    /// Returns the position, unless the error concerns the whole history.
+    pub fn position(&self) -> Option<Position> {
+        self.position
+    }
+
+    /// Returns the message without the position.
+    pub fn message(&self) -> &str {
+        &self.message
+    }
+
     /// Creates an error at `position`.
     pub(crate) fn at(position: Position, message: impl Into<String>) -> ParseError {
         ParseError { position: Some(position), message: message.into() }

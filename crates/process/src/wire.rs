@@ -91,6 +91,8 @@ pub(crate) enum Effect {
     /// Changes that a kill does not separate: those of one system call, or the stores to mappings
     /// between two calls.
     Changes(Vec<Change>),
+    /// Changes that copy a real path to the disk. It existed before, so no crash takes them back.
+    CopyUp(Vec<Change>),
     /// An `fsync` of this inode starts.
     Sync(u32),
     /// At this point, a write has appended this many bytes to the connection's last segment.

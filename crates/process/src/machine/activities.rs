@@ -8,8 +8,8 @@ use splitbrain::engine::{Activity, Transfer};
 use super::{Context, Machine};
 use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
-use crate::wire::{Effect, ExitReason, Reply, Stimulus};
-use crate::{compact, describe};
+use crate::wire::{Effect, ExitReason, GuestExit, Reply, Stimulus};
+use crate::{compact, crash_points, describe};
 
 /// The functions that know the types of a program.
 #[derive(Clone, Copy)]
@@ -33,7 +33,9 @@ impl Machine {
 
     /// Records the last effects of a process that fails, which are never applied.
     pub(super) fn record_failure(&self, reply: &Reply, context: &mut Context<'_>) {
-        if !matches!(reply.end, None | Some(ExitReason::Exited)) {
+        let is_event =
+            matches!(&reply.end, Some(ExitReason::Guest(GuestExit::Failed { is_event: true, .. })));
+        if !is_event && !matches!(reply.end, None | Some(ExitReason::Exited)) {
             self.record_effects(&reply.effects, None, context);
             context.choices.record(|| Activity::Event("the process fails".to_string()));
         }
@@ -97,13 +99,22 @@ impl Machine {
         let mut image = self.files.current.clone();
         let mut written = BTreeSet::new();
         for (index, effect) in effects.iter().enumerate() {
-            activities.extend((stall == Some(index)).then_some(Activity::Suspend));
+            if stall == Some(index) {
+                activities.push(Activity::Suspend);
+                let mut done = effects.to_vec();
+                crash_points::withhold(&mut done, index);
+                for &(to, connection) in &written {
+                    let (length, text) = message(&done, connection, decoders);
+                    let id = stream_id(connection, me, Some(self.incarnation));
+                    activities.push(Activity::Truncated { to, id, length, text });
+                }
+            }
             match effect {
                 &Effect::Segment(to, connection, ref segment) => {
                     let id = stream_id(connection, me, Some(self.incarnation));
                     let (transfer, text) = match segment {
                         Segment::Connect { .. } | Segment::Accept => (handshake(&id), None),
-                        Segment::Data { .. } if written.insert(connection) => {
+                        Segment::Data { .. } if written.insert((to, connection)) => {
                             let (length, text) = message(&effects[index..], connection, decoders);
                             (Transfer::Stream { id, length }, text)
                         }
@@ -124,6 +135,7 @@ impl Machine {
                     activities.extend(group.iter().filter_map(|change| apply(change, &mut image)));
                 }
                 Effect::Sync(_) | Effect::Appended(..) => {}
+                Effect::CopyUp(changes) => changes.iter().for_each(|change| image.apply(change)),
             }
         }
         activities.push(Activity::Time(self.clock()));
@@ -170,7 +182,7 @@ fn apply(change: &Change, image: &mut Image) -> Option<Activity> {
     Some(Activity::Detail(match (change, change.file()) {
         (Change::Create { .. }, _) => return None,
         (Change::Write { bytes, .. }, Some(inode)) => {
-            format!("{} gets {text}: {}", image.describe(inode), describe::raw(&bytes.0))
+            format!("{} gets {text}: {}", image.describe(inode), compact::payload(&bytes.0))
         }
         (_, Some(inode)) => format!("{} gets {text}", image.describe(inode)),
         (_, None) => text,

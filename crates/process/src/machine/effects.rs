@@ -97,6 +97,10 @@ impl Machine {
                     }
                     Arc::make_mut(&mut self.files).start_sync(inode);
                 }
+                Effect::CopyUp(changes) => {
+                    let files = Arc::make_mut(&mut self.files);
+                    changes.iter().for_each(|change| files.change_durably(change));
+                }
                 Effect::Appended(..) => {}
             }
         }

@@ -5,6 +5,7 @@
 mod boundary;
 mod determinism;
 mod environment;
+mod executables;
 mod failures;
 mod faults;
 #[allow(unsafe_code, reason = "mappings, C functions and `rdtsc` have no safe interface")]

@@ -9,7 +9,7 @@ use std::time::Duration;
 use splitbrain::explain::{RowKind, Timeline};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::testing::Checked;
-use splitbrain::{Faults, Goal, Nothing, Scenario, Span, Units, data};
+use splitbrain::{Faults, Goal, NodeId, Nothing, Scenario, Span, Units, data};
 use splitbrain_process::{Host, Process, Program};
 
 use crate::golden::pin;
@@ -26,6 +26,8 @@ enum Case {
     Heartbeats,
     UnsyncedFile,
     Panic,
+    TwoWrites,
+    ExitedReceiver,
 }
 
 impl Program for Case {
@@ -46,7 +48,19 @@ impl Program for Case {
                     host.emit(Err(format!("{LOST_VALUE} is lost")));
                 }
             }
-            (Case::Heartbeats, name) => {
+            (Case::TwoWrites, "server") => {
+                let (stream, _) = TcpListener::bind("0.0.0.0:8").unwrap().accept().unwrap();
+                if std::io::read_to_string(stream).is_ok_and(|text| text == "head") {
+                    host.emit(Err("no body".to_string()));
+                }
+            }
+            (Case::TwoWrites, _) => {
+                let mut stream = TcpStream::connect("server:8").unwrap();
+                stream.write_all(b"head").unwrap();
+                stream.write_all(b"body").unwrap();
+            }
+            (Case::ExitedReceiver, "server") => {}
+            (Case::Heartbeats | Case::ExitedReceiver, name) => {
                 let socket = UdpSocket::bind("0.0.0.0:9").unwrap();
                 loop {
                     sleep(Duration::from_millis(100));
@@ -80,12 +94,12 @@ fn serve() {
     let (mut stream, _) = TcpListener::bind("0.0.0.0:7").unwrap().accept().unwrap();
     spawn(|| {
         for round in 0.. {
-            writeln!(std::io::stderr(), "compacting segment s{round}").unwrap();
+            eprintln!("compacting segment s{round}");
             sleep(Duration::from_millis(200));
         }
     });
     for line in BufReader::new(stream.try_clone().unwrap()).lines().map_while(Result::ok) {
-        writeln!(std::io::stderr(), "handling a request").unwrap();
+        eprintln!("handling a request");
         writeln!(stream, "{line}").unwrap();
     }
 }
@@ -133,6 +147,9 @@ fn a_summary_keeps_the_rows_with_the_offending_value() {
         assert_eq!(mentions.count(), 2, "{short}");
     }
     assert!(short.rows().iter().any(|row| row.repeats > 100), "{short}");
+    let last_step = full.rows().last().unwrap().step;
+    let rows = full.abridged(100).rows().to_vec();
+    assert!(rows.iter().all(|row| row.kind != RowKind::Detail || row.step == last_step));
     assert_eq!(full.abridged(0).rows(), []);
 }
 
@@ -148,12 +165,28 @@ fn only_faults_cause_silences() {
 }
 
 #[test]
+fn a_node_that_has_exited_is_not_cut_off() {
+    let timeline = scenario(Case::ExitedReceiver).simulation(endless(2.s())).timeline_of_run(1, 0);
+    assert!(!texts(&timeline, RowKind::Undelivered).is_empty());
+    assert_eq!(texts(&timeline, RowKind::Silence), [""; 0]);
+}
+
+#[test]
+fn a_message_has_only_the_bytes_that_were_written_before_a_kill() {
+    let faults = Faults { crashes: 1, ..Faults::NONE };
+    let timeline =
+        timeline(&scenario(Case::TwoWrites).faults(faults).may_crash([NodeId(1)]).explore());
+    assert_eq!(texts(&timeline, RowKind::Message), [r#""head""#], "{timeline}");
+    assert_eq!(texts(&timeline, RowKind::Undelivered), [""; 0]);
+}
+
+#[test]
 fn all_formats_show_the_same_rows() {
     let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
     let mut unsynced = scenario(Case::UnsyncedFile).faults(faults);
     unsynced.protocol.crash_points(0);
     let timeline = timeline(&unsynced.explore());
-    pin(&timeline.to_string());
+    assert!(include_str!("../../../../docs/debugging.md").contains(&timeline.to_string()));
     pin(&timeline.abridged(3).to_diagram());
     for text in [RowKind::Crash, RowKind::Restart].map(|kind| texts(&timeline, kind)[0]) {
         assert!(timeline.to_svg().contains(&format!("{text}</text>")), "{text}");
