@@ -48,9 +48,13 @@ fn each_bug_violates_its_check() {
         (&[POWER], "linearizable"),
         (&[("SERVER_BUG", "SYNC"), ("kill", "wipe")], "linearizable"),
         (&[("SERVER_BUG", "READ_ONLY")], "progress"),
-        (&[("serve {address}", "print")], "progress"),
+        (&[("serve {address}", "print")], "servers-run"),
+        (&[("serve {address}", "print"), ("[[nodes]]", "[[nodes]]\nmay_exit = true")], "progress"),
         (&[("SERVER_BUG", "EXIT")], "no-crash"),
-        (&[("./register request n1", "sh -c 'exit 1'")], "no-crash"),
+        (
+            &[("./register request n1", "sh -c 'exec >&2; echo panic: cause; echo stack; exit 2'")],
+            "no-crash",
+        ),
         (&[("request n1", "print")], "clients-run"),
         (&[LOGS], "logs"),
     ] {
@@ -127,14 +131,17 @@ fn a_client_that_buffers_is_inconclusive() {
 }
 
 #[test]
+fn reads_alone_are_no_progress() {
+    Project::new(&[("CLIENT_BUG", "WRITE_ONCE")]).run(exit::INCONCLUSIVE);
+}
+
+#[test]
 fn a_run_that_does_not_repeat_is_never_a_violation() {
     if !is_x86_feature_detected!("rdrand") {
         return;
     }
     let project = Project::new(&[("CLIENT_BUG", "RDRAND"), ("SERVER_BUG", "FORGET")]);
-    for flags in
-        ["--runs 100", "--check-determinism", "--check-determinism --shard 1/2 --campaign 1.json"]
-    {
+    for flags in ["--runs 100", "--check-determinism", "--shard 1/2 --campaign 1.json"] {
         let report = project.expect(exit::INCONCLUSIVE, &format!("run cluster.toml {flags}"));
         assert_eq!(report["failure"], Value::Null);
     }

@@ -9,8 +9,8 @@ use regex_lite::Regex;
 use splitbrain::invariants::InvariantResult;
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Goal, Invariant, NodeId, Observed, Scenario, violated};
-use splitbrain_process::{Machine, Output, Process};
+use splitbrain::{Faults, Goal, Invariant, NodeId, Observed, Scenario, Span, violated};
+use splitbrain_process::{Machine, Output, Process, Timer};
 
 use crate::file::{Checks, Duration, FaultKind, Progress, Simulation};
 use crate::history::History;
@@ -21,6 +21,10 @@ type Cluster = Process<Nodes>;
 
 /// How often each wall clock may jump in a run.
 const CLOCK_JUMPS: u8 = 2;
+/// How Go and Java begin a stack trace. Python ends it with the error.
+const STACK_TRACE_HEADINGS: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread "];
+/// How long before a failure a log line may explain it.
+const STACK_TRACE_TIME: Span = Span::millis(1_000);
 
 pub(crate) fn build(name: &str, nodes: Nodes, simulation: &Simulation) -> Scenario<Cluster> {
     let checks = nodes.checks.clone();
@@ -73,7 +77,7 @@ fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
     }
     // Faults may stop early, which clients do not see.
     let simulation = SimulationConfig::default()
-        .lasts(faults.duration.0, faults.duration.0 + checks.recovery.0)
+        .lasts(faults.duration.0, process.program.settled() + checks.recovery.0)
         .fault_kinds(kinds)
         .progress(progress(checks.progress))
         .counts("successful operations", |event| successful(event).is_some());
@@ -102,10 +106,11 @@ fn progress(progress: Progress) -> Goal<Cluster> {
 fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Cluster> {
     let description = "No process exits with an error or dies of a signal that was not injected.";
     scenario = scenario
-        .invariant(Invariant::history("no-crash", description, (), check_exit))
+        .invariant(Invariant::history("no-crash", description, BTreeMap::new(), check_exit))
         .goal(Goal::event("successful-operation", "An operation succeeds.", |event| {
             successful(event).is_some()
         }));
+    scenario = scenario.invariant(Invariant::node("servers-run", "No server exits.", check_server));
     if !checks.forbidden_logs.is_empty() {
         let description = "No log line matches a pattern of `forbidden_logs`.";
         let patterns = checks.forbidden_logs.clone();
@@ -159,7 +164,7 @@ fn operation(event: &Output<Event>) -> Option<&Operation> {
     match event {
         Output::Event(Event::Operation(operation)) => Some(operation),
         Output::Event(Event::Malformed(reason)) => abandon(reason.clone()),
-        Output::Event(Event::Failed(_) | Event::Terminated) | Output::Log(_) => None,
+        Output::Event(Event::Failed(_)) | Output::Log(_) => None,
     }
 }
 
@@ -172,13 +177,42 @@ fn clients_have_exited(cluster: &Cluster, nodes: &splitbrain::Nodes<Cluster>) ->
     hosts.all(|(host, node)| host.role != Role::Client || !node.state.is_running())
 }
 
-fn check_exit((): &mut (), observed: &Observed<'_, Cluster>) -> InvariantResult {
-    match observed {
-        Observed::Event { node, event: Output::Event(Event::Failed(failure)), .. } => {
-            violated(format!("{node} {failure}"))
-        }
-        _ => Ok(()),
+fn check_server(
+    cluster: &Cluster,
+    id: NodeId,
+    node: &splitbrain::Node<Cluster>,
+) -> InvariantResult {
+    let will_start = !node.up || node.timers.iter().any(|(timer, _)| *timer == Timer::Boot);
+    if node.state.is_running() || will_start || cluster.program.nodes[id.index()].may_exit {
+        return Ok(());
     }
+    violated(format!("{id} has exited; if that is intended, set may_exit = true"))
+}
+
+/// `causes` has the log line of each host that would best explain a failure, with its time: the
+/// heading of a stack trace, or else the last line.
+fn check_exit(
+    causes: &mut BTreeMap<NodeId, (Span, String)>,
+    observed: &Observed<'_, Cluster>,
+) -> InvariantResult {
+    let Observed::Event { node, event, state } = *observed else { return Ok(()) };
+    let cause = causes
+        .get(&node)
+        .filter(|(time, _)| state.clock() <= *time + STACK_TRACE_TIME)
+        .map(|(_, line)| line);
+    let is_heading =
+        |line: &String| STACK_TRACE_HEADINGS.iter().any(|start| line.starts_with(start));
+    match event {
+        Output::Event(Event::Failed(failure)) => {
+            let cause = cause.map(|line| format!(" ({line})")).unwrap_or_default();
+            return violated(format!("{node} {failure}{cause}"));
+        }
+        Output::Log(line) if !line.is_empty() && !cause.is_some_and(is_heading) => {
+            causes.insert(node, (state.clock(), line.clone()));
+        }
+        Output::Event(_) | Output::Log(_) => {}
+    }
+    Ok(())
 }
 
 fn check_log(patterns: &[String], observed: &Observed<'_, Cluster>) -> InvariantResult {

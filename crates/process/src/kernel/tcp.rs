@@ -434,6 +434,8 @@ impl Kernel {
                 return result;
             }
             State::Stream(stream) if stream.is_connected() || stream.is_pair => stream,
+            // Linux ignores it, and the JDK does it before it closes any socket.
+            State::Listening(_) if how == SHUT_WR => return Ok(0),
             State::Listening(_) => return super::unsupported("`shutdown` of a listener"),
             _ => {
                 self.wake(id, STATE_CHANGE);
