@@ -36,7 +36,7 @@ pub(crate) fn build(name: &str, nodes: Nodes, simulation: &Simulation) -> Scenar
     if let Some(seconds) = simulation.cpu_seconds {
         scenario.protocol.cpu_seconds(seconds.get());
     }
-    with_checks(with_faults(scenario), checks)
+    with_checks(with_fault_goals(with_faults(scenario)), checks)
 }
 
 fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
@@ -90,6 +90,41 @@ fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
         duplicates: kinds.duplication.into(),
     };
     scenario.faults(budget).may_crash(crashing).simulation(simulation)
+}
+
+/// Makes the verdict vacuous if no client is there to notice a requested fault.
+fn with_fault_goals(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
+    fn is_noticed(
+        cluster: &Cluster,
+        nodes: &splitbrain::Nodes<Cluster>,
+        has_fault: fn(&Machine) -> bool,
+    ) -> bool {
+        !clients_have_exited(cluster, nodes) && nodes.iter().any(|node| has_fault(&node.state))
+    }
+    let Nodes { faults, checks, .. } = scenario.protocol.program.clone();
+    let has = |kind| faults.kinds.contains(&kind);
+    if has(FaultKind::Sigterm) {
+        scenario = scenario.goal(Goal::nodes(
+            "sigterm",
+            "A node gets SIGTERM while a client runs.",
+            |cluster, nodes| is_noticed(cluster, nodes, Machine::was_terminated),
+        ));
+    }
+    if faults.disk_errors > 0 {
+        scenario = scenario.goal(Goal::nodes(
+            "disk-error",
+            "A disk fails while a client runs.",
+            |cluster, nodes| is_noticed(cluster, nodes, |node| node.disk_errors() > 0),
+        ));
+    }
+    if checks.progress == Progress::Exit && (has(FaultKind::Kill) || has(FaultKind::PowerFailure)) {
+        scenario = scenario.goal(Goal::nodes(
+            "restart",
+            "A node restarts while a client runs.",
+            |cluster, nodes| is_noticed(cluster, nodes, |node| node.restarts() > 0),
+        ));
+    }
+    scenario
 }
 
 fn progress(progress: Progress) -> Goal<Cluster> {

@@ -12,7 +12,7 @@ use crate::case::{Case, Workload};
 use crate::message::{Address, Message};
 use crate::nemesis::Nemesis;
 use crate::options::Logging;
-use crate::protocol::{Cluster, Event, RECOVERY};
+use crate::protocol::{Cluster, Event};
 use crate::report::{Counterexample, Report};
 use crate::run::{Run, Runner};
 use crate::statistics::Statistics;
@@ -44,7 +44,10 @@ impl<'a> Campaign<'a> {
         let mut assumptions =
             vec!["a node gets its next message only when all its threads wait".to_string()];
         if first.workload.has_final_reads() {
-            assumptions.push(format!("final reads {RECOVERY} after faults stop"));
+            assumptions.push(format!("final reads {} after faults stop", first.recovery()));
+        }
+        if first.workload == Workload::Kafka {
+            assumptions.push("listed offsets may be stale, so a lost commit passes".to_string());
         }
         if first.workload == Workload::TxnRwRegister {
             assumptions.push("any order of writes that the reads do not contradict".to_string());

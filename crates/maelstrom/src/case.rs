@@ -111,6 +111,14 @@ impl Case {
         self.start + self.duration
     }
 
+    /// Returns the time between the last request and the final reads. On a slow network, it allows
+    /// two round trips for each hop along all nodes.
+    pub fn recovery(&self) -> Span {
+        const USUAL: Span = Span::seconds(10);
+        const LATENCIES_PER_HOP: u64 = 4;
+        USUAL.max(self.network.latency * (LATENCIES_PER_HOP * self.nodes.len() as u64))
+    }
+
     /// Returns the node of each client. A node without one gets a client for its final read.
     pub fn all_clients(&self) -> Vec<usize> {
         let unused = (0..self.nodes.len()).filter(|node| !self.clients.contains(node));

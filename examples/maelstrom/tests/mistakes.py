@@ -40,6 +40,9 @@ for line in sys.stdin:
             reply["in_reply_to"] += 1
         elif mistake == "wrong-type":
             reply["type"] = "echo"
+        elif mistake == "second-reply":
+            send(request["src"], reply)
+            del reply["echo"]
         elif mistake == "wrong-dest":
             request["src"] = "client"
         elif mistake == "exception":

@@ -38,9 +38,10 @@ struct Entry<'a> {
 
 type Entries<'a> = BTreeMap<i64, Entry<'a>>;
 
-/// Returns the reason if the final polls were cut off.
+/// Returns the reason if the final polls were cut off, or a node stays behind.
 pub(super) fn check(case: &Case, history: &[Operation]) -> Result<Option<String>, Failure> {
     let mut unread = None;
+    let mut behind = None;
     let mut logs = Vec::from_iter(logs(history));
     // In numeric order, so that an early failure is reported.
     logs.sort_by_key(|(key, _)| key.len());
@@ -49,6 +50,7 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<Option<String>
             log.check_sends(case)?;
             log.polls.iter().try_for_each(|poll| poll.check(case, &entries))?;
             unread = unread.or_else(|| log.first_unread(&entries));
+            behind = behind.or_else(|| log.last_poll_behind(&entries));
             log.check_listings(case, &entries)
         });
         checked.map_err(|failure| Failure {
@@ -56,7 +58,10 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<Option<String>
             ..failure
         })?;
     }
-    unread.map_or(Ok(None), |(offset, entry)| explain_unread(case, history, offset, entry))
+    // The workload demands no recency, so this is not a violation.
+    let behind =
+        behind.map(|poll| format!("{}, so that node has not caught up", poll.describe(case)));
+    unread.map_or(Ok(behind), |(offset, entry)| explain_unread(case, history, offset, entry))
 }
 
 /// A message that no final poll has returned is lost, unless some client was still making progress.
@@ -193,6 +198,16 @@ impl<'a> Log<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Returns the last final poll of a client if it is empty, although the log has more messages.
+    fn last_poll_behind(&self, entries: &Entries<'_>) -> Option<&'a Operation> {
+        let finals = self.polls.iter().filter(|poll| poll.operation.origin == Origin::Final);
+        let last = BTreeMap::from_iter(finals.map(|poll| (poll.operation.client, poll)));
+        let has_more = |from| entries.range(from..).next().is_some();
+        let is_behind =
+            |poll: &&Poll<'_>| poll.messages.is_empty() && poll.from.is_some_and(has_more);
+        last.into_values().find(is_behind).map(|poll| poll.operation)
     }
 
     /// Returns the first message that no final poll has returned.

@@ -105,6 +105,7 @@ pub(crate) fn check(case: &Case, history: &[Operation]) -> Result<Vec<String>, F
     }
     check_availability(case, history)?;
     check_answered(case, history)?;
+    undecided.extend(silent_node(case, history));
     Ok(undecided)
 }
 
@@ -213,4 +214,24 @@ fn check_answered(case: &Case, history: &[Operation]) -> Result<(), Failure> {
         }
         None => Ok(()),
     }
+}
+
+/// Describes a node that has stopped answering without any fault. The workloads allow that, but
+/// nothing is known about the requests that it has left open.
+fn silent_node(case: &Case, history: &[Operation]) -> Option<String> {
+    const SILENT_REQUESTS: usize = 2;
+    if !case.faults.is_empty() || case.network.loss > 0 || case.availability.is_some() {
+        return None;
+    }
+    (0..case.nodes.len()).find_map(|node| {
+        let own = history.iter().rev().filter(|operation| operation.node == node);
+        let last = Vec::from_iter(own.take(SILENT_REQUESTS));
+        let is_silent = last.iter().all(|one| matches!(one.outcome, Outcome::Timeout { .. }));
+        let first = last.last().filter(|_| is_silent)?;
+        Some(format!(
+            "{} stopped answering without a fault: {}; if that is intended, give --availability",
+            case.nodes[node],
+            first.describe(case)
+        ))
+    })
 }

@@ -263,3 +263,22 @@ fn a_node_that_does_too_little_misses_a_goal() {
     assert!(is_vacuous(&shrunk, "add 1 > !11; final read > []"));
     assert!(!is_vacuous(&shrunk, "final read > []"));
 }
+
+#[test]
+fn a_node_that_falls_silent_or_stays_behind_is_undecided() {
+    let silent = "generate > 1; generate > ?; generate > ?";
+    for (flags, text, undecided) in [
+        ("unique-ids", silent, 1),
+        ("unique-ids --nemesis pause", silent, 0),
+        ("unique-ids --availability 0.1", silent, 0),
+        ("kafka", r#"send 7 > 0; final poll 0 > {"k":[[0,7]]}; final poll 0 > {}"#, 1),
+        ("kafka", r#"send 7 > 0; final poll 0 > {}; final poll 0 > {"k":[[0,7]]}"#, 0),
+    ] {
+        let case = case(flags);
+        assert_eq!(
+            check(&case, &history(&case, text).unwrap()).unwrap().len(),
+            undecided,
+            "{text}"
+        );
+    }
+}

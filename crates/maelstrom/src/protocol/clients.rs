@@ -19,8 +19,6 @@ pub(crate) const REQUEST_TIMEOUT: Span = Span::seconds(5);
 /// A request of `lin-kv` waits for this long, or for this many latencies if that is longer.
 const REGISTER_TIMEOUT: Span = Span::seconds(1);
 const REGISTER_LATENCIES: u64 = 10;
-/// The time between the last request and the final reads.
-pub(crate) const RECOVERY: Span = Span::seconds(10);
 /// For how long, and how often, a final read is repeated until it succeeds or catches up.
 const FINAL_READS: Span = Span::seconds(10);
 const RETRY_DELAY: Span = Span::millis(200);
@@ -73,6 +71,8 @@ struct Client {
     /// The `msg_id` of the last request.
     msg_id: i64,
     pending: Option<Pending>,
+    /// The last request that has ended, with its `msg_id`.
+    previous: Option<(i64, Pending)>,
     /// The next offset to poll in each log.
     positions: Offsets,
 }
@@ -189,7 +189,7 @@ impl Clients {
             Phase::Draining if self.clients.iter().any(|client| client.pending.is_some()) => {}
             Phase::Draining if case.workload.has_final_reads() => {
                 self.phase = Phase::Recovering;
-                set_timer(ClientTimer::Recovered, RECOVERY, out);
+                set_timer(ClientTimer::Recovered, case.recovery(), out);
             }
             Phase::Draining | Phase::FinalReads { unfinished: 0, .. } => {
                 self.phase = Phase::Finished;
@@ -244,11 +244,17 @@ impl Clients {
         let case = &cluster.case;
         let Address::Client(number) = message.dest else { return };
         let Some(index) = number.checked_sub(case.nodes.len()) else { return };
-        let Client { msg_id, pending: Some(pending), .. } = &mut self.clients[index] else {
-            return;
-        };
         let body: Fields<'_> = serde_json::from_str(&message.body).unwrap_or_default();
         let in_reply_to = field(&body, "in_reply_to");
+        let Client { msg_id, pending, previous, .. } = &mut self.clients[index];
+        if let Some((_, ended)) = previous.as_ref().filter(|(id, _)| in_reply_to == Some(*id))
+            && field(&body, "type") == Some(format!("{}_ok", ended.request.name()))
+            && let Err(why) = ended.request.outcome(case.workload, body.clone())
+        {
+            let node = case.name(message.src);
+            return out.emit(ended.reject(Property::ValidReplies, &node, &message.body, &why));
+        }
+        let Some(pending) = pending else { return };
         if in_reply_to == Some(*msg_id) {
             match pending.request.outcome(case.workload, body) {
                 Ok(outcome) => self.complete(cluster, index, outcome, out),
@@ -287,7 +293,8 @@ impl Clients {
 
     fn complete(&mut self, cluster: &Cluster, client: usize, outcome: Outcome, out: &mut Out) {
         let completed = self.next_moment();
-        let Client { node, pending, .. } = &mut self.clients[client];
+        let Client { node, msg_id, pending, previous, .. } = &mut self.clients[client];
+        *previous = pending.clone().map(|ended| (*msg_id, ended));
         let Pending { origin, request, invoked, .. } = pending.take().expect("a request");
         let operation =
             Operation { origin, client, node: *node, request, outcome, invoked, completed };

@@ -20,7 +20,7 @@ use crate::message::{Address, Message};
 use crate::nemesis::{DISK_LATENCY, FaultKind};
 use crate::services::{SERVICES, Service, ServiceName};
 
-pub(crate) use self::clients::{RECOVERY, REQUEST_TIMEOUT};
+pub(crate) use self::clients::REQUEST_TIMEOUT;
 pub(crate) use self::server::INIT_TIMEOUT;
 
 /// With its header and footer, a counterexample has at most 25 lines.

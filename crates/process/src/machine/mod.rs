@@ -124,6 +124,21 @@ impl Machine {
         self.history.is_some()
     }
 
+    /// Returns how often the node has restarted since its disk was new.
+    pub fn restarts(&self) -> u32 {
+        self.restarts
+    }
+
+    /// Returns whether the node has got [`SIGTERM`](crate::Process::sigterm).
+    pub fn was_terminated(&self) -> bool {
+        self.was_terminated
+    }
+
+    /// Returns the number of [disk errors](crate::Process::disk_errors) that the node has had.
+    pub fn disk_errors(&self) -> u8 {
+        self.disk_errors
+    }
+
     /// Returns the node's clock: the time since the start of the run, without clock faults.
     pub fn clock(&self) -> Span {
         Span::micros(self.now)

@@ -33,6 +33,16 @@ fn each_mistake_has_a_plain_message() {
 }
 
 #[test]
+fn a_second_reply_must_be_valid_too() {
+    assert_violates(&run("second-reply --time-limit 1"), ValidReplies);
+}
+
+#[test]
+fn final_reads_wait_for_a_slow_network() {
+    assert_holds(&test_node("broadcast", "--latency 12000 --rate 5"));
+}
+
+#[test]
 fn an_exception_is_shown() {
     for (mistake, name) in [("exception", "KeyError"), ("missing-module", "ModuleNotFoundError")] {
         assert!(assert_violates(&run(mistake), NoCrash).trace.contains(name));
