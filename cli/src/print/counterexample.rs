@@ -17,9 +17,7 @@ fn minimality(counterexample: &CounterexampleReport) -> String {
         Minimality::LocallyMinimal if counterexample.plan.is_some() => {
             "with a shrunk fault plan".to_string()
         }
-        Minimality::LocallyMinimal => {
-            "locally minimal: no step, pair of steps or short range can be removed".to_string()
-        }
+        Minimality::LocallyMinimal => "locally minimal within the budget for shrinking".to_string(),
         Minimality::AsFound => "not shrunk".to_string(),
     }
 }

@@ -146,3 +146,12 @@ fn a_run_that_does_not_repeat_is_never_a_violation() {
         assert_eq!(report["failure"], Value::Null);
     }
 }
+
+#[test]
+fn a_fault_that_no_client_can_notice_is_no_pass() {
+    let write = json!({"type": "ok", "f": "write", "value": 7});
+    let history = lines(&[write, json!({"type": "ok", "f": "read", "value": 7})]);
+    for faults in ["kinds = ['kill']", "kinds = ['sigterm']", "kinds = []\ndisk_errors = 1"] {
+        printing(&history, &[("kinds = []", faults)]).run(exit::VACUOUS);
+    }
+}
