@@ -121,7 +121,9 @@ fn with_fault_goals(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
         scenario = scenario.goal(Goal::nodes(
             "restart",
             "A node restarts while a client runs.",
-            |cluster, nodes| is_noticed(cluster, nodes, |node| node.restarts() > 0),
+            |cluster, nodes| {
+                is_noticed(cluster, nodes, |node| node.restarts() > 0 && node.is_running())
+            },
         ));
     }
     scenario
