@@ -67,11 +67,19 @@ impl Service for Uses {
                 Uses::HashMapLookups => HashMap::from([(1, 2), (3, 4)])[&3],
                 Uses::SeveralWatchers => changed.send(count).map_or(0, |()| 0),
                 Uses::HashMapOrder => {
-                    HashSet::from([1, 2, 3, 4, 5, 6, 7]).into_iter().next().unwrap()
+                    HashSet::<u64>::from_iter(0..16).into_iter().fold(0, |order, n| order << 4 | n)
                 }
-                Uses::RandomNumber => RandomState::new().hash_one(1) % 100,
+                Uses::RandomNumber => RandomState::new().hash_one(1),
                 Uses::RealClock => std::time::Instant::now().elapsed().as_nanos() as u64,
-                Uses::RealSelect => tokio::select! { () = async {} => 1, () = async {} => 2 },
+                // Two executions must not agree by chance.
+                Uses::RealSelect => {
+                    let mut picks = 0;
+                    for _ in 0..64 {
+                        picks =
+                            picks << 1 | tokio::select! { n = ready(0) => n, n = ready(1) => n };
+                    }
+                    picks
+                }
                 Uses::RealSleep => {
                     tokio::time::sleep(Duration::from_millis(1)).await;
                     0
