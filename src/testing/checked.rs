@@ -166,7 +166,8 @@ impl<P: Saved> Scenario<P> {
     /// the violations to continue past.
     ///
     /// # Panics
-    /// If the scenario is invalid, or lacks the invariant of a known violation.
+    /// If the scenario is invalid, does not allow the plan, or lacks the invariant of a known
+    /// violation.
     #[track_caller]
     pub fn simulate_using(&self, options: &SimulationOptions) -> Checked<P> {
         let result = run_simulation(&self.erased_saved(), options);
@@ -212,10 +213,12 @@ fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, St
 }
 
 fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result<Checked, String> {
-    let SimulationOptions { runs, seed, sampler, time_limit, shrink_tries, ref known } = *options;
+    let SimulationOptions { runs, seed, sampler, time_limit, shrink_tries, ref known, .. } =
+        *options;
     known.iter().try_for_each(|known| scenario.require_property(&known.invariant))?;
     let is_known = |found: &Violation| known.iter().any(|known| known.matches(scenario, found));
-    let campaign = Campaign { threads: cores(), ..Campaign::new(runs, seed) };
+    let campaign =
+        Campaign { threads: cores(), plans: options.plans.clone(), ..Campaign::new(runs, seed) };
     let mut observer = TestObserver::with_time_limit(&scenario.name, time_limit);
     if shrink_tries.is_some() {
         observer.shrink_limit = Duration::MAX;

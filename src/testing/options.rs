@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::simulate::Sampler;
+use crate::simulate::{Plan, Plans, Sampler};
 use crate::testing::known::KnownViolation;
 
 /// The settings of [`Scenario::simulate_using`](crate::Scenario::simulate_using).
@@ -12,6 +12,7 @@ pub struct SimulationOptions {
     pub(super) runs: u64,
     pub(super) seed: u64,
     pub(super) sampler: Sampler,
+    pub(super) plans: Plans,
     pub(super) time_limit: Duration,
     pub(super) shrink_tries: Option<u64>,
     pub(super) known: Vec<KnownViolation>,
@@ -24,6 +25,7 @@ impl SimulationOptions {
             runs,
             seed,
             sampler: Sampler::Both,
+            plans: Plans::default(),
             time_limit: Duration::MAX,
             shrink_tries: None,
             known: Vec::new(),
@@ -33,6 +35,12 @@ impl SimulationOptions {
     /// Selects the kinds of run.
     pub fn sampler(self, sampler: Sampler) -> Self {
         SimulationOptions { sampler, ..self }
+    }
+
+    /// Uses `plan` in every run, instead of sampling faults. Runs still differ in their delays.
+    #[doc(alias("script", "partition", "nemesis"))]
+    pub fn plan(self, plan: Plan) -> Self {
+        SimulationOptions { plans: Plans::Given(Box::new(plan)), ..self }
     }
 
     /// Stops after this time on the wall clock, as
