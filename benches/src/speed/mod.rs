@@ -3,7 +3,7 @@
 //!
 //! - `toys` has minimal protocols, `rafts` has clusters of the catalog's Raft, and `gossip` has
 //!   the counter store and SWIM.
-//! - `rows` lists the workloads, each with the throughput of another simulator.
+//! - `rows` lists the workloads.
 
 mod gossip;
 mod rafts;

@@ -16,9 +16,6 @@ pub struct Row {
     pub about: &'static str,
     /// The unit that is counted: messages or runs.
     pub unit: &'static str,
-    /// The units per second of happy-simulator 0.2.5 (for `W2`, madsim 0.2.34), measured on one
-    /// core of an idle machine.
-    pub baseline: f64,
     /// Runs the workload once with a seed, and returns the number of units.
     run: fn(u64) -> u64,
 }
@@ -29,7 +26,6 @@ const ROWS: &[Row] = &[
         name: "P1",
         about: "ping-pong over 1 ms",
         unit: "messages",
-        baseline: 63e3,
         run: |seed| {
             let plan = fault_free(Span::seconds(1_000), Latency::Constant(Span::millis(1)));
             messages(&toys::ping_pong(), &plan, seed)
@@ -39,7 +35,6 @@ const ROWS: &[Row] = &[
         name: "R1",
         about: "Raft, 5 servers, elections 1.5-3 s, 100 commands/s, 300 s",
         unit: "messages",
-        baseline: 6.4e3,
         run: |seed| {
             let timing = rafts::timing(Span::millis(1_500), Span::seconds(3), Span::millis(500));
             let plan = commands(Span::seconds(300), 10, Span::millis(100));
@@ -50,7 +45,6 @@ const ROWS: &[Row] = &[
         name: "R2",
         about: "Raft, 5 servers, elections 150-300 ms, no commands, 300 s",
         unit: "messages",
-        baseline: 30.2e3,
         run: |seed| {
             let timing = rafts::timing(Span::millis(150), Span::millis(300), Span::millis(50));
             let plan = fault_free(Span::seconds(300), LINKS);
@@ -61,7 +55,6 @@ const ROWS: &[Row] = &[
         name: "R3",
         about: "Raft, 5 servers, heartbeats 10 ms, 1,000 commands/s, 30 s",
         unit: "messages",
-        baseline: 15.4e3,
         run: |seed| {
             let timing = rafts::timing(Span::millis(150), Span::millis(300), Span::millis(10));
             let plan = commands(Span::seconds(30), 10, Span::millis(10));
@@ -72,7 +65,6 @@ const ROWS: &[Row] = &[
         name: "F1",
         about: "Raft, 3 servers, 100 ms links, partitions, a command every 50 ms, 60 s",
         unit: "runs",
-        baseline: 12.8,
         run: |seed| {
             let timing = rafts::timing(Span::millis(1_500), Span::seconds(3), Span::millis(500));
             let scenario = rafts::cluster("f1", 3, timing);
@@ -88,7 +80,6 @@ const ROWS: &[Row] = &[
         name: "C1",
         about: "store, 10 replicas, 100 counters, gossip every 100-200 ms, 100 writes/s, 65 s",
         unit: "messages",
-        baseline: 870.0,
         run: |seed| {
             let plan = commands(Span::seconds(65), 10, Span::millis(100));
             messages(&gossip::counters(10, 100), &plan, seed)
@@ -98,14 +89,12 @@ const ROWS: &[Row] = &[
         name: "S2",
         about: "SWIM, 50 members, probes every 400-500 ms, 300 s",
         unit: "messages",
-        baseline: 9.2e3,
         run: |seed| messages(&gossip::members(50), &fault_free(Span::seconds(300), LINKS), seed),
     },
     Row {
         name: "W2",
         about: "a leader sends heartbeats to 4 followers every 50 ms, they respond, 300 s",
         unit: "messages",
-        baseline: 520e3,
         run: |seed| {
             let latency = Latency::Uniform { least: Span::millis(1), most: Span::millis(5) };
             messages(&toys::heartbeats(), &fault_free(Span::seconds(300), latency), seed)
@@ -175,10 +164,7 @@ const MIN_SAMPLE_SECONDS: f64 = 0.25;
 /// Measures the workloads whose names start with one of `prefixes`, or all if it is empty. Each figure
 /// is the median of several samples, after one warm-up run.
 pub fn table(prefixes: &[String]) -> String {
-    let mut page = String::from(
-        "| workload | description | per second | other simulator | ratio |\n\
-         |---|---|---|---|---|\n",
-    );
+    let mut page = String::from("| workload | description | per second |\n|---|---|---|\n");
     for row in select(prefixes) {
         (row.run)(0);
         let mut speeds: Vec<f64> = (1..=SAMPLES)
@@ -198,10 +184,8 @@ pub fn table(prefixes: &[String]) -> String {
             .collect();
         speeds.sort_by(f64::total_cmp);
         let speed = speeds[speeds.len() / 2];
-        let Row { name, about, unit, baseline, .. } = row;
-        let ratio = speed / baseline;
-        let _ =
-            writeln!(page, "| {name} | {about} | {speed:.0} {unit} | {baseline:.0} | {ratio:.0} |");
+        let Row { name, about, unit, .. } = row;
+        let _ = writeln!(page, "| {name} | {about} | {speed:.0} {unit} |");
     }
     page
 }
