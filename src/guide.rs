@@ -1,11 +1,11 @@
 //! A tutorial in eight chapters, a cheat sheet and a glossary. This module contains no code.
 //!
 //! Start with [chapter 1](chapter_1). The chapters model Raft's leader election and find three
-//! planted bugs.
+//! bugs.
 
 // The pages are Markdown files in `docs`, and define their links at the end, relative to the
 // repository. The first definition of a link wins, so `links!` comes before each page and replaces
-// them. `tests/readme.rs` checks that it is complete, and runs the pages' code.
+// them. `tests/manual` checks that it is complete, and runs the pages' code.
 
 /// The folder `docs`, as docs.rs serves it from the package.
 #[cfg(docsrs)]
@@ -44,25 +44,25 @@ macro_rules! links {
             "[glossary]: crate::guide::glossary\n",
             links_to_files! {
                 "async" => "async.md",
-                "byzantine" => "liars.md",
-                "coverage" => "coverage.md",
+                "cluster" => "clusters.md",
                 "election.rs" => "guide/code/election.rs",
-                "generated tests" => "cover.md",
-                "histories" => "linearize.md",
+                "endless search" => "exploration.md#my-search-does-not-end",
+                "generated tests" => "conformance.md#generated-tests",
+                "histories" => "histories.md",
                 "index" => "README.md",
-                "linearizable protocols" => "linearizable-protocols.md",
+                "linearizable protocols" => "modelling.md#linearizability",
                 "liveness" => "liveness.md",
-                "logs" => "logs.md",
+                "logs" => "conformance.md",
+                "modelling" => "modelling.md",
                 "plans" => "plans.md",
-                "play" => "play.md",
-                "refinement" => "refinement.md",
-                "regression tests" => "regression-tests.md",
+                "play" => "commands.md#play",
+                "refinement" => "specifications.md#refinement",
+                "regression tests" => "verdicts.md#regression-tests",
                 "simulation" => "simulation.md",
-                "transactions" => "serialize.md",
+                "transactions" => "histories.md#transactions",
                 "unmodified" => "unmodified-programs.md",
                 "verdicts" => "verdicts.md",
-                "write-ahead log" => "models/write_ahead_log.md",
-                "your crate" => "your-crate.md",
+                "your crate" => "adapters.md",
             },
         )
     };

@@ -9,7 +9,7 @@ use splitbrain::invariants::{CasRegister, Linearizable};
 use splitbrain::{ClientId, Invariant, InvariantResult, NodeId, Observed};
 
 const SOURCE: &str = include_str!("../examples/caspaxos.rs");
-const PAGE: &str = include_str!("../docs/linearizable-protocols.md");
+const PAGE: &str = include_str!("../docs/modelling.md");
 
 #[test]
 fn caspaxos_is_linearizable() {
@@ -65,15 +65,9 @@ fn a_monitor_without_request_numbers_misjudges_retries() {
 }
 
 #[test]
-fn the_page_quotes_the_example_and_its_output() {
+fn the_page_quotes_the_output() {
     assert!(SOURCE.lines().count() < 250);
-    let blocks =
-        |kind: &'static str| PAGE.split(kind).skip(1).filter_map(|rest| rest.split("```").next());
-    assert_eq!(blocks("```rust\n").count(), 3);
-    for code in blocks("```rust\n") {
-        assert!(SOURCE.contains(code), "not in the example:\n{code}");
-    }
     let verdict = retry(Some(Bug::AppliesRetryTwice)).explore().verdict.to_string();
-    let shown = blocks("```text\n").next().expect("the output");
-    assert_eq!(shown.split_whitespace().collect::<Vec<_>>().join(" "), verdict);
+    let page = PAGE.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(page.contains(&verdict), "{verdict}");
 }

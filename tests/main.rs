@@ -26,6 +26,7 @@ mod features;
 mod files;
 mod golden;
 mod large;
+mod manual;
 mod models;
 #[cfg(thorough)]
 mod packed;
@@ -37,7 +38,6 @@ mod parts;
 mod protocols;
 #[cfg(thorough)]
 mod random_protocols;
-mod readme;
 #[cfg(thorough)]
 mod recovery;
 mod refinement;

@@ -60,7 +60,8 @@
 //! let found = counter.explore().assert_violates("adds").steps.len();
 //! assert_eq!(found, 6, "two inputs, and four messages");
 //! ```
-
+//!
+#![doc = include_str!("details.md")]
 #![warn(missing_docs)]
 
 mod backtrace;

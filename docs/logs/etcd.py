@@ -2,6 +2,10 @@
 
 etcd starts in term 1 with five entries that name the members, the model with none, so terms and
 indexes are shifted. The trace omits the commands, so each becomes `add 1`.
+
+The script stops before the tenth node. It omits the entries of appends, appends that etcd does not
+accept, heartbeat responses, followers' commit indexes, and one commit index of the leader during a
+change.
 """
 
 import json

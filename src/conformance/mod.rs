@@ -6,6 +6,8 @@
 //!   by step and compare its responses. The command is `splitbrain gen-tests`.
 //!
 //! Both describe a step in JSON, as a [`Stimulus`] at a node and the node's [`Response`].
+//!
+#![doc = include_str!("details.md")]
 
 mod exchange;
 mod fields;

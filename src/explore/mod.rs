@@ -8,6 +8,8 @@
 //! - [`coverage`] reports which messages, timers, inputs and faults occurred, and what makes the
 //!   state space large.
 //! - `oracle` turns any scenario into a `stateright::Model` (feature `stateright`).
+//!
+#![doc = include_str!("details.md")]
 
 pub mod coverage;
 mod distinct;

@@ -8,6 +8,8 @@ use crate::scenario::Scenario;
 /// [`Invariant::recovers`](crate::Invariant::recovers).
 ///
 /// Start from the default: `RecoveryConfig { overtaken: 5, ..RecoveryConfig::default() }`.
+///
+#[doc = include_str!("../recovery/details.md")]
 #[doc(alias("fairness", "GST"))]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecoveryConfig {

@@ -213,11 +213,10 @@ fn both_engines_find_two_forged_messages_and_name_their_sender() {
 
 #[test]
 fn the_manual_shows_what_is_printed() {
-    let page = include_str!("../../docs/liars.md");
+    let page = include_str!("../../docs/modelling.md");
     let scenario = with_byzantine(three(false)).invariant(agreement());
     let steps = scenario.explore().render().expect("a counterexample").steps_in_words().join("\n");
     assert!(page.contains(&steps), "{steps}");
-    assert!(page.contains(&scenario.runs_in_words()[1]));
 }
 
 #[test]

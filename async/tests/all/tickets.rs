@@ -33,22 +33,3 @@ fn the_page_shows_what_a_failing_check_prints() {
     let excerpt = format!("```text\n{excerpt}\n```");
     assert!(PAGE.contains(&excerpt), "the page does not show\n{excerpt}");
 }
-
-#[test]
-fn the_code_of_the_page_is_compiled() {
-    let sources = [
-        include_str!("../../examples/tickets.rs"),
-        include_str!("transport.rs"),
-        include_str!("../../src/real.rs"),
-    ];
-    let code = |line: &'static str| line.trim().trim_start_matches("/// ");
-    let blocks = PAGE.split("```rust\n").skip(1).map(|rest| rest.split("```").next().unwrap());
-    for block in blocks {
-        let is_excerpt_of = |source: &'static str| {
-            let mut lines = source.lines().map(code);
-            let mut excerpt = block.lines().map(code).filter(|line| !["", "// …"].contains(line));
-            excerpt.all(|excerpt| lines.any(|line| line == excerpt))
-        };
-        assert!(sources.into_iter().any(is_excerpt_of), "it is nowhere compiled:\n{block}");
-    }
-}

@@ -1,4 +1,4 @@
-//! Checks the charts in docs/long-runs.md against a generated report.
+//! Checks the charts in docs/simulation.md against a generated report.
 
 use super::files::read_text;
 use super::golden::golden;

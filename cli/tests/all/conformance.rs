@@ -98,11 +98,10 @@ fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
     if !super::thorough() {
         return;
     }
-    for page in [include_str!("../../../docs/logs.md"), include_str!("../../../docs/cover.md")] {
-        let (_, block) = page.split_once("```python\n").expect("an example");
-        let (block, _) = block.split_once("```").expect("its end");
-        assert!(PYTHON_RAFT.contains(block), "raft.py lacks:\n{block}");
-    }
+    let page = include_str!("../../../docs/conformance.md");
+    let (_, block) = page.split_once("```python\n").expect("an example");
+    let (block, _) = block.split_once("```").expect("its end");
+    assert!(PYTHON_RAFT.contains(block), "raft.py lacks:\n{block}");
     let dir = tempfile::tempdir().expect("a folder");
     let dir = dir.path();
     let is_new = python(dir, "import sys; sys.exit(sys.version_info < (3, 10))", &[]);

@@ -166,7 +166,7 @@ fn console_blocks_show_what_their_commands_print() {
     if all_pages() {
         paths.extend(pages(&repository.join("docs")))
     } else {
-        paths.extend(["docs/commands.md", "docs/linearize.md"].map(|page| repository.join(page)))
+        paths.extend(["docs/commands.md", "docs/histories.md"].map(|page| repository.join(page)))
     }
     let mut problems = Vec::new();
     let mut commands = 0;
@@ -248,7 +248,7 @@ fn the_reference_lists_every_command() {
 
 #[test]
 fn the_page_on_logs_shows_its_example_file() {
-    let page = include_str!("../../../docs/logs.md");
+    let page = include_str!("../../../docs/conformance.md");
     assert!(page.contains(include_str!("../../../docs/logs/election.jsonl")));
 }
 

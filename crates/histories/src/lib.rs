@@ -16,7 +16,8 @@
 //!
 //! [`transactions`] checks the isolation of a database's transactions. `splitbrain linearize` and
 //! `splitbrain check-isolation` are the commands for both, and error messages name their flags.
-
+//!
+#![doc = include_str!("details.md")]
 #![warn(missing_docs)]
 
 // `edn`, `json`, `number` and `datum` know values and no histories. `log` finds events in logs,

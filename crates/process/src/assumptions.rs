@@ -8,7 +8,7 @@ use crate::wire::WAKEUPS_PER_STEP;
 const FIXED: &str = "the model of threads, time, panics, crashes, files and network in \
      docs/unmodified-programs.md#assumptions";
 const EXECUTABLES: &str = "executables switch threads only at system calls, and use no `rdrand`: \
-     docs/executables.md#limits";
+     docs/clusters.md#limits";
 
 /// Returns what searches and simulations both assume.
 pub(crate) fn shared(settings: &Settings, has_executables: bool) -> String {

@@ -15,6 +15,14 @@ use crate::{Process, Program};
 ///
 /// Steps have the numbers of the trace. Step 0 is the first start of the process.
 ///
+/// ```no_run
+/// # use splitbrain_process::{Process, Program};
+/// # fn attach<P: Program>(scenario: splitbrain::Scenario<Process<P>>, path: &str) {
+/// let file = splitbrain::counterexample::Counterexample::load(path.as_ref()).unwrap();
+/// splitbrain_process::debug(&scenario, &file, "s1", 12);
+/// # }
+/// ```
+///
 /// # Panics
 /// If there is no such host or step, if the process does not run again, or if the trace does not
 /// replay.

@@ -49,7 +49,8 @@
 //!
 //! Nodes run only on Linux on x86-64 with glibc. Elsewhere the crate compiles, and every check is
 //! inconclusive. This is a test harness, not a security sandbox.
-
+//!
+#![doc = include_str!("details.md")]
 #![warn(missing_docs)]
 #![cfg_attr(not(supported), allow(dead_code))]
 

@@ -11,7 +11,7 @@ const WORKER: NodeId = NodeId(1);
 
 #[data(Saved)] // The configuration, messages, timers and inputs need `Saved`.
 struct Jobs {
-    forgets: bool, // The planted bug: `done` is not durable.
+    forgets: bool, // The known bug: `done` is not durable.
 }
 
 #[data(Default)] // All nodes have the same state type. Use an enum for distinct roles.

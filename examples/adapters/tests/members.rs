@@ -1,4 +1,4 @@
-//! An adapter for the membership crate foca 2.0.0. docs/your-crate.md quotes parts of it.
+//! An adapter for the membership crate foca 2.0.0.
 
 use std::collections::BTreeSet;
 

@@ -1,27 +1,6 @@
-//! The first adapter of docs/your-crate.md, verbatim. The others are in `members.rs` and
-//! `src/crdts.rs`.
+//! The first adapter of docs/adapters.md.
 
 use noraft_0_4_0 as noraft;
-
-#[test]
-fn every_snippet_of_the_page_is_in_a_test() {
-    let trimmed = |text: &str| {
-        let lines = text.lines().map(str::trim).filter(|line| !line.starts_with("///"));
-        lines.map(|line| line.strip_prefix("pub ").unwrap_or(line)).collect::<Vec<_>>().join("\n")
-    };
-    let sources = [
-        include_str!("your_crate.rs"),
-        include_str!("members.rs"),
-        include_str!("../src/crdts.rs"),
-    ];
-    let tests = sources.map(|test| {
-        trimmed(test).replace("#[should_panic(expected = \"12 steps (shortest)\")]\n", "")
-    });
-    for snippet in include_str!("../../../docs/your-crate.md").split("```rust\n").skip(1) {
-        let snippet = trimmed(snippet.split("```").next().unwrap());
-        assert!(tests.iter().any(|test| test.contains(&snippet)), "in no test:\n{snippet}");
-    }
-}
 
 #[test]
 fn the_picture_shows_the_counterexample() {

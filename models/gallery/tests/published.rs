@@ -12,7 +12,7 @@ use splitbrain::report::ExploreReport;
 use splitbrain_gallery::catalog;
 use threads::on_any_threads;
 
-const PAGE: &str = include_str!("../../../docs/gallery.md");
+const PAGE: &str = include_str!("../README.md");
 
 /// Explores `SPECIFICATION SCENARIO [PARAMETER=VALUE…] [BUG]`.
 fn explore(spec: &str) -> ExploreReport {
@@ -40,7 +40,7 @@ fn assert_counts(rows: &[(&str, &str, Option<u32>)]) {
         assert_eq!(report.states.to_string(), states.replace(',', ""), "{spec}");
         assert_eq!(depth.and(Some(report.depth + 1)), depth, "{spec}");
         let row = format!("| {states} / {} |", report.depth + 1);
-        assert!(PAGE.contains(&row), "{spec}: docs/gallery.md lacks {row}");
+        assert!(PAGE.contains(&row), "{spec}: models/gallery/README.md lacks {row}");
     }
 }
 

@@ -1,10 +1,10 @@
-//! The steps of docs/maelstrom-lesson.md. Each survives what broke the one before it.
+//! The steps of docs/lessons/maelstrom.md. Each survives what broke the one before it.
 
 use splitbrain_maelstrom::{Property, Report};
 
 use crate::{assert_holds, assert_violates, test};
 
-const LESSON: &str = include_str!("../../../../docs/maelstrom-lesson.md");
+const LESSON: &str = include_str!("../../../../docs/lessons/maelstrom.md");
 const FLAGS: &str = "-w broadcast --node-count 2 --time-limit 5";
 
 /// Runs a command of the lesson, which is given without the common flags.

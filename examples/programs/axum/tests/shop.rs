@@ -115,10 +115,3 @@ fn replays() {
     let shop = scenario(Shop { deduplicates: true, http2: false, orders: 1 });
     splitbrain::testing::assert_reproduces(std::env::var_os("FOLDER").unwrap(), &[shop]);
 }
-
-#[test]
-fn the_page_shows_this_file() {
-    let page = include_str!("../../../../docs/unmodified-programs.md");
-    let (shown, _) = page.split_once("```rust\n").unwrap().1.split_once("```").unwrap();
-    assert!(include_str!("shop.rs").contains(shown));
-}

@@ -149,12 +149,6 @@ fn a_counterexample_is_saved_and_replayed() {
 }
 
 #[test]
-fn the_manual_shows_the_example() {
-    let page = include_str!("../../../../../docs/client-workloads.md");
-    assert!(page.contains(include_str!("example.rs")));
-}
-
-#[test]
 fn a_crash_of_a_client_is_inconclusive() {
     let scenario = scenario(SetService(None), &["s1"]).may_crash([splitbrain::NodeId(1)]);
     let verdict = scenario.simulate(50, 1).verdict;

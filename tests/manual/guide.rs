@@ -1,13 +1,11 @@
-//! Tests the README, the guide and the cheat sheet: their code, their output and their links.
+//! Tests the guide and the cheat sheet: their code, their output and their links.
 //!
 //! The Rust blocks of each, joined in order, are a file in `docs/guide/code`. Those files are
 //! compiled here, so their tests run with the others. After editing a page, make the same edit in
 //! its file.
 
-use std::path::{Path, PathBuf};
-
-use super::REPOSITORY;
-use crate::files::{file_names, read_text};
+use super::{blocks, inline_links, link_definitions, path, read};
+use crate::files::read_text;
 
 const CHAPTERS: [&str; 7] = [
     "docs/guide/1-first-model.md",
@@ -45,19 +43,19 @@ mod relocated {
 }
 
 mod lock {
-    include!("../docs/guide/code/lock.rs");
+    include!("../../docs/guide/code/lock.rs");
 }
 
 mod jobs {
     use super::relocated as splitbrain;
 
-    include!("../docs/guide/code/jobs.rs");
+    include!("../../docs/guide/code/jobs.rs");
 }
 
 mod election {
     use super::relocated as splitbrain;
 
-    include!("../docs/guide/code/election.rs");
+    include!("../../docs/guide/code/election.rs");
 
     #[test]
     fn chapter_4_shows_the_trace_that_a_failing_test_prints() {
@@ -76,7 +74,7 @@ mod election {
 }
 
 mod refinement {
-    include!("../docs/guide/code/refinement.rs");
+    include!("../../docs/guide/code/refinement.rs");
 
     #[test]
     fn chapter_8_quotes_the_reason() {
@@ -86,48 +84,10 @@ mod refinement {
     }
 }
 
-fn path(file: &str) -> PathBuf {
-    Path::new(REPOSITORY).join(file)
-}
-
-fn read(file: &str) -> String {
-    std::fs::read_to_string(path(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
-}
-
-/// Returns the contents of a page's fenced blocks in `language`.
-fn blocks(page: &str, language: &str) -> Vec<String> {
-    let text = read(page);
-    let fenced = text.split("```").skip(1).step_by(2);
-    fenced
-        .filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n'))
-        .map(Into::into)
-        .collect()
-}
-
-/// Returns the Markdown files of a folder, without those in subfolders.
-fn pages_in(folder: &str) -> Vec<String> {
-    let names = file_names(path(folder)).into_iter();
-    names.filter(|name| name.ends_with(".md")).map(|name| format!("{folder}/{name}")).collect()
-}
-
-/// Returns the targets of links of the form `[text](target)`.
-fn inline_links(text: &str) -> impl Iterator<Item = &str> {
-    text.split("](").skip(1).filter_map(|rest| rest.split(')').next())
-}
-
-/// Returns the labels and targets of lines of the form `[label]: target`.
-fn link_definitions(text: &str) -> impl Iterator<Item = (&str, &str)> {
-    text.lines().filter_map(|line| line.strip_prefix('[')?.split_once("]: "))
-}
-
 #[test]
 fn the_code_of_the_pages_is_the_code_that_is_tested() {
-    let files: [(&[&str], &str); 4] = [
-        (&["README.md"], "lock.rs"),
-        (&CHAPTERS, "election.rs"),
-        (&[CHEAT_SHEET], "jobs.rs"),
-        (&[REFINEMENT], "refinement.rs"),
-    ];
+    let files: [(&[&str], &str); 3] =
+        [(&CHAPTERS, "election.rs"), (&[CHEAT_SHEET], "jobs.rs"), (&[REFINEMENT], "refinement.rs")];
     for (pages, file) in files {
         let shown: Vec<String> = pages.iter().flat_map(|page| blocks(page, "rust")).collect();
         let shown = shown.join("\n");
@@ -155,43 +115,10 @@ fn the_tests_that_save_a_counterexample_write_the_committed_files() {
 
 #[test]
 fn all_pages_recommend_the_same_dependency_and_profile() {
-    let recommended = &blocks("README.md", "toml")[0];
-    for page in [CHAPTERS[0], CHEAT_SHEET, "docs/package.md"] {
+    let recommended = &blocks(CHAPTERS[0], "toml")[0];
+    for page in [CHEAT_SHEET, "docs/package.md"] {
         assert!(blocks(page, "toml")[0].ends_with(recommended), "{page}");
     }
-}
-
-#[test]
-fn the_readme_stays_short() {
-    let words = read("README.md").split_whitespace().count();
-    assert!(words <= 900, "{words} words");
-}
-
-#[test]
-fn linked_files_exist() {
-    let folders = [".", "docs", "docs/guide", "docs/databases", "docs/databases/models"];
-    let mut missing = Vec::new();
-    for folder in folders {
-        for page in pages_in(folder) {
-            let text = read(&page);
-            for link in inline_links(&text).chain(link_definitions(&text).map(|(_, to)| to)) {
-                let file = link.split('#').next().expect("a file");
-                if !link.starts_with("https://") && !path(folder).join(file).exists() {
-                    missing.push(format!("{link} in {page}"));
-                }
-            }
-        }
-    }
-    assert_eq!(missing, [""; 0]);
-}
-
-#[test]
-fn the_index_lists_every_page() {
-    let index = read("docs/README.md");
-    let listed: Vec<String> = inline_links(&index).map(|link| format!("docs/{link}")).collect();
-    let mut unlisted = [pages_in("docs"), pages_in("docs/guide")].concat();
-    unlisted.retain(|page| !listed.contains(page));
-    assert_eq!(unlisted, ["docs/README.md"]);
 }
 
 #[test]

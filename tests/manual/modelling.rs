@@ -1,0 +1,254 @@
+//! The examples of the manual's pages on modelling, simulation, fault plans and regression tests.
+
+use splitbrain::settings::Clocks;
+use splitbrain::simulate::{Plan, SimulationConfig};
+use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed_with};
+use splitbrain::{Act, ClientId, Disk, Faults, Goal, Invariant, InvariantResult, NodeId, Nothing};
+use splitbrain::{Observed, Outbox, Protocol, Scenario, Step, To, Units, Verdict, data, violated};
+
+#[data(Saved)]
+struct Store {
+    syncs: bool,
+}
+
+impl Protocol for Store {
+    type State = Disk<u8>;
+    type Message = Nothing;
+    type Timer = Nothing;
+    type Input = u8;
+    type Event = u8;
+
+    fn start(&self, _: &mut Outbox<Self>) -> Disk<u8> {
+        Disk::new()
+    }
+
+    fn on_message(&self, _: &mut Disk<u8>, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+
+    fn on_input(&self, disk: &mut Disk<u8>, value: u8, out: &mut Outbox<Self>) {
+        out.persist(disk, value);
+        if self.syncs {
+            out.sync(disk);
+        }
+        out.emit(value); // The acknowledgement.
+    }
+
+    fn restart(&self, crashed: &Disk<u8>, out: &mut Outbox<Self>) -> Disk<u8> {
+        let mut disk = out.recover(crashed);
+        disk.truncate(disk.readable().count()); // Removes a torn record.
+        disk
+    }
+}
+
+fn durable(acknowledged: &mut usize, observed: &Observed<'_, Store>) -> InvariantResult {
+    match observed {
+        Observed::Event { .. } => *acknowledged += 1,
+        Observed::Restart { state, .. } if state.len() < *acknowledged => {
+            return violated("a write is lost");
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+fn store(syncs: bool) -> Scenario<Store> {
+    Scenario::new("store", Store { syncs }, 1)
+        .client([(To::Any, 1), (To::Any, 2)])
+        .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
+        .invariant(Invariant::history("durable", "Acknowledged writes survive.", 0, durable))
+}
+
+#[test]
+fn a_write_must_be_synced() {
+    store(true).explore().assert_holds();
+    assert_eq!(store(false).explore().assert_violates("durable").length(), 3);
+}
+
+#[test]
+fn a_prefix_skips_earlier_states() {
+    let write = Step::new(NodeId(0), Act::Input { client: ClientId(0), input: 1 });
+    let checked = store(true).after("one write", vec![write]).explore();
+    checked.assert_holds();
+    assert!(checked.covered.states < store(true).explore().covered.states);
+}
+
+#[test]
+fn a_search_by_waypoints_cannot_pass() {
+    let explore = |scenario: Scenario<Store>| {
+        scenario.waypoint("two writes", |_, nodes| nodes[0].state.len() == 2).explore()
+    };
+    explore(store(false)).assert_violates("durable");
+    assert!(matches!(explore(store(true)).verdict, Verdict::Inconclusive { .. }));
+}
+
+#[test]
+fn a_progress_goal_is_reached() {
+    let scenario = store(true);
+    let progress = Goal::event("acknowledged", "A write is acknowledged.", |_| true);
+    let config = SimulationConfig::default().lasts(10.s(), 20.s()).progress(progress);
+    scenario.simulation(config).simulate(100, 1).assert_holds();
+}
+
+#[test]
+fn a_known_violation_does_not_end_the_simulation() {
+    let scenario = store(false);
+    let options = SimulationOptions::new(100, 1).known_violation("durable", "is lost");
+    scenario.simulate_using(&options).assert_holds_except_known();
+    assert!(!scenario.simulate_using(&options).verdict.holds());
+}
+
+#[test]
+fn a_fix_is_accepted() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("lost.json");
+    store(false).explore().assert_violates("durable").save(&path).unwrap();
+    let scenario = store(true);
+    assert_fixed_with(&folder, &[scenario], Recheck::default().accept_sample());
+}
+
+const HOLDER: NodeId = NodeId(0);
+const SUCCESSOR: NodeId = NodeId(1);
+const EXPIRY: u64 = 2;
+
+#[data(Saved)]
+struct Lease {
+    margin: u64,
+}
+
+impl Protocol for Lease {
+    type State = ();
+    type Message = Nothing;
+    type Timer = Nothing;
+    type Input = u8;
+    type Event = u8;
+
+    fn start(&self, _: &mut Outbox<Self>) {}
+
+    fn on_message(&self, _: &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+
+    fn on_input(&self, _: &mut (), value: u8, out: &mut Outbox<Self>) {
+        let now = out.now();
+        let may_write = if out.me() == HOLDER { now < EXPIRY } else { now >= EXPIRY + self.margin };
+        if may_write {
+            out.emit(value);
+        }
+    }
+}
+
+fn in_order(has_taken_over: &mut bool, observed: &Observed<'_, Lease>) -> InvariantResult {
+    match observed {
+        Observed::Event { node: SUCCESSOR, .. } => *has_taken_over = true,
+        Observed::Event { .. } if *has_taken_over => return violated("the old holder writes"),
+        _ => {}
+    }
+    Ok(())
+}
+
+fn lease(margin: u64) -> Scenario<Lease> {
+    Scenario::new("lease", Lease { margin }, 2)
+        .clocks(Clocks { of: vec![HOLDER, SUCCESSOR], until: 4, apart: 1, tick: 100.ms() })
+        .client([(To::Node(HOLDER), 1)])
+        .client([(To::Node(SUCCESSOR), 2)])
+        .invariant(Invariant::history("in-order", "Leases do not overlap.", false, in_order))
+        .goal(Goal::event("taken-over", "The successor writes.", |value| *value == 2))
+}
+
+#[test]
+fn the_margin_must_cover_the_skew() {
+    lease(1).explore().assert_holds();
+    lease(0).explore().assert_violates("in-order");
+}
+
+const MONITOR: NodeId = NodeId(0);
+const TARGET: NodeId = NodeId(1);
+
+/// The monitor pings the target, and suspects it after a timeout or a report.
+#[data(Saved)]
+struct Detector;
+
+#[data(Saved)]
+struct Suspect;
+
+impl Protocol for Detector {
+    type State = bool;
+    type Message = ();
+    type Timer = Suspect;
+    type Input = Suspect;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> bool {
+        if out.me() == MONITOR {
+            out.send(TARGET, ());
+            out.set_timer(Suspect, 1.s());
+        }
+        false
+    }
+
+    fn on_message(&self, _: &mut bool, from: NodeId, _: (), out: &mut Outbox<Self>) {
+        if from == MONITOR { out.send(from, ()) } else { out.cancel_timer(Suspect) }
+    }
+
+    fn on_timeout(&self, suspects: &mut bool, _: Suspect, _: &mut Outbox<Self>) {
+        *suspects = true;
+    }
+
+    fn on_input(&self, suspects: &mut bool, _: Suspect, _: &mut Outbox<Self>) {
+        *suspects = true;
+    }
+}
+
+fn detector() -> Scenario<Detector> {
+    let accurate = Invariant::nodes("accurate", "No live node is suspected.", |_, nodes| {
+        if nodes[0].state && nodes[1].up { violated("n1 is up") } else { Ok(()) }
+    });
+    Scenario::new("detector", Detector, 2).invariant(accurate)
+}
+
+fn timely() -> Scenario<Detector> {
+    detector().timers_wait_for(
+        "a round trip is faster than the timeout",
+        |timer| *timer == Suspect,
+        |node, in_flight| in_flight.from == node || in_flight.to == node,
+    )
+}
+
+#[test]
+fn a_timeout_is_accurate_only_under_a_timing_assumption() {
+    detector().explore().assert_violates("accurate");
+    timely().explore().assert_holds();
+}
+
+#[test]
+fn a_guard_makes_a_failure_detector_perfect() {
+    timely().client([(To::Node(MONITOR), Suspect)]).explore().assert_violates("accurate");
+    timely()
+        .faults(Faults { crashes: 1, ..Faults::NONE })
+        .client([(To::Node(MONITOR), Suspect)])
+        .input_guard(|nodes, _receiver, _input| !nodes[TARGET.index()].up)
+        .goal(Goal::node("suspected", "A crash is reported.", |node| node.state))
+        .explore()
+        .assert_holds();
+}
+
+#[test]
+fn a_test_can_script_a_partition() {
+    let scenario = detector();
+    let text = r#"
+        stormy = "5s"
+        faults = [{ at = "0s", lasts = "2s", fault = { isolate = "n1" } }]
+    "#;
+    let plan = Plan::from_toml_for(text, &scenario).unwrap();
+    let checked = scenario.simulate_using(&SimulationOptions::new(100, 1).plan(plan));
+    checked.assert_violates("accurate");
+
+    // Sampled plans have pauses, so only the written one lets this pass.
+    scenario.simulate(100, 1).assert_violates("accurate");
+    let late = Plan::from_toml_for(&text.replace("0s", "1s"), &scenario).unwrap();
+    scenario.simulate_using(&SimulationOptions::new(100, 1).plan(late)).assert_holds();
+}
+
+#[test]
+fn a_plan_for_another_cluster_is_refused() {
+    let text = "stormy = '5s'\nfaults = [{ at = '0s', lasts = '2s', fault = { isolate = 'n7' } }]";
+    let options = SimulationOptions::new(1, 1).plan(Plan::from_toml(text).unwrap());
+    crate::golden::pin_panic(|| drop(store(true).simulate_using(&options)));
+}
