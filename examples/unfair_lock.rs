@@ -104,7 +104,7 @@ impl Protocol for Lock {
 pub fn scenario(lock: Lock, clients: usize) -> Scenario<Lock> {
     Scenario::new("lock", lock, clients + 1).links(Links::Fifo).invariant(Invariant::recovers(
         "last-is-served",
-        "The last client does not wait for ever.",
+        "The last client does not wait forever.",
         RecoveryConfig::default(),
         |_, nodes| match nodes.last().is_some_and(|last| last.state == State::Waits) {
             true => violated("the last client waits"),

@@ -86,7 +86,7 @@ pub(crate) fn replace_cause(reason: &str, cause: &str) -> Option<String> {
 
 /// Returns whether `reason` is the one that a file recorded, perhaps with an earlier release.
 pub(crate) fn matches_recorded(reason: &str, recorded: &str) -> bool {
-    if reason == recorded {
+    if reworded(reason) == reworded(recorded) {
         true
     } else if let Some(state) = reason.strip_prefix(DEADLOCK) {
         recorded.strip_prefix(LEGACY_DEADLOCK) == Some(state)
@@ -102,7 +102,30 @@ pub(crate) fn matches_recorded(reason: &str, recorded: &str) -> bool {
     }
 }
 
+/// Replaces the wording of earlier releases with the current one.
+fn reworded(reason: &str) -> String {
+    reason
+        .replace(" for ever (", " forever (")
+        .replace(" after the storm: ", " after faults stop; expected: ")
+}
+
 /// Returns what follows the first `separator` in a text that starts with `prefix`.
 fn after<'a>(text: &'a str, prefix: &str, separator: &str) -> Option<&'a str> {
     Some(text.strip_prefix(prefix)?.split_once(separator)?.1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::matches_recorded;
+
+    #[test]
+    fn reasons_match_those_that_earlier_releases_worded_differently() {
+        for (reason, recorded) in [
+            ("not within 2s after faults stop; expected: A.", "not within 2s after the storm: A."),
+            ("a run loops forever (2 steps): a", "a run loops for ever (2 steps): a"),
+        ] {
+            assert!(matches_recorded(reason, recorded));
+            assert!(!matches_recorded(&reason.replace('2', "3"), recorded));
+        }
+    }
 }

@@ -105,35 +105,6 @@ impl Shape {
         }
     }
 
-    /// Formats with fewer spaces: `Vote{term:2, for:n1}`.
-    fn compact(&self) -> String {
-        match self {
-            Shape::Struct { name, fields } => {
-                let fields = fields.iter().map(|(field, value)| match field.as_str() {
-                    ".." => "..".to_string(),
-                    _ => format!("{field}:{}", value.compact()),
-                });
-                format!("{name}{{{}}}", joined(fields))
-            }
-            Shape::Map(entries) => {
-                let entries =
-                    entries.iter().map(|(k, v)| format!("{}:{}", k.compact(), v.compact()));
-                format!("{{{}}}", joined(entries))
-            }
-            other => other.format_with(&Shape::compact),
-        }
-    }
-
-    /// Formats without field names: `Vote(2, n1)`.
-    fn positional(&self) -> String {
-        match self {
-            Shape::Struct { name, fields } => {
-                format!("{name}({})", joined(fields.iter().map(|(_, value)| value.positional())))
-            }
-            other => other.format_with(&Shape::positional),
-        }
-    }
-
     /// Formats with `…` for everything nested deeper than `depth`: `Leader { followers: […] }` for
     /// 1. Brackets around a single atom, as in `Some(3)`, do not count.
     fn to_depth(&self, depth: usize) -> String {
@@ -159,14 +130,6 @@ impl Shape {
         }
         let shallower = (0..4).rev().map(|depth| self.to_depth(depth)).find(fits);
         shallower.unwrap_or_else(|| folded(&whole, width))
-    }
-
-    /// Whether this is a struct with a single atomic field, whose name adds little.
-    fn is_clear_without_names(&self) -> bool {
-        match self {
-            Shape::Struct { fields, .. } => matches!(fields.as_slice(), [(_, Shape::Atom(_))]),
-            _ => false,
-        }
     }
 
     /// Formats the top level, using `part` for the children.
@@ -205,35 +168,6 @@ fn joined(parts: impl Iterator<Item = String>) -> String {
 /// Returns the `Debug` output of `value` without redundant newtype names.
 pub(crate) fn simplified_debug(value: &impl fmt::Debug) -> String {
     Shape::parse_simplified(&format!("{value:?}")).to_string()
-}
-
-/// Shortens a printed value to `width` columns, and returns whether it is still complete. The
-/// variant's name is kept longest.
-pub(super) fn shortened(text: &str, width: usize) -> (String, bool) {
-    let fits = |text: &str| text.chars().count() <= width;
-    let shape = Shape::parse_simplified(text);
-    let plain = shape.to_string();
-    if fits(&plain) {
-        return (plain, true);
-    }
-    let compact = shape.compact();
-    if fits(&compact) {
-        return (compact, true);
-    }
-    let positional = shape.positional();
-    if fits(&positional) {
-        return (positional, shape.is_clear_without_names());
-    }
-    let name = match &shape {
-        Shape::Struct { name, .. } | Shape::Tuple { name, .. } => name.as_str(),
-        _ => "",
-    };
-    let cut = folded(&positional, width);
-    let kept = cut.chars().count().saturating_sub(1);
-    if !name.is_empty() && fits(name) && kept < name.chars().count() + 3 {
-        return (name.to_string(), false);
-    }
-    (cut, false)
 }
 
 /// Truncates `text` to `width` columns, ending in `…` if it was cut.
@@ -563,22 +497,6 @@ mod tests {
                 MAX_DEPTH + 1,
                 "{open}"
             );
-        }
-    }
-
-    #[test]
-    fn shortening_keeps_the_variant_name_longest() {
-        let text = "RequestVote { term: Term(2), last: Some(1) }";
-        for (width, expected, whole) in [
-            (60, "RequestVote { term: 2, last: Some(1) }", true),
-            (33, "RequestVote{term:2, last:Some(1)}", true),
-            (32, "RequestVote(2, Some(1))", false),
-            (23, "RequestVote(2, Some(1))", false),
-            (20, "RequestVote(2, Some…", false),
-            (14, "RequestVote", false),
-            (6, "Reque…", false),
-        ] {
-            assert_eq!(shortened(text, width), (expected.to_string(), whole), "{width}");
         }
     }
 }

@@ -1,7 +1,7 @@
-//! Checks that both engines find every known bug, with the figures that docs/bugs.md lists. Where
+//! Checks that both engines find every known bug, with the figures that tests/tables/bugs.md lists. Where
 //! only exploration finds a bug, the page says why.
 //!
-//! `splitbrain bugs --markdown docs/bugs.md --save counterexamples` writes the page. All its
+//! `splitbrain bugs --markdown tests/tables/bugs.md --save counterexamples` writes the page. All its
 //! figures except the times are checked here. Instead of repeating a whole campaign, the tests
 //! repeat the failing run, and the runs before it only if there are few. The quick suite takes one
 //! bug of each model, and the thorough suite does not shrink the longest runs.
@@ -102,7 +102,7 @@ fn with_each_bug(cost: fn(&Row) -> usize, check: impl Fn(&dyn AnyModel, &BugInfo
     for model in catalog.models() {
         let row = |bug: &BugInfo| {
             let row = rows.get(&(model.name().to_string(), bug.name.to_string()));
-            row.unwrap_or_else(|| panic!("docs/bugs.md has no row for {}", bug.name))
+            row.unwrap_or_else(|| panic!("tests/tables/bugs.md has no row for {}", bug.name))
         };
         let bugs = model.bugs().iter().map(|bug| (model, bug, row(bug)));
         if thorough() {
@@ -185,7 +185,7 @@ fn equivalent_deviations_make_no_difference() {
             assert_eq!(counts(equivalent.settings), counts(&[]), "{}", equivalent.name);
             assert!(
                 PAGE.contains(equivalent.name) && PAGE.contains(equivalent.why),
-                "{}: docs/bugs.md does not list it with this reason",
+                "{}: tests/tables/bugs.md does not list it with this reason",
                 equivalent.name
             );
         }

@@ -62,7 +62,7 @@ const EXPECTED: &str = include_str!("protocols/expected.toml");
 const INVALID_SETTINGS: &str = "tests/protocols/invalid_settings.txt";
 
 /// The page that lists the catalog's bugs, and the folder with their counterexamples.
-const BUGS: &str = include_str!("../docs/bugs.md");
+const BUGS: &str = include_str!("tables/bugs.md");
 const COUNTEREXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples");
 
 /// Returns the number of random cases to try: `PROPTEST_CASES` if it is set, or else `default`. The

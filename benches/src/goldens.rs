@@ -19,8 +19,8 @@ struct Golden {
 const GOLDENS: &[Golden] = &[
     Golden {
         name: "bugs",
-        files: "docs/bugs.md, counterexamples/",
-        commands: &["splitbrain bugs --markdown docs/bugs.md --save counterexamples"],
+        files: "tests/tables/bugs.md, counterexamples/",
+        commands: &["splitbrain bugs --markdown tests/tables/bugs.md --save counterexamples"],
     },
     Golden {
         name: "pictures",
@@ -35,21 +35,21 @@ const GOLDENS: &[Golden] = &[
     Golden {
         name: "models",
         files: "docs/models.md, docs/models/",
-        commands: &["splitbrain list --markdown docs/models.md --deep"],
+        commands: &["cargo run --features databases -- list --markdown docs/models.md"],
     },
     Golden {
         name: "databases",
-        files: "docs/databases/, counterexamples/databases/",
+        files: "tests/tables/database-bugs.md, counterexamples/databases/",
         commands: &["cargo run --release -p splitbrain-workshop --example databases"],
     },
     Golden {
         name: "hits",
-        files: "docs/hits.md",
-        commands: &["splitbrain bugs --hits docs/hits.md --runs 3000 --seed 1"],
+        files: "tests/tables/hits.md",
+        commands: &["splitbrain bugs --hits tests/tables/hits.md --runs 3000 --seed 1"],
     },
     Golden {
         name: "faults",
-        files: "docs/faults.md",
+        files: "tests/tables/faults.md",
         commands: &["cargo test --workspace --test all exposed"],
     },
     Golden {

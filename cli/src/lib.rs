@@ -31,6 +31,7 @@ mod files;
 #[cfg(test)]
 #[path = "../../tests/golden.rs"]
 mod golden;
+mod parameters;
 mod play;
 mod print;
 mod programs;

@@ -110,6 +110,8 @@ pub struct Session<'a> {
     pub(crate) terminal: bool,
     /// Whether to print full reports.
     pub(crate) details: bool,
+    /// Whether reports draw their counterexamples.
+    pub(crate) diagrams: bool,
     out: &'a mut dyn Write,
     err: &'a mut dyn Write,
     /// Whether standard output has been closed by its reader.
@@ -150,6 +152,7 @@ impl<'a> Session<'a> {
             colour,
             terminal,
             details: false,
+            diagrams: true,
             out,
             err,
             closed,
@@ -176,7 +179,7 @@ impl<'a> Session<'a> {
 
     /// Returns how to print the reports of `model`.
     pub(crate) fn style<'m>(&self, model: &'m dyn AnyModel) -> Style<'m> {
-        Style { program: self.opener(), details: self.details, model }
+        Style { program: self.opener(), details: self.details, diagram: self.diagrams, model }
     }
 
     /// Runs `work`, prints its error or panic if there is one, and returns the exit code.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::catalog::{
-    BugInfo, Engine, Equivalent, Model, Parameter, RequestError, ScenarioInfo, ScenarioRequest,
-    find, operations, quoted,
+    BugInfo, Engine, Equivalent, ListParameter, Model, Parameter, RequestError, ScenarioInfo,
+    ScenarioRequest, find, operations, quoted,
 };
 use crate::counterexample::{FileError, Header};
 use crate::explain::{RenderedTrace, Timeline};
@@ -74,6 +74,11 @@ pub trait AnyModel: Send + Sync {
     }
     /// Returns the parameters from which scenarios are built.
     fn parameters(&self) -> &'static [Parameter];
+    /// Returns the parameters that are lists.
+    #[doc(hidden)]
+    fn list_parameters(&self) -> &'static [ListParameter] {
+        &[]
+    }
     /// Returns the scenarios.
     fn scenarios(&self) -> &'static [ScenarioInfo];
     /// Returns the known bugs that can be enabled.
@@ -358,6 +363,9 @@ impl<M: Model> AnyModel for M {
     }
     fn parameters(&self) -> &'static [Parameter] {
         Model::parameters(self)
+    }
+    fn list_parameters(&self) -> &'static [ListParameter] {
+        Model::list_parameters(self)
     }
     fn scenarios(&self) -> &'static [ScenarioInfo] {
         Model::scenarios(self)

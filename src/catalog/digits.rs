@@ -1,4 +1,4 @@
-//! The encoding of a list as a parameter, which is a number on the command line and in saved files.
+//! The encoding of a list as a parameter, which is a number in JSON and in saved files.
 //! Each item is a decimal digit: `[1, 1, 2]` is 112, and the empty list is 0.
 
 /// Encodes a list.

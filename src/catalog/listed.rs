@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use crate::catalog::{
-    Adapter, BugInfo, Equivalent, Model, Parameter, ScenarioInfo, ScenarioRequest,
+    Adapter, BugInfo, Equivalent, ListParameter, Model, Parameter, ScenarioInfo, ScenarioRequest,
 };
 use crate::play::Highlights;
 use crate::protocol::{Protocol, Saved};
@@ -17,6 +17,9 @@ pub trait Listed: Send + Sync + 'static {
     type Protocol: Saved;
     /// The model's catalog entry.
     const INFO: ModelInfo<Self::Protocol>;
+    /// The parameters that are lists.
+    #[doc(hidden)]
+    const LIST_PARAMETERS: &'static [ListParameter] = &[];
 
     /// Returns the code through which the engines call the protocol. Overriding it changes only
     /// which crate compiles that code; see [`Adapter`].
@@ -107,6 +110,9 @@ impl<M: Listed> Model for M {
     }
     fn parameters(&self) -> &'static [Parameter] {
         M::INFO.parameters
+    }
+    fn list_parameters(&self) -> &'static [ListParameter] {
+        M::LIST_PARAMETERS
     }
     fn scenarios(&self) -> &'static [ScenarioInfo] {
         M::INFO.scenarios

@@ -8,6 +8,7 @@ mod any;
 mod building;
 #[doc(hidden)]
 pub mod digits;
+mod list_parameter;
 mod listed;
 mod operations;
 mod scenarios;
@@ -25,6 +26,8 @@ use crate::scenario::Scenario;
 pub use crate::names::choose_among;
 pub use crate::system::untyped::Adapter;
 pub use any::{AnyModel, Catalog, Error, Request};
+#[doc(hidden)]
+pub use list_parameter::ListParameter;
 pub use listed::{Listed, ModelInfo};
 pub use scenarios::Scenarios;
 
@@ -58,6 +61,11 @@ pub trait Model: Send + Sync + 'static {
     }
     /// Returns the parameters from which scenarios are built.
     fn parameters(&self) -> &'static [Parameter];
+    /// Returns the parameters that are lists.
+    #[doc(hidden)]
+    fn list_parameters(&self) -> &'static [ListParameter] {
+        &[]
+    }
     /// Returns the scenarios, in the order in which `check` runs them.
     fn scenarios(&self) -> &'static [ScenarioInfo];
     /// Returns the known bugs that can be enabled.
@@ -255,8 +263,7 @@ fn resolve(
             let (min, max) = (parameter.range.start(), parameter.range.end());
             return Err(RequestError(format!(
                 "{value} is out of range for `{name}` of `{model}`, which goes from {min} to \
-                 {max}: {}",
-                parameter.about
+                 {max}"
             )));
         }
         settings.insert(name.clone(), *value);

@@ -1,7 +1,7 @@
 //! The macros with which the bundled models declare their catalog entries. They are not stable API.
 //!
 //! A row's doc comment is its description in the catalog. A value is a number, a constant, or a
-//! list such as `[1, 2, 1]`. Lists of nodes count from 1, as on the command line.
+//! list such as `[1, 2, 1]`. Lists of nodes count from 1, as in saved files.
 
 use crate::catalog::{Parameter, ScenarioInfo, ScenarioRequest};
 
@@ -11,11 +11,15 @@ pub use crate::{
 };
 
 /// Declares a model from fields of `ModelInfo`, and from the `PARAMETERS`, `SCENARIOS`, `BUGS` and
-/// `build` in scope. The calling crate compiles the model's `Adapter`.
+/// `build` in scope. The calling crate compiles the model's `Adapter`. `with` names its list
+/// parameters.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __model {
-    ($(#[$meta:meta])* pub struct $model:ident for $protocol:ty; $($field:ident: $value:expr,)+) => {
+    (
+        $(#[$meta:meta])* pub struct $model:ident for $protocol:ty $(, with $lists:ident)?;
+        $($field:ident: $value:expr,)+
+    ) => {
         $(#[$meta])*
         #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
         pub struct $model;
@@ -30,6 +34,8 @@ macro_rules! __model {
                 bugs: BUGS,
                 ..$crate::catalog::ModelInfo::new(build)
             };
+
+            $(const LIST_PARAMETERS: &'static [$crate::catalog::ListParameter] = $lists;)?
 
             #[inline(never)]
             fn adapter() -> $crate::catalog::Adapter<$protocol> {

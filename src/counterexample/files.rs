@@ -64,9 +64,8 @@ pub fn decoded(mut bytes: Vec<u8>) -> Result<String> {
 /// Returns advice for a read error whose message has none.
 pub(super) fn hint(source: &Error) -> &'static str {
     match source.kind() {
-        ErrorKind::InvalidData => "",
         ErrorKind::OutOfMemory => "; give this process more memory",
-        _ => "; name a file that exists and may be read",
+        _ => "",
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::wrap;
-use crate::shape::{folded, shortened};
+use crate::shape::folded;
 
 /// The widths at which a note and a message wrap.
 const NOTE_WIDTH: usize = 44;
@@ -60,7 +60,7 @@ impl RenderedTrace {
     fn signals(&self, step: &RenderedStep) -> Vec<String> {
         let node = step.node;
         let number = self.number_of(step.number);
-        let (subject, _) = shortened(&self.with_names(&step.subject), MAX_CHARS);
+        let subject = folded(&self.with_names(&step.subject), MAX_CHARS);
         let effects = self.events_of(step).into_iter().chain(self.changes_of(step));
         let mut notes: Vec<String> = effects.map(|line| folded(&line, MAX_CHARS)).collect();
         if notes.len() > MAX_EFFECTS {

@@ -217,6 +217,21 @@ impl RenderedTrace {
         self.steps.iter().map(|step| self.step_line(step)).collect()
     }
 
+    /// Describes the length of a trace that does not recover, if it continues after the `saved` steps
+    /// of its file. `minimality` applies only to those.
+    #[doc(hidden)]
+    #[inline]
+    pub fn describe_continuation(&self, saved: usize, minimality: &str) -> Option<String> {
+        let total = self.number_of(self.steps.len());
+        (total > saved && !self.remarks.is_empty()).then(|| {
+            format!(
+                "{}: {saved} to a bad state ({minimality}), then {} without recovery",
+                pluralize(total, "step"),
+                total - saved
+            )
+        })
+    }
+
     /// Returns `false` for a transition system, which has no nodes.
     pub(super) fn has_nodes(&self) -> bool {
         self.nodes.iter().any(|name| !name.is_empty())
@@ -340,8 +355,11 @@ impl RenderedTrace {
     pub(super) fn footer(&self) -> Option<(String, Vec<String>)> {
         match &self.ending {
             Ending::Breaks { invariant, sentence: description, reason, .. } => {
-                let lines = [description, reason].into_iter().filter(|line| !line.is_empty());
-                Some((format!("✗ {invariant}"), lines.cloned().collect()))
+                let lines = [("expected", description), ("found", reason)].into_iter();
+                let lines = lines
+                    .filter(|(_, text)| !text.is_empty())
+                    .map(|(label, text)| format!("{label}: {text}"));
+                Some((format!("✗ {invariant}"), lines.collect()))
             }
             Ending::RanToEnd => None,
             Ending::Stalls { later, plan, before, nodes, invariant, reason, .. } => {
@@ -370,7 +388,7 @@ impl RenderedTrace {
         let mut lines = vec![format!("{}.", self.summary())];
         match &self.ending {
             Ending::Breaks { sentence: description, reason, .. } => {
-                lines.push(format!("{description} But {reason}."));
+                lines.push(format!("Expected: {description} Found: {reason}."));
             }
             Ending::Stalls { reason, .. } => lines.push(reason.clone()),
             Ending::RanToEnd | Ending::WentAnotherWay { .. } => {}

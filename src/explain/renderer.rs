@@ -90,7 +90,7 @@ pub(super) fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> 
             Ending::WentAnotherWay {
                 at: (divergence.at + 1).saturating_sub(starts),
                 step: in_words(&divergence.step),
-                why: divergence.why,
+                why: describe_refusal(scenario, &divergence.step, &divergence.why),
                 enabled: divergence.enabled.iter().map(in_words).collect(),
             }
         }
@@ -98,14 +98,31 @@ pub(super) fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> 
 }
 
 /// Describes a step, or a node's start if `starts`, using the scenario's node names.
-pub(super) fn describe_step(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> String {
+pub(crate) fn describe_step(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> String {
     let what = if starts {
         format!("{START}, {CHOOSING} {:?}", step.choices)
     } else {
         let (kind, subject) = subject(scenario, None, &step.act);
-        label(scenario, step, kind, &subject, None)
+        label(scenario, step, kind, &scenario.with_node_names(&subject), None)
     };
     at_node(&scenario.node_name(step.node), &what)
+}
+
+/// Returns `why`, the reason that `step` is not enabled, with values and nodes as in diagrams.
+#[inline]
+pub(crate) fn describe_refusal(scenario: &AnyScenario, step: &AnyStep, why: &str) -> String {
+    match &step.act {
+        AnyAct::Deliver { message: value, .. }
+        | AnyAct::Drop { message: value, .. }
+        | AnyAct::Duplicate { message: value, .. }
+        | AnyAct::Timeout(value)
+        | AnyAct::Input { input: value, .. } => {
+            scenario.with_node_names(&why.replace(&format!("{value:?}"), &simplified_debug(value)))
+        }
+        AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped => {
+            scenario.with_node_names(why)
+        }
+    }
 }
 
 /// The label of a start step.
@@ -465,12 +482,13 @@ mod tests {
     use crate::scenario::budget::Faults;
 
     #[test]
-    fn only_standalone_node_ids_are_renamed() {
+    fn node_ids_are_renamed_alone_and_in_ballots() {
         let named = scenario(3).names(&["ann", "bob"]);
         for (text, expected) in [
             ("n0 and n1 lead, not n2.", "ann and bob lead, not n2."),
-            ("round 1.n1 of [n0, n1]", "round 1.n1 of [ann, bob]"),
-            ("n0.1 was seen by n0: [n0:1]", "n0.1 was seen by ann: [n0:1]"),
+            ("round 1.n1 of [n0, n1]", "round 1.bob of [ann, bob]"),
+            ("n0.1 was seen by n0: [n0:1]", "ann.1 was seen by ann: [n0:1]"),
+            ("n0.example.com log.n1", "n0.example.com log.n1"),
             ("node0 n00 n0_x é", "node0 n00 n0_x é"),
         ] {
             assert_eq!(named.with_node_names(text), expected);

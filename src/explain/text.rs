@@ -2,7 +2,7 @@
 
 use crate::changes::split_change;
 use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, RenderedTrace, StepKind, TIMERS};
-use crate::shape::{folded, shortened};
+use crate::shape::{Shape, folded};
 
 /// The page width. Only large clusters exceed it.
 const PAGE_WIDTH: usize = 100;
@@ -16,6 +16,8 @@ const ACTION_WIDTH: usize = 36;
 const NOTE_WIDTH: usize = 32;
 /// The most lines for one note. Only values of several hundred characters are cut off.
 const NOTE_LINES: usize = 12;
+/// The columns of an arrow that its label leaves free.
+const ARROW_ENDS: usize = 4;
 /// The minimum and maximum distance between two nodes' lines.
 const PITCH: (usize, usize) = (8, 24);
 
@@ -113,6 +115,8 @@ struct Page<'a> {
     /// The room for marks after the last node's line.
     last: usize,
     remarks: usize,
+    /// Whether every message fits on its arrow. Otherwise all arrows show only names.
+    whole_messages: bool,
     up: Vec<bool>,
     rows: Vec<TextRow>,
 }
@@ -131,7 +135,13 @@ impl<'a> Page<'a> {
         let last = if trace.has_nodes() { MARK_WIDTH } else { ACTION_WIDTH };
         let remarks = LEFT_MARGIN + (visible.len().max(1) - 1) * pitch + last;
         let up = (0..trace.nodes.len()).map(|node| !trace.down.contains(&node)).collect();
-        Page { trace, lines, pitch, last, remarks, up, rows: Vec::new() }
+        let whole_messages = trace.steps.iter().all(|step| {
+            let sender = step.from.filter(|&from| from != step.node).and_then(|from| lines[from]);
+            sender.zip(lines[step.node]).is_none_or(|(start, end)| {
+                caption(&trace.with_names(&step.subject), start.abs_diff(end) - ARROW_ENDS).1
+            })
+        });
+        Page { trace, lines, pitch, last, remarks, whole_messages, up, rows: Vec::new() }
     }
 
     fn line(&mut self, text: &str, style: Style) {
@@ -330,15 +340,13 @@ impl<'a> Page<'a> {
         // whole arrow.
         let (near, far) =
             if rightward { (low, low + self.pitch) } else { (high - self.pitch, high) };
-        let room = |low: usize, high: usize| (high - low).saturating_sub(4);
-        let (short, complete) = caption(subject, room(near, far));
-        if complete || high - low == self.pitch {
-            label(row, near, far, &short, style);
-            return complete;
-        }
-        let (short, complete) = caption(subject, room(low, high));
-        label(row, low, high, &short, style);
-        complete
+        let name = variant_name(subject);
+        let text = if self.whole_messages || name.is_empty() { subject } else { name };
+        let text = folded(text, high - low - ARROW_ENDS);
+        let fits = text.chars().count() + ARROW_ENDS <= self.pitch;
+        let (left, right) = if fits { (near, far) } else { (low, high) };
+        label(row, left, right, &text, style);
+        text == subject
     }
 
     /// Draws a step that involves one node, and returns whether its label shows the whole subject.
@@ -402,15 +410,18 @@ impl<'a> Page<'a> {
     }
 }
 
-/// Shortens a value to `width` columns without cutting through a word, and returns whether nothing
-/// was lost. If the values of its fields do not fit, only its name is left, or nothing.
+/// Returns a value if it fits in `width` columns, or else its name, or nothing; and whether that is
+/// the whole value.
 fn caption(value: &str, width: usize) -> (String, bool) {
-    let (short, complete) = shortened(value, width);
-    if complete || !short.ends_with('…') {
-        return (short, complete);
-    }
-    let name = value.split(['(', '{', '[', ' ']).next().unwrap_or_default();
-    (if name.chars().count() <= width { name.to_string() } else { String::new() }, false)
+    let whole = Shape::parse_simplified(value).to_string();
+    let forms = [whole.as_str(), variant_name(value)];
+    let text = forms.into_iter().find(|text| text.chars().count() <= width).unwrap_or_default();
+    (text.to_string(), text == whole)
+}
+
+/// Returns the name that a printed value starts with, which may be empty.
+fn variant_name(value: &str) -> &str {
+    value.split(['(', '{', '[', ' ', '"']).next().unwrap_or_default()
 }
 
 /// Centres a label between two columns, padded with spaces if there is room.
@@ -480,8 +491,27 @@ mod tests {
     #[test]
     fn a_caption_never_ends_in_the_middle_of_a_value() {
         let value = "Promise { round: 12, value: Some(Value(7)) }";
-        for (width, expected) in [(30, "Promise(12, Some(Value(7)))"), (16, "Promise"), (6, "")] {
+        for (width, expected) in [(30, "Promise"), (16, "Promise"), (6, "")] {
             assert_eq!(caption(value, width), (expected.to_string(), false));
+        }
+    }
+
+    #[test]
+    fn the_arrows_of_a_diagram_are_labelled_alike() {
+        let mut trace = render(&scenario(3), &two_leaders(), None);
+        for (long, is_whole) in [("Ask(1)", true), ("Ask { term: 1, last_index: 0 }", false)] {
+            let messages = trace.steps.iter_mut().filter(|step| step.from.is_some());
+            for (step, subject) in messages.zip([long, "Yes(1)"].into_iter().cycle()) {
+                step.subject = subject.to_string();
+            }
+            let notes = Page::new(&trace).remarks;
+            for line in trace.to_text().lines().filter(|line| line.contains(['├', '┤'])) {
+                assert_eq!(
+                    line.chars().take(notes).any(|ch| "({".contains(ch)),
+                    is_whole,
+                    "{line}"
+                );
+            }
         }
     }
 

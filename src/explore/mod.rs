@@ -107,7 +107,7 @@ fn run_best_search(
     Ok(explored)
 }
 
-/// Runs the packed search, and records an omission if the declared symmetry was not proved.
+/// Runs the fast search, and records an omission if the declared symmetry was not proved.
 fn packed_search(
     system: &AnyScenario,
     limits: &Limits,
@@ -290,7 +290,7 @@ impl Limits {
         self.states.filter(|max| states >= *max).map(StopReason::StateLimit)
     }
 
-    /// Returns whether these options need the packed search.
+    /// Returns whether these options need the fast search.
     fn needs_packed_search(&self) -> bool {
         self.checkpoint.is_some() || self.peers.is_some()
     }
@@ -396,7 +396,7 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
     pub begun_at: usize,
     /// Statistics about the search.
     pub searched: SearchStats,
-    /// The coverage report, if [`Limits::coverage`] is set. The reference search produces none.
+    /// The coverage report, if [`Limits::coverage`] is set. The general search produces none.
     pub coverage: Option<Coverage>,
 }
 
@@ -404,10 +404,10 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
 #[doc(alias = "statistics")]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct SearchStats {
-    /// Whether the packed search was used, rather than the reference search or the search for
+    /// Whether the fast search was used, rather than the general search or the search for
     /// transition systems.
     pub packed: bool,
-    /// Why the reference search was used in place of the packed one, if it was.
+    /// Why the general search was used in place of the packed one, if it was.
     pub fallback: Option<String>,
     /// The size of a packed state in bits.
     pub key_bits: u32,
@@ -500,7 +500,7 @@ pub enum ObsoleteMessages {
 }
 
 impl SearchStats {
-    /// Returns the statistics of the reference search.
+    /// Returns the statistics of the general search.
     fn for_reference() -> SearchStats {
         SearchStats::default()
     }

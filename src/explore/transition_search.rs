@@ -54,7 +54,7 @@ pub(super) fn why_not_used(scenario: &AnyScenario, limits: &Limits) -> String {
 /// Returns the option that asks for another search, if any.
 fn other_search(limits: &Limits) -> Option<&'static str> {
     first_cause([
-        (limits.plain, "the reference search"),
+        (limits.plain, "the general search"),
         (limits.needs_packed_search(), "checkpoints or several machines"),
         (!limits.alike.is_empty(), "declared symmetry"),
     ])

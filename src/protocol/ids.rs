@@ -29,9 +29,24 @@ impl NodeId {
         (node.to_string() == word).then_some(node)
     }
 
-    /// Replaces the node ids in `text` with names. An id inside a compound, such as `1.n3`, is
-    /// kept.
+    /// Replaces the node ids in `text` with names, also in a pair with a number, such as the ballot
+    /// `1.n3`. An id in any other compound, such as the address `n3:80`, is kept.
     pub(crate) fn replace_ids(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
+        let mut renamed = String::new();
+        let mut start = 0;
+        for (dot, _) in text.match_indices('.') {
+            let word_before = text[..dot].rsplit(|ch: char| !ch.is_alphanumeric()).next();
+            let word_after = text[dot + 1..].split(|ch: char| !ch.is_alphanumeric()).next();
+            if word_before.into_iter().chain(word_after).any(|word| word.parse::<u64>().is_ok()) {
+                renamed += &NodeId::replace_standalone_ids(&text[start..=dot], name_of);
+                start = dot + 1;
+            }
+        }
+        renamed + &NodeId::replace_standalone_ids(&text[start..], name_of)
+    }
+
+    /// Replaces the node ids in `text` that are not part of a compound.
+    pub(crate) fn replace_standalone_ids(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
         let is_word_char = |ch: char| ch.is_alphanumeric() || ch == '_';
         let joins = |separator: Option<char>| matches!(separator, Some('.' | ':'));
         let mut renamed = String::new();

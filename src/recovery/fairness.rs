@@ -1,4 +1,4 @@
-//! Decides whether a run can stay for ever in a component.
+//! Decides whether a run can stay forever in a component.
 //!
 //! Deliveries and restarts are weakly fair: one that stays enabled happens. A timer that stays set
 //! would fire in a real system, so a livelock must cancel every timer or set it again. A deferred
@@ -21,10 +21,10 @@ use crate::recovery::terms::PartId;
 pub(super) enum LoopFairness {
     /// Every loop withholds a delivery or a restart, so every fair run leaves the component.
     Unfair,
-    /// Messages can flow for ever, but a timer stays set all the time. Only the rule that timers
+    /// Messages can flow forever, but a timer stays set all the time. Only the rule that timers
     /// wait for messages keeps it from firing, so the loop proves nothing.
     StarvesTimer,
-    /// A fair run can stay for ever.
+    /// A fair run can stay forever.
     Livelock,
 }
 
@@ -82,7 +82,7 @@ impl Cycles {
                         *node == step.node && graph.parts.resets(&step, timer)
                     }
                     Obligation::Action(node, action) => {
-                        // The terms of one message cannot be lowered for ever, so a loop that
+                        // The terms of one message cannot be lowered forever, so a loop that
                         // renumbers a message delivers it under another number.
                         let renumbered = action.message().zip(lowering.as_ref());
                         (*node, *action) == (step.node, step.action)

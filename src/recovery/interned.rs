@@ -111,7 +111,7 @@ pub(crate) enum InFlightFate {
     Lost,
 }
 
-/// Something that a fair run cannot put off for ever.
+/// Something that a fair run cannot put off forever.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Obligation {
     /// A delivery or a restart that is enabled at this node.

@@ -16,7 +16,7 @@ use crate::words::pluralize;
 /// How many states of each kind of loop are tried as the start of a loop, the nearest first.
 const MAX_LOOP_STARTS: usize = 60;
 
-const STARVES_TIMER: &str = "messages can flow for ever while a timer stays set, and timers fire \
+const STARVES_TIMER: &str = "messages can flow forever while a timer stays set, and timers fire \
                              only when no message is in flight";
 const NO_BOUND: &str = "timers can fire any number of times while a node accepts a message only \
     intermittently, and defers it otherwise";
@@ -28,7 +28,7 @@ pub(crate) struct FailingRun {
     pub(crate) steps: Vec<AnyStep>,
     /// How many of the first steps drop the messages that were in flight.
     pub(crate) dropped: usize,
-    /// The index of the step from which the run repeats for ever; `None` if the run ends.
+    /// The index of the step from which the run repeats forever; `None` if the run ends.
     pub(crate) loop_start: Option<usize>,
     /// The number of steps after which no schedule recovers.
     pub(crate) unrecoverable_at: Option<usize>,
@@ -58,7 +58,7 @@ impl fmt::Display for FailingRun {
         let Some(loop_start) = self.loop_start else { return write!(f, "a run ends: {reason}") };
         let cycle = pluralize(self.steps.len() - loop_start, "step");
         let loops = if self.unrecoverable_at.is_some() { "loops" } else { "can loop" };
-        write!(f, "a run {loops} for ever ({cycle}): {reason}")?;
+        write!(f, "a run {loops} forever ({cycle}): {reason}")?;
         if self.can_recover {
             f.write_str("; it could recover, but nothing forces it to")
         } else {

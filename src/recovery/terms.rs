@@ -1,5 +1,5 @@
 //! Merges states that differ only in the absolute values of their terms, so that a run whose terms
-//! grow for ever is recognised as a loop. Every handler call is repeated with higher terms to check
+//! grow forever is recognised as a loop. Every handler call is repeated with higher terms to check
 //! that this is sound.
 
 use std::sync::Arc;
@@ -156,7 +156,7 @@ impl TermTables {
                  handler increments 0: where 0 means none, do not pass it to Terms::current"
             }
             _ if has_terms => "",
-            _ => "; if terms or counters grow for ever, name them in Protocol::terms_in_state",
+            _ => "; if terms or counters grow forever, name them in Protocol::terms_in_state",
         }
     }
 

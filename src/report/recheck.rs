@@ -4,6 +4,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
 use crate::counterexample::{Counterexample, FoundBy};
+use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::explore::{Exploration, Found, Limits, explore};
 use crate::observer::{Observer, ProgressOnly};
 use crate::protocol::Protocol;
@@ -126,8 +127,9 @@ pub(crate) fn recheck(
         }
         Replay::RanToEnd => {}
         Replay::WentAnotherWay(divergence) => {
-            let step = format!("step {} ({})", divergence.at + 1, divergence.step);
-            let why = &divergence.why;
+            let step = describe_step(restored, &divergence.step, false);
+            let step = format!("step {} ({step})", divergence.at + 1);
+            let why = describe_refusal(restored, &divergence.step, &divergence.why);
             if file.run.is_some() {
                 return (None, unchecked(format!("does not reach `{}`: {why}", file.invariant)));
             } else if file.breaks_nothing() {

@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::counterexample::Counterexample;
+use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::observer::{NoObserver, Observer};
 use crate::protocol::Saved;
 use crate::report::recheck::{Recheck, recheck};
@@ -99,12 +100,15 @@ impl ReplayReport {
                 reason: scenario.with_node_names(&violation.reason),
             },
             Replay::RanToEnd => ReplayOutcome::RanToEnd,
-            Replay::WentAnotherWay(divergence) => ReplayOutcome::WentAnotherWay {
-                at: (divergence.at + 1).saturating_sub(starts),
-                step: divergence.step.to_string(),
-                why: divergence.why,
-                enabled: divergence.enabled.iter().map(ToString::to_string).collect(),
-            },
+            Replay::WentAnotherWay(divergence) => {
+                let describe = |step| describe_step(scenario, step, divergence.at < starts);
+                ReplayOutcome::WentAnotherWay {
+                    at: (divergence.at + 1).saturating_sub(starts),
+                    step: describe(&divergence.step),
+                    why: describe_refusal(scenario, &divergence.step, &divergence.why),
+                    enabled: divergence.enabled.iter().map(describe).collect(),
+                }
+            }
         };
         ReplayReport {
             model: file.model.clone(),

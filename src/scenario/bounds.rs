@@ -27,8 +27,8 @@ pub enum Assumption {
     Byzantine(String),
     /// What the protocol or a timing assumption takes for granted.
     Declared(String),
-    /// The bound on the timers called `name`.
-    Timer { name: String, bound: TimerBound },
+    /// The bound on the timers called `name`, and the names of the nodes if they take `turns`.
+    Timer { name: String, bound: TimerBound, turns: Vec<String> },
     /// The fault budget. Set `links` lose and duplicate messages without one.
     Faults { budget: Faults, links: Links },
     /// Messages are lost only at nodes that are down.
@@ -79,12 +79,20 @@ impl fmt::Display for Assumption {
             Self::MaxLatency(max) => write!(f, "network latency ≤ {max}"),
             Self::Byzantine(text) | Self::Constraint(text) | Self::Other(text) => f.write_str(text),
             Self::Declared(text) => write!(f, "assuming {text}"),
-            Self::Timer { name, bound: TimerBound::Times(0) } => write!(f, "{name} never fire"),
-            Self::Timer { name, bound: TimerBound::Turns(nodes) } if long => match nodes[..] {
-                [node] => write!(f, "{name} fire only once, at {node}"),
-                _ => write!(f, "{name} fire only at {}", to_strings(nodes).join(", then at ")),
-            },
-            Self::Timer { name, bound } => write!(f, "{name} fire {bound}"),
+            Self::Timer { name, bound, turns } => {
+                // A name such as `repeats` does not say that it stands for timers.
+                if long && !name.contains("time") {
+                    write!(f, "`{name}` timers ")?;
+                } else {
+                    write!(f, "{name} ")?;
+                }
+                match (bound, &turns[..]) {
+                    (TimerBound::Times(0), _) => f.write_str("never fire"),
+                    (_, [node]) if long => write!(f, "fire only once, at {node}"),
+                    (_, [_, ..]) if long => write!(f, "fire only at {}", turns.join(", then at ")),
+                    _ => write!(f, "fire {bound}"),
+                }
+            }
             Self::Faults { budget: Faults::NONE, links: Links::Set } if long => {
                 f.write_str("no crashes")
             }
@@ -119,13 +127,17 @@ impl fmt::Display for Assumption {
 }
 
 impl<P: Protocol> TimerRule<P> {
-    fn assumption(&self) -> Assumption {
-        Assumption::Timer { name: self.name.clone(), bound: self.firing.clone() }
+    fn assumption(&self, name_of: &dyn Fn(NodeId) -> String) -> Assumption {
+        let turns = match &self.firing {
+            TimerBound::Turns(nodes) => nodes.iter().copied().map(name_of).collect(),
+            TimerBound::Any | TimerBound::Times(_) => Vec::new(),
+        };
+        Assumption::Timer { name: self.name.clone(), bound: self.firing.clone(), turns }
     }
 
     /// Describes the rule: `elections fire at most 2 times`.
     pub fn in_words(&self) -> String {
-        self.assumption().to_string()
+        self.assumption(&|node| node.to_string()).to_string()
     }
 }
 
@@ -148,7 +160,7 @@ impl<P: Protocol> Scenario<P> {
             |text: Option<String>| to_strings(&Vec::from_iter(text.unwrap_or_default().lines()));
         all.extend(lines(self.protocol.leaves_out()).into_iter().map(Assumption::Other));
         all.extend(lines(self.protocol.assumes()).into_iter().map(Assumption::Declared));
-        all.extend(self.timers.iter().map(TimerRule::assumption));
+        all.extend((0..self.timers.len()).map(|rule| self.assumption(Bound::Timer(rule))));
         all.extend(
             self.patience.iter().map(|rule| Assumption::Declared(rule.sentence.to_string())),
         );
@@ -195,7 +207,7 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn assumption(&self, bound: Bound) -> Assumption {
         let at_most = |quantity, max| Assumption::AtMost { quantity, max };
         match bound {
-            Bound::Timer(rule) => self.timers[rule].assumption(),
+            Bound::Timer(rule) => self.timers[rule].assumption(&|node| self.node_name(node)),
             Bound::Crashes => at_most("crashes", self.faults.crashes.into()),
             Bound::Restarts => at_most("restarts", self.faults.restarts.into()),
             Bound::Wipes => at_most("wiped disks", self.faults.wipes.into()),

@@ -87,7 +87,7 @@ impl<P: Protocol> Scenario<P> {
             (self.offered.is_some(), "input_guard"),
             (self.boundary.is_some(), "constraint"),
             (!self.waypoints.is_empty(), "waypoint"),
-            (self.storm.generates_requests(), "storm"),
+            (self.storm.generates_requests(), "simulation"),
         ];
         calls.into_iter().find_map(|(is_called, call)| is_called.then_some(call))
     }

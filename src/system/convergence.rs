@@ -38,7 +38,7 @@ use crate::system::untyped::{
 const LATENCY: Span = Span::millis(10);
 /// The delay of a perfect failure detector.
 const DETECTION_DELAY: Span = Span::millis(100);
-/// The step limit of a continuation. A protocol that sends messages for ever does not converge.
+/// The step limit of a continuation. A protocol that sends messages forever does not converge.
 const MAX_STEPS: usize = 20_000;
 /// The seed of all continuations, fixed so that verdicts are reproducible.
 const SEED: u64 = 0x5e77;

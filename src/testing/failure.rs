@@ -21,12 +21,22 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
     let mut text = String::new();
     let description = scenario.description_of(&file.invariant).unwrap_or("");
     let steps = pluralize(file.steps_taken(), "step");
-    let minimality = file.minimality.in_words();
+    let minimality = match &file.minimality {
+        // Shrinking may have been interrupted.
+        Minimality::AsFound => "may not be minimal",
+        known => known.in_words(),
+    };
+    let length = rendered
+        .describe_continuation(file.steps_taken(), minimality)
+        .unwrap_or_else(|| format!("{steps} ({minimality})"));
     let reason = scenario.with_node_names(&file.reason);
     let _ = writeln!(text, "`{}` is violated: {reason}", file.invariant);
-    let _ = writeln!(text, "  {description}");
+    // The reason of a stalled run includes the description.
+    if !description.is_empty() && file.run.is_none() {
+        let _ = writeln!(text, "  expected: {description}");
+    }
     let _ = match &file.run {
-        None => writeln!(text, "  found by {}, {steps} ({minimality})\n", file.found_by),
+        None => writeln!(text, "  found by {}, {length}\n", file.found_by),
         Some(run) => writeln!(
             text,
             "  found by {}; showing the {}fault plan, with the random choices of {}: {steps}\n",

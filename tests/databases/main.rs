@@ -45,5 +45,5 @@ const EXPECTED: &str = include_str!("expected.toml");
 const INVALID_SETTINGS: &str = "tests/databases/invalid_settings.txt";
 
 /// The page that lists the catalog's bugs, and the folder with their counterexamples.
-const BUGS: &str = include_str!("../../docs/databases/bugs.md");
+const BUGS: &str = include_str!("../tables/database-bugs.md");
 const COUNTEREXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/databases");

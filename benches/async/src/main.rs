@@ -144,7 +144,7 @@ fn main() {
             (cpu_seconds() - start) * 1_000.0
         })
     });
-    println!("{:32}{:>18}{:>18}", "planted bug", "CPU ms to find", "orders per run");
+    println!("{:32}{:>18}{:>18}", "known bug", "CPU ms to find", "orders per run");
     for (index, (name, _)) in FINDS.iter().enumerate() {
         let times = found.iter().map(|found| found[index]).zip(ORDERS);
         let (time, orders) = times.min_by(|one, other| one.0.total_cmp(&other.0)).expect("some");

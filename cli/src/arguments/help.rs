@@ -153,7 +153,7 @@ fn examples(name: &str, model: &str, bug: &str) -> Vec<(&'static str, Vec<String
                 line("check-isolation store/latest --as snapshot-isolation"),
             ],
         ),
-        ("list", vec![line("list")]),
+        ("list", vec![line("list"), line(&format!("list {model}"))]),
         (
             "bench",
             vec![line("bench --list"), line("bench paxos --short"), line("bench two-phase-8")],

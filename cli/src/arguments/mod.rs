@@ -81,7 +81,7 @@ pub struct Common {
 /// The commands.
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// List the models, their scenarios and their known bugs
+    /// List the models, or the scenarios and known bugs of one
     List(List),
     /// Describe a model: its source, parameters, invariants, goals and bugs
     Show(Show),
@@ -141,7 +141,7 @@ pub(crate) struct Bugs {
     /// Write the table to PATH as Markdown
     #[arg(long, hide = true, value_name = "PATH")]
     pub(crate) markdown: Option<PathBuf>,
-    /// Measure each bug's CPU time per failure instead, and write it to PATH: docs/hits.md
+    /// Measure each bug's CPU time per failure instead, and write it to PATH
     #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["save", "markdown", "guidance"])]
     pub(crate) hits: Option<PathBuf>,
     /// Write an empty comparison of guided and unguided simulation, which are the same, to PATH
@@ -155,11 +155,14 @@ pub(crate) struct Bugs {
 
 #[derive(Args, Debug)]
 pub(crate) struct List {
+    /// List the scenarios and known bugs of this model
+    #[arg(conflicts_with = "markdown")]
+    pub(crate) model: Option<String>,
     /// Write a Markdown index to PATH (docs/models.md), and a page and a diagram for each model to
     /// the directory of the same name
     #[arg(long, hide = true, value_name = "PATH")]
     pub(crate) markdown: Option<PathBuf>,
-    /// Also recount the states of the large scenarios, instead of keeping the existing figures
+    /// Has no effect
     #[arg(long, hide = true, requires = "markdown")]
     pub(crate) deep: bool,
 }
@@ -279,7 +282,7 @@ pub(crate) struct Explore {
         conflicts_with_all = ["no_symmetry", "states", "reference", "coverage", "fingerprint", "web"]
     )]
     pub(crate) symmetric: Vec<String>,
-    /// Use the slow reference search, against which the default search is tested
+    /// Use the slow general search, against which the default search is tested
     #[arg(long, hide = true)]
     pub(crate) reference: bool,
     /// Save memory by storing a hash of each state, of 64 or 128 bits. A hash collision can hide a

@@ -6,10 +6,11 @@ use std::io::Write;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
-use splitbrain::catalog::{AnyModel, Catalog, Parameter};
+use splitbrain::catalog::{AnyModel, Catalog};
 
 use super::help::with_help;
 use super::{CommandLine, Invocation};
+use crate::parameters::{as_list, describe, parse_list};
 use crate::print::command::Command;
 use crate::session::exit;
 
@@ -76,12 +77,6 @@ pub(crate) fn command(
     command
 }
 
-/// Describes a parameter and its range.
-fn parameter_help(parameter: &Parameter) -> String {
-    let (min, max) = (parameter.range.start(), parameter.range.end());
-    format!("{} [range: {min} to {max}, default: {}]", parameter.about, parameter.default)
-}
-
 /// Adds the parameters of all models as flags. The catalog later rejects those of other models.
 fn with_parameters(
     mut command: clap::Command,
@@ -92,7 +87,7 @@ fn with_parameters(
     for model in catalog.models() {
         for parameter in model.parameters() {
             let about = about.entry(parameter.name).or_default();
-            about.push(format!("{}: {}", model.name(), parameter_help(parameter)));
+            about.push(format!("{}: {}", model.name(), describe(model, parameter)));
         }
     }
     for (name, lines) in about {
@@ -105,7 +100,12 @@ fn with_parameters(
             !taken,
             "a model has a parameter `{name}`, which is a flag of `{subcommand}`: rename the parameter"
         );
-        command = command.arg(parameter_flag(name, lines.join("\n")));
+        let mut flag = parameter_flag(name, lines.join("\n"));
+        if catalog.models().any(|model| as_list(model, name).is_some()) {
+            // It is parsed once the model is known.
+            flag = flag.value_name("VALUE").value_parser(clap::value_parser!(String));
+        }
+        command = command.arg(flag);
     }
     command
 }
@@ -133,7 +133,8 @@ fn with_prefixed_flags(
     catalog: &Catalog,
 ) -> clap::Command {
     let model = arguments.iter().skip(1).find_map(|word| catalog.model(word.to_str()?).ok());
-    let parameters = model.map_or(&[][..], |model| model.parameters());
+    let Some(model) = model else { return command };
+    let parameters = model.parameters();
     for parameter in parameters.iter().filter(|parameter| PREFIXABLE.contains(&parameter.name)) {
         for subcommand in SCENARIO_COMMANDS {
             command = command.mut_subcommand(subcommand, |sub| {
@@ -153,7 +154,7 @@ fn with_prefixed_flags(
                         arg.alias(None).aliases(&names)
                     }
                 });
-                sub.arg(parameter_flag(parameter.name, parameter_help(parameter)))
+                sub.arg(parameter_flag(parameter.name, describe(model, parameter)))
             });
         }
     }
@@ -187,8 +188,8 @@ fn with_parameters_of_named_model(
                 let Some(name) = parameter_name(&arg) else {
                     return arg;
                 };
-                match parameters.iter().find(|parameter| parameter.name == name) {
-                    Some(parameter) => arg.help(parameter_help(parameter)).help_heading(
+                match model.zip(parameters.iter().find(|parameter| parameter.name == name)) {
+                    Some((model, parameter)) => arg.help(describe(model, parameter)).help_heading(
                         "Parameters of the model (a scenario may set other defaults)",
                     ),
                     None => arg.hide(true),
@@ -244,7 +245,11 @@ pub(crate) fn parse(
     let line = CommandLine::from_arg_matches(&matches).map_err(ParseError::Clap)?;
     let parameters = match matches.subcommand() {
         Some((subcommand, sub_matches)) if SCENARIO_COMMANDS.contains(&subcommand) => {
-            parameters(sub_matches, catalog)
+            let first =
+                command.find_subcommand(subcommand).and_then(|sub| sub.get_positionals().next());
+            let model =
+                first.and_then(|arg| sub_matches.get_raw(arg.get_id().as_str())?.next()?.to_str());
+            parameters(sub_matches, model, catalog).map_err(ParseError::Message)?
         }
         Some(_) | None => BTreeMap::new(),
     };
@@ -252,15 +257,24 @@ pub(crate) fn parse(
     Ok(Invocation { common: line.common, command: line.command, raw_args, parameters })
 }
 
-fn parameters(sub_matches: &ArgMatches, catalog: &Catalog) -> BTreeMap<String, u64> {
-    let names =
-        catalog.models().flat_map(|model| model.parameters()).map(|parameter| parameter.name);
-    names
-        .filter_map(|name| {
-            let value = sub_matches.try_get_one::<u64>(&format!("{PARAMETER_ID}{name}")).ok()??;
-            Some((name.to_string(), *value))
-        })
-        .collect()
+/// Returns the given parameters. A list may also be given as the number that encodes it.
+fn parameters(
+    matches: &ArgMatches,
+    model: Option<&str>,
+    catalog: &Catalog,
+) -> Result<BTreeMap<String, u64>, String> {
+    let mut values = BTreeMap::new();
+    for id in matches.ids().map(clap::Id::as_str) {
+        let Some(name) = id.strip_prefix(PARAMETER_ID) else { continue };
+        let text =
+            matches.get_raw(id).and_then(Iterator::last).unwrap_or_default().to_string_lossy();
+        let value = text.parse().or_else(|_| {
+            let model = model.ok_or_else(|| format!("name the model that --{name} belongs to"))?;
+            parse_list(catalog.model(model).map_err(|error| error.0)?, name, &text)
+        })?;
+        values.insert(name.to_string(), value);
+    }
+    Ok(values)
 }
 
 /// Improves the error for an unknown flag, which may be a misspelled parameter of the model.

@@ -40,7 +40,7 @@ pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, CliErro
     let mut rows = Vec::new();
     let mut equivalents = Vec::new();
     for model in models {
-        equivalents.extend(model.equivalents().iter().map(|equivalent| (model.name(), equivalent)));
+        equivalents.extend(model.equivalents().iter().map(|equivalent| (model, equivalent)));
         for bug in model.bugs() {
             rows.push(find(session, model, bug, bugs)?);
             if interrupted() {
@@ -118,7 +118,7 @@ fn find(
     let by_simulation = shrunk.as_ref().and_then(|report| shrunk_counterexample(report, bug));
     save(bugs, model, bug, by_exploration.or(by_simulation))?;
     Ok(Row {
-        simulated_in: format_scenario(bug.simulated),
+        simulated_in: format_scenario(model, bug.simulated),
         simulated: simulated(&found, shrunk.as_ref(), bug, seconds),
         line_ran_in: found.marks.get(bug.name).map_or(0, |(runs, _)| *runs),
         ..row(model, bug, &explored)
@@ -161,7 +161,7 @@ fn row(model: &dyn AnyModel, bug: &'static BugInfo, explored: &ExploreReport) ->
         about: bug.about,
         source: bug.source,
         invariant: bug.invariant,
-        explored_in: format_scenario(bug.explored),
+        explored_in: format_scenario(model, bug.explored),
         explored: shortest(explored, bug).map(|counterexample| Explored {
             steps: counterexample.steps,
             minimality: counterexample.minimality.in_words().to_string(),
@@ -205,10 +205,10 @@ fn simulated(
 }
 
 /// Formats a scenario: `rivals`, or `storm with lease 3, skew 1`.
-fn format_scenario((scenario, settings): (&str, &[(&str, u64)])) -> String {
+fn format_scenario(model: &dyn AnyModel, (scenario, settings): (&str, &[(&str, u64)])) -> String {
     if settings.is_empty() {
         scenario.to_string()
     } else {
-        format!("{scenario} with {}", print::format_settings(settings))
+        format!("{scenario} with {}", crate::parameters::format_settings(model, settings))
     }
 }

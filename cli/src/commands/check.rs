@@ -74,6 +74,10 @@ pub(super) fn check(
             if !session.json {
                 session.print(page.text())?;
             }
+            // The other engine finds the same bug.
+            if task.bug.is_some() && result.code == exit::VIOLATED && !session.details {
+                session.diagrams = false;
+            }
             totals.add(result);
         }
         if !session.json {

@@ -98,7 +98,7 @@ impl ModelCompletions<'_> {
         let free = unconstrained(flag);
         if let Some(name) = parameter_name(flag) {
             let own = self.model.parameters().iter().find(|param| param.name == name)?;
-            return Some(free.help(own.about));
+            return Some(free.help(crate::parameters::about(self.model, own)));
         }
         let bugs = self.model.bugs().iter().map(|bug| bug.name);
         let scenarios = self.model.scenarios().iter().filter(|info| match command {

@@ -111,7 +111,7 @@ pub(super) fn gen_tests(
 }
 
 fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
-    let arms = quantity(generated.arms.len() as u64, "arm");
+    let pairs = quantity(generated.arms.len() as u64, "combination");
     let cases = quantity(generated.cases as u64, "case");
     let missed: Vec<&str> = generated
         .goals
@@ -124,7 +124,7 @@ fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
     page.row(
         "covered",
         &format!(
-            "all {arms} and {cases} that were found; {reached} of {}",
+            "all {cases} found, in {pairs} of input and node role; {reached} of {}",
             quantity(total as u64, "goal")
         ),
     );
@@ -197,7 +197,7 @@ fn describe_search(scenario: &ScenarioCoverage) -> String {
     let states = quantity(scenario.states as u64, "state");
     let states = format!("{} {states}", if scenario.complete { "all" } else { "the first" });
     match (scenario.new_cases as u64, count(scenario.last_new_at as u64)) {
-        (0, _) => format!("{states}: nothing new"),
-        (new, last) => format!("{states}: {} new, the last in state {last}", count(new)),
+        (0, _) => format!("{states}: no new cases"),
+        (new, last) => format!("{states}: {}, the last in state {last}", quantity(new, "new case")),
     }
 }

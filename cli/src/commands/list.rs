@@ -15,14 +15,21 @@ pub(super) fn list(session: &mut Session<'_>, list: &List) -> Result<u8, CliErro
     }
     #[cfg(feature = "dev-tools")]
     if let Some(path) = &list.markdown {
-        return super::pages::write(session, path, list.deep);
+        return super::pages::write(session, path);
     }
+    let named = list.model.as_deref().map(|name| session.catalog.model(name)).transpose()?;
     if session.json {
-        let models: Vec<Value> = session.catalog.models().map(to_json).collect();
+        let models: Vec<Value> = match named {
+            Some(model) => vec![to_json(model)],
+            None => session.catalog.models().map(to_json).collect(),
+        };
         session.print_json(&json!({ "models": models }))?;
     } else {
         let mut page = Page::new(session.colour);
-        catalog::list(&mut page, session.catalog, session.program);
+        match named {
+            Some(model) => catalog::contents(&mut page, model, session.program),
+            None => catalog::list(&mut page, session.catalog, session.program),
+        }
         session.print(&page.finish())?;
     }
     Ok(exit::HOLDS)

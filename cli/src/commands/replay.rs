@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use splitbrain::engine::{Interrupt, Observer, Progress};
-use splitbrain::report::{Recheck, ReplayReport};
+use splitbrain::report::{Recheck, ReplayOutcome, ReplayReport};
 
 use crate::arguments::{RecheckFlags, Replay};
-use crate::files::{input_name, read_input};
+use crate::files::{input_name, is_stdio, read_input};
 use crate::print::{self, Page};
 use crate::progress::{Watcher, interrupted};
 use crate::session::{CliError, Session, exit};
@@ -47,6 +47,12 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
                 if !session.json {
                     let mut page = Page::new(session.colour);
                     print::replay::print(&mut page, &path, &report);
+                    if matches!(report.outcome, ReplayOutcome::Breaks { .. }) && !is_stdio(file) {
+                        page.unwrapped_row(
+                            "to see it",
+                            &session.opener().open("explain", &path).to_string(),
+                        );
+                    }
                     session.print(&format!("{gap}{}", page.finish()))?;
                 }
             }

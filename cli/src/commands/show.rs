@@ -27,13 +27,13 @@ pub(super) fn show(session: &mut Session<'_>, show: &Show) -> Result<u8, CliErro
         }
         (_, Some(bug)) => {
             describe_bug(&mut page, model, bug)?;
-            systems.iter().for_each(|system| bounds(&mut page, system));
+            systems.iter().for_each(|system| bounds(&mut page, model, system));
         }
         (Some(name), None) => {
             let scenario = model.scenario(name)?;
             page.headline(Tone::Plain, &format!("{} {}", model.name(), scenario.name));
             page.row_with_width(0, "", scenario.about);
-            systems.iter().for_each(|system| bounds(&mut page, system));
+            systems.iter().for_each(|system| bounds(&mut page, model, system));
             properties(&mut page, model, &systems);
         }
     }
@@ -62,10 +62,10 @@ fn systems(model: &dyn AnyModel, show: &Show) -> Result<Vec<SystemReport>, CliEr
 }
 
 /// Prints the bounds of a scenario.
-fn bounds(page: &mut Page, system: &SystemReport) {
+fn bounds(page: &mut Page, model: &dyn AnyModel, system: &SystemReport) {
     page.gap();
     page.row("scenario", &system.scenario);
-    crate::print::parameters(page, system, &[]);
+    page.list("parameters", &crate::print::parameters(model, system, true), ", ");
     let mut label = "bounds";
     for bound in &system.bounds {
         page.row(label, bound);

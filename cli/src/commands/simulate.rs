@@ -20,6 +20,7 @@ use crate::arguments::{
 };
 use crate::campaign_file::{CampaignFile, SavedCampaign};
 use crate::files::read_input;
+use crate::parameters::format_value;
 use crate::print::command::Command;
 use crate::print::simulate::Context;
 use crate::print::{self, Page, metrics, report};
@@ -330,7 +331,7 @@ pub(super) fn run_and_report(
         let contents = report::Contents {
             report: &report,
             runs,
-            parameters: model.parameters(),
+            parameters: &print::parameters(model, &report.system, false),
             program: session.opener(),
             saved: &saved,
             reruns: &commands,
@@ -390,6 +391,7 @@ fn ignored_bounds(model: &dyn AnyModel, request: &Request) -> Vec<String> {
         let is_ignored = changed.iter().any(is_budget)
             && simulated == model.bounds(&without, Engine::Simulate).ok()?;
         is_ignored.then(|| {
+            let value = format_value(model, name, *value);
             format!("--{name} {value} is a bound for exploration; it does not limit simulated runs")
         })
     };
@@ -444,7 +446,7 @@ fn rerun_command(
         command = command.option("bug", bug);
     }
     for (name, value) in &request.parameters {
-        command = command.option(name, value);
+        command = command.option(name, format_value(model, name, *value));
     }
     command = match (&campaign.plans, saved_plan, plan_file) {
         (_, Some(path), _) | (Plans::Given(_), None, Some(path)) => command.option("plan", path),

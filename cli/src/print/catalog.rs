@@ -3,7 +3,8 @@
 use splitbrain::catalog::{AnyModel, Catalog, Engine};
 
 use super::command::Command;
-use super::{Page, Tone, format_settings};
+use super::{Page, Tone, WIDTH};
+use crate::parameters::{describe, format_settings};
 
 /// Describes how a scenario is checked.
 pub(crate) fn engine_label(engine: Engine) -> &'static str {
@@ -14,39 +15,44 @@ pub(crate) fn engine_label(engine: Engine) -> &'static str {
     }
 }
 
-/// Prints all models.
+/// Returns the first paragraph of a model's module comment, or its description if that is shorter.
+pub(crate) fn summary(model: &dyn AnyModel) -> String {
+    let lines = model.prose().lines().map_while(|line| line.strip_prefix("//! "));
+    let first = Vec::from_iter(lines).join(" ");
+    if (1..model.about().len()).contains(&first.len()) { first } else { model.about().to_string() }
+}
+
+/// Prints one line for each model.
 pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
+    let Some(width) = catalog.models().map(|model| model.name().chars().count()).max() else {
+        return page.line("The catalog has no models.");
+    };
     for model in catalog.models() {
-        page.gap();
-        page.headline(Tone::Plain, model.name());
-        page.row_with_width(0, "", model.about());
-        let scenarios = model.scenarios().iter().map(|info| {
-            let mode = engine_label(info.engine);
-            (info.name, format!("{} ({mode})", info.about).trim_start().to_string())
-        });
-        let bugs = model.bugs().iter().map(|bug| (bug.name, bug.about.to_string()));
-        let (scenarios, bugs): (Vec<_>, Vec<_>) = (scenarios.collect(), bugs.collect());
-        let names = scenarios.iter().chain(&bugs).map(|(name, _)| name.len());
-        let max_width = names.max().unwrap_or_default();
-        for (title, rows) in [("scenarios", scenarios), ("bugs", bugs)] {
-            if !rows.is_empty() {
-                page.gap();
-                page.row_with_width(0, "", title);
-            }
-            for (name, text) in rows {
-                page.row_with_width(max_width + 4, &format!("  {name}"), &text);
-            }
+        let mut line = format!("{:width$}  {}", model.name(), summary(model));
+        if line.chars().count() > WIDTH {
+            line = line.chars().take(WIDTH - 1).chain(['…']).collect();
         }
+        page.line(line.trim_end());
     }
-    match catalog.models().next() {
-        Some(model) => {
-            page.gap();
-            let [show, check] =
-                ["show", "check"].map(|command| Command::new(program, command).name(model.name()));
-            page.line(&format!("`{show}` describes a model; `{check}` checks it."));
-        }
-        None => page.line("The catalog has no models."),
-    }
+    page.gap();
+    page.line(&format!("`{program} list MODEL` lists a model's scenarios and known bugs."));
+}
+
+/// Prints the scenarios and known bugs of a model.
+pub(crate) fn contents(page: &mut Page, model: &dyn AnyModel, program: &str) {
+    page.headline(Tone::Plain, model.name());
+    page.row_with_width(0, "", model.about());
+    let scenarios = model.scenarios().iter().map(|info| {
+        let mode = engine_label(info.engine);
+        (info.name.to_string(), format!("{} ({mode})", info.about).trim_start().to_string())
+    });
+    page.table("scenarios", &Vec::from_iter(scenarios));
+    let bugs = model.bugs().iter().map(|bug| (bug.name.to_string(), bug.about.to_string()));
+    page.table("known bugs", &Vec::from_iter(bugs));
+    page.gap();
+    let [show, check] =
+        ["show", "check"].map(|command| Command::new(program, command).name(model.name()));
+    page.line(&format!("`{show}` describes the model; `{check}` checks it."));
 }
 
 /// Prints one model, except for its invariants and goals, which belong to its scenarios.
@@ -59,16 +65,12 @@ pub(crate) fn model(page: &mut Page, model: &dyn AnyModel) {
     for omitted in model.not_modelled().iter().skip(1) {
         page.row("", omitted);
     }
-    let parameters = model.parameters().iter().map(|info| {
-        let min = info.range.start();
-        let max = info.range.end();
-        let default = info.default;
-        (format!("--{}", info.name), format!("{} ({min} to {max}, default {default})", info.about))
-    });
+    let parameters =
+        model.parameters().iter().map(|info| (format!("--{}", info.name), describe(model, info)));
     page.table("parameters", &parameters.collect::<Vec<_>>());
     let scenarios = model.scenarios().iter().map(|info| {
         let mode = engine_label(info.engine);
-        let settings = format_settings(info.settings);
+        let settings = format_settings(model, info.settings);
         let suffix = if settings.is_empty() { settings } else { format!(": {settings}") };
         (info.name.to_string(), format!("{} ({mode}{suffix})", info.about).trim_start().to_string())
     });

@@ -2,55 +2,61 @@
 
 use splitbrain::counterexample::FoundBy;
 use splitbrain::explain::{Ending, RenderedStep, RenderedTrace, StepKind};
-use splitbrain::report::CounterexampleReport;
+use splitbrain::report::{CounterexampleReport, FailureReport};
 use splitbrain::shrink::Minimality;
 
 use super::command::Opener;
 use super::{Page, Style, quantity};
 
-/// Describes how short a counterexample is known to be.
-fn minimality(counterexample: &CounterexampleReport) -> String {
-    match &counterexample.minimality {
-        Minimality::Shortest { .. } => {
-            "a search within the following bounds found none shorter".to_string()
+/// Describes how short a counterexample is known to be. `run` is the run that it came from.
+fn minimality(found: &CounterexampleReport, run: Option<&FailureReport>) -> &'static str {
+    let has_changed = |run: &FailureReport| {
+        found.steps < run.steps || found.plan.as_ref().is_some_and(|plan| *plan != run.plan)
+    };
+    match (&found.minimality, run) {
+        (Minimality::Shortest { .. }, _) if matches!(found.found_by, FoundBy::Explore) => {
+            "the shortest within the scenario's bounds"
         }
-        Minimality::LocallyMinimal if counterexample.plan.is_some() => {
-            "with a shrunk fault plan".to_string()
-        }
-        Minimality::LocallyMinimal => "locally minimal within the budget for shrinking".to_string(),
-        Minimality::AsFound => "not shrunk".to_string(),
+        (Minimality::Shortest { .. }, _) => "a bounded search found none shorter",
+        (Minimality::LocallyMinimal, _) if found.plan.is_some() => "with a shrunk fault plan",
+        (Minimality::LocallyMinimal, _) => "locally minimal within the budget for shrinking",
+        (Minimality::AsFound, Some(run)) if run.tries > 0 && has_changed(run) => "partly shrunk",
+        (Minimality::AsFound, Some(_)) => "not shrunk",
+        (Minimality::AsFound, None) => "may not be minimal",
     }
 }
 
 /// Prints the size of a counterexample, and how short it is known to be.
-pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
-    let steps = quantity(counterexample.steps as u64, "step");
-    let nodes = counterexample.nodes as u64;
-    let nodes = quantity(nodes, "node");
-    // The report of an exploration prints the bounds anyway.
-    let note = match (&counterexample.minimality, &counterexample.found_by) {
-        (Minimality::Shortest { .. }, FoundBy::Explore) => {
-            "the shortest within the scenario's bounds".to_string()
-        }
-        _ => minimality(counterexample),
-    };
-    match &counterexample.later {
-        None => page.row("trace", &format!("{steps}, {nodes}; {note}")),
-        Some(outlook) => {
-            page.row("run", &format!("{steps}, {nodes}; {note}"));
-            page.row("outlook", outlook.in_words());
-        }
+pub(crate) fn size(page: &mut Page, found: &CounterexampleReport, run: Option<&FailureReport>) {
+    let steps = quantity(found.steps as u64, "step");
+    let nodes = quantity(found.nodes as u64, "node");
+    let note = minimality(found, run);
+    if let Some(outlook) = &found.later {
+        page.row("run", &format!("{steps}, {nodes}; {note}"));
+        page.row("outlook", outlook.in_words());
+    } else if let Some(text) = found.story.describe_continuation(found.steps, note) {
+        page.row("trace", &format!("{nodes}, {text}"));
+    } else {
+        page.row("trace", &format!("{steps}, {nodes}; {note}"));
     }
-    if let Minimality::Shortest { within: bounds } = &counterexample.minimality
-        && !matches!(counterexample.found_by, FoundBy::Explore)
+    page.row("hint", found.hint.as_deref().unwrap_or_default());
+}
+
+/// Prints the bounds of the search that found no shorter trace, unless they are the scenario's.
+pub(crate) fn search_bounds(page: &mut Page, found: &CounterexampleReport) {
+    if let Minimality::Shortest { within } = &found.minimality
+        && !matches!(found.found_by, FoundBy::Explore)
     {
-        page.list("", bounds, " · ");
+        page.list("shortest in", within, " · ");
     }
-    page.row("hint", counterexample.hint.as_deref().unwrap_or_default());
 }
 
 /// Prints the diagram or, for real programs, the summary of the timeline.
 pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport, style: &Style) {
+    if !style.diagram {
+        return page
+            .row("diagram", "omitted, because the bug is drawn above; --details draws both");
+    }
     // Rendering was interrupted, and the hint says so.
     if counterexample.story.steps.is_empty() && counterexample.story.left_out > 0 {
         return;

@@ -23,17 +23,20 @@ pub(crate) fn print(
         page.row("searched", &searched(&report.searched));
     }
     system(page, &report.system, style);
-    page.list("bounds", &describe_bounds(&report.facts().bounds), " · ");
+    super::bounds(page, &report.facts().bounds);
     let mut hit = describe_bounds(&report.facts().bounds_hit);
     if let Some(first) = hit.first_mut() {
         first.insert_str(0, "relax these to explore more: ");
     }
-    page.list("bounds hit", &hit, " · ");
+    // A violation needs no larger search.
+    if style.details || report.counterexamples.is_empty() {
+        page.list("bounds hit", &hit, " · ");
+    }
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals), ", ");
     }
     page.list("after faults", &describe_recovery(report.facts()), " · ");
-    page.row("planted bug", &marks(report));
+    page.row("known bug", &marks(report));
     page.list("note", &exploration_notes(report), " · ");
     let waypoints = report.waypoints.iter();
     let waypoints = waypoints
@@ -55,7 +58,7 @@ fn counterexamples(
     let (same, others): (Vec<_>, Vec<_>) =
         all.partition(|(found, _)| found.invariant == *invariant);
     let Some(((first, path), same)) = same.split_first() else { return };
-    counterexample::size(page, first);
+    counterexample::size(page, first, None);
     counterexample::diagram(page, first, style);
     counterexample::saved(page, style.program, path.as_deref());
     for (mut label, others) in [("also violated", &others[..]), ("other traces", same)] {
@@ -99,8 +102,8 @@ fn describe_extent(report: &ExploreReport) -> String {
 /// Describes the search: its engine, statistics and reductions.
 fn searched(searched: &SearchStats) -> String {
     let text = match (&searched.fallback, searched.packed) {
-        (Some(reason), _) => format!("with the reference search, because {reason}"),
-        (None, false) => "state by state, without packing".to_string(),
+        (Some(reason), _) => format!("with the general search, because {reason}"),
+        (None, false) => "on whole states, without the fast search".to_string(),
         (None, true) => {
             let compared = match searched.fingerprint {
                 Some(bits) => format!(", compared by {bits}-bit fingerprints"),
@@ -141,7 +144,7 @@ pub(crate) fn unused_fingerprint_note(fingerprint: Fingerprint, searched: &Searc
     if searched.packed && searched.fallback.is_none() {
         format!("not needed: exact states take no more than {} bits", fingerprint.bits())
     } else {
-        "not used: the reference search compares whole states".to_string()
+        "not used: the general search compares whole states".to_string()
     }
 }
 

@@ -24,11 +24,13 @@ pub(crate) mod simulate;
 mod timeline;
 
 use splitbrain::Verdict;
-use splitbrain::catalog::{AnyModel, Engine, Parameter};
+use splitbrain::catalog::{AnyModel, Engine};
 use splitbrain::explain::RenderedTrace;
-use splitbrain::report::SystemReport;
+use splitbrain::report::{Assumption, SystemReport};
 pub(crate) use splitbrain_summary::{INDENT, LABEL_WIDTH, WIDTH, quantity};
 pub use splitbrain_summary::{Page, Tone, count};
+
+use crate::parameters::format_settings;
 
 /// How to print the report of an exploration or a simulation.
 pub(crate) struct Style<'a> {
@@ -36,6 +38,8 @@ pub(crate) struct Style<'a> {
     pub(crate) program: command::Opener,
     /// Whether `--details` was given.
     pub(crate) details: bool,
+    /// Whether to draw the counterexample.
+    pub(crate) diagram: bool,
     /// The model that was checked.
     pub(crate) model: &'a dyn AnyModel,
 }
@@ -43,11 +47,6 @@ pub(crate) struct Style<'a> {
 /// Formats a count with a noun whose plural may be irregular.
 fn pluralize(number: usize, singular: &str, plural: &str) -> String {
     format!("{} {}", count(number as u64), if number == 1 { singular } else { plural })
-}
-
-/// Formats the settings of a scenario: `lease 3, skew 1`.
-pub(crate) fn format_settings(settings: &[(&str, u64)]) -> String {
-    Vec::from_iter(settings.iter().map(|(name, value)| format!("{name} {value}"))).join(", ")
 }
 
 /// Prints the headline of a verdict.
@@ -95,7 +94,7 @@ pub(crate) fn system(page: &mut Page, system: &SystemReport, style: &Style) {
         Some(only) => page.row("invariants", &format!("only {only}; no other was checked")),
         None => page.list("invariants", &invariants, ", "),
     }
-    parameters(page, system, if style.details { &[] } else { style.model.parameters() });
+    page.list("parameters", &parameters(style.model, system, style.details), ", ");
 }
 
 /// Describes the progress goal of a simulation in a few words.
@@ -110,18 +109,29 @@ pub(crate) fn describe_progress(system: &SystemReport) -> Option<(String, String
     Some((name.clone(), format!("{description} In each run, within {within} after faults stop.")))
 }
 
-/// Prints the parameters, except for those that have their default in `defaults`.
-pub(crate) fn parameters(page: &mut Page, system: &SystemReport, defaults: &[Parameter]) {
-    page.list("parameters", &changed_parameters(system, defaults), ", ");
+/// Formats the parameters of a check: `all`, or those that differ from their defaults.
+pub(crate) fn parameters(model: &dyn AnyModel, system: &SystemReport, all: bool) -> Vec<String> {
+    let is_default = |name: &str, value| {
+        model
+            .parameters()
+            .iter()
+            .any(|parameter| parameter.name == name && parameter.default == value)
+    };
+    let shown = system.parameters.iter().filter(|(name, value)| all || !is_default(name, **value));
+    shown.map(|(name, value)| format_settings(model, &[(name, *value)])).collect()
 }
 
-/// Formats the parameters that do not have their default in `defaults`.
-fn changed_parameters(system: &SystemReport, defaults: &[Parameter]) -> Vec<String> {
-    let is_default = |name: &str, value| {
-        defaults.iter().any(|parameter| parameter.name == name && parameter.default == value)
-    };
-    let shown = system.parameters.iter().filter(|(name, value)| !is_default(name, **value));
-    shown.map(|(name, value)| format!("{name} {value}")).collect()
+/// Prints the bounds of a check, and then its assumptions.
+pub(crate) fn bounds(page: &mut Page, all: &[Assumption]) {
+    let (mut bounds, mut assumptions) = (Vec::new(), Vec::new());
+    for item in all {
+        match item {
+            Assumption::Declared(text) => assumptions.push(text.clone()),
+            bound => bounds.push(format!("{bound:#}")),
+        }
+    }
+    page.list("bounds", &bounds, " · ");
+    page.list("assuming", &assumptions, " · ");
 }
 
 /// Formats the length of a trace: `6 steps`, or `11 steps after a prefix of 14`.

@@ -47,6 +47,13 @@ pub(crate) fn print(page: &mut Page, path: &str, report: &ReplayReport) {
                 return scenario_row(page, report);
             }
             print_recheck(page, path, report);
+            if report.result.holds() && report.bug.is_none() {
+                page.row(
+                    "replayed",
+                    &format!("step {index} of {recorded} no longer happens: {step}"),
+                );
+                return scenario_row(page, report);
+            }
             page.row("diverges at", &format!("step {index} of {recorded}: {step}"));
             page.row("why", message);
             let mut label = "possible";

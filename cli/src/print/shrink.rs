@@ -21,7 +21,8 @@ pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, 
         super::simulate::plan(page, "shrunk plan", plan);
     }
     page.row("tried", &quantity(report.tries, if shrunk.plan.is_some() { "run" } else { "trace" }));
-    counterexample::size(page, shrunk);
+    counterexample::size(page, shrunk, None);
+    counterexample::search_bounds(page, shrunk);
     counterexample::diagram(page, shrunk, style);
     counterexample::saved(page, style.program, path);
 }

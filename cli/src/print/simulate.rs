@@ -4,7 +4,7 @@ use splitbrain::Verdict;
 use splitbrain::catalog::Engine;
 use splitbrain::report::{Facts, FailureReport, SimulateReport};
 use splitbrain::simulate::{Guided, RunId, Tally};
-use splitbrain_summary::{RunCounts, describe_bounds, describe_notes, fault_kinds};
+use splitbrain_summary::{RunCounts, describe_notes, fault_kinds};
 
 use super::metrics::metrics;
 use super::{
@@ -58,12 +58,12 @@ pub(crate) fn print(
     system(page, &report.system, style);
     page.list("warning", context.ignored, " · ");
     page.row("progress", &progress_goal(&report.system).unwrap_or_default());
-    page.list("bounds", &describe_bounds(&context.facts.bounds), " · ");
+    super::bounds(page, &context.facts.bounds);
     page.row("faults", &faults(&report.tally));
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals, report.runs), ", ");
     }
-    page.row("planted bug", &marks(report));
+    page.row("known bug", &marks(report));
     page.list("note", &describe_notes(context.facts), " · ");
     if !context.unserved.is_empty() {
         page.unwrapped_row("such a run", context.unserved);
@@ -95,7 +95,7 @@ fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>
     let (run, seed) = (RunId::of(failure.run), failure.seed);
     let counterexample = failure.counterexample.as_ref();
     if let Some(found) = counterexample {
-        counterexample::size(page, found);
+        counterexample::size(page, found, Some(failure));
         counterexample::diagram(page, found, style);
         counterexample::saved(page, style.program, context.saved);
         if context.saved.is_none() {
@@ -115,6 +115,7 @@ fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>
         let stages = counterexample::stages(&failure.stages);
         page.row("shrunk", &format!("{stages}; {}", format_tries(failure.tries)));
     }
+    counterexample::search_bounds(page, found);
     if let Some(shrunk) = found.plan.as_ref().filter(|shrunk| **shrunk != failure.plan) {
         plan(page, "shrunk plan", shrunk);
     }

@@ -30,6 +30,7 @@ mod old_names;
 mod paced;
 mod packages;
 mod pages;
+mod parameters;
 mod play;
 mod process;
 mod recorded;

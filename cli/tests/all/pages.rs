@@ -1,6 +1,4 @@
-//! Checks that docs/models.md and the model pages are current, including their state
-//! counts. Those of large scenarios come from `list --markdown docs/models.md
-//! --deep`, and are not recounted here.
+//! Checks that docs/models.md and the model pages are current.
 
 use std::path::Path;
 
@@ -16,17 +14,22 @@ fn the_generated_model_pages_are_current() {
     let docs_dir = docs.join("models");
     let dir = tempfile::tempdir().expect("a folder");
     let fresh = dir.path().join("models");
-    std::fs::create_dir(&fresh).expect("a folder");
-    for name in file_names(&docs_dir) {
-        std::fs::copy(docs_dir.join(&name), fresh.join(name)).expect("a copy");
-    }
     let index = dir.path().join("models.md");
     let (code, _, err) = splitbrain(&format!("list --no-progress --markdown {}", index.display()));
     assert_eq!(code, 0, "{err}");
 
-    let regenerate = "`splitbrain list --markdown docs/models.md` writes it";
-    assert_eq!(read_text(index), read_text(docs.join("models.md")), "models.md: {regenerate}");
-    assert_eq!(file_names(&fresh), file_names(&docs_dir), "a page and a picture for each model");
+    let regenerate = "`goldens models` writes it";
+    let (index, committed) = (read_text(index), read_text(docs.join("models.md")));
+    // The database models come last.
+    assert!(committed.starts_with(&index), "models.md: {regenerate}");
+    if cfg!(feature = "databases") {
+        assert_eq!(index, committed, "models.md: {regenerate}");
+        assert_eq!(
+            file_names(&fresh),
+            file_names(&docs_dir),
+            "a page and a picture for each model"
+        );
+    }
     for name in file_names(&fresh) {
         let [written, committed] = [&fresh, &docs_dir].map(|dir| read_text(dir.join(&name)));
         assert_eq!(written, committed, "{name}: {regenerate}");
@@ -40,18 +43,6 @@ fn a_page_is_generated_for_each_model() {
     assert_eq!(code, 0, "{err}");
     let page = read_text(dir.path().join("models/toy.md"));
     assert!(page.contains("one-inside") && page.contains("always-grants"), "{page}");
-}
-
-#[test]
-fn every_explored_scenario_has_its_figures() {
-    let pages = Path::new(REPOSITORY).join("docs/models");
-    for name in file_names(&pages) {
-        let text = read_text(pages.join(&name));
-        for line in text.lines().filter(|line| line.contains("| explored")) {
-            let missing = "`splitbrain list --markdown docs/models.md --deep` counts it";
-            assert!(!line.contains("| – |"), "{name}: {line}: {missing}");
-        }
-    }
 }
 
 #[test]

@@ -75,3 +75,38 @@ fn a_pass_with_fingerprints_states_the_odds_of_a_missed_state() {
     assert_ne!(code, 2, "{err}");
     pin(&out);
 }
+
+#[test]
+fn list_has_one_whole_line_for_each_model_and_the_rest_on_request() {
+    let all = parse_json(&splitbrain("list --json").1);
+    let out = splitbrain("list").1;
+    assert_eq!(out.lines().count(), all["models"].as_array().expect("models").len() + 2);
+    assert!(!out.contains(['…', '[']), "{out}");
+    assert_eq!(parse_json(&splitbrain("list paxos --json").1)["models"][0]["name"], "paxos");
+    assert_eq!(toy("list tyo").0, 2);
+    pin(&toy("list toy").1);
+}
+
+#[test]
+fn one_bug_gets_one_diagram() {
+    for (flag, diagrams) in [("", 1), ("--details", 2)] {
+        let (code, out, _) = toy(&format!("check toy --bug always-grants --no-save {flag}"));
+        assert_eq!((code, out.matches('╔').count()), (1, diagrams), "{out}");
+    }
+}
+
+#[test]
+fn a_failure_to_recover_has_one_length() {
+    let (_, out, _) = splitbrain("explore raft --bug candidate-never-retries --no-save");
+    assert_eq!(["7 steps", "2 steps"].map(|length| out.matches(length).count()), [2, 0], "{out}");
+}
+
+#[test]
+fn a_replay_names_the_command_for_its_trace_unless_it_passes() {
+    let command = "replay counterexamples/raft-double-vote.json";
+    let out = splitbrain(command).1;
+    assert_eq!(splitbrain(super::suggested(&out, "splitbrain", "explain")[0]).0, 0);
+    let (code, out, _) = splitbrain(&format!("{command} --without-bug"));
+    assert_eq!((code, out.lines().count()), (0, 4), "{out}");
+    pin(&out);
+}

@@ -1,7 +1,7 @@
 //! The scenarios for Raft.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
 use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
 
@@ -18,7 +18,7 @@ use crate::parts::named;
 
 model! {
     /// Raft, replicating a counter.
-    pub struct RaftModel for Raft<Total>;
+    pub struct RaftModel for Raft<Total>, with LISTS;
 
     name: "raft",
     about: "A replicated log with one elected leader at a time: leader election, log replication, \
@@ -59,6 +59,14 @@ parameters! {
     /// sees a later term.
     check-quorum = 0 in 0..=1,
 }
+
+const LISTS: &[ListParameter] = &[
+    ListParameter::new(
+        "turns",
+        "The servers whose election timers fire, in order. If none, any may.",
+    ),
+    ListParameter::new("at", "The server that receives each command. If none, any leader does."),
+];
 
 scenarios! {
     struct Setup {

@@ -1,4 +1,4 @@
-//! Logical clocks: tracking which events may have caused which, without a common clock.
+//! Lamport, vector and hybrid logical clocks, and causal broadcast.
 //!
 //! Example program: `models/examples/clocks.rs`
 //!

@@ -1,7 +1,7 @@
 //! The scenarios in which elections are checked.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Goal, Links, Node, NodeId, Scenario, To, Units};
@@ -15,7 +15,7 @@ use crate::parts::named::nodes_named;
 
 model! {
     /// Leader election in the catalog.
-    pub struct ElectionModel for Election;
+    pub struct ElectionModel for Election, with LISTS;
 
     name: "election",
     about: "Leader election with one interface: the bully algorithm, a ring with unique ids, and \
@@ -54,6 +54,9 @@ parameters! {
     /// The maximum number of rounds explored on the anonymous ring.
     rounds = 2 in 1..=100,
 }
+
+const LISTS: &[ListParameter] =
+    &[ListParameter::new("order", "The order of the ring. If none, ids ascend.")];
 
 scenarios! {
     struct Setup {

@@ -1,4 +1,4 @@
-//! Flexible Paxos: Multi-Paxos with any quorums for the two phases, provided that they intersect.
+//! Multi-Paxos with different quorums for its two phases.
 //!
 //! Example program: `models/examples/quorums.rs`
 //!

@@ -1,7 +1,7 @@
 //! The scenarios for Flexible Paxos, with their quorums and goals.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::play::Highlights;
 use splitbrain::{Goal, NodeId, Scenario, Step};
 
@@ -18,7 +18,7 @@ use crate::parts::quorum::{Phases, QuorumSystem};
 
 model! {
     /// Multi-Paxos with quorums that intersect only where they must, replicating a counter.
-    pub struct FlexiblePaxosModel for MultiPaxos<Total>;
+    pub struct FlexiblePaxosModel for MultiPaxos<Total>, with LISTS;
 
     name: "flexible_paxos",
     about: "Multi-Paxos in which only phase 1 and phase 2 quorums must intersect: counts, grids \
@@ -55,6 +55,18 @@ parameters! {
     duplicates from MULTI_PAXOS,
     set-links from MULTI_PAXOS,
 }
+
+const LISTS: &[ListParameter] = &[
+    ListParameter::new("weights", "The weight of each replica.").starting_at("", 1),
+    ListParameter::new(
+        "turns",
+        "The replicas whose election timers fire, in order. If none, any may.",
+    ),
+    ListParameter::new(
+        "at",
+        "The replica that receives each command. If none, any that knows a leader does.",
+    ),
+];
 
 scenarios! {
     struct Setup {

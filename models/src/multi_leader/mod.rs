@@ -1,5 +1,4 @@
-//! Multi-leader replication: every node accepts writes, and conflicts are detected and resolved
-//! later.
+//! Multi-leader replication with conflict detection and resolution.
 //!
 //! Example program: `models/examples/multi_leader.rs`
 //!

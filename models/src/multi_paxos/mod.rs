@@ -1,4 +1,4 @@
-//! Multi-Paxos: a replicated state machine, each of whose commands is decided by Paxos.
+//! Multi-Paxos: a replicated state machine with a stable leader.
 //!
 //! Lamport, *Paxos Made Simple* (2001), §3 (PMS), which outlines it in two pages; van Renesse and
 //! Altinbuken, *Paxos Made Moderately Complex* (2015), which fills in the details (PMMC); Chandra,

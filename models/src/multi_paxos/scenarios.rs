@@ -1,7 +1,7 @@
 //! The scenarios in which Multi-Paxos is checked.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
@@ -20,7 +20,7 @@ use crate::parts::quorum::Phases;
 
 model! {
     /// Multi-Paxos with majorities, replicating a counter.
-    pub struct MultiPaxosModel for MultiPaxos<Total>;
+    pub struct MultiPaxosModel for MultiPaxos<Total>, with LISTS;
 
     name: "multi_paxos",
     about: "A replicated state machine in which Paxos decides every command, with a leader that \
@@ -59,6 +59,17 @@ parameters! {
     /// message arrives at most once.
     set-links = 1 in 0..=1,
 }
+
+const LISTS: &[ListParameter] = &[
+    ListParameter::new(
+        "turns",
+        "The replicas whose election timers fire, in order. If none, any may.",
+    ),
+    ListParameter::new(
+        "at",
+        "The replica that receives each command. If none, any that knows a leader does.",
+    ),
+];
 
 scenarios! {
     struct Setup {

@@ -1,4 +1,4 @@
-//! Paxos: a single value is chosen, despite crashes and lost, delayed or duplicated messages.
+//! Single-decree Paxos: competing proposers choose one value.
 //!
 //! Example program: `models/examples/paxos.rs`
 //!

@@ -1,7 +1,7 @@
 //! The scenarios: acceptors, proposers, quorums, retries and crashes under which Paxos is checked.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -15,7 +15,7 @@ use crate::parts::quorum::{Phases, QuorumSystem};
 
 model! {
     /// Single-decree Paxos in the catalog.
-    pub struct PaxosModel for Paxos;
+    pub struct PaxosModel for Paxos, with LISTS;
 
     name: "paxos",
     about: "Single-decree Paxos: competing proposers and a set of acceptors choose one value.",
@@ -50,6 +50,10 @@ parameters! {
     /// message arrives at most once.
     set-links = 1 in 0..=1,
 }
+
+const LISTS: &[ListParameter] =
+    &[ListParameter::new("turns", "The proposers that retry, in order. If none, any may.")
+        .starting_at("p", 1)];
 
 scenarios! {
     struct Setup {

@@ -1,5 +1,4 @@
-//! The φ accrual failure detector: one node watches others by their heartbeats, and suspects those
-//! whose silence would be improbable if they were up.
+//! The φ accrual failure detector.
 //!
 //! Example program: `models/examples/suspicion.rs`
 //!

@@ -1,5 +1,4 @@
-//! Primary-backup replication: one server handles requests, the others replicate its updates, and a
-//! view service assigns the roles.
+//! Primary-backup replication under a view service.
 //!
 //! Example program: `models/examples/failover.rs`
 //!

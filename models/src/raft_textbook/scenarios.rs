@@ -1,7 +1,7 @@
 //! The scenarios for the textbook Raft.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Links, NodeId, Scenario, Step, To, Units};
 
@@ -12,7 +12,7 @@ use crate::raft::{Index, Term};
 
 model! {
     /// The textbook Raft in the catalog.
-    pub struct RaftTextbookModel for RaftTextbook;
+    pub struct RaftTextbookModel for RaftTextbook, with LISTS;
 
     name: "raft_textbook",
     about: "Raft by the rules of Figure 2 alone, with a leader that may send any part of its log: \
@@ -41,6 +41,11 @@ parameters! {
     /// 1: the commit index survives a crash.
     durable-commit = 0 in 0..=1,
 }
+
+const LISTS: &[ListParameter] = &[ListParameter::new(
+    "turns",
+    "The servers whose election timers fire, in order. If none, any may.",
+)];
 
 scenarios! {
     struct Setup {

@@ -1,5 +1,4 @@
-//! The lock service of [`lock`], replicated by [Raft](crate::raft), so that it
-//! survives the loss of its leader.
+//! A lock service with leases, replicated by Raft.
 //!
 //! Example program: `models/examples/lock.rs`
 //!

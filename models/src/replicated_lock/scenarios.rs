@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, path_to};
 use splitbrain::settings::{Clocks, TimerBound};
@@ -21,7 +21,7 @@ use crate::raft;
 
 model! {
     /// The replicated lock in the catalog.
-    pub struct ReplicatedLockModel for ReplicatedLock;
+    pub struct ReplicatedLockModel for ReplicatedLock, with LISTS;
 
     name: "replicated_lock",
     about: "A lock service with leases and fencing tokens, replicated by Raft so that it survives \
@@ -68,6 +68,11 @@ parameters! {
     /// Restarts.
     restarts = 0 in 0..=5,
 }
+
+const LISTS: &[ListParameter] = &[ListParameter::new(
+    "turns",
+    "The servers whose election timers fire, in order. They have clocks.",
+)];
 
 // No scenario has a budget for loss or duplication: links are set links, which cover both.
 scenarios! {

@@ -1,7 +1,7 @@
 //! The scenarios for SWIM.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -16,7 +16,7 @@ use crate::parts::named::nodes_named;
 
 model! {
     /// SWIM in the catalog.
-    pub struct SwimModel for Swim;
+    pub struct SwimModel for Swim, with LISTS;
 
     name: "swim",
     about: "SWIM: group membership by round-robin probing, indirect probes, refutable suspicion, \
@@ -59,6 +59,11 @@ parameters! {
     /// 1: no probe times out while its messages are in flight.
     patience = 0 in 0..=1,
 }
+
+const LISTS: &[ListParameter] = &[
+    ListParameter::new("turns", "The members whose probes time out, in order."),
+    ListParameter::new("mortal", "The nodes that may crash."),
+];
 
 scenarios! {
     struct Setup {

@@ -145,7 +145,7 @@ impl Log {
             is_quote
         };
         let parts = text.split(is_quote).enumerate().map(|(at, part)| match at % 2 {
-            0 => NodeId::replace_ids(part, &name_of),
+            0 => NodeId::replace_standalone_ids(part, &name_of),
             _ => part.to_string(),
         });
         parts.collect::<Vec<_>>().join("\"")

@@ -361,7 +361,8 @@ impl LogChecker<'_> {
             Inevitability::Unknown => "another run may explain the log without doing so",
         };
         evidence.omitted.extend(self.stopped.clone().map(Omission::Stopped));
-        let message = format!("the run that was found breaks {invariant} ({reason}), but {others}");
+        let message =
+            format!("the run that was found violates {invariant} ({reason}), but {others}");
         evidence.omitted.push(Omission::Pruned(message));
         if !has_all_runs || !self.lines.kinds.include_causes() {
             advice

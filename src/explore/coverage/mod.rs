@@ -1,7 +1,7 @@
 //! The coverage of an exploration: what happened, what never did, and what makes the state space
 //! large.
 //!
-//! The counts here are not counts of global states. The packed search caches each handler call by
+//! The counts here are not counts of global states. The fast search caches each handler call by
 //! local state and cause, and interns local states, mailboxes, budget usage and monitors; a global
 //! state is a tuple of these. Its tables show which arms of the handlers ran. Leaving a field out
 //! of the table of local states shows how many of them are due to that field.
@@ -18,7 +18,7 @@ use serde::Serialize;
 use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 
-/// The coverage of an exploration, derived from the tables of the packed search.
+/// The coverage of an exploration, derived from the tables of the fast search.
 ///
 /// A search that stopped early may have called handlers slightly beyond its last state, and those
 /// calls are included. Steps of a prefix or on the path to waypoints are not.

@@ -1,4 +1,4 @@
-//! The packed search of one scenario: a [`Core`] that works on ids, and the [`Values`] that they
+//! The fast search of one scenario: a [`Core`] that works on ids, and the [`Values`] that they
 //! refer to.
 
 use std::collections::BTreeSet;
@@ -22,7 +22,7 @@ use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{Replay, SearchState, Start, UnchangedMonitors};
 
-/// The packed search of one scenario.
+/// The fast search of one scenario.
 pub(super) struct Packed<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,

@@ -1,4 +1,4 @@
-//! Checks refinement mappings on every step of the packed search.
+//! Checks refinement mappings on every step of the fast search.
 //!
 //! Other checks run only in new states. A mapping constrains steps, including those into known
 //! states, so each expanded state is expanded once more for this check. The mapping is evaluated

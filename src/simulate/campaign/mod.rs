@@ -428,7 +428,7 @@ impl CampaignTotals {
                 recovers.map(|invariant| invariant.name).collect::<Vec<_>>().join("` or `");
             let mut why = format!(
                 "after {}, a sampled schedule had not recovered at its limit (RecoveryConfig::timeouts for \
-                 each node); if terms or counters grow for ever, name them in Protocol::terms_in_state",
+                 each node); if terms or counters grow forever, name them in Protocol::terms_in_state",
                 pluralize(results.recovery_undecided, "run")
             );
             if is_constrained {

@@ -191,7 +191,7 @@ impl Workload {
         }
         if self.retries == Some(Retries::Never) && self.waits.is_none() {
             return Some(
-                "a client that never retries may wait for ever; say how long it waits".to_string(),
+                "a client that never retries may wait forever; say how long it waits".to_string(),
             );
         }
         if !self.mix.is_empty() && self.mix.values().all(|weight| *weight == 0) {

@@ -1,7 +1,7 @@
 //! Every kind of fault exposes a bug: a campaign with only that kind finds it, the same campaign
 //! without the fault finds nothing, and the correct protocol passes both.
 //!
-//! `GOLDENS=write THOROUGH=1 cargo test exposed` writes the table in docs/faults.md.
+//! `GOLDENS=write THOROUGH=1 cargo test exposed` writes the table in tests/tables/faults.md.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -17,7 +17,7 @@ use crate::golden::golden;
 
 mod rows;
 
-const PAGE: &str = "docs/faults.md";
+const PAGE: &str = "tests/tables/faults.md";
 
 /// The number of runs in a campaign.
 const RUNS: u64 = 8;
@@ -160,7 +160,7 @@ fn page() -> String {
          it against the simulator.\n\n\
          Each row names a bug that {RUNS} runs with only that kind of fault find. The same runs \
          without the fault find nothing, and the protocol without the bug passes with it. The \
-         bugs come from the catalog ([bugs.md](bugs.md)) or are planted in toy protocols \
+         bugs come from the catalog ([bugs.md](bugs.md)) or from toy protocols \
          (`tests/engine/network_bugs.rs`, `crash_bugs.rs`).\n\n\
          ## Faults in an explicit plan\n\n"
     );

@@ -16,7 +16,7 @@ const MAX_DEPTHS: usize = 40;
 pub(crate) fn print(page: &mut Page, report: &ExploreReport) {
     page.gap();
     let Some(coverage) = &report.coverage else {
-        page.row("coverage", "not available: only the packed search collects it");
+        page.row("coverage", "not available: only the fast search collects it");
         return;
     };
     page.headline(Tone::Plain, "handler calls, by node state");

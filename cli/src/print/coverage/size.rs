@@ -72,7 +72,7 @@ fn print_group(page: &mut Page, group: &[&NodeStates]) {
     let each = if all.len() > 1 { ", each" } else { "" };
     page.row(&format!("{}{each}", nodes(&all)), &slots);
     parts(page, "  state", locals, "local state", "local states");
-    parts(page, "  mail", mailboxes, "mailbox", "mailboxes");
+    parts(page, "  messages", mailboxes, "mailbox", "mailboxes");
 }
 
 /// Prints the number of distinct values, and how many would remain without each part.
@@ -85,7 +85,7 @@ fn parts(page: &mut Page, label: &str, counts: &ValueSummary, singular: &str, pl
         );
     }
     if counts.look_alike() {
-        total = format!("{total}, which look like {}", count(counts.different as u64));
+        total = format!("{total}, with {} distinct Debug outputs", count(counts.different as u64));
     }
     page.row(label, &total);
     let reducing: Vec<&Part> =
@@ -104,7 +104,7 @@ fn parts(page: &mut Page, label: &str, counts: &ValueSummary, singular: &str, pl
     }
     let mut rest: Vec<String> = Vec::new();
     if reducing.len() > MAX_PARTS {
-        rest.push(format!("fewer without any of {} more", reducing.len() - MAX_PARTS));
+        rest.push(format!("{} more with less effect", reducing.len() - MAX_PARTS));
     }
     let others: Vec<&str> = counts
         .parts
@@ -113,7 +113,7 @@ fn parts(page: &mut Page, label: &str, counts: &ValueSummary, singular: &str, pl
         .map(|part| part.name.as_str())
         .collect();
     if !others.is_empty() {
-        rest.push(format!("no fewer without {}", others.join(", ")));
+        rest.push(format!("unchanged without {}", others.join(", ")));
     }
     let label = " ".repeat(LABEL_WIDTH + digits + 1);
     page.row_with_width(label.len(), &label, &rest.join("; "));
@@ -121,13 +121,13 @@ fn parts(page: &mut Page, label: &str, counts: &ValueSummary, singular: &str, pl
 
 fn advice(suggestion: &BoundHint) -> String {
     let name = &suggestion.name;
-    let subject = match suggestion.of {
+    let (subject, counted) = match suggestion.of {
         // `its clock` is not a field of the state.
-        BoundTarget::Field if name.contains(' ') => format!("{name}: local states"),
-        BoundTarget::Field => format!("field {name}: local states"),
-        BoundTarget::Messages => format!("message {name}: mailboxes"),
-        BoundTarget::Budget => format!("budget {name}: combinations"),
-        BoundTarget::Monitor => format!("monitor {name}: memories"),
+        BoundTarget::Field if name.contains(' ') => (name.clone(), "local states"),
+        BoundTarget::Field => (format!("field {name}"), "local states"),
+        BoundTarget::Messages => (format!("message {name}"), "mailboxes"),
+        BoundTarget::Budget => (format!("budget {name}"), "combinations"),
+        BoundTarget::Monitor => (format!("monitor {name}"), "monitor states"),
     };
     let mut groups: Vec<(usize, usize, Vec<NodeId>)> = Vec::new();
     for (node, with, without) in &suggestion.gains {
@@ -138,12 +138,12 @@ fn advice(suggestion: &BoundHint) -> String {
     }
     let gains = groups.iter().map(|(with, without, all)| {
         let location = if all.is_empty() { String::new() } else { format!(" at {}", nodes(all)) };
-        format!("{} → {}{location}", count(*with as u64), count(*without as u64))
+        format!("from {} to {}{location}", count(*with as u64), count(*without as u64))
     });
     let more = groups.len().saturating_sub(MAX_PARTS);
     let gains: Vec<String> = gains.take(MAX_PARTS).collect();
     let more = if more > 0 { format!(", and {more} more") } else { String::new() };
-    format!("{subject} {}{more}", gains.join(", "))
+    format!("{subject}: without it, {counted} fall {}{more}", gains.join(", "))
 }
 
 /// Lists the messages that mostly have no effect but are not declared obsolete.
@@ -154,13 +154,13 @@ fn idle_messages(report: &ExploreReport, coverage: &Coverage) -> String {
         .map(|kind| {
             let idle = count(kind.idle);
             let calls = count(kind.calls);
-            format!("{} in {idle} of {calls} calls", kind.name)
+            format!("{} has no effect in {idle} of {calls} calls", kind.name)
         })
         .collect();
     if idle.is_empty() {
         return String::new();
     }
-    let idle = format!("{} mostly has no effect", idle.join(", "));
+    let idle = idle.join(", ");
     match &report.searched.dead_mail {
         ObsoleteMessages::None => {
             format!("{idle}; if that is permanent, Protocol::ignores lets the search discard them")

@@ -7,14 +7,13 @@ mod failures;
 use std::fmt::Write;
 
 use splitbrain::Verdict;
-use splitbrain::catalog::Parameter;
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Requests, Slice};
 use splitbrain_summary::{RunCounts, fault_kinds};
 
 use super::metrics::{format_micros, format_tenths, format_virtual_time, percentage};
 use super::simulate::{EXPLORATION_ONLY, describe_extent};
-use super::{changed_parameters, count, describe_progress, quantity};
+use super::{count, describe_progress, quantity};
 
 const STYLE: &str = include_str!("style.css");
 
@@ -22,8 +21,8 @@ const STYLE: &str = include_str!("style.css");
 pub(crate) struct Contents<'a> {
     pub(crate) report: &'a SimulateReport,
     pub(crate) runs: RunCounts,
-    /// The model's parameters, with their defaults.
-    pub(crate) parameters: &'static [Parameter],
+    /// The parameters that differ from their defaults, formatted.
+    pub(crate) parameters: &'a [String],
     /// The program's name.
     pub(crate) program: super::command::Opener,
     /// For each kept failure: the path of its counterexample, and the command that repeats its run.
@@ -261,7 +260,7 @@ fn fault_table(body: &mut String, report: &SimulateReport, runs: RunCounts) {
     put!(body, "</table>\n</section>");
 }
 
-fn system(body: &mut String, report: &SimulateReport, parameters: &[Parameter]) {
+fn system(body: &mut String, report: &SimulateReport, parameters: &[String]) {
     let system = &report.system;
     put!(body, "<section>\n<h2>What was checked</h2>\n<dl>");
     for (name, description, _) in &system.invariants {
@@ -274,10 +273,9 @@ fn system(body: &mut String, report: &SimulateReport, parameters: &[Parameter]) 
     if system.only.is_some() {
         put!(body, "<p class=\"note\">No other invariant was checked.</p>");
     }
-    let set = changed_parameters(system, parameters);
     put!(body, "<p class=\"note\">{}</p>", escape(&system.assumptions.join(" · ")));
-    if !set.is_empty() {
-        put!(body, "<p class=\"note\">{}</p>", escape(&set.join(", ")));
+    if !parameters.is_empty() {
+        put!(body, "<p class=\"note\">{}</p>", escape(&parameters.join(", ")));
     }
     if !report.marks.is_empty() {
         put!(body, "<h3>Lines of the bug</h3>\n<table>");

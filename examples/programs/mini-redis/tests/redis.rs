@@ -16,7 +16,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 #[data(Copy, Saved)]
 struct Redis {
     rounds: u32,
-    /// A planted bug: a client keeps a connection on which a call has timed out, so it takes the
+    /// A known bug: a client keeps a connection on which a call has timed out, so it takes the
     /// late response for that of its next call.
     keeps_connection: bool,
 }

@@ -26,7 +26,7 @@ pub const SERVERS: [&str; 3] = ["s1", "s2", "s3"];
 const HEARTBEAT_MS: u64 = 200;
 const ENTRIES_PER_SNAPSHOT: u64 = 16;
 
-/// A planted bug. Each is in this crate, not in openraft.
+/// A known bug. Each is in this crate, not in openraft.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Bug {
     /// A server that believes that it leads answers reads without asking a majority.

@@ -1,5 +1,4 @@
-//! Bracha's reliable broadcast: all honest nodes deliver the same value, or none does, despite
-//! Byzantine nodes.
+//! Bracha's reliable broadcast, which tolerates Byzantine nodes.
 //!
 //! Up to *f* of *n* nodes are **Byzantine**, and *n* > 3*f*. A Byzantine node may send any message
 //! to any node, or stay silent, but cannot impersonate another node. The **sender** may be

@@ -1,4 +1,4 @@
-//! Egalitarian Paxos: any replica commits a command, and only commands that interfere are ordered.
+//! Egalitarian Paxos: leaderless, and orders only commands that interfere.
 //!
 //! There are 2f + 1 replicas and no distinguished leader. The replica that receives a command is
 //! its **leader**, and proposes it in its next **instance**. Replicas agree on the command of an

@@ -1,7 +1,7 @@
 //! The scenarios: which replicas receive commands, recover instances and crash.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -18,7 +18,7 @@ use super::{Bug, Command, EPaxos, Event, Instance, Message, Path, Proposal, inva
 
 model! {
     /// Egalitarian Paxos in the catalog.
-    pub struct EPaxosModel for EPaxos;
+    pub struct EPaxosModel for EPaxos, with LISTS;
 
     name: "epaxos",
     about: "Any replica commits a command, mostly in one round trip. Only commands that interfere \
@@ -48,6 +48,15 @@ parameters! {
     /// 1 checks from every state that all commands execute after faults stop
     calm = 1 in 0..=1,
 }
+
+const LISTS: &[ListParameter] = &[
+    ListParameter::new("updates", "The replicas that receive an increment."),
+    ListParameter::new("queries", "The replicas that receive a read."),
+    ListParameter::new(
+        "turns",
+        "The replicas that recover an instance, in order. If none, any may.",
+    ),
+];
 
 scenarios! {
     struct Setup {

@@ -1,4 +1,4 @@
-//! Kafka's replication of one partition: a leader, its in-sync replicas, and the high watermark.
+//! Kafka's replication of one partition, with in-sync replicas.
 //!
 //! A **controller** decides which broker leads, and which brokers are the *in-sync replicas*, the
 //! ISR. It elects leaders only from the ISR, and gives each election a new *leader epoch*. Its

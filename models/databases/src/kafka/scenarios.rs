@@ -1,7 +1,7 @@
 //! The systems in which Kafka is checked: brokers, records, elections and faults.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Goal, NodeId, Scenario, To, Units};
@@ -13,7 +13,7 @@ use super::{Bug, CONTROLLER, Event, Input, Kafka, Timer, invariants};
 
 model! {
     /// Kafka's replication in the catalog.
-    pub struct KafkaModel for Kafka;
+    pub struct KafkaModel for Kafka, with LISTS;
 
     name: "kafka",
     about: "Kafka's replication of a partition: leader epochs, in-sync replicas, the high \
@@ -42,6 +42,9 @@ parameters! {
     /// 1 checks from every state that all brokers get in sync after faults stop.
     recovery = 1 in 0..=1,
 }
+
+const LISTS: &[ListParameter] =
+    &[ListParameter::new("leaders", "The leaders elected after n1, in order.").starting_at("n", 1)];
 
 scenarios! {
     /// Two brokers and a record. The leader is elected once more, and then its follower.

@@ -16,7 +16,7 @@ splitbrain::catalog::tables::bugs! {
         source "Gray & Lamport 2006, PaxosCommit.tla, action Phase2a, by proposing prepared in \
                 place of aborted";
     /// A leader only repeats the votes that it finds. If one was lost, or its participant is down,
-    /// leaders take over from each other for ever.
+    /// leaders take over from each other forever.
     WaitsForMissingVote violates "outcome-known", explore "down", simulate "storm",
         source "Gray & Lamport 2006, PaxosCommit.tla, action Phase2a, by leaving out the case \
                 without a vote";

@@ -1,4 +1,4 @@
-//! Paxos Commit: acceptors remember the votes, so that a transaction ends without its coordinator.
+//! Paxos Commit: atomic commit that survives its coordinator.
 //!
 //! Two-phase commit blocks because only the coordinator knows the votes. Gray and Lamport (2006,
 //! §4) let an *instance* of Paxos choose the vote of each participant: *prepared* or *aborted*. The

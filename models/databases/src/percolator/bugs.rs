@@ -30,7 +30,7 @@ splitbrain::catalog::tables::bugs! {
     /// A reader does not wait for a lock, and takes the value under it. Its owner aborts.
     DirtyRead violates "read-committed", explore "conflict", simulate "storm",
         source "Peng & Dabek 2010, Figure 6, with a Get that does not back off";
-    /// A reader only waits for a lock. Its owner has crashed, so the reader waits for ever.
+    /// A reader only waits for a lock. Its owner has crashed, so the reader waits forever.
     NeverCleansUp violates "transactions-end", explore "crash", simulate "storm",
         source "Peng & Dabek 2010, Figure 6, with a Get that backs off and never cleans up";
 }

@@ -1,5 +1,4 @@
-//! Percolator: transactions over rows on different servers, with snapshot isolation and without a
-//! coordinator.
+//! Percolator: distributed transactions with snapshot isolation.
 //!
 //! A server changes one row at a time, and keeps its old versions. An **oracle** hands out
 //! timestamps that only grow (§2.3). All the rest is done by the **clients** (§2.2, Figure 6):

@@ -1,5 +1,4 @@
-//! Three-phase commit with quorums: a majority of the sites ends a transaction without its
-//! coordinator.
+//! Three-phase commit with quorums.
 //!
 //! In two-phase commit the coordinator may have committed while all others are in doubt, so they
 //! must wait for it. Skeen (1981) puts a phase between the votes and the decision.

@@ -26,7 +26,7 @@ splitbrain::catalog::tables::bugs! {
     /// request before it is committed, it is executed twice.
     RetryAppended violates "linearizability", explore "normal", simulate "storm",
         source "§4.1, step 2, by leaving out requests that are still in progress";
-    /// A replica that has left its view waits for the next one for ever, though its messages were
+    /// A replica that has left its view waits for the next one forever, though its messages were
     /// lost or the new primary has crashed.
     WaitsForNewPrimary violates "all-catch-up", explore "view-change", simulate "storm",
         source "§4.2, by which a view change that fails leads to another";

@@ -1,4 +1,4 @@
-//! Viewstamped Replication: an in-memory replicated log whose primaries take turns.
+//! Viewstamped Replication: an in-memory log whose primaries take turns.
 //!
 //! 2f + 1 replicas go through numbered **views**. The view number determines the **primary**, so
 //! there is no election. The others are **backups**. Clients increment a counter and get the total.

@@ -1,7 +1,7 @@
 //! The scenarios: what clients ask, whose timers fire, and who crashes.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
 use splitbrain::{ClientId, Goal, Links, NodeId, Scenario, To, Units};
 use splitbrain_models::parts::counted;
@@ -14,7 +14,7 @@ use super::{Bug, Event, Timer, Viewstamped, invariants};
 
 model! {
     /// Viewstamped Replication in the catalog.
-    pub struct ViewstampedModel for Viewstamped;
+    pub struct ViewstampedModel for Viewstamped, with LISTS;
 
     name: "viewstamped",
     about: "A replicated log whose primaries take turns. A replica that crashes gets the log back \
@@ -44,6 +44,11 @@ parameters! {
     /// 1 checks from every state that all replicas catch up after faults stop
     calm = 1 in 0..=1,
 }
+
+const LISTS: &[ListParameter] = &[
+    ListParameter::new("at", "The replica that receives each request. If none, any primary does."),
+    ListParameter::new("turns", "The replicas that time out, in order. If none, any may."),
+];
 
 scenarios! {
     struct Setup {

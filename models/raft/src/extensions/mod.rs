@@ -1,5 +1,4 @@
-//! Extensions that deployed Raft systems add to the paper's core: PreVote, CheckQuorum, leadership
-//! transfer, reads that bypass the log, and log compaction.
+//! Raft with PreVote, CheckQuorum, leadership transfer, fast reads and snapshots.
 //!
 //! Example program: `models/examples/reads.rs`
 //!

@@ -1,7 +1,7 @@
 //! The scenarios for Raft's extensions.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Goal, NodeId, Scenario, Step, To, Units};
@@ -25,7 +25,7 @@ use crate::{Bug, Options, Raft};
 model! {
     /// Raft with PreVote, leadership transfer, reads that bypass the log and snapshots, replicating
     /// a counter.
-    pub struct RaftExtensionsModel for Raft<Total>;
+    pub struct RaftExtensionsModel for Raft<Total>, with LISTS;
 
     name: "raft_extensions",
     about: "Raft with common extensions: ReadIndex and lease reads, snapshots, PreVote, leadership \
@@ -72,6 +72,19 @@ parameters! {
     drops from RAFT,
     set-links from RAFT,
 }
+
+const LISTS: &[ListParameter] = &[
+    ListParameter::new(
+        "turns",
+        "The servers whose election timers fire, in order. If none, any may.",
+    ),
+    ListParameter::new("at", "The server that receives each command. If none, any leader does."),
+    ListParameter::new("reads", "The server that each client reads from."),
+    ListParameter::new(
+        "transfer",
+        "The target of a leadership transfer. In simulation, n0 stands for any server.",
+    ),
+];
 
 scenarios! {
     struct Setup {

@@ -1,4 +1,4 @@
-//! Membership changes: adding and removing servers while the cluster runs.
+//! Raft with membership changes: adding and removing servers.
 //!
 //! Ongaro and Ousterhout (2014), §6; Ongaro's dissertation, *Consensus: Bridging Theory and
 //! Practice* (2014), §4, as corrected in 2015. Section numbers of the form 4.x refer to the

@@ -1,7 +1,7 @@
 //! The scenarios for membership changes.
 
-use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Goal, NodeId, Observed, Scenario, To, Units};
 
@@ -18,7 +18,7 @@ use crate::{Options, Raft};
 
 model! {
     /// Raft with membership changes, replicating a counter.
-    pub struct RaftMembershipModel for Raft<Total>;
+    pub struct RaftMembershipModel for Raft<Total>, with LISTS;
 
     name: "raft_membership",
     about: "Raft with membership changes: single-server changes, joint consensus, learners, and a \
@@ -57,6 +57,21 @@ parameters! {
     crashes from RAFT,
     set-links from RAFT,
 }
+
+const LISTS: &[ListParameter] = &[
+    ListParameter::new(
+        "turns",
+        "The servers whose election timers fire, in order. If none, any may.",
+    ),
+    ListParameter::new(
+        "learn",
+        "The servers to add as learners. These changes are requested first.",
+    ),
+    ListParameter::new("add", "The servers to make voters, after that."),
+    ListParameter::new("remove", "The servers to remove, after that."),
+    ListParameter::new("joint", "The final voters, reached by joint consensus."),
+    ListParameter::new("at", "The server that receives each change. If none, any leader does."),
+];
 
 scenarios! {
     struct Setup {

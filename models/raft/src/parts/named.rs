@@ -17,11 +17,11 @@ pub fn nodes_named(
 ) -> Result<Vec<NodeId>, String> {
     let first = range.start;
     let count = range.end - first;
-    let nodes = request.list(parameter).into_iter().map(|digit| match digit {
+    let nodes = (1..).zip(request.list(parameter)).map(|(position, digit)| match digit {
         1.. if digit <= count => Ok(NodeId(first + digit - 1)),
         _ => Err(format!(
-            "`{parameter}` names nodes by digits from 1 to {count} (1 is n{first}), but {digit} is \
-             out of range: use others, or {hint}"
+            "item {position} of `{parameter}` is not among the nodes that it may name ({count} in \
+             this cluster): use another, or {hint}"
         )),
     });
     nodes.collect()

@@ -163,7 +163,7 @@ mod tests {
     fn coverage<P: Protocol>(scenario: &Scenario<P>) -> Coverage {
         let limits = Limits { coverage: true, ..Limits::default() };
         let explored = explore(scenario, &limits, &mut NoObserver).expect("it makes sense");
-        explored.coverage.expect("the packed search knows")
+        explored.coverage.expect("the fast search knows")
     }
 
     /// Formats each kind as `name calls/idle [nodes] calls/idle by variant`.
@@ -353,7 +353,7 @@ mod tests {
         assert!(!has_coverage(&plain, &ping_pong()));
         let many_timers = (0..300)
             .fold(ping_pong(), |scenario, _| scenario.timer("retries", |_| true, TimerBound::Any));
-        assert!(!has_coverage(&enabled, &many_timers), "the plain search stands in");
+        assert!(!has_coverage(&enabled, &many_timers), "the general search stands in");
     }
 
     #[test]

@@ -29,7 +29,7 @@ openraft::declare_raft_types!(
 /// A cluster of openraft nodes.
 #[data(Copy, Saved)]
 pub struct Cluster {
-    /// A planted bug in the store: it loses the vote in a crash.
+    /// A known bug in the store: it loses the vote in a crash.
     pub forgets_votes: bool,
     /// Requests never time out. If no message is lost, this removes many irrelevant states.
     pub patient: bool,

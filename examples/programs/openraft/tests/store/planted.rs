@@ -1,4 +1,4 @@
-//! The planted bugs.
+//! The known bugs.
 
 use openraft_store::Bug;
 use splitbrain::engine::NoObserver;
