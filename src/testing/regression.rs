@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::counterexample::{Counterexample, parse, read};
+use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::lists::SharedSort;
 use crate::protocol::Saved;
 use crate::report::recheck::{Recheck, recheck};
@@ -61,8 +62,8 @@ fn check_reproduces(folder: &Path, scenarios: &[AnyScenario], codec: &dyn Codec)
             Replay::WentAnotherWay(divergence) => panic!(
                 "{file_name}: step {} ({}) cannot happen any more: {}",
                 divergence.at + 1,
-                divergence.step,
-                divergence.why
+                describe_step(scenario, &divergence.step, false),
+                describe_refusal(scenario, &divergence.step, &divergence.why)
             ),
         },
     );

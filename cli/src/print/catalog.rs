@@ -24,9 +24,10 @@ pub(crate) fn summary(model: &dyn AnyModel) -> String {
 
 /// Prints one line for each model.
 pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
-    let Some(width) = catalog.models().map(|model| model.name().chars().count()).max() else {
+    let Some(first) = catalog.models().next() else {
         return page.line("The catalog has no models.");
     };
+    let width = catalog.models().map(|model| model.name().chars().count()).max().unwrap_or(0);
     for model in catalog.models() {
         let mut line = format!("{:width$}  {}", model.name(), summary(model));
         if line.chars().count() > WIDTH {
@@ -35,7 +36,9 @@ pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
         page.line(line.trim_end());
     }
     page.gap();
-    page.line(&format!("`{program} list MODEL` lists a model's scenarios and known bugs."));
+    let [list, check] =
+        ["list", "check"].map(|command| Command::new(program, command).name(first.name()));
+    page.line(&format!("`{list}` lists a model's scenarios and bugs; `{check}` checks it."));
 }
 
 /// Prints the scenarios and known bugs of a model.

@@ -26,7 +26,7 @@ fn every_command_works_and_so_do_the_commands_that_it_prints() {
         assert_eq!(code, expected, "{line}: {out}{err}");
         out
     };
-    for line in ["list", "show counter", "explore counter", "simulate counter --runs 20"] {
+    for line in ["list counter", "show counter", "explore counter", "simulate counter --runs 20"] {
         assert!(run(line, 0).contains("reliable"), "{line}");
     }
     let out = run("check counter --save DIR", 1);
