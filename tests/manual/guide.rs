@@ -116,7 +116,7 @@ fn the_tests_that_save_a_counterexample_write_the_committed_files() {
 #[test]
 fn all_pages_recommend_the_same_dependency_and_profile() {
     let recommended = &blocks(CHAPTERS[0], "toml")[0];
-    for page in [CHEAT_SHEET, "docs/package.md"] {
+    for page in [CHEAT_SHEET, "packaging/package.md"] {
         assert!(blocks(page, "toml")[0].ends_with(recommended), "{page}");
     }
 }
