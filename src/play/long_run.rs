@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Serialize;
 
-use super::{Card, Detail, LONG_RUN, Play, PlayPosition, View};
+use super::{Annotations, Card, Detail, LONG_RUN, Play, PlayPosition, View};
 use crate::changes::ParseCache;
 use crate::explain::renderer::Renderer;
 use crate::protocol::{Act, Links, NodeId};
@@ -32,6 +32,8 @@ pub struct RunWindow {
     pub not_offered: usize,
     /// The nodes after the last step, if the view's cards are abridged.
     pub nodes_in_full: Vec<Card>,
+    #[serde(flatten)]
+    annotations: Annotations,
 }
 
 /// What consecutive windows have in common.
@@ -115,10 +117,17 @@ impl Play {
         let path = self.decode(path);
         let steps = &path.steps;
         if steps.len() <= LONG_RUN {
-            let view = self.walk(path, PlayPosition::initial(self), &mut |_, _| {});
+            let (view, annotations) = self.walk(path, PlayPosition::initial(self), &mut |_, _| {});
             let reached = Vec::new();
             let nodes_in_full = Vec::new();
-            return RunWindow { view, skipped: 0, reached, not_offered: 0, nodes_in_full };
+            return RunWindow {
+                view,
+                skipped: 0,
+                reached,
+                not_offered: 0,
+                nodes_in_full,
+                annotations,
+            };
         }
         let skipped = (steps.len() / STRIDE - 1) * STRIDE;
         let start = self.start_after(&steps[..skipped]);
@@ -135,8 +144,10 @@ impl Play {
             detail: Detail::Abridged,
         };
         let reached = start.reached.iter().map(|at| self.scenario.goals[*at].name.to_string());
+        let (view, annotations) = self.walk(path, position, &mut |_, _| {});
         RunWindow {
-            view: self.walk(path, position, &mut |_, _| {}),
+            view,
+            annotations,
             skipped,
             reached: reached.collect(),
             not_offered: start.delivered.len(),

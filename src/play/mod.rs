@@ -5,9 +5,10 @@
 //! checksum letter that detects stale paths.
 //!
 //! Finding that index calls every enabled handler, which is too slow for long runs. So `r` stands for
-//! the next step of a long recorded run, and other late steps have the index of their action and that
-//! of its outcome: `12-0k`.
+//! the next step of a long recorded run, or of one of real programs. Other late steps have the index
+//! of their action and that of its outcome: `12-0k`.
 
+mod export;
 mod long_run;
 mod path;
 mod view;
@@ -16,22 +17,21 @@ use std::sync::{Arc, OnceLock};
 
 use self::long_run::{WindowCache, WindowStart};
 use self::path::{DecodedPath, RECORDED};
-use crate::counterexample::{Counterexample, FoundBy};
+use self::view::Annotations;
 use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
-use crate::explain::{RenderedStep, Sent};
+use crate::explain::{RenderedStep, Sent, Timeline};
 use crate::explore::{Limits, explore, reach};
 use crate::lists::distinct;
 use crate::observer::Observer;
 use crate::protocol::{Act, Links, Protocol, Step};
 use crate::scenario::{Scenario, Scope, Violation};
 use crate::shape::simplified_debug;
-use crate::shrink::Minimality;
 use crate::system::causality::{causes, conflicting_steps};
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, untyped_steps};
-use crate::system::{LivenessViolation, SearchState, Start};
+use crate::system::{SearchState, Start};
 
 #[doc(hidden)]
 pub use self::long_run::RunWindow;
@@ -39,13 +39,27 @@ pub use self::view::{
     BlockedMessage, BuggyStep, Card, Effect, FoundPath, Menu, PossibleStep, Recording, View,
 };
 pub use crate::explain::Highlights;
+pub use crate::protocol::state_view::{LogView, StateView};
 // Old names, kept for compatibility.
 #[doc(hidden)]
 pub use self::{FoundPath as Found, PossibleStep as Choice};
 
 /// The self-contained HTML page. Without an embedded recording, it queries a server.
 #[doc(hidden)]
-pub const PAGE: &str = include_str!("page.html");
+pub const PAGE: &str = concat!(
+    include_str!("page/index.html"),
+    "<style>\n",
+    include_str!("page/style.css"),
+    "</style>\n<script>\n",
+    include_str!("page/values.js"),
+    include_str!("page/cards.js"),
+    include_str!("page/diagram.js"),
+    include_str!("page/steps.js"),
+    include_str!("page/timeline.js"),
+    include_str!("page/menu.js"),
+    include_str!("page/main.js"),
+    "</script>\n"
+);
 
 /// The number of steps above which a run is long.
 const LONG_RUN: usize = 100;
@@ -64,6 +78,8 @@ pub struct Play {
     /// The choices that nodes made at startup in the recorded trace.
     start_steps: Vec<AnyStep>,
     recorded: Vec<AnyStep>,
+    /// Whether the recorded trace was given, and is not only the scenario's prefix.
+    is_saved: bool,
     /// The full recorded run, if it fails to recover.
     unrecovered: Option<Unrecovered>,
     highlights: Highlights,
@@ -76,6 +92,7 @@ impl Play {
     /// Creates a `Play`. If `recorded` is empty, the scenario's prefix is the recorded trace.
     pub fn new<P: Protocol>(scenario: &Scenario<P>, recorded: &[Step<P>]) -> Play {
         let scenario = scenario.erased().into_owned();
+        let is_saved = !recorded.is_empty();
         let mut recorded = untyped_steps(recorded);
         if let (true, Some((_, steps))) = (recorded.is_empty(), &scenario.prefix) {
             recorded.clone_from(steps);
@@ -87,6 +104,7 @@ impl Play {
             correct: None,
             start_steps,
             recorded,
+            is_saved,
             unrecovered: None,
             highlights: Highlights::default(),
             recorded_codes: OnceLock::new(),
@@ -98,6 +116,7 @@ impl Play {
     pub(crate) fn with_continuation(mut self, unrecovered: Option<Unrecovered>) -> Play {
         if let Some(run) = &unrecovered {
             self.recorded = run.steps[self.start_steps.len()..].to_vec();
+            self.is_saved = true;
         }
         Play { unrecovered, ..self }
     }
@@ -116,95 +135,21 @@ impl Play {
 
     /// Returns the view after the steps of `path`.
     pub fn look(&self, path: &str) -> View {
-        self.walk(self.decode(path), PlayPosition::initial(self), &mut |_, _| {})
+        self.walk(self.decode(path), PlayPosition::initial(self), &mut |_, _| {}).0
     }
 
-    /// Returns the trace of `path` with the alternatives at each step.
-    pub fn record(&self, path: &str) -> Recording {
-        let mut menus = Vec::new();
-        let view =
-            self.walk(self.decode(path), PlayPosition::initial(self), &mut |position, taken| {
-                menus.push(self.menu(position, taken));
-            });
-        Recording { view, menus, file: self.save(path) }
+    /// Returns whether the nodes are real programs, whose steps are slow and mostly move packets.
+    fn runs_programs(&self) -> bool {
+        self.scenario.protocol.runtime().timeline_rows().is_some()
     }
 
-    /// Returns a self-contained HTML page that steps through `path`.
-    ///
-    /// The page of a run of more than 100 steps has no alternatives, and shows only the last items of
-    /// each collection in a node.
-    pub fn page(&self, path: &str) -> String {
-        let decoded = self.decode(path);
-        let recording = if decoded.steps.len() <= LONG_RUN {
-            self.record(path)
-        } else {
-            let position = PlayPosition { detail: Detail::Steps, ..PlayPosition::initial(self) };
-            let menus = vec![Menu { next: Vec::new(), held: Vec::new() }; decoded.steps.len()];
-            Recording {
-                view: self.walk(decoded, position, &mut |_, _| {}),
-                menus,
-                file: self.save(path),
-            }
-        };
-        let run = serde_json::to_string(&recording).expect("it is text and numbers");
-        // Escape `<`, so that the data cannot close its script element.
-        let run = run.replace('<', "\\u003c");
-        let script = "<script>\n";
-        let recording =
-            format!("<script type=\"application/json\" id=\"recording\">{run}</script>\n{script}");
-        PAGE.replacen(script, &recording, 1)
+    /// Returns whether the recorded steps have the code `r`.
+    fn has_short_codes(&self) -> bool {
+        self.recorded.len() > LONG_RUN || self.runs_programs()
     }
 
-    /// Returns the steps of `path` as a counterexample file, if the protocol is serializable. If
-    /// invariants are violated, the file ends at the step that first violates the last of them.
-    pub fn save(&self, path: &str) -> Option<String> {
-        let mut steps = self.decode(path).steps;
-        let mut state = self.initial_state(&self.scenario);
-        let mut out = self.scenario.outbox();
-        let mut violations: Vec<(usize, Violation)> = Vec::new();
-        for taken in 0..=steps.len() {
-            if let Some(step) = taken.checked_sub(1).and_then(|last| steps.get(last)) {
-                state.take(&self.scenario, step, &mut out);
-            }
-            for violation in state.violations(&self.scenario, None) {
-                if violations.iter().all(|(_, other)| other.invariant != violation.invariant) {
-                    violations.push((taken, violation));
-                }
-            }
-        }
-        let last = violations.iter().map(|(taken, _)| *taken).max();
-        let ends = violations.into_iter().find(|(taken, _)| Some(*taken) == last);
-        let ends = match self.unrecovered_by(&steps) {
-            Some(run) => Some((run.trace_len - self.start_steps.len(), run.violation.clone())),
-            None => ends.or_else(|| Some((steps.len(), self.liveness_violation(&steps, &state)?))),
-        };
-        let (length, violation) = ends.unwrap_or((steps.len(), Violation::none()));
-        steps.truncate(length);
-        self.file([&self.start_steps[..], &steps].concat(), violation)
-    }
-
-    /// Serializes the steps as a counterexample file, if the protocol is serializable.
-    fn file(&self, mut steps: Vec<AnyStep>, violation: Violation) -> Option<String> {
-        // A run that does not recover shows its losses. On set links they change nothing, and files
-        // have none.
-        if self.scenario.links == Links::Set {
-            steps.retain(|step| !matches!(step.act, Act::Drop { .. }));
-        }
-        let minimality = Minimality::AsFound;
-        let file = Counterexample::new(&self.scenario, steps, violation, FoundBy::Hand, minimality);
-        self.scenario.protocol.has_codec().then(|| file.text().ok())?
-    }
-
-    /// Returns the violation that follows if faults stop in `state`, the state after `steps`, or if
-    /// the steps are read as a lasso.
-    fn liveness_violation(&self, steps: &[AnyStep], state: &SearchState) -> Option<Violation> {
-        let trace = [&self.start_steps[..], steps].concat();
-        self.scenario.invariants.iter().find_map(|invariant| {
-            let name = Some(invariant.name);
-            let lasso =
-                LivenessViolation::find(&self.scenario, &trace, name).map(|lasso| lasso.violation);
-            lasso.or_else(|| Some(state.recovery_violation(&self.scenario, name)?.0))
-        })
+    fn with_node_names(&self, reason: &str) -> String {
+        Timeline::reason_with_names(&self.scenario, reason)
     }
 
     /// Takes the steps of `path` that follow `position`, calling `visit` before each. The view numbers
@@ -214,9 +159,17 @@ impl Play {
         path: DecodedPath,
         mut position: PlayPosition<'_>,
         visit: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep]),
-    ) -> View {
-        let replayed = self.replay(&path.steps, &mut position, visit);
-        self.view(path, &position, replayed)
+    ) -> (View, Annotations) {
+        let mut replayed = self.replay(&path.steps, &mut position, visit);
+        let loop_start = self.unrecovered_by(&path.steps).and_then(|run| run.loop_start);
+        let annotations = Annotations {
+            state_views: std::mem::take(&mut replayed.state_views),
+            cycle: loop_start.map(|start| (start - self.start_steps.len(), self.recorded.len())),
+            is_saved: self.is_saved,
+            runs_programs: self.runs_programs(),
+            has_files: self.scenario.protocol.has_codec(),
+        };
+        (self.view(path, &position, replayed), annotations)
     }
 
     /// Advances `position` to the end of `steps`, calling `visit` before each step.
@@ -227,13 +180,17 @@ impl Play {
         visit: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep]),
     ) -> Replayed {
         let skipped = position.skipped();
-        let cards =
-            (0..position.state.world.nodes.len()).map(|at| position.card(self, at)).collect();
+        let nodes = 0..position.state.world.nodes.len();
+        let cards = nodes.clone().map(|at| position.card(self, at)).collect();
+        let mut state_views = Vec::from_iter(nodes.map(|at| position.state_view(self, at)));
         let mut violations = position.violations(self);
         let mut effects = Vec::with_capacity(steps.len() - skipped);
         for (taken, step) in steps.iter().enumerate().skip(skipped) {
             visit(position, &steps[..taken]);
-            effects.extend(position.take(self, step));
+            if let Some(effect) = position.take(self, step) {
+                effects.push(effect);
+                state_views.push(position.state_view(self, step.node.index()));
+            }
         }
         // Where messages were delivered is known only after all steps.
         let rendered = position.renderer.steps.iter().skip(position.hidden);
@@ -245,15 +202,15 @@ impl Play {
             let last = self.recorded.len().checked_sub(skipped + 1);
             let last = last.and_then(|last| effects.get_mut(last));
             let violations = last.map_or(&mut violations, |last| &mut last.broken);
-            violations.push((invariant.clone(), self.scenario.with_node_names(reason)));
+            violations.push((invariant.clone(), self.with_node_names(reason)));
         }
-        Replayed { cards, violations, effects }
+        Replayed { cards, state_views, violations, effects }
     }
 
     /// Builds the view of a replayed path, which ends at `position`.
     fn view(&self, path: DecodedPath, position: &PlayPosition<'_>, replayed: Replayed) -> View {
         let DecodedPath { codes, steps } = path;
-        let Replayed { cards, violations, effects } = replayed;
+        let Replayed { cards, violations, effects, .. } = replayed;
         let skipped = position.skipped();
         let menu = self.menu(position, &steps);
         let mut remarks = self.remarks(&steps);
@@ -327,17 +284,36 @@ impl Play {
             return Menu { next: Vec::new(), held: Vec::new() };
         }
         let is_offered = |act: &AnyStep| position.start.is_none_or(|start| start.offers(act));
-        let enabled = self.enabled(&position.state, taken, &|_, act| is_offered(act));
+        let mut enabled = self.enabled(&position.state, taken, &|_, act| is_offered(act));
+        enabled.retain(|(_, step)| !self.delivers_lost_message(position, taken, step));
         let choices = enabled.into_iter().filter_map(|(code, step)| {
             let effect = position.clone().take(self, &step)?;
             let exceeded = position.state.check_budget(&self.scenario, &step).err();
             let exceeded = exceeded.map(|bound| self.scenario.bound_in_words(bound));
-            let is_recorded =
-                self.recorded.len() > LONG_RUN && self.next_recorded(taken) == Some(&step);
+            let is_recorded = self.has_short_codes() && self.next_recorded(taken) == Some(&step);
             let code = if is_recorded { path::code(RECORDED, &step) } else { code };
             Some(PossibleStep { code, beyond: exceeded, effect })
         });
         Menu { next: choices.collect(), held: self.blocked(position) }
+    }
+
+    /// Returns whether `step` delivers a message that the steps `taken` have lost, and have not sent
+    /// again. Set links keep such a message.
+    fn delivers_lost_message(
+        &self,
+        position: &PlayPosition<'_>,
+        taken: &[AnyStep],
+        step: &AnyStep,
+    ) -> bool {
+        let (Links::Set, Act::Deliver { from, message }) = (self.scenario.links, &step.act) else {
+            return false;
+        };
+        let loss = Act::Drop { from: *from, message: message.clone() };
+        let acts = taken.iter().filter(|earlier| earlier.node == step.node);
+        let last = acts.map(|earlier| &earlier.act).rfind(|act| [&loss, &step.act].contains(act));
+        last == Some(&loss)
+            && self.next_recorded(taken) != Some(step)
+            && position.renderer.in_flight().all(|sent| sent != (*from, step.node, message))
     }
 
     /// Returns the messages in flight that cannot be delivered now.
@@ -463,6 +439,7 @@ fn lines(step: &RenderedStep) -> Vec<String> {
 struct Replayed {
     /// The nodes before the first step.
     cards: Vec<Card>,
+    state_views: Vec<StateView>,
     /// The name and reason of each invariant violated before the first step.
     violations: Vec<(String, String)>,
     effects: Vec<Effect>,
@@ -536,6 +513,12 @@ impl<'a> PlayPosition<'a> {
         Card::new(&play.unmonitored, &self.state.world.nodes[node], state)
     }
 
+    fn state_view(&self, play: &Play, node: usize) -> StateView {
+        let mut view = StateView::default();
+        play.scenario.protocol.visualize(&self.state.world.nodes[node].state, &mut view);
+        view
+    }
+
     /// Takes an enabled step.
     fn take(&mut self, play: &Play, step: &AnyStep) -> Option<Effect> {
         self.renderer.take(step).ok()?;
@@ -556,9 +539,7 @@ impl<'a> PlayPosition<'a> {
     fn violations(&self, play: &Play) -> Vec<(String, String)> {
         let violations = self.state.violations(&play.scenario, None).into_iter();
         violations
-            .map(|violation| {
-                (violation.invariant, play.scenario.with_node_names(&violation.reason))
-            })
+            .map(|violation| (violation.invariant, play.with_node_names(&violation.reason)))
             .collect()
     }
 }

@@ -68,7 +68,7 @@ impl Play {
         let mut out = self.unmonitored.outbox();
         let same = steps.iter().zip(&self.recorded).take_while(|(one, other)| one == other).count();
         let coded = steps.iter().enumerate().map_while(|(taken, step)| {
-            let code = if taken < same && self.recorded.len() > LONG_RUN {
+            let code = if taken < same && self.has_short_codes() {
                 code(RECORDED, step)
             } else {
                 let enabled = self.enabled(&state, &steps[..taken], &|_, _| true);

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::explain::{Highlights, RenderedStep, Sent};
-use crate::protocol::Shared;
+use crate::protocol::{Shared, StateView};
 use crate::shape::{Shape, simplified_debug};
 use crate::system::untyped::{AnyNode, AnyScenario};
 
@@ -50,6 +50,21 @@ pub struct View {
     pub proof: Vec<usize>,
     /// The first step at which the injected bug has an effect, if any.
     pub mistake: Option<BuggyStep>,
+}
+
+/// What the page needs in addition to a [`View`], which is exhaustive.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub(super) struct Annotations {
+    /// The view of each node before the first step, and then that of each step's node after it.
+    pub state_views: Vec<StateView>,
+    /// The numbers of steps before and after the loop, if the path completes one.
+    pub cycle: Option<(usize, usize)>,
+    /// Whether the page shows a saved trace.
+    pub is_saved: bool,
+    /// Whether the nodes are real programs.
+    pub runs_programs: bool,
+    /// Whether a path can be saved as a file.
+    pub has_files: bool,
 }
 
 /// A path found by [`Play::find`](super::Play::find).

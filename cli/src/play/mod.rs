@@ -111,7 +111,7 @@ impl<'a> Server<'a> {
         }
         match (head.method.as_str(), head.path.as_str()) {
             ("GET", "/") => return Err((200, "text/html", PAGE.to_string())),
-            ("POST", "/look" | "/window" | "/find" | "/save" | "/page") => {}
+            ("POST", "/look" | "/window" | "/timeline" | "/find" | "/save" | "/page") => {}
             _ => return Err((404, "text/plain", "there is no such page".to_string())),
         }
         match serde_json::from_slice(&connection.body(&head)?) {
@@ -151,11 +151,12 @@ fn is_same_origin(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
         && origin.is_none_or(is_own_page)
 }
 
-/// Responds with the current view, or with the trace as a file or a standalone page.
+/// Responds with the current view, or with the trace as a timeline, a file or a standalone page.
 fn respond_to(play: &Play, query: &Query, url: &str) -> Response {
     match url {
         "/save" => (200, "application/json", play.save(&query.way).unwrap_or_default()),
         "/page" => (200, "text/html", play.page(&query.way)),
+        "/timeline" => (200, "application/json", play.timeline(&query.way).to_string()),
         "/window" => {
             let window = serde_json::to_string(&play.window(&query.way));
             (200, "application/json", window.expect("it is text and numbers"))

@@ -1,6 +1,9 @@
 //! Tests the `play` page in a browser. Without Chromium, they are skipped with a message.
 //! `CHROMIUM` names a browser that must exist.
 
+mod layout;
+mod programs;
+
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -146,7 +149,7 @@ impl Browser {
         // Another fragment alone would load nothing.
         self.call("Page.navigate", json!({ "url": "about:blank" }));
         self.call("Page.navigate", json!({ "url": address }));
-        self.wait_until("view && view.way.length === at");
+        self.wait_until("scene");
     }
 
     fn resize(&mut self, width: u32, height: u32) {
@@ -368,71 +371,5 @@ fn stale_link_replays_its_valid_prefix() {
     let link = format!("{}#{}.999z.0a", server.1, first.as_str().expect("a code"));
     browser.open(&link);
     browser.wait_until("at === 1 && / 1:/.test($('note').textContent)");
-    browser.assert_no_errors();
-}
-
-/// Takes thirty steps, one after the other at each node if it can, and faults within the bounds.
-const THIRTY_STEPS: &str = "(async () => {
-  while (at < 30) {
-    const does = options.filter(it => !it.beyond && !isIdle(it)), all = does.length ? does : options;
-    await go([...run, (all.find(it => it.node === at % view.nodes.length) ?? all[0]).code], at + 1);
-  }
-})()";
-
-/// Finds elements that overflow the window or their column, and unreadable headings.
-const OVERFLOW: &str = "[
-  ...['header', 'main', 'aside', '#past', '#menu'].map(it => document.querySelector(it))
-    .filter(it => it.scrollWidth > it.clientWidth + 1).map(it => `${it.tagName} ${it.id} ${it.scrollWidth} > ${it.clientWidth}`),
-  ...[...document.querySelectorAll('header button, .card, .option, .said, .band, aside button')].filter(it => {
-    const { left, right } = it.getBoundingClientRect();
-    return it.offsetParent && (left < 0 || right > innerWidth + 1);
-  }).map(it => `${it.className} ${it.innerText}`),
-  ...document.documentElement.scrollHeight > innerHeight ? ['the page scrolls'] : [],
-]";
-
-/// Finds text with too little contrast (WCAG 2.2, 1.4.3). It compares only lightness,
-/// so that the result also holds in greyscale.
-const LOW_CONTRAST: &str = "(() => {
-  const read = text => {
-    const numbers = text.match(/[\\d.]+/g).map(Number), unit = text.startsWith('color(') ? 1 : 255;
-    return [...numbers.slice(0, 3).map(it => it / unit), numbers[3] ?? 1];
-  };
-  const over = ([r, g, b, a], below) => [r, g, b].map((it, i) => it * a + below[i] * (1 - a));
-  const behind = it => {
-    const colour = read(getComputedStyle(it).backgroundColor);
-    return colour[3] === 1 ? colour.slice(0, 3) : over(colour, it.parentElement ? behind(it.parentElement) : [1, 1, 1]);
-  };
-  const light = rgb => rgb.map(it => it <= .04045 ? it / 12.92 : ((it + .055) / 1.055) ** 2.4)
-    .reduce((sum, it, i) => sum + it * [.2126, .7152, .0722][i], 0);
-  const pale = [];
-  for (const it of document.querySelectorAll('body *')) {
-    const own = [...it.childNodes].some(node => node.nodeType === 3 && node.data.trim());
-    if (!own || !it.checkVisibility() || it.closest('svg, script, style, :disabled')) continue;
-    const below = behind(it), both = [light(over(read(getComputedStyle(it).color), below)), light(below)];
-    const contrast = (Math.max(...both) + .05) / (Math.min(...both) + .05);
-    if (contrast < 4.5) pale.push(`${contrast.toFixed(1)} ${it.className} ${it.textContent}`);
-  }
-  return [...new Set(pale)];
-})()";
-
-#[test]
-fn large_trace_has_no_overflow_or_low_contrast() {
-    if !super::thorough() {
-        return;
-    }
-    let Some(mut browser) = Browser::start("sizes and colours") else { return };
-    let server = Server::start("raft --scenario election --nodes 5");
-    browser.open(&server.1);
-    browser.eval(THIRTY_STEPS);
-    for (width, height) in [(1366, 768), (1920, 1080)] {
-        browser.resize(width, height);
-        browser.eval("new Promise(go => requestAnimationFrame(() => setTimeout(go)))");
-        assert_eq!(browser.eval(OVERFLOW), json!([]), "{width} × {height}");
-    }
-    for scheme in ["dark", "light"] {
-        let features = json!([{ "name": "prefers-color-scheme", "value": scheme }]);
-        browser.call("Emulation.setEmulatedMedia", json!({ "features": features }));
-        assert_eq!(browser.eval(LOW_CONTRAST), json!([]), "{scheme}");
-    }
     browser.assert_no_errors();
 }

@@ -127,5 +127,5 @@ pub fn replay(
 pub fn play(file: &Path, node: &NodeOptions) -> Result<Play, Error> {
     let case = store::load(file)?;
     let runner = node.runner()?;
-    Interrupt::default().run(|| runner.play(&runner.run(case).case)).map_err(Error::Abandoned)
+    Interrupt::default().run(|| runner.play(&runner.run(case))).map_err(Error::Abandoned)
 }

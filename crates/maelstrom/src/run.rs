@@ -208,13 +208,10 @@ impl Runner {
             .timeline(&scenario)
     }
 
-    pub fn play(&self, case: &Arc<Case>) -> Play {
+    pub fn play(&self, Run { case, journal, .. }: &Run) -> Play {
         let mut scenario = self.checked_scenario(case);
+        scenario.protocol.focus.clone_from(&journal.failure);
         let (_, steps) = simulate::record(&scenario, &nemesis::plan(case), (case.seed, 0), None);
-        // The page replaces ids with names, and would take the name `n1` in a message for an id.
-        if scenario.node_ids().zip(&case.nodes).any(|(id, name)| id.to_string() != *name) {
-            scenario.names.clear();
-        }
         Play::new(&scenario, &steps)
     }
 }

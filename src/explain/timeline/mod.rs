@@ -1,9 +1,10 @@
 //! The view of a trace of real programs, in which most steps belong to the transport.
 //!
 //! `builder.rs` turns the activities that handlers record into rows, and `links.rs` matches their
-//! messages. `relevance.rs` selects rows for a budget. `text.rs` and `svg.rs` print the same rows.
+//! messages. `relevance.rs` selects rows for a budget. `text.rs`, `svg.rs` and `json.rs` print them.
 
 mod builder;
+mod json;
 mod links;
 mod relevance;
 mod svg;
@@ -122,8 +123,25 @@ impl Timeline {
     ) -> Timeline {
         let outcome = replay(scenario, trace, invariant);
         let taken = steps_taken(&outcome, trace);
-        let ending = ending(scenario, outcome, initial_step_count(trace));
+        let mut ending = ending(scenario, outcome.clone(), initial_step_count(trace));
+        if let (Ending::Breaks { reason, .. }, Replay::Breaks { violation, .. }) =
+            (&mut ending, outcome)
+        {
+            *reason = Timeline::reason_with_names(scenario, &violation.reason);
+        }
         Timeline::new(scenario, &trace[..taken], ending)
+    }
+
+    /// Replaces the node ids in a reason with names. Real programs use their host names, so `n1` is
+    /// kept if a host has that name.
+    pub(crate) fn reason_with_names(scenario: &AnyScenario, reason: &str) -> String {
+        let has_hosts = scenario.protocol.runtime().timeline_rows().is_some();
+        NodeId::replace_ids(reason, &|node| {
+            let id = node.to_string();
+            let is_host =
+                has_hosts && scenario.node_ids().any(|host| scenario.node_name(host) == id);
+            if is_host { id } else { scenario.node_name(node) }
+        })
     }
 
     /// Repeats a run that has missed the progress goal `goal`.
@@ -216,6 +234,7 @@ impl Timeline {
             _ => "",
         };
         let (rows, mut omitted) = relevance::select(&self.rows, reason, &self.frame.nodes, rows);
+        let rows = rows.into_iter().map(|(_, row)| row).collect();
         omitted.extend(&self.omitted);
         Timeline { rows, omitted, frame: self.frame.clone(), notes: self.notes.clone(), ..*self }
     }

@@ -41,13 +41,13 @@ fn base_score(kind: RowKind) -> i32 {
     }
 }
 
-/// Returns up to `budget` of the rows, shortened, and the kinds of the others.
+/// Returns up to `budget` of the rows, shortened and with their indices, and the kinds of the others.
 pub(super) fn select(
     rows: &[Row],
     reason: &str,
     names: &[String],
     budget: usize,
-) -> (Vec<Row>, Vec<RowKind>) {
+) -> (Vec<(usize, Row)>, Vec<RowKind>) {
     let patterns = patterns(rows);
     let clues = clues(rows, reason, names);
     let similarity = |index: usize| {
@@ -76,7 +76,7 @@ pub(super) fn select(
     let shown = kept.into_iter().map(|index| {
         let row = &rows[index];
         let repeats = row.repeats + repeats.remove(&similarity(index)).unwrap_or(0);
-        Row { text: shorten(row, clues[index]), repeats, ..row.clone() }
+        (index, Row { text: shorten(row, clues[index]), repeats, ..row.clone() })
     });
     (shown.collect(), omitted.into_iter().map(|index| rows[index].kind).collect())
 }

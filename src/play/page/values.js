@@ -1,0 +1,101 @@
+// Parses and formats values, as the protocol prints them.
+
+const $ = id => document.getElementById(id);
+const esc = text => String(text).replace(/[&<>"]/g, c => `&#${c.charCodeAt()};`);
+
+const STRING = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)'/.source;
+const TOKEN = new RegExp(`${STRING}|\\w+|.`, 'gs'), OPENS = /^[([{]$/, CLOSES = /^[)\]}]$/;
+
+// Splits a text into tokens and bracketed groups. Each item of a group is again such a list.
+function groups(text) {
+  const stack = [{ items: [[]] }];
+  for (const token of text.match(TOKEN) ?? []) {
+    const group = stack.at(-1);
+    if (OPENS.test(token)) {
+      stack.push({ open: token, close: '', items: [[]] });
+      group.items.at(-1).push(stack.at(-1));
+    } else if (group.open && CLOSES.test(token)) stack.pop().close = token;
+    else if (group.open && token === ',') group.items.push([]);
+    else group.items.at(-1).push(token);
+  }
+  return stack[0].items[0];
+}
+// The inverse of `groups`. Below `depth`, all but the shortest groups become an ellipsis.
+function joined(parts, depth = Infinity) {
+  return parts.map(part => {
+    if (!part.open) return part;
+    const isWrapper = part.open === '(' && part.items.length === 1;
+    const inner = part.items.map(item => joined(item, isWrapper ? depth : depth - 1)).join(',');
+    return part.open + (depth > 0 || inner.length < 4 ? inner : '…') + part.close;
+  }).join('');
+}
+// Folds the innermost groups until the text fits, but keeps the outermost ones.
+function folded(text, width) {
+  const parts = groups(text);
+  for (let depth = 6; depth && text.length > width; depth--) text = joined(parts, depth);
+  return text;
+}
+// Puts each item of a long group on its own line.
+function indented(parts, width, indent = '') {
+  return parts.map(part => {
+    const flat = joined([part]);
+    if (!part.open || indent.length + flat.length <= width) return flat;
+    if (part.items.length === 1) return part.open + indented(part.items[0], width, indent) + part.close;
+    const items = part.items.map(item => `${indent}  ${indented(item, width, indent + '  ').trim()}`);
+    return `${part.open}\n${items.join(',\n')}\n${indent}${part.close}`;
+  }).join('');
+}
+const block = (text, width = 48) => `<pre>${esc(indented(groups(text), width))}</pre>`;
+
+// `Vote { term: 1, granted: true }` has a name and fields, and a list has fields without names; anything else is
+// only a name. `Leader(Leader { … })` is unwrapped.
+function parse(text) {
+  text = text.replace(/^(\w+)\((\1\b.*)\)$/s, '$2');
+  const parts = groups(text), last = parts.pop(), name = joined(parts).trim();
+  if (!last?.close || !/^[\w:]*$/.test(name)) return { name: text, fields: [] };
+  const items = last.items.map(item => joined(item).trim()).filter(Boolean);
+  return { name, fields: items.map(item => /^(\w+): (.*)$/s.exec(item)?.slice(1) ?? ['', item]) };
+}
+const isTransitionSystem = () => view.nodes[0] === '';
+// Nodes print themselves as n0, n1, …, but real programs use their host names.
+const nodeName = (id, i) => !view.runs_programs && view.nodes[i] || id;
+const plain = text => String(text).replace(new RegExp(`${STRING}|\\bn(\\d+)\\b`, 'g'), nodeName);
+// Reasons already use node names, except inside compound values such as ballots.
+const named = reason => reason.replace(/(?<=[.:])n(\d+)\b|\bn(\d+)(?=[.:]\w)/g, (all, i, k) => nodeName(all, i ?? k));
+// Named fields that are empty can be hidden. Zero does not count as empty.
+const isMissing = (key, value) => key && /^(None|\[\]|\{\})$/.test(value);
+
+const short = (value, width) => folded(plain(value.replace(/^Some\((.*)\)$/s, '$1')), width);
+
+// A ballot is a round and a node, `2.n1`; of anything larger only the number counts.
+function epochOf(value) {
+  const number = value?.match(/(?<![\w.])\d+/)?.[0];
+  if (number === undefined) return;
+  const node = +number && /^\d+\.n(\d+)$/.exec(value)?.[1];
+  return { text: node ? plain(value) : number, hue: +number + +(node || 0) };
+}
+function epochIn(fields) {
+  for (const name of view.highlights.epochs) {
+    const epoch = epochOf(fields.find(([key]) => key === name)?.[1]);
+    if (epoch) return { ...epoch, name };
+  }
+}
+const colour = epoch => `--c:var(--e${epoch?.hue ? (epoch.hue - 1) % 5 + 1 : 0})`;
+const badge = epoch => epoch ? `<span class="epoch" style="${colour(epoch)}">${esc(epoch.text)}</span>` : '';
+
+// Splits a message into its epoch, which is shown as a badge, and the remaining text.
+function brief(text) {
+  const { name, fields } = parse(text), epoch = epochIn(fields);
+  if (name && fields.length === 1 && !fields[0][0]) {
+    const inner = brief(fields[0][1]);
+    if (inner.epoch) return { epoch: inner.epoch, text: `${name}(${inner.text})` };
+  }
+  if (!epoch) return { text: plain(text) };
+  const rest = fields.filter(([key, value]) => key !== epoch.name || plain(value) !== epoch.text);
+  return { epoch, text: plain(rest.length ? `${name} { ${rest.map(field => field.join(': ')).join(', ')} }` : name) };
+}
+// Returns a value as HTML, with its fields in a lighter style than its name.
+function styled(text, width) {
+  const [, name, fields] = /^(.*?)(\{ .*)?$/s.exec(folded(text, width));
+  return esc(name) + (fields ? `<i>${esc(fields)}</i>` : '');
+}
