@@ -13,7 +13,7 @@ use crate::protocol::node::dispatch;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
     Delay, Embeds, Node, NodeId, Nodes, Occurrence, Outbox, Protocol, Rules, RuntimeHooks, Saved,
-    Shared, Steps, Summary, Terms,
+    Shared, StateView, Steps, Summary, Terms,
 };
 
 /// The protocol `P` in a cluster with Byzantine nodes; see
@@ -235,6 +235,12 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
 
     fn terms_in_message(&self, message: &mut P::Message, terms: &mut Terms<'_>) {
         self.honest.terms_in_message(message, terms);
+    }
+
+    fn visualize(&self, node: &Self::State, view: &mut StateView) {
+        if let Some(state) = node.honest() {
+            self.honest.visualize(state, view);
+        }
     }
 
     fn summarize(&self, node: &Self::State, summary: &mut Summary) {

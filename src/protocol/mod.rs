@@ -7,6 +7,7 @@
 //! - `choices`, `time`, `disk`: nondeterminism, virtual time and storage.
 //! - `mailbox`, `cluster`: the messages in flight and the global state.
 //! - `step`: the steps of a trace.
+//! - `state_view`: what the `play` page shows of a state.
 //! - `byzantine`: Byzantine nodes.
 //! - `runtime`: hooks for async services and processes.
 //! - `transitions`: plain transition systems as protocols.
@@ -26,6 +27,7 @@ mod outbox;
 pub(crate) mod raw;
 pub(crate) mod runtime;
 pub(crate) mod shared;
+pub(crate) mod state_view;
 pub(crate) mod step;
 pub(crate) mod time;
 pub(crate) mod transitions;
@@ -37,6 +39,7 @@ pub(crate) use mailbox::{Envelope, Links, Mailbox};
 pub(crate) use node::{Node, Occurrence, Panicked};
 pub(crate) use runtime::RuntimeHooks;
 pub(crate) use shared::Shared;
+pub(crate) use state_view::StateView;
 pub(crate) use step::{Act, Step};
 pub(crate) use time::{Delay, Span, Units};
 pub(crate) use transitions::fair_actions::{FairAction, Fairness};
@@ -204,6 +207,12 @@ pub trait Protocol: Data {
     /// needs a summary, or long logs are slow to check.
     fn summarize(&self, state: &Self::State, summary: &mut Summary) {
         let _ = (state, summary);
+    }
+
+    /// Selects the fields and logs that the `play` page shows on a node's card. [`StateView`] has an
+    /// example. By default the card shows the fields that have changed.
+    fn visualize(&self, state: &Self::State, view: &mut StateView) {
+        let _ = (state, view);
     }
 
     /// Returns the state after a restart, given the state at the crash. This method defines what is

@@ -55,6 +55,7 @@ mod leader;
 pub(crate) mod scenarios;
 mod state;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Outbox, Protocol, Span, data};
 
 use crate::parts::ballot::Ballot;
@@ -282,6 +283,14 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
     fn restart(&self, crashed: &State<S>, out: &mut Out<S>) -> State<S> {
         reset_election_timer(out);
         State { role: Role::Follower, ..crashed.clone() }
+    }
+
+    fn visualize(&self, state: &State<S>, view: &mut StateView) {
+        view.field("executed", state.executed.0);
+        let log = view.log("accepted");
+        for (slot, proposal) in state.accepted.iter() {
+            log.entry(slot.0.into(), proposal.ballot, &proposal.value);
+        }
     }
 }
 

@@ -71,6 +71,7 @@ mod state;
 mod store;
 
 use splitbrain::engine::Embeds;
+use splitbrain::play::StateView;
 use splitbrain::{ClientId, NodeId, Outbox, Protocol, data};
 
 use crate::lock::{self, Input, Request, Store};
@@ -252,6 +253,12 @@ impl Protocol for ReplicatedLock {
                 State::Client(Client { asked: None, holding: None, ..*client })
             }
             State::Store(store) => State::Store(*store),
+        }
+    }
+
+    fn visualize(&self, state: &State, view: &mut StateView) {
+        if let State::Server(server) = state {
+            self.raft.visualize(&server.raft, view);
         }
     }
 }

@@ -14,7 +14,8 @@ use crate::protocol::node::try_user_code;
 use crate::protocol::transitions::state_expander::TypedExpander;
 use crate::protocol::transitions::storage::{StateDraft, StateDrafts, StateStorage, WholeDrafts};
 use crate::protocol::{
-    Data, Fairness, Node, NodeId, Nothing, Outbox, Protocol, Shared, Span, StateExpander, World,
+    Data, Fairness, Node, NodeId, Nothing, Outbox, Protocol, Shared, Span, StateExpander,
+    StateView, World,
 };
 use crate::shape::unquoted;
 
@@ -66,6 +67,11 @@ pub trait Transitions: Data {
     fn in_words(&self, action: &Self::Action) -> String {
         let printed = format!("{action:?}");
         unquoted(&printed).unwrap_or(printed)
+    }
+
+    /// Selects the fields and logs that the `play` page shows; see [`Protocol::visualize`].
+    fn visualize(&self, state: &Self::State, view: &mut StateView) {
+        let _ = (state, view);
     }
 
     /// Returns the actions that are enabled in `state`, sorted.
@@ -195,6 +201,10 @@ impl<T: Transitions> Protocol for T {
             .into_iter()
             .for_each(|action| out.set_timer(action, ACTION_DELAY));
         state
+    }
+
+    fn visualize(&self, state: &T::State, view: &mut StateView) {
+        Transitions::visualize(self, state, view);
     }
 
     fn on_message(&self, _: &mut T::State, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::protocol::{
     ByzantineNodes, ClientId, Embeds, Node, NodeId, Occurrence, Outbox, Protocol, Rules,
-    RuntimeHooks, Shared, Steps, Summary, Terms,
+    RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
 use crate::scenario::{FunctionId, SampledOperation, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
@@ -44,6 +44,7 @@ pub(crate) trait ErasedProtocol:
     fn terms_in_state(&self, node: &mut AnyState, terms: &mut Terms<'_>);
     fn terms_in_message(&self, message: &mut Value, terms: &mut Terms<'_>);
     fn summarize(&self, node: &AnyState, summary: &mut Summary);
+    fn visualize(&self, node: &AnyState, view: &mut StateView);
     fn includes_node(&self, me: NodeId, node: &AnyNode) -> bool;
     fn includes(&self, world: &AnyWorld) -> bool;
     fn request(&self, client: ClientId, number: u32) -> Option<(To, Value)>;
@@ -151,6 +152,10 @@ impl Protocol for AnyProtocol {
 
     fn summarize(&self, node: &AnyState, summary: &mut Summary) {
         self.0.summarize(node, summary);
+    }
+
+    fn visualize(&self, node: &AnyState, view: &mut StateView) {
+        self.0.visualize(node, view);
     }
 
     fn action(&self, timer: &Value) -> Option<String> {

@@ -9,7 +9,7 @@ use crate::lists::map_vec;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
     ByzantineNodes, ClientId, Embeds, InFlightRef, Mailbox, Node, NodeId, Occurrence, Outbox,
-    Protocol, Rules, Shared, StateExpander, Steps, Summary, Terms, World,
+    Protocol, Rules, Shared, StateExpander, StateView, Steps, Summary, Terms, World,
 };
 use crate::scenario::{
     ConstraintPredicate, FunctionId, InputGuard, SampledOperation, Scenario, To,
@@ -157,6 +157,10 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         let mut typed = message.as_typed::<P::Message>().clone();
         self.scenario.protocol.terms_in_message(&mut typed, terms);
         *message = Value::of(typed);
+    }
+
+    fn visualize(&self, node: &AnyState, view: &mut StateView) {
+        self.scenario.protocol.visualize(&node.as_typed::<P>().state, view);
     }
 
     fn summarize(&self, node: &AnyState, summary: &mut Summary) {

@@ -23,7 +23,10 @@ fn a_counterexample_fails_with_its_node_and_passes_with_a_correct_one() {
     let wrong = node(&["broadcast", "no-retry"]);
     assert_eq!(replay(&file, &wrong, &mut NoObserver).unwrap().result, found.result);
     assert_holds(&replay(&file, &node(&["broadcast"]), &mut NoObserver).unwrap());
-    assert!(play(&file, &wrong).is_ok());
+    let player = play(&file, &wrong).unwrap();
+    let timeline = player.timeline(&player.look("").recorded.join("."));
+    assert_eq!(timeline["violations"][0][1], "broadcast");
+    assert!(timeline["rows"].as_array().unwrap().iter().any(|row| row["kind"] == "event"));
 
     let saved: Value = serde_json::from_str(&fs::read_to_string(&file).unwrap()).unwrap();
     for (pointer, value) in [

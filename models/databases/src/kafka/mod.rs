@@ -70,6 +70,7 @@ mod leader;
 mod scenarios;
 mod state;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 use splitbrain_models::parts::detector::Suspect;
 
@@ -229,6 +230,18 @@ impl Protocol for Kafka {
         broker.send_request(out);
         schedule_retransmit(out);
         State::Broker(broker)
+    }
+
+    fn visualize(&self, state: &State, view: &mut StateView) {
+        let State::Broker(broker) = state else { return };
+        view.field("isr", &broker.partition.isr);
+        let log = view.log("log");
+        if let Some(last) = broker.high_watermark.checked_sub(1) {
+            log.commit(last as u64);
+        }
+        for (offset, epoch) in (0..).zip(&broker.log.0) {
+            log.entry(offset, epoch, epoch);
+        }
     }
 }
 

@@ -58,6 +58,7 @@ mod views;
 
 use std::collections::BTreeMap;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 use splitbrain_models::parts::counted::Request;
 use splitbrain_models::parts::machine::{Applied, Total};
@@ -184,6 +185,14 @@ impl Protocol for Viewstamped {
         }
         views::request_recovery(&replica, out);
         replica
+    }
+
+    fn visualize(&self, replica: &Replica, view: &mut StateView) {
+        view.field("last_normal", replica.last_normal.0);
+        let log = view.log("log").commit(replica.commit as u64);
+        for (number, request) in (1..).zip(&replica.log) {
+            log.entry(number, (), request);
+        }
     }
 }
 
