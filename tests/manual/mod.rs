@@ -28,6 +28,7 @@ const SOURCES: &[&str] = &[
     "examples/adapters/tests/your_crate.rs",
     "examples/caspaxos.rs",
     "examples/programs/axum/tests/shop.rs",
+    "src/protocol/state_view.rs",
     "tests/engine/byzantine.rs",
     "tests/manual/conformance.rs",
     "tests/manual/modelling.rs",
