@@ -25,7 +25,7 @@ function menu() {
     const key = !it.beyond && !isIdle(it) && kind !== 'bare' && digit < 9 ? ++digit : 0;
     it.key = key;
     const words = html + (isAlike ? esc(chosen(it)) : '');
-    return `<button class="option ${kind} ${it.beyond ? 'beyond' : ''} ${it.code === run[at] ? 'recorded' : ''}" data-code="${it.code}"
+    return `<button class="option ${kind} ${isAlike ? 'whole' : ''} ${it.beyond ? 'beyond' : ''} ${it.code === run[at] ? 'recorded' : ''}" data-code="${it.code}"
       style="${colour(epoch)}" title="${esc(fullLabel(it) + (it.beyond ? ` – beyond the bounds: ${it.beyond}` : ''))}">
       <span class="what">${it.kind === 'deliver' ? '' : icon(it.kind)} ${isBare ? '' : `${badge(epoch)} ${words}`}</span>
       <span class="origin">${key ? `<kbd>${key}</kbd>` : ''}${it.from != null && !isBare ? `<small>← ${esc(view.nodes[it.from])}</small>` : ''}</span></button>`;

@@ -23,6 +23,7 @@ function gist(step, before, after) {
   if (before.is !== after.is) return (after.leads ? '★ ' : '') + esc(after.is);
   for (const [k, log] of after.custom.logs.entries()) {
     const old = before.custom.logs[k];
+    if (log.snapshot > old?.snapshot) return `snapshot ≤${log.snapshot}`;
     if (!log.entries.length || JSON.stringify(log) === JSON.stringify(old)) continue;
     const committed = log.entries.filter(({ index }) => old && isCommitted(log, index) && !isCommitted(old, index));
     const [name, entries] = committed.length ? ['commits', committed] : [esc(log.name), log.entries];

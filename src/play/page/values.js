@@ -26,7 +26,8 @@ function joined(parts, depth = Infinity) {
     if (!part.open) return part;
     const isWrapper = part.open === '(' && part.items.length === 1;
     const inner = part.items.map(item => joined(item, isWrapper ? depth : depth - 1)).join(',');
-    return part.open + (depth > 0 || inner.length < 4 ? inner : '…') + part.close;
+    const ellipsis = part.open === '[' && part.items.length > 1 ? `… ×${part.items.length}` : '…';
+    return part.open + (depth > 0 || inner.length < 4 ? inner : ellipsis) + part.close;
   }).join('');
 }
 // Folds the innermost groups until the text fits, but keeps the outermost ones.
@@ -60,8 +61,8 @@ const isTransitionSystem = () => view.nodes[0] === '';
 // Nodes print themselves as n0, n1, …, but real programs use their host names.
 const nodeName = (id, i) => !view.runs_programs && view.nodes[i] || id;
 const plain = text => String(text).replace(new RegExp(`${STRING}|\\bn(\\d+)\\b`, 'g'), nodeName);
-// Reasons already use node names, except inside compound values such as ballots.
-const named = reason => reason.replace(/(?<=[.:])n(\d+)\b|\bn(\d+)(?=[.:]\w)/g, (all, i, k) => nodeName(all, i ?? k));
+// Reasons already use node names, except inside vector clocks.
+const named = reason => reason.replace(/(?<=:)n(\d+)\b|\bn(\d+)(?=:\w)/g, (all, i, k) => nodeName(all, i ?? k));
 // Named fields that are empty can be hidden. Zero does not count as empty.
 const isMissing = (key, value) => key && /^(None|\[\]|\{\})$/.test(value);
 

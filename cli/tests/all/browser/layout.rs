@@ -62,6 +62,12 @@ fn saved_traces_show_their_logs_messages_and_loops() {
     let _server = open_at_end(&mut browser, "raft_extensions-snapshot-truncates-suffix");
     browser.wait_until("document.querySelector('.snapshot').previousSibling.innerText === '≤2'");
 
+    let (play, codes) = crate::long_runs::player(30);
+    std::fs::write(&page, play.page(&codes.join("."))).expect("a file");
+    browser.open(&format!("file://{}#end", page.display()));
+    let log = |commit| Vec::from_iter((23..=30).map(|at| (at.to_string(), "1", at <= commit)));
+    assert_eq!(browser.eval(LOGS), json!([log(30), log(29), []]));
+
     let _server = open_at_end(&mut browser, "paxos-same-ballot-again");
     assert_eq!(browser.eval(BRACKETED), json!([8, 9, 10, 11]));
     browser.press("m");
