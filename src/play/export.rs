@@ -67,7 +67,7 @@ impl Play {
         let unrecovered = self.unrecovered_by(&steps);
         let unrecovered = unrecovered.map(|run| (self.recorded.len(), run.violation.clone()));
         for (step, found) in self.first_violations(&steps).0.into_iter().chain(unrecovered) {
-            violations.push((step, found.invariant, self.with_node_names(&found.reason)));
+            violations.push((step, found.invariant, self.scenario.with_node_names(&found.reason)));
         }
         let reason = violations.last().map_or("", |(_, _, reason)| reason);
         let trace = [&self.start_steps[..], &steps].concat();

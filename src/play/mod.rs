@@ -20,7 +20,7 @@ use self::path::{DecodedPath, RECORDED};
 use self::view::Annotations;
 use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
-use crate::explain::{RenderedStep, Sent, Timeline};
+use crate::explain::{RenderedStep, Sent};
 use crate::explore::{Limits, explore, reach};
 use crate::lists::distinct;
 use crate::observer::Observer;
@@ -148,10 +148,6 @@ impl Play {
         self.recorded.len() > LONG_RUN || self.runs_programs()
     }
 
-    fn with_node_names(&self, reason: &str) -> String {
-        Timeline::reason_with_names(&self.scenario, reason)
-    }
-
     /// Takes the steps of `path` that follow `position`, calling `visit` before each. The view numbers
     /// them from 1.
     fn walk(
@@ -202,7 +198,7 @@ impl Play {
             let last = self.recorded.len().checked_sub(skipped + 1);
             let last = last.and_then(|last| effects.get_mut(last));
             let violations = last.map_or(&mut violations, |last| &mut last.broken);
-            violations.push((invariant.clone(), self.with_node_names(reason)));
+            violations.push((invariant.clone(), self.scenario.with_node_names(reason)));
         }
         Replayed { cards, state_views, violations, effects }
     }
@@ -539,7 +535,9 @@ impl<'a> PlayPosition<'a> {
     fn violations(&self, play: &Play) -> Vec<(String, String)> {
         let violations = self.state.violations(&play.scenario, None).into_iter();
         violations
-            .map(|violation| (violation.invariant, play.with_node_names(&violation.reason)))
+            .map(|violation| {
+                (violation.invariant, play.scenario.with_node_names(&violation.reason))
+            })
             .collect()
     }
 }

@@ -141,9 +141,15 @@ fn progress(progress: Progress) -> Goal<Cluster> {
 }
 
 fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Cluster> {
+    let hosts = scenario.names.clone();
     let description = "No process exits with an error or dies of a signal that was not injected.";
     scenario = scenario
-        .invariant(Invariant::history("no-crash", description, BTreeMap::new(), check_exit))
+        .invariant(Invariant::history(
+            "no-crash",
+            description,
+            (hosts.clone(), BTreeMap::new()),
+            |(hosts, causes), observed| check_exit(hosts, causes, observed),
+        ))
         .goal(Goal::event("successful-operation", "An operation succeeds.", |event| {
             successful(event).is_some()
         }));
@@ -154,8 +160,8 @@ fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Clus
         scenario = scenario.invariant(Invariant::history(
             "logs",
             description,
-            patterns,
-            |patterns, observed| check_log(patterns, observed),
+            (hosts, patterns),
+            |(hosts, patterns), observed| check_log(hosts, patterns, observed),
         ));
     }
     if checks.progress == Progress::Operations {
@@ -229,6 +235,7 @@ fn check_server(
 /// `causes` has the log line of each host that would best explain a failure, with its time: the
 /// heading of a stack trace, or else the last line.
 fn check_exit(
+    hosts: &[&str],
     causes: &mut BTreeMap<NodeId, (Span, String)>,
     observed: &Observed<'_, Cluster>,
 ) -> InvariantResult {
@@ -242,7 +249,8 @@ fn check_exit(
     match event {
         Output::Event(Event::Failed(failure)) => {
             let cause = cause.map(|line| format!(" ({line})")).unwrap_or_default();
-            return violated(format!("{node} {failure}{cause}"));
+            let failure = NodeId::escape_names(&format!("{failure}{cause}"), hosts);
+            return violated(format!("{node} {failure}"));
         }
         Output::Log(line) if !line.is_empty() && !cause.is_some_and(is_heading) => {
             causes.insert(node, (state.clock(), line.clone()));
@@ -252,7 +260,11 @@ fn check_exit(
     Ok(())
 }
 
-fn check_log(patterns: &[String], observed: &Observed<'_, Cluster>) -> InvariantResult {
+fn check_log(
+    hosts: &[&str],
+    patterns: &[String],
+    observed: &Observed<'_, Cluster>,
+) -> InvariantResult {
     thread_local! {
         /// A monitor must be comparable, so it holds only the text of each pattern.
         static COMPILED: RefCell<BTreeMap<String, Regex>> = RefCell::default();
@@ -265,7 +277,8 @@ fn check_log(patterns: &[String], observed: &Observed<'_, Cluster>) -> Invariant
         })
     };
     patterns.iter().find(matches).map_or(Ok(()), |pattern| {
-        violated(format!("the log of {node} matches `{pattern}` ({line})"))
+        let found = NodeId::escape_names(&format!("`{pattern}` ({line})"), hosts);
+        violated(format!("the log of {node} matches {found}"))
     })
 }
 

@@ -172,11 +172,11 @@ impl Runner {
             let Observed::Event { event, .. } = seen else { return Ok(()) };
             match event {
                 Event::Completed(operation) => history.push(Operation::clone(operation)),
-                Event::Failed(failure) => violated(failure.reason.clone())?,
+                Event::Failed(failure) => report(failure, &names)?,
                 Event::Finished => {
                     check::check(&case, history)
                         .map(drop)
-                        .or_else(|found| violated(found.reason))?;
+                        .or_else(|found| report(&found, &names))?;
                 }
                 _ => {}
             }
@@ -198,7 +198,8 @@ impl Runner {
         ) || failure.property == Property::NoLostValues
             && case.workload != Workload::Kafka;
         if !needs_the_end {
-            scenario = scenario.invariant(stop_at(failure.clone()));
+            let names = scenario.names.clone();
+            scenario = scenario.invariant(stop_at(failure.clone(), names));
             scenario.invariants.reverse();
         }
         let (outcome, steps) =
@@ -216,13 +217,18 @@ impl Runner {
     }
 }
 
+/// Reports a failure, whose reason has the nodes' `names`. These differ from their ids in a shrunk case.
+fn report(failure: &Failure, names: &[&str]) -> InvariantResult {
+    violated(NodeId::escape_names(&failure.reason, names))
+}
+
 /// Returns a monitor that reports a known failure as soon as its last witness is complete.
-fn stop_at(failure: Failure) -> Invariant<Cluster> {
+fn stop_at(failure: Failure, names: Vec<&'static str>) -> Invariant<Cluster> {
     Invariant::history_capturing("reply", "Each reply is right.", (), move |(), seen| match seen {
         Observed::Event { event: Event::Completed(operation), .. }
             if failure.completions.last() == Some(&operation.completed) =>
         {
-            violated(failure.reason.clone())
+            report(&failure, &names)
         }
         _ => Ok(()),
     })

@@ -123,25 +123,8 @@ impl Timeline {
     ) -> Timeline {
         let outcome = replay(scenario, trace, invariant);
         let taken = steps_taken(&outcome, trace);
-        let mut ending = ending(scenario, outcome.clone(), initial_step_count(trace));
-        if let (Ending::Breaks { reason, .. }, Replay::Breaks { violation, .. }) =
-            (&mut ending, outcome)
-        {
-            *reason = Timeline::reason_with_names(scenario, &violation.reason);
-        }
+        let ending = ending(scenario, outcome, initial_step_count(trace));
         Timeline::new(scenario, &trace[..taken], ending)
-    }
-
-    /// Replaces the node ids in a reason with names. Real programs use their host names, so `n1` is
-    /// kept if a host has that name.
-    pub(crate) fn reason_with_names(scenario: &AnyScenario, reason: &str) -> String {
-        let has_hosts = scenario.protocol.runtime().timeline_rows().is_some();
-        NodeId::replace_ids(reason, &|node| {
-            let id = node.to_string();
-            let is_host =
-                has_hosts && scenario.node_ids().any(|host| scenario.node_name(host) == id);
-            if is_host { id } else { scenario.node_name(node) }
-        })
     }
 
     /// Repeats a run that has missed the progress goal `goal`.

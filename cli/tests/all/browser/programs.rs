@@ -35,7 +35,7 @@ impl Protocol for Exchange {
             2 => out.choices().record(|| Activity::send(from, text(packet + 1))),
             _ => {}
         }
-        assert!(packet < LAST_PACKET, "host n1 gives up");
+        assert!(packet < LAST_PACKET, "{from} gives up");
         out.send(from, packet + 1);
     }
 
@@ -67,7 +67,9 @@ fn programs_open_as_a_timeline() {
     std::fs::write(&path, play.page(&play.look("").recorded.join("."))).expect("a file");
     browser.open(&format!("file://{}", path.display()));
     assert_eq!(browser.eval("[at, scene.nodes, scene.arrows.length]"), json!([120, [0, 1], 24]));
-    browser.wait_until("['GET /<b>117', 'host n1'].every(it => $('sheet').innerText.includes(it))");
+    browser.wait_until(
+        "['GET /<b>117', 'n2 gives up'].every(it => $('sheet').innerText.includes(it))",
+    );
     assert_eq!(browser.eval(HIDDEN), json!([]));
     assert_readable(&mut browser);
 
