@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use crate::changes::split_change;
 use crate::protocol::NodeId;
+use crate::shape::split_at_quotes;
 use crate::simulate::StallKind;
 use crate::system::causality::CausalStep;
 use crate::system::untyped::AnyScenario;
@@ -244,11 +245,16 @@ impl RenderedTrace {
         (self.left_out + number).saturating_sub(starts)
     }
 
-    /// Replaces the node ids in a printed value with the nodes' names.
+    /// Replaces the node ids in a printed value with the nodes' names. Inside a string, such as a
+    /// program's output, `n1` is kept if a node has that name.
     pub(super) fn with_names(&self, value: &str) -> String {
-        NodeId::replace_ids(value, &|node| {
-            self.nodes.get(node.index()).cloned().unwrap_or_default()
-        })
+        let parts = split_at_quotes(value).enumerate().map(|(index, part)| {
+            NodeId::replace_ids(part, &|node| match node.to_string() {
+                name if index % 2 == 1 && self.nodes.contains(&name) => name,
+                _ => self.nodes.get(node.index()).cloned().unwrap_or_default(),
+            })
+        });
+        Vec::from_iter(parts).join("\"")
     }
 
     /// Returns a step's label with names in its subject. The rest of the label has names already.

@@ -38,7 +38,7 @@ fn check(log: &Log, on_progress: ProgressCallback<'_>) -> Result<LogReport, Erro
 }
 
 /// Returns the player of the run of `leader_log(commands)`, and the codes of its steps.
-fn player(commands: usize) -> (Play, Vec<String>) {
+pub(super) fn player(commands: usize) -> (Play, Vec<String>) {
     let run = check(&Log::new("log", leader_log(commands)), &mut |_, _| None).expect("a log").run;
     let play = catalog().model("raft_textbook").expect("a model").play_file(&run, "the run");
     let play = play.expect("a run");

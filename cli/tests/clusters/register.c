@@ -55,6 +55,7 @@ static void request(int udp) {
 }
 
 int main(int count, char **arguments) {
+    if (!strcmp(arguments[1], "log")) return fprintf(stderr, "%s\n", arguments[2]) < 0;
     if (!strcmp(arguments[1], "print")) {
         for (int index = 2; index < count; index++) {
             usleep(1000);
