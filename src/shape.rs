@@ -161,6 +161,17 @@ impl fmt::Display for Shape {
     }
 }
 
+/// Splits `text` at its unescaped quotes, so that every second part is inside a string.
+pub(crate) fn split_at_quotes(text: &str) -> impl Iterator<Item = &str> {
+    let mut is_escaped = false;
+    let is_quote = move |ch: char| {
+        let is_quote = ch == '"' && !is_escaped;
+        is_escaped = ch == '\\' && !is_escaped;
+        is_quote
+    };
+    text.split(is_quote)
+}
+
 fn joined(parts: impl Iterator<Item = String>) -> String {
     parts.collect::<Vec<_>>().join(", ")
 }

@@ -155,3 +155,18 @@ fn a_fault_that_no_client_can_notice_is_no_pass() {
         printing(&history, &[("kinds = []", faults)]).run(exit::VACUOUS);
     }
 }
+
+#[test]
+fn a_host_name_that_looks_like_a_node_id_is_not_renamed() {
+    // The client `c1` has the id n1.
+    let line = "cannot reach n1";
+    let logs = ("[checks]", "[checks]\nforbidden_logs = ['^cannot']");
+    let project = printing(&[line.to_string()], &[logs, (r#""print""#, r#""log""#)]);
+    let report = project.run(exit::VIOLATED);
+    let reason = report["reason"].as_str().unwrap();
+    assert!(reason.contains(line) && reason.contains("c1"), "{reason}");
+    let file = std::fs::read_dir(project.path("found")).unwrap().next().unwrap().unwrap().path();
+    let explain = format!("explain {} --cluster cluster.toml", file.display());
+    let text = project.expect(exit::HOLDS, &explain)["told"].to_string();
+    assert!(text.contains(line) && !text.contains("reach c1"), "{text}");
+}

@@ -67,6 +67,7 @@ mod state;
 
 use std::ops::Range;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Outbox, Protocol, Span, Summary, data};
 
 use self::extensions::ignores_extension;
@@ -412,6 +413,21 @@ impl<S: StateMachine> Protocol for Raft<S> {
         };
         self.reset_election_timer(&state, out);
         state
+    }
+
+    fn visualize(&self, state: &State<S>, view: &mut StateView) {
+        view.field("voted_for", state.voted_for);
+        if self.options.members.is_some() || state.log.last_change().is_some() {
+            view.field("voters", &state.members.voters);
+            if let Some(next) = &state.members.next {
+                view.field("next", next);
+            }
+        }
+        let base = u64::from(state.log.base().index.0);
+        let log = view.log("log").snapshot(base).commit(state.commit.0.into());
+        for (index, entry) in (base + 1..).zip(state.log.entries().iter()) {
+            log.entry(index, entry.term, &entry.payload);
+        }
     }
 }
 

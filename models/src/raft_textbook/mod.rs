@@ -38,6 +38,7 @@ mod scenarios;
 use std::collections::BTreeSet;
 
 use splitbrain::engine::RuntimeHooks;
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Outbox, Protocol, Summary, Units, data};
 
 use crate::parts::segments::Segments;
@@ -300,6 +301,14 @@ impl Protocol for RaftTextbook {
         summary.field("last_index", last_index);
         summary.field("last_term", last_term);
         summary.field("commit", server.commit);
+    }
+
+    fn visualize(&self, server: &Server, view: &mut StateView) {
+        view.field("voted_for", server.voted_for);
+        let log = view.log("log").commit(server.commit.0.into());
+        for (index, entry) in (1..).zip(server.log.iter()) {
+            log.entry(index, entry.term, &entry.command);
+        }
     }
 }
 

@@ -138,16 +138,11 @@ impl Log {
     /// Replaces node ids in `text` with the log's own names, except within quotes.
     pub(super) fn with_node_names(&self, text: &str) -> String {
         let name_of = |node: NodeId| self.names.get(node.index()).cloned().unwrap_or_default();
-        let mut is_escaped = false;
-        let is_quote = |ch: char| {
-            let is_quote = ch == '"' && !is_escaped;
-            is_escaped = ch == '\\' && !is_escaped;
-            is_quote
-        };
-        let parts = text.split(is_quote).enumerate().map(|(at, part)| match at % 2 {
-            0 => NodeId::replace_standalone_ids(part, &name_of),
-            _ => part.to_string(),
-        });
+        let parts =
+            crate::shape::split_at_quotes(text).enumerate().map(|(at, part)| match at % 2 {
+                0 => NodeId::replace_standalone_ids(part, &name_of),
+                _ => part.to_string(),
+            });
         parts.collect::<Vec<_>>().join("\"")
     }
 

@@ -1,9 +1,10 @@
 //! The view of a trace of real programs, in which most steps belong to the transport.
 //!
 //! `builder.rs` turns the activities that handlers record into rows, and `links.rs` matches their
-//! messages. `relevance.rs` selects rows for a budget. `text.rs` and `svg.rs` print the same rows.
+//! messages. `relevance.rs` selects rows for a budget. `text.rs`, `svg.rs` and `json.rs` print them.
 
 mod builder;
+mod json;
 mod links;
 mod relevance;
 mod svg;
@@ -216,6 +217,7 @@ impl Timeline {
             _ => "",
         };
         let (rows, mut omitted) = relevance::select(&self.rows, reason, &self.frame.nodes, rows);
+        let rows = rows.into_iter().map(|(_, row)| row).collect();
         omitted.extend(&self.omitted);
         Timeline { rows, omitted, frame: self.frame.clone(), notes: self.notes.clone(), ..*self }
     }
