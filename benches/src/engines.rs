@@ -32,7 +32,7 @@ pub enum Engine {
     /// Two independent searches at once, each on one thread, with half of their time. This is the
     /// most that two threads can gain on the machine.
     TwoProcesses,
-    /// splitbrain's general search, against which the explorer is tested.
+    /// splitbrain's reference search, against which the explorer is tested.
     Plain,
     /// Stateright on a native model, breadth first.
     StaterightBfs,
@@ -83,7 +83,7 @@ impl Engine {
             Engine::TwoProcesses => "splitbrain, 2 processes",
             Engine::StaterightBfsTwoThreads => "Stateright BFS, 2 threads",
             Engine::StaterightDfsTwoThreads => "Stateright DFS, 2 threads",
-            Engine::Plain => "splitbrain, general search",
+            Engine::Plain => "splitbrain, reference search",
             Engine::StaterightBfs => "Stateright BFS",
             Engine::StaterightDfs => "Stateright DFS",
             Engine::StaterightStyle => "Stateright BFS, hashed",

@@ -396,7 +396,7 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
     pub begun_at: usize,
     /// Statistics about the search.
     pub searched: SearchStats,
-    /// The coverage report, if [`Limits::coverage`] is set. The general search produces none.
+    /// The coverage report, if [`Limits::coverage`] is set. The reference search produces none.
     pub coverage: Option<Coverage>,
 }
 
@@ -404,10 +404,10 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
 #[doc(alias = "statistics")]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct SearchStats {
-    /// Whether the fast search was used, rather than the general search or the search for
+    /// Whether the fast search was used, rather than the reference search or the search for
     /// transition systems.
     pub packed: bool,
-    /// Why the general search was used in place of the packed one, if it was.
+    /// Why the reference search was used in place of the fast one, if it was.
     pub fallback: Option<String>,
     /// The size of a packed state in bits.
     pub key_bits: u32,
@@ -500,7 +500,7 @@ pub enum ObsoleteMessages {
 }
 
 impl SearchStats {
-    /// Returns the statistics of the general search.
+    /// Returns the statistics of the reference search.
     fn for_reference() -> SearchStats {
         SearchStats::default()
     }

@@ -1,4 +1,4 @@
-//! The general search: breadth first over whole states, compared by value.
+//! The reference search: breadth first over whole states, compared by value.
 //!
 //! One insertion-ordered set is both the visited set and the queue. Each state records the state
 //! from which it was first reached, and a trace is rebuilt by generating the same successors again.
@@ -33,7 +33,7 @@ pub fn explore<P: Protocol>(
         .map_steps(typed_steps))
 }
 
-/// Like [`path_to`](super::path_to), but uses the general search.
+/// Like [`path_to`](super::path_to), but uses the reference search.
 ///
 /// # Errors
 /// Returns an error message if the scenario is invalid or a waypoint is not reached.

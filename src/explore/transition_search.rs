@@ -47,14 +47,14 @@ pub(super) fn is_used(scenario: &AnyScenario, limits: &Limits) -> bool {
 /// Returns why another search has run, which cannot check liveness.
 pub(super) fn why_not_used(scenario: &AnyScenario, limits: &Limits) -> String {
     let cause = other_search(limits).map(str::to_string).or_else(|| obstacle(scenario, limits));
-    let cause = cause.as_deref().unwrap_or("the general search");
+    let cause = cause.as_deref().unwrap_or("the fast search");
     format!("it cannot be checked with {cause}")
 }
 
 /// Returns the option that asks for another search, if any.
 fn other_search(limits: &Limits) -> Option<&'static str> {
     first_cause([
-        (limits.plain, "the general search"),
+        (limits.plain, "the reference search"),
         (limits.needs_packed_search(), "checkpoints or several machines"),
         (!limits.alike.is_empty(), "declared symmetry"),
     ])

@@ -14,7 +14,7 @@ use crate::golden::{pin, pin_lines};
 use crate::support::run_search;
 
 /// Returns the verdicts of the search for transition systems, on one thread and on several, and of
-/// the general searches.
+/// the fast and reference searches.
 fn verdicts<P: Protocol>(scenario: &Scenario<P>) -> [Verdict; 4] {
     let limits = [
         Limits::default(),

@@ -282,7 +282,7 @@ pub(crate) struct Explore {
         conflicts_with_all = ["no_symmetry", "states", "reference", "coverage", "fingerprint", "web"]
     )]
     pub(crate) symmetric: Vec<String>,
-    /// Use the slow general search, against which the default search is tested
+    /// Use the slow reference search, against which the default search is tested
     #[arg(long, hide = true)]
     pub(crate) reference: bool,
     /// Save memory by storing a hash of each state, of 64 or 128 bits. A hash collision can hide a

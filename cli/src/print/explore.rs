@@ -102,7 +102,7 @@ fn describe_extent(report: &ExploreReport) -> String {
 /// Describes the search: its engine, statistics and reductions.
 fn searched(searched: &SearchStats) -> String {
     let text = match (&searched.fallback, searched.packed) {
-        (Some(reason), _) => format!("with the general search, because {reason}"),
+        (Some(reason), _) => format!("with the reference search, because {reason}"),
         (None, false) => "on whole states, without the fast search".to_string(),
         (None, true) => {
             let compared = match searched.fingerprint {
@@ -144,7 +144,7 @@ pub(crate) fn unused_fingerprint_note(fingerprint: Fingerprint, searched: &Searc
     if searched.packed && searched.fallback.is_none() {
         format!("not needed: exact states take no more than {} bits", fingerprint.bits())
     } else {
-        "not used: the general search compares whole states".to_string()
+        "not used: the reference search compares whole states".to_string()
     }
 }
 

@@ -24,11 +24,6 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Describes the size of the cluster, and how much was covered.
-    pub fn extent(&self) -> String {
-        bounds(&self.bounds).0 + &self.size
-    }
-
     /// Summarizes an exploration.
     pub fn from_exploration(report: &ExploreReport) -> Summary {
         let mut notes = labelled("after faults", &describe_recovery(report.facts()));
@@ -118,11 +113,11 @@ impl Overview {
 
     /// Prints a check that holds, with its duration if `seconds` is given.
     pub fn add(&mut self, page: &mut Page, check: Summary, seconds: Option<f64>) {
-        let (_, mut own) = bounds(&check.bounds);
+        let (nodes, mut own) = bounds(&check.bounds);
         own.retain(|bound| !self.shared.contains(bound));
         let title = format!("{:1$}", title(&check.system, check.simulated), self.width);
         let time = seconds.map_or(String::new(), |seconds| format!(", {seconds:.1} s"));
-        page.line(&format!("{}  {}{time}", page.paint(Tone::Good, &title), check.extent()));
+        page.line(&format!("{}  {nodes}{}{time}", page.paint(Tone::Good, &title), check.size));
         page.list_with_width(2, "", &own, " · ");
         self.passed.push(check);
         self.needs_gap = true;

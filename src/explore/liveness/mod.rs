@@ -6,7 +6,7 @@
 //! - `state_graph` stores the graph.
 //! - `components` finds the fair components.
 //! - `shortest_lasso` builds the counterexample.
-//! - `separate_search` checks the properties if other invariants need the general search.
+//! - `separate_search` checks the properties if other invariants need the fast search.
 
 mod components;
 pub(super) mod separate_search;

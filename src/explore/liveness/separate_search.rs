@@ -7,7 +7,7 @@ use crate::observer::Observer;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Omission;
 
-/// Adds the results for the liveness properties to those of the general search. They remain
+/// Adds the results for the liveness properties to those of the fast search. They remain
 /// omissions if more than other invariants rules out the search for transition systems.
 pub(crate) fn add_liveness(
     scenario: &AnyScenario,

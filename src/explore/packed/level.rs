@@ -1,4 +1,4 @@
-//! The main loop: expands each level batch by batch, in the order of the general search.
+//! The main loop: expands each level batch by batch, in the order of the reference search.
 //!
 //! A batch is a range of states of one depth. It is split among [workers](super::worker), and goes
 //! through these phases:

@@ -1,4 +1,4 @@
-//! The fast search. It explores the same graph as the general search, with each state packed into
+//! The fast search. It explores the same graph as the reference search, with each state packed into
 //! an exact integer.
 //!
 //! It discards obsolete messages and merges symmetric states, and proves both reductions as it
@@ -26,7 +26,7 @@
 //! - [`large`]: checkpoints, spilling to disk, and distributed search.
 //! - [`rows`]: the underlying memo tables.
 //!
-//! It finds the same states in the same order as the general search, and so the same traces.
+//! It finds the same states in the same order as the reference search, and so the same traces.
 
 mod calls;
 mod candidates;
@@ -102,7 +102,7 @@ fn explore_once(
 ) -> Result<Exploration, String> {
     if limits.plain && limits.fingerprint.is_some() {
         return Err(
-            "the general search compares whole states and has no fingerprints: use only one of \
+            "the reference search compares whole states and has no fingerprints: use only one of \
              --reference and --fingerprint (Limits::plain, Limits::fingerprint)"
                 .to_string(),
         );

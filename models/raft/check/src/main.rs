@@ -28,14 +28,12 @@ const SEVERITY: [u8; 4] = [0, 4, 3, 1];
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
 fn main() -> ExitCode {
-    let (details, arguments): (Vec<_>, Vec<_>) =
-        std::env::args_os().skip(1).partition(|word| word == "--details");
-    let details = !details.is_empty();
+    let arguments: Vec<_> = std::env::args_os().skip(1).collect();
     let out = &mut io::stdout();
     let result = match &arguments[..] {
-        [] => check_all(RUNS, details, out),
+        [] => check_all(RUNS, out),
         [flag, runs] if flag == "--runs" => match runs.to_string_lossy().parse() {
-            Ok(runs @ 1..) => check_all(runs, details, out),
+            Ok(runs @ 1..) => check_all(runs, out),
             _ => Err("--runs expects a positive number".into()),
         },
         [flag] if flag == "-h" || flag == "--help" => help(out),
@@ -49,9 +47,8 @@ fn main() -> ExitCode {
 }
 
 fn help(out: &mut dyn Write) -> Result<u8> {
-    writeln!(out, "Usage: check-raft [--runs N] [--details]\n       check-raft BUG\n")?;
+    writeln!(out, "Usage: check-raft [--runs N | BUG]\n")?;
     writeln!(out, "Checks Raft, with N runs of each simulation (default: {RUNS}).")?;
-    writeln!(out, "--details prints the bounds and assumptions of each check.")?;
     writeln!(out, "With one of these bugs, prints a counterexample instead:")?;
     for bug in MODEL.bugs() {
         writeln!(out, "  {:<24} violates {}", bug.name, bug.invariant)?;
@@ -59,17 +56,8 @@ fn help(out: &mut dyn Write) -> Result<u8> {
     Ok(0)
 }
 
-fn heading(engine: Engine) -> &'static str {
-    match engine {
-        Engine::Explore | Engine::ExploreDeep => {
-            "Exploring Raft: every schedule within small bounds"
-        }
-        Engine::Simulate => "Simulating Raft: a sample of long runs with random faults",
-    }
-}
-
 /// Checks every scenario except the deep ones, and returns the most severe exit code.
-fn check_all(runs: u64, details: bool, out: &mut dyn Write) -> Result<u8> {
+fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
     let scenarios = |engine| MODEL.scenarios().iter().filter(move |info| info.engine == engine);
     let request = |name: &str| Request { scenario: name.to_string(), ..Request::default() };
     let mut checks = Vec::new();
@@ -79,11 +67,7 @@ fn check_all(runs: u64, details: bool, out: &mut dyn Write) -> Result<u8> {
     }
     let mut overview = Overview::new(&checks);
     let mut verdicts = Vec::new();
-    let mut previous = None;
     for (system, engine, bounds) in &checks {
-        if !details && previous.replace(engine) != Some(engine) {
-            writeln!(out, "{}", heading(*engine))?;
-        }
         let request = request(&system.scenario);
         let (summary, verdict) = if *engine == Engine::Simulate {
             let campaign = Campaign { threads: cores(), ..Campaign::new(runs, SEED) };
@@ -97,9 +81,7 @@ fn check_all(runs: u64, details: bool, out: &mut dyn Write) -> Result<u8> {
             (Summary::from_exploration(&report), report.verdict)
         };
         let mut page = Page::new(false);
-        if verdict.holds() && !details {
-            page.line(&format!("  ✓ {:<12} {}", system.scenario, summary.extent()));
-        } else if verdict.holds() {
+        if verdict.holds() {
             overview.add(&mut page, summary, None);
         } else {
             overview.add_report(&mut page, &format!("✗ raft {}: {verdict}", system.scenario));
@@ -111,15 +93,7 @@ fn check_all(runs: u64, details: bool, out: &mut dyn Write) -> Result<u8> {
     }
     write!(out, "{}", overview.finish())?;
     let passed = verdicts.iter().filter(|verdict| verdict.holds()).count();
-    write!(out, "{} checks: {passed} passed", verdicts.len())?;
-    if !details {
-        let skipped = scenarios(Engine::ExploreDeep).count();
-        write!(
-            out,
-            "; {skipped} larger scenarios not run. --details lists bounds and assumptions."
-        )?;
-    }
-    writeln!(out)?;
+    writeln!(out, "{} checks: {passed} passed", verdicts.len())?;
     writeln!(out, "To see a counterexample: cargo run --bin check-raft forgot-vote")?;
 
     let severity = |code: &u8| SEVERITY.iter().position(|known| known == code);

@@ -19,8 +19,8 @@ fn run(arguments: &[&str]) -> (i32, String, String) {
 
 /// `.ci/run` runs the program with its default number of runs.
 #[test]
-fn the_detailed_report_is_that_of_the_command_line_and_fits_on_a_screen() {
-    let (code, out, _) = run(&["--runs", "20", "--details"]);
+fn the_report_is_that_of_the_command_line_and_fits_on_a_screen() {
+    let (code, out, _) = run(&["--runs", "20"]);
     assert_eq!(code, 0, "{out}");
     let fits = |line: &str| line.chars().count() <= 100;
     assert!(out.lines().count() <= 34 && out.lines().all(fits), "{out}");
@@ -33,12 +33,6 @@ fn the_detailed_report_is_that_of_the_command_line_and_fits_on_a_screen() {
         let passed = out.matches(&format!("✓ raft {}, ", info.name)).count();
         assert_eq!(passed, usize::from(info.engine != Engine::ExploreDeep), "{}: {out}", info.name);
     }
-}
-
-#[test]
-fn the_short_report_has_a_line_for_each_check() {
-    let (code, out, _) = run(&["--runs", "20"]);
-    assert_eq!((code, out.matches('✓').count(), out.lines().count()), (0, 9, 13), "{out}");
 }
 
 #[test]

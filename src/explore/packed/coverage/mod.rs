@@ -353,7 +353,7 @@ mod tests {
         assert!(!has_coverage(&plain, &ping_pong()));
         let many_timers = (0..300)
             .fold(ping_pong(), |scenario, _| scenario.timer("retries", |_| true, TimerBound::Any));
-        assert!(!has_coverage(&enabled, &many_timers), "the general search stands in");
+        assert!(!has_coverage(&enabled, &many_timers), "the reference search stands in");
     }
 
     #[test]
