@@ -15,8 +15,10 @@ use crate::report::{
     Assumption, ExploreReport, Facts, ReplayReport, ShrinkReport, SimulateReport, SystemReport,
 };
 use crate::shrink::Effort;
+use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::{Campaign, Entry, EntryError, PacedRuns, Plan, PlanError, Plans, Sampler};
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
+use crate::verdict::Omission;
 
 /// A request for one scenario of a model. Anything that is not given has its default.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -172,6 +174,12 @@ pub trait AnyModel: Send + Sync {
         Ok(texts.into_iter().map(Assumption::Other).collect())
     }
 
+    /// Returns the omission that a simulation will report if no run can inject a requested fault.
+    #[doc(hidden)]
+    fn omitted_fault(&self, _: &Request, _: &Plans) -> Option<Omission> {
+        None
+    }
+
     /// Reports the saved results of a campaign ([`Campaign::from`]) that cannot resume, for the
     /// reason `reason`. Nothing is run, so failures are reported without their steps.
     ///
@@ -323,6 +331,11 @@ pub trait AnyModel: Send + Sync {
 }
 
 impl<M: Model> AnyModel for M {
+    fn omitted_fault(&self, request: &Request, plans: &Plans) -> Option<Omission> {
+        let scenario = operations::build_requested(self, request).ok()?;
+        scenario.validate().ok()?;
+        not_injected(&scenario, plans)
+    }
     fn bounds(&self, request: &Request, engine: Engine) -> Result<Vec<Assumption>, Error> {
         let scenario = operations::build_requested(self, request)?;
         Ok(match engine {

@@ -251,6 +251,10 @@ pub(super) fn run_and_report(
     resources: &ResourceLimits,
     save_flags: &SaveFlags,
 ) -> Result<(CheckOutput, Summary), CliError> {
+    // The runs may still find a violation.
+    if let Some(omission) = model.omitted_fault(request, &campaign.plans) {
+        session.eprintln(&format!("warning: this simulation cannot pass, because {omission}"));
+    }
     let has_saved_runs =
         campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|path| path.exists());
     let title = format!("{} {}", model.name(), request.scenario);

@@ -126,3 +126,37 @@ pub(crate) fn stages(stages: &[(&'static str, usize, usize)]) -> String {
     }
     parts.join(" → ")
 }
+
+#[cfg(all(test, feature = "models"))]
+mod tests {
+    use splitbrain::catalog::Request;
+    use splitbrain::engine::{Observer, Progress};
+    use splitbrain::shrink::Effort;
+    use splitbrain::simulate::Campaign;
+
+    use super::*;
+    use crate::golden::pin;
+
+    struct StopsShrinking;
+
+    impl Observer for StopsShrinking {
+        fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
+            matches!(progress, Progress::Shrinking { tries: 20.., .. }).then(String::new)
+        }
+    }
+
+    #[test]
+    fn interrupted_shrinking_is_distinguished_from_none() {
+        let catalog = splitbrain_models::catalog();
+        let raft = catalog.model("raft").unwrap();
+        let bug = Some("step-down-same-term".to_string());
+        let request = Request { scenario: "storm".to_string(), bug, ..Request::default() };
+        for effort in [None, Some(Effort { states: 0, ..Effort::default() })] {
+            let report = raft.simulate(&request, &Campaign::new(1, 1), effort, &mut StopsShrinking);
+            let run = report.unwrap().failure.unwrap();
+            let found = run.counterexample.as_ref().unwrap();
+            assert_eq!(found.minimality, Minimality::AsFound);
+            pin(minimality(found, Some(&run)));
+        }
+    }
+}

@@ -110,3 +110,10 @@ fn a_replay_names_the_command_for_its_trace_unless_it_passes() {
     assert_eq!((code, out.lines().count()), (0, 4), "{out}");
     pin(&out);
 }
+
+#[test]
+fn a_fault_that_cannot_be_injected_is_announced_on_standard_error() {
+    let (code, _, err) = splitbrain("simulate raft --preset clocks --runs 1 --no-progress");
+    assert_eq!(code, 3);
+    pin(&err);
+}

@@ -97,7 +97,7 @@ impl Plan {
 }
 
 /// Returns the omission if `plans` ask for a fault that no run can inject.
-pub(in crate::simulate) fn not_injected(scenario: &AnyScenario, plans: &Plans) -> Option<Omission> {
+pub(crate) fn not_injected(scenario: &AnyScenario, plans: &Plans) -> Option<Omission> {
     let fault = match plans {
         Plans::Drawn => PlanStrategy::of(scenario).omitted_faults(scenario),
         // A preset asks for whichever of its faults apply.
