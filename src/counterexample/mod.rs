@@ -167,7 +167,13 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns the number of steps, excluding those that only record choices at startup.
     pub(crate) fn steps_taken(&self) -> usize {
-        self.length() - initial_step_count(&self.steps)
+        self.step_number(self.length())
+    }
+
+    /// Returns the number that reports give to the last of the first `steps` steps. The starts of
+    /// nodes are all step 0.
+    pub(crate) fn step_number(&self, steps: usize) -> usize {
+        steps.saturating_sub(initial_step_count(&self.steps))
     }
 }
 

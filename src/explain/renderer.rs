@@ -14,6 +14,7 @@ use crate::system::sent_messages::SentMessages;
 use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
 use crate::system::{Replay, SearchState, Start};
+use crate::words::pluralize;
 
 /// See [`render`](super::render).
 pub(super) fn render(
@@ -175,10 +176,19 @@ fn described_choices(
 ) -> Option<String> {
     let mut parts = out.choices.descriptions.take().unwrap_or_default();
     if parts.is_empty() {
-        return after.and_then(|node| scenario.protocol.runtime().describe_choices(&node.state));
+        let own = after.and_then(|node| scenario.protocol.runtime().describe_choices(&node.state));
+        return own.or_else(|| describe_disk_loss(out));
     }
     parts.retain(|part| !part.is_empty());
     Some(parts.join(", and "))
+}
+
+/// Describes what a restart loses of a `Disk`, if that is the step's only choice.
+fn describe_disk_loss(out: &AnyOutbox) -> Option<String> {
+    let lost = pluralize(out.lost.records, "unsynced record");
+    let torn = if out.lost.torn > 0 { ", leaving a torn one" } else { "" };
+    (out.choices.recorded.len() == 1 && out.lost.records > 0)
+        .then(|| format!("to lose {lost}{torn}"))
 }
 
 /// Takes steps and records their effects.

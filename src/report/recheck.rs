@@ -110,7 +110,7 @@ pub(crate) fn recheck(
         let reason = declared.with_node_names(&violation.reason);
         let covered =
             format!("it still violates `{}` with the file's scheduler", violation.invariant);
-        let steps = steps.saturating_sub(initial_step_count(&file.steps));
+        let steps = file.step_number(steps);
         let status = FixStatus::StillBreaks { steps, reason: reason.clone() };
         let violation = Some(Violation { reason, ..violation });
         return (Some(status), Evidence { violation, covered, ..Evidence::default() });
@@ -128,7 +128,7 @@ pub(crate) fn recheck(
         Replay::RanToEnd => {}
         Replay::WentAnotherWay(divergence) => {
             let step = describe_step(restored, &divergence.step, false);
-            let step = format!("step {} ({step})", divergence.at + 1);
+            let step = format!("step {} ({step})", file.step_number(divergence.at + 1));
             let why = describe_refusal(restored, &divergence.step, &divergence.why);
             if file.run.is_some() {
                 return (None, unchecked(format!("does not reach `{}`: {why}", file.invariant)));

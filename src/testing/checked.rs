@@ -16,7 +16,7 @@ use crate::scenario::{Scenario, Violation};
 use crate::shrink::Effort;
 use crate::shrink::costly::has_costly_steps;
 use crate::simulate::campaign::simulate;
-use crate::simulate::{Campaign, RunId, Sampler, Tally};
+use crate::simulate::{Campaign, Plans, RunId, Sampler, Tally};
 use crate::system::CheckedBy;
 use crate::system::refinement::is_safety_only;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
@@ -25,7 +25,6 @@ use crate::testing::memory::cores;
 use crate::testing::progress::TestObserver;
 use crate::testing::{LimitReached, SimulationOptions, known};
 use crate::verdict::Verdict;
-use crate::words::to_strings;
 
 /// The most states of a search for a shorter trace, unless the protocol has its own limit.
 const SHRINK_STATES: usize = 50_000;
@@ -262,7 +261,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
         // What the runs did not exercise is irrelevant next to a counterexample.
         facts.notes = Vec::from_iter(stall_note(scenario, &simulated).map(Note::Other));
     }
-    let mut system = scenario.describe_simulation(&simulated.tally);
+    let mut system = scenario.describe_simulation(&campaign.plans, &simulated.tally);
     let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
     if observer.shrink_timed_out || is_out_of_time && effort.is_some() && counterexample.is_some() {
         system.push_str(
@@ -297,16 +296,19 @@ fn safety_only(scenario: &AnyScenario, by: CheckedBy) -> Vec<String> {
 }
 
 impl AnyScenario {
-    fn describe_simulation(&self, tally: &Tally) -> String {
+    fn describe_simulation(&self, plans: &Plans, tally: &Tally) -> String {
         let healed = match &self.storm.progress {
             Some(goal) => format!(", then up to {} for `{}`", self.storm.healed, goal.name),
             None => String::new(),
         };
         let name = &self.name;
-        let fault_phase = self.storm.stormy;
+        let fault_phase = match plans {
+            Plans::Given(plan) => format!("a written plan of {}", plan.stormy),
+            Plans::Drawn | Plans::Preset(_) => format!("faults for up to {}", self.storm.stormy),
+        };
         let mut items = self.runs_in_words();
         let kinds = tally.occurred().describe();
-        items.push(format!("faults for up to {fault_phase}: {kinds}{healed}"));
+        items.push(format!("{fault_phase}: {kinds}{healed}"));
         format!("{name}, simulated: {}", list_bounds(self, &items))
     }
 
@@ -344,8 +346,8 @@ impl Checked {
 
 impl<P: Saved> Checked<P> {
     /// Asserts that the check finished, no invariant was violated, and every goal was reached.
-    /// The protocol's assumptions and notes on what may not have been exercised are printed, but do
-    /// not fail the test.
+    /// The bounds, the assumptions and notes on what may not have been exercised are printed, for
+    /// `--nocapture`.
     ///
     /// If a bound cut behaviours off from a temporal property, a refinement was checked for safety
     /// only, or a timer may wait forever for a crashed node, one line says so even without
@@ -375,16 +377,8 @@ impl<P: Saved> Checked<P> {
     #[track_caller]
     fn assert_pass(&self, verdict: &Verdict) {
         if verdict.holds() {
-            let Scenario { name, protocol, .. } = &self.scenario;
-            if !self.facts.notes.is_empty() {
-                eprintln!(
-                    "{}; note: {}",
-                    self.system,
-                    to_strings(&self.facts.notes).join("\nnote: ")
-                );
-            } else if protocol.assumes().or_else(|| protocol.leaves_out()).is_some() {
-                eprintln!("{}", self.system);
-            }
+            let name = &self.scenario.name;
+            eprintln!("{verdict}{}\nscenario {}", self.notes(), self.system);
             if !self.caveats.is_empty() {
                 // `cargo test` captures `eprint!`, but not direct writes to stderr.
                 let line = format!("{name}: {}\n", self.caveats.join("; "));

@@ -68,7 +68,7 @@ impl TestObserver {
 
 impl Observer for TestObserver {
     fn found(&mut self, violation: &str) {
-        self.status.name = format!("{}: {violation}", self.status.name);
+        self.status.name = format!("{}: {violation}; shrinking", self.status.name);
         self.shrink_deadline = self.limits.elapsed().checked_add(self.shrink_limit);
     }
 

@@ -40,11 +40,12 @@ fn check_reproduces(folder: &Path, scenarios: &[AnyScenario], codec: &dyn Codec)
         &|file_name, file, scenario| match file.replay(scenario) {
             Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {}
             Replay::Breaks { steps, violation } => panic!(
-                "{file_name}: violates `{}` after step {steps}: {}\nrecorded: after step {}: {}",
+                "{file_name}: violates `{}` after step {}: {}\nrecorded: after step {}: {}",
                 violation.invariant,
-                violation.reason,
-                file.length(),
-                file.reason
+                file.step_number(steps),
+                scenario.with_node_names(&violation.reason),
+                file.steps_taken(),
+                scenario.with_node_names(&file.reason)
             ),
             Replay::RanToEnd if file.breaks_nothing() => {}
             Replay::RanToEnd if file.run.is_some() => panic!(
@@ -61,7 +62,7 @@ fn check_reproduces(folder: &Path, scenarios: &[AnyScenario], codec: &dyn Codec)
             }
             Replay::WentAnotherWay(divergence) => panic!(
                 "{file_name}: step {} ({}) cannot happen any more: {}",
-                divergence.at + 1,
+                file.step_number(divergence.at + 1),
                 describe_step(scenario, &divergence.step, false),
                 describe_refusal(scenario, &divergence.step, &divergence.why)
             ),
@@ -109,12 +110,18 @@ fn check_fixed(folder: &Path, scenarios: &[AnyScenario], codec: &dyn Codec, effo
         let replay = file.replay(fixed);
         if let Replay::Breaks { steps, violation } = replay {
             let Violation { invariant, reason } = violation;
-            panic!("{file_name}: still violates `{invariant}` after step {steps}: {reason}");
+            let step = file.step_number(steps);
+            let reason = fixed.with_node_names(&reason);
+            panic!("{file_name}: still violates `{invariant}` after step {step}: {reason}");
         }
         let observer = &mut TestObserver::new(file_name);
         let (status, evidence) = recheck(file, &replay, fixed, declared, effort, observer);
         match (evidence.verdict(), status) {
-            (Verdict::Holds { .. }, _) => {}
+            (Verdict::Holds { .. }, status) => {
+                let is_sample = matches!(status, Some(FixStatus::FixedAsDrawn { .. }));
+                let caveat = if is_sample { "; this is a sample, not a proof" } else { "" };
+                eprintln!("{file_name}: no violation, checked {}{caveat}", evidence.covered);
+            }
             (Verdict::Violated { reason, .. }, _) => {
                 panic!("{file_name}: no longer replays, but {}: {reason}", evidence.covered)
             }

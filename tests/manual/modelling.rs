@@ -2,7 +2,7 @@
 
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{Plan, SimulationConfig};
-use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed_with};
+use splitbrain::testing::SimulationOptions;
 use splitbrain::{Act, ClientId, Disk, Faults, Goal, Invariant, InvariantResult, NodeId, Nothing};
 use splitbrain::{Observed, Outbox, Protocol, Scenario, Step, To, Units, Verdict, data, violated};
 
@@ -60,7 +60,9 @@ fn store(syncs: bool) -> Scenario<Store> {
 #[test]
 fn a_write_must_be_synced() {
     store(true).explore().assert_holds();
-    assert_eq!(store(false).explore().assert_violates("durable").length(), 3);
+    let lost = store(false).explore();
+    assert_eq!(lost.assert_violates("durable").length(), 3);
+    crate::golden::pin(&lost.render().unwrap().steps[2].label);
 }
 
 #[test]
@@ -102,7 +104,11 @@ fn a_fix_is_accepted() {
     let path = folder.path().join("lost.json");
     store(false).explore().assert_violates("durable").save(&path).unwrap();
     let scenario = store(true);
-    assert_fixed_with(&folder, &[scenario], Recheck::default().accept_sample());
+
+    use splitbrain::testing::{Recheck, assert_fixed_with};
+
+    let recheck = Recheck::default().accept_sample().states(200).runs(50);
+    assert_fixed_with(folder, &[scenario], recheck); // `folder` is a path, such as "tests/saved".
 }
 
 const HOLDER: NodeId = NodeId(0);
@@ -243,7 +249,11 @@ fn a_test_can_script_a_partition() {
     // Sampled plans have pauses, so only the written one lets this pass.
     scenario.simulate(100, 1).assert_violates("accurate");
     let late = Plan::from_toml_for(&text.replace("0s", "1s"), &scenario).unwrap();
-    scenario.simulate_using(&SimulationOptions::new(100, 1).plan(late)).assert_holds();
+    scenario.simulate_using(&SimulationOptions::new(100, 1).plan(late.clone())).assert_holds();
+
+    // The report gives the plan's length, and not that of sampled fault phases.
+    let no_runs = SimulationOptions::new(0, 1).plan(late);
+    crate::golden::pin_panic(|| scenario.simulate_using(&no_runs).assert_holds());
 }
 
 #[test]

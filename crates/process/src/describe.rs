@@ -52,11 +52,13 @@ pub(crate) fn split_http1(bytes: &[u8]) -> Option<(&str, &[u8])> {
 
 /// Describes what a power failure does to the unsynced changes to `target`. If it loses none, the
 /// text is empty. `torn` is what survives of a torn write.
-pub(crate) fn loss(
-    target: &str,
-    (lost, unsynced): (usize, usize),
-    torn: Option<&Change>,
-) -> String {
+pub(crate) fn loss(target: &str, changes: &[Change], kept: usize, torn: Option<&Change>) -> String {
+    let unsynced = changes.len();
+    let lost = unsynced - kept;
+    if let Some(first @ Change::Relink { .. }) = changes.get(kept) {
+        let later = if lost > 1 { " and all later changes to directories" } else { "" };
+        return format!("to lose {}{later}: no fsync of the directory completed", change(first));
+    }
     let amount = match (lost, unsynced) {
         (0, _) => return String::new(),
         (_, 1) => "the unsynced change".to_string(),

@@ -68,8 +68,7 @@ impl<'a> PowerFailure<'a> {
         let (kept, is_torn) =
             if keeps_all { (changes.len(), false) } else { self.recovery.survivors(changes.len()) };
         let torn = if is_torn { self.tear(&changes[kept]) } else { None };
-        let counts = (changes.len() - kept, changes.len());
-        self.recovery.choices().describe(|| describe::loss(&name(), counts, torn.as_ref()));
+        self.recovery.choices().describe(|| describe::loss(&name(), changes, kept, torn.as_ref()));
         let prefix = changes[..kept].iter().chain(&torn);
         let reorders = self.settings.model != Model::V1
             && (self.is_simulated || !is_torn && !self.has_cut_file);

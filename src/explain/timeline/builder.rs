@@ -74,6 +74,8 @@ impl Builder<'_> {
                 let text = format!("input {} of {client}", simplified_debug(input));
                 self.rows.push(now.row(RowKind::Event, text));
             }
+            // The packet may never reach the process, as when its connection is reset.
+            Some(AnyAct::Deliver { from, .. }) => self.links.end_silence(*from, node),
             _ => {}
         }
         self.add_activities(now, activities);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use splitbrain::explain::{RowKind, Timeline};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::testing::Checked;
+use splitbrain::testing::{Checked, SimulationOptions};
 use splitbrain::{Faults, Goal, NodeId, Nothing, Scenario, Span, Units, data};
 use splitbrain_process::{Host, Process, Program};
 
@@ -28,6 +28,9 @@ enum Case {
     Panic,
     TwoWrites,
     ExitedReceiver,
+    /// The client writes to connections that have been idle.
+    IdleConnections,
+    UnsyncedRename,
 }
 
 impl Program for Case {
@@ -80,7 +83,26 @@ impl Program for Case {
                 std::io::stderr().write_all(b"<last> \x1b[2Jwords\n").unwrap();
                 panic!("gives up");
             }
-            (Case::UnsyncedFile | Case::Panic, _) => {}
+            (Case::IdleConnections, "server") => {
+                for stream in TcpListener::bind("0.0.0.0:8").unwrap().incoming().flatten() {
+                    _ = std::io::read_to_string(stream);
+                }
+            }
+            (Case::IdleConnections, _) => loop {
+                if let Ok(mut stream) = TcpStream::connect("server:8") {
+                    sleep(Duration::from_secs(2));
+                    _ = stream.write_all(b"late");
+                }
+                sleep(Duration::from_secs(1));
+            },
+            (Case::UnsyncedRename, "server") if host.restarts() == 0 => {
+                std::fs::write("/tmp/old", "").unwrap();
+                std::fs::rename("/tmp/old", "/tmp/new").unwrap();
+            }
+            (Case::UnsyncedRename, "server") if std::fs::exists("/tmp/old").unwrap() => {
+                host.emit(Err("the old name is back".to_string()));
+            }
+            (Case::UnsyncedFile | Case::UnsyncedRename | Case::Panic, _) => {}
         }
     }
 
@@ -162,6 +184,35 @@ fn only_faults_cause_silences() {
     };
     assert!((0..20).any(|run| is_silent(FaultKinds { partitions: true, ..FaultKinds::NONE }, run)));
     assert!(!(0..5).any(|run| is_silent(FaultKinds::NONE, run)));
+}
+
+#[test]
+fn a_reset_connection_is_no_silence() {
+    let kinds = FaultKinds { power: true, ..FaultKinds::NONE };
+    let config = SimulationConfig::default().fault_kinds(kinds).lasts(20.s(), 1.s());
+    let mut idle = scenario(Case::IdleConnections).may_crash([NodeId(0)]).simulation(config);
+    idle.protocol.network_latency(1.ms());
+    let runs = Vec::from_iter((0..20).map(|run| idle.timeline_of_run(1, run)));
+    assert!(runs.iter().any(|timeline| !texts(timeline, RowKind::Undelivered).is_empty()));
+    for timeline in runs {
+        assert_eq!(texts(&timeline, RowKind::Silence), [""; 0], "{timeline}");
+    }
+}
+
+#[test]
+fn a_lost_rename_is_named_and_regression_tests_number_steps_like_the_timeline() {
+    let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
+    let mut renames = crate::scenario(Case::UnsyncedRename, &["server", "client"]).faults(faults);
+    renames.protocol.crash_points(0);
+    let checked = renames.simulate_using(&SimulationOptions::new(200, 1).shrink_tries(0));
+    let timeline = timeline(&checked);
+    pin(&timeline);
+
+    let folder = tempfile::tempdir().unwrap();
+    let file = checked.assert_violates("correct");
+    assert!(file.length() > timeline.rows().last().unwrap().step, "the file includes the starts");
+    file.save(&folder.path().join("rename.json")).unwrap();
+    crate::golden::pin_panic(|| splitbrain::testing::assert_fixed(&folder, &[renames]));
 }
 
 #[test]
