@@ -48,7 +48,7 @@ impl ListParameter {
     /// Parses a list. Returns `None` if an item is unknown or the list has no encoding.
     #[inline]
     pub fn parse(&self, text: &str) -> Option<u64> {
-        if text == EMPTY {
+        if text.trim() == EMPTY {
             return Some(0);
         }
         text.split(',').try_fold(0_u64, |value, item| {

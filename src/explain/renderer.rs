@@ -498,7 +498,7 @@ mod tests {
             ("n0 and n1 lead, not n2.", "ann and bob lead, not n2."),
             ("round 1.n1 of [n0, n1]", "round 1.bob of [ann, bob]"),
             ("n0.1 was seen by n0: [n0:1]", "ann.1 was seen by ann: [n0:1]"),
-            ("n0.example.com log.n1", "n0.example.com log.n1"),
+            ("n0.example.com log.n1 n1.0.log", "n0.example.com log.n1 n1.0.log"),
             ("node0 n00 n0_x é", "node0 n00 n0_x é"),
         ] {
             assert_eq!(named.with_node_names(text), expected);

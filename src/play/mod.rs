@@ -24,6 +24,7 @@ use crate::explain::{RenderedStep, Sent};
 use crate::explore::{Limits, explore, reach};
 use crate::lists::distinct;
 use crate::observer::Observer;
+use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Links, Protocol, Step};
 use crate::scenario::{Scenario, Scope, Violation};
 use crate::shape::simplified_debug;
@@ -511,7 +512,11 @@ impl<'a> PlayPosition<'a> {
 
     fn state_view(&self, play: &Play, node: usize) -> StateView {
         let mut view = StateView::default();
-        play.scenario.protocol.visualize(&self.state.world.nodes[node].state, &mut view);
+        let state = &self.state.world.nodes[node].state;
+        // A failing test saves this page, and must still report its violation.
+        if let Err(panic) = try_user_code(|| play.scenario.protocol.visualize(state, &mut view)) {
+            view.field("visualize", panic);
+        }
         view
     }
 

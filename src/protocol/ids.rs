@@ -35,9 +35,12 @@ impl NodeId {
         let mut renamed = String::new();
         let mut start = 0;
         for (dot, _) in text.match_indices('.') {
-            let word_before = text[..dot].rsplit(|ch: char| !ch.is_alphanumeric()).next();
-            let word_after = text[dot + 1..].split(|ch: char| !ch.is_alphanumeric()).next();
-            if word_before.into_iter().chain(word_after).any(|word| word.parse::<u64>().is_ok()) {
+            let ends_compound = |ch: char| !ch.is_alphanumeric() && ch != '.';
+            let before = text[..dot].rsplit(ends_compound).take(1);
+            let halves = before.chain(text[dot..].split(ends_compound).take(1));
+            let mut parts = halves.flat_map(|half| half.split('.')).filter(|part| !part.is_empty());
+            if parts.all(|part| part.parse::<u64>().is_ok() || NodeId::parse_exact(part).is_some())
+            {
                 renamed += &NodeId::replace_standalone_ids(&text[start..=dot], name_of);
                 start = dot + 1;
             }

@@ -215,6 +215,11 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     let SimulationOptions { runs, seed, sampler, time_limit, shrink_tries, ref known, .. } =
         *options;
     known.iter().try_for_each(|known| scenario.require_property(&known.invariant))?;
+    if let Plans::Given(plan) = &options.plans {
+        let name = &scenario.name;
+        plan.validate_for(scenario)
+            .map_err(|why| format!("the plan does not suit `{name}`: {why}"))?;
+    }
     let is_known = |found: &Violation| known.iter().any(|known| known.matches(scenario, found));
     let campaign =
         Campaign { threads: cores(), plans: options.plans.clone(), ..Campaign::new(runs, seed) };

@@ -1,5 +1,6 @@
 //! The examples of the manual's pages on modelling, simulation, fault plans and regression tests.
 
+use splitbrain::play::StateView;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{Plan, SimulationConfig};
 use splitbrain::testing::SimulationOptions;
@@ -138,6 +139,10 @@ impl Protocol for Lease {
             out.emit(value);
         }
     }
+
+    fn visualize(&self, _: &(), _: &mut StateView) {
+        assert!(self.margin > 0, "a faulty view");
+    }
 }
 
 fn in_order(has_taken_over: &mut bool, observed: &Observed<'_, Lease>) -> InvariantResult {
@@ -162,6 +167,12 @@ fn lease(margin: u64) -> Scenario<Lease> {
 fn the_margin_must_cover_the_skew() {
     lease(1).explore().assert_holds();
     lease(0).explore().assert_violates("in-order");
+}
+
+#[test]
+fn a_view_that_panics_does_not_hide_the_violation() {
+    let message = crate::golden::panic_message(|| lease(0).explore().assert_holds());
+    assert!(message.contains("in-order"), "{message}");
 }
 
 const MONITOR: NodeId = NodeId(0);

@@ -57,7 +57,8 @@ parameters! {
 }
 
 const LISTS: &[ListParameter] = &[
-    ListParameter::new("weights", "The weight of each replica.").starting_at("", 1),
+    ListParameter::new("weights", "The weight of each replica: up to 9, and not 0 for the first.")
+        .starting_at("", 1),
     ListParameter::new(
         "turns",
         "The replicas whose election timers fire, in order. If none, any may.",

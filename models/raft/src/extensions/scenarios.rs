@@ -82,7 +82,7 @@ const LISTS: &[ListParameter] = &[
     ListParameter::new("reads", "The server that each client reads from."),
     ListParameter::new(
         "transfer",
-        "The target of a leadership transfer. In simulation, n0 stands for any server.",
+        "The target of a leadership transfer. A simulation uses every server, unless this is none.",
     ),
 ];
 
