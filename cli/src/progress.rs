@@ -436,13 +436,17 @@ fn format_progress(
                 0 => String::new(),
                 failures => format!(", {} failed", count(failures)),
             };
+            let speed = if runs > 0 && per_second(runs) == 0 {
+                format!("{:.1} s/run", elapsed.as_secs_f64() / runs as f64)
+            } else {
+                format!("{} runs/s", rate(runs))
+            };
             format!(
                 "{}{of} runs{failed}, {} steps/s, {}{target_time} of virtual time, {reached} of {goals} \
-                 goals, {faults} kind{s} of fault, {} runs/s{memory}, {seconds} s",
+                 goals, {faults} kind{s} of fault, {speed}{memory}, {seconds} s",
                 count(runs),
                 rate(steps),
-                format_virtual_time(virtual_time.as_micros()),
-                rate(runs)
+                format_virtual_time(virtual_time.as_micros())
             )
         }
         Progress::Shrinking { tries, steps } => {
