@@ -195,7 +195,7 @@ fn the_program_takes_constants_as_flags() {
 #[test]
 fn the_page_links_every_specification() {
     for model in catalog().models() {
-        let link = format!("](../models/gallery/src/{}.rs)", model.name().replace('-', "_"));
+        let link = format!("](src/{}.rs)", model.name().replace('-', "_"));
         assert!(PAGE.contains(&link), "{link}");
     }
 }
