@@ -1,7 +1,9 @@
-//! The frozen prefixes of a violation's reason. They are part of the file formats: never reword them.
+//! The frozen markers in a violation's reason. They are part of the file formats: never reword them.
 //!
 //! `Violation`, `Counterexample` and `Panicked` are exhaustive public types that hold only text, so
-//! in memory a prefix marks their kind. Only this module reads one, and the rest of a reason is free.
+//! in memory a marker gives their kind. Only this module reads one, and the rest of a reason is free.
+
+use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
 
@@ -12,11 +14,40 @@ pub(crate) const DEADLOCK: &str = "no action is enabled in ";
 pub(crate) const GOAL_PANIC: &str = "the goal `";
 pub(crate) const NONDETERMINISM: &str = "the handler of `";
 const NOT_LINEARIZABLE: &str = " cannot be placed: ";
+const SIGNATURE: &str = " [signature ";
 
 // Only earlier releases wrote these.
 const LEGACY_RECOVERY: &str = "once calm, ";
 const LEGACY_CONVERGENCE: &str = "without further faults, not within ";
 const LEGACY_DEADLOCK: &str = "it is not so in ";
+
+/// Returns the reason for a failure of a real program. Reports show `text` as written, with control
+/// characters escaped, so it must use host names and not node ids.
+///
+/// Shrinking and campaigns take two such failures for the same if they have the same `signature`,
+/// whatever their text. The reason carries its hash, which reports leave out.
+#[inline]
+pub fn signed_reason(text: &str, signature: &dyn Debug) -> String {
+    let fnv = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+    let hash = format!("{signature:?}").bytes().fold(0xcbf2_9ce4_8422_2325, fnv);
+    format!("{}{SIGNATURE}{hash:016x}]", escape_controls(text))
+}
+
+/// Splits a [`signed_reason`] into its text and its signature.
+pub(crate) fn split_signature(reason: &str) -> Option<(&str, &str)> {
+    let (text, hash) = reason.strip_suffix(']')?.rsplit_once(SIGNATURE)?;
+    (hash.len() == 16 && hash.bytes().all(|digit| digit.is_ascii_hexdigit()))
+        .then_some((text, hash))
+}
+
+/// Escapes the control characters in a program's output, so that no terminal interprets them.
+pub fn escape_controls(text: &str) -> String {
+    let mut escaped = String::new();
+    for ch in text.chars() {
+        if ch.is_control() { escaped.extend(ch.escape_default()) } else { escaped.push(ch) }
+    }
+    escaped
+}
 
 /// Removes the list of possible answers from a violation of linearizability.
 pub(crate) fn without_possible_answers(reason: &str) -> &str {
@@ -88,6 +119,9 @@ pub(crate) fn replace_cause(reason: &str, cause: &str) -> Option<String> {
 pub(crate) fn matches_recorded(reason: &str, recorded: &str) -> bool {
     if reworded(reason) == reworded(recorded) {
         true
+    } else if split_signature(reason).is_some() {
+        // Earlier releases had no signatures, and other wording.
+        split_signature(recorded).is_none()
     } else if let Some(state) = reason.strip_prefix(DEADLOCK) {
         recorded.strip_prefix(LEGACY_DEADLOCK) == Some(state)
     } else if let Some(state) =

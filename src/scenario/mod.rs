@@ -434,7 +434,10 @@ impl<P: Protocol> Scenario<P> {
 
     /// Replaces the node ids in `text` with their names, which invariants do not know.
     pub(crate) fn with_node_names(&self, text: &str) -> String {
-        NodeId::replace_ids(text, &|node| self.node_name(node))
+        match crate::reason_format::split_signature(text) {
+            Some((as_written, _)) => as_written.to_string(),
+            None => NodeId::replace_ids(text, &|node| self.node_name(node)),
+        }
     }
 
     /// Looks up nodes by name.

@@ -18,7 +18,10 @@ pub(crate) enum Model {
     /// The version of files that name none. Writes survive in order and are torn at any byte, a
     /// crash never cuts a step, and a spinning thread never yields.
     V1,
+    /// Files have neither modes nor times, connections never time out, a small write to a pipe can
+    /// be split, and the crash of a child process is not reported.
     V2,
+    V3,
 }
 
 #[data(Saved)]
@@ -51,7 +54,7 @@ impl Settings {
     pub fn new(hosts: Vec<String>) -> Settings {
         Settings {
             hosts,
-            model: Model::V2,
+            model: Model::V3,
             sector_size: 512,
             lost_sectors: 1,
             crash_points: 8,
@@ -97,7 +100,7 @@ impl Settings {
     /// Returns these settings with the model and the search bounds of `saved`.
     pub fn with_choices_like(&self, saved: &Settings) -> Settings {
         let Settings { model, late_deliveries, lost_sectors, crash_points, .. } = *saved;
-        let sector_size = if model == self.model { self.sector_size } else { saved.sector_size };
+        let sector_size = if model == Model::V1 { saved.sector_size } else { self.sector_size };
         Settings { model, late_deliveries, lost_sectors, crash_points, sector_size, ..self.clone() }
     }
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::exact;
 use crate::protocol::NodeId;
-use crate::reason_format::without_recovery_prefix;
+use crate::reason_format::{split_signature, without_recovery_prefix};
 use crate::scenario::Violation;
 use crate::system::untyped::AnyScenario;
 
@@ -33,7 +33,7 @@ impl DistinctFailure {
 /// The kinds of failure that a campaign has seen, up to a limit.
 ///
 /// Two failures are of one kind if they violate the same invariant and their reasons differ only in
-/// numbers, node names and bracketed text.
+/// numbers, node names and bracketed text. Failures of programs have a signature instead.
 pub(in crate::simulate) struct FailureKinds<'a> {
     scenario: &'a AnyScenario,
     max: usize,
@@ -91,6 +91,9 @@ impl FailureKinds<'_> {
 /// An invariant describes its failures only in free text, so this stands in for the format string
 /// that produced the reason. Compare only reasons of the running build, never a saved one.
 pub(crate) fn kind_of(reason: &str, scenario: &AnyScenario) -> String {
+    if let Some((_, signature)) = split_signature(reason) {
+        return signature.to_string();
+    }
     let is_separator = |ch: char| !ch.is_alphanumeric() && ch != '_';
     let names: Vec<String> = scenario.node_ids().map(|node| scenario.node_name(node)).collect();
     let is_node =

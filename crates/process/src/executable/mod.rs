@@ -29,6 +29,7 @@ mod error;
 pub(crate) mod format;
 pub(crate) mod hashes;
 pub(crate) mod launch;
+mod log_tail;
 pub(crate) mod registry;
 pub(crate) mod streams;
 
@@ -43,6 +44,7 @@ use splitbrain::data;
 
 pub use error::ResolveError;
 pub use hashes::Difference;
+pub use log_tail::{CrashSignature, LogTail};
 pub use streams::{Failure, Streams};
 
 /// The path at which a node sees the [folder](Command::folder) of its command.
