@@ -287,11 +287,13 @@ pub mod engine {
     pub use crate::protocol::mailbox::{Envelope, Mailbox};
     pub use crate::protocol::node::{Occurrence, Panicked, panicked_at};
     #[doc(hidden)]
-    pub use crate::protocol::runtime::RuntimeHooks;
+    pub use crate::protocol::runtime::{RuntimeFault, RuntimeHooks};
     pub use crate::protocol::shared::Shared;
     pub use crate::protocol::{Choice, Choices, Data, Embeds, Saved};
     #[doc(hidden)]
     pub use crate::reason_format::{escape_controls, signed_reason};
+    #[doc(hidden)]
+    pub use crate::scenario::audit::{AuditedStep, Required, RunAudit, RunStatus};
     pub use crate::scenario::budget::BudgetUsage;
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;

@@ -40,6 +40,11 @@ pub(crate) fn split_signature(reason: &str) -> Option<(&str, &str)> {
         .then_some((text, hash))
 }
 
+/// Returns a reason without its signature, if it has one.
+pub(crate) fn without_signature(reason: &str) -> &str {
+    split_signature(reason).map_or(reason, |(text, _)| text)
+}
+
 /// Escapes the control characters in a program's output, so that no terminal interprets them.
 pub fn escape_controls(text: &str) -> String {
     let mut escaped = String::new();

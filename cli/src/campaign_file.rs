@@ -175,7 +175,10 @@ impl CampaignFile {
             return Err(invalid("the file is damaged: its checksum is wrong"));
         }
         let system = |campaign: &Value| System(campaign["system"].clone());
-        if let Some(changes) = system(&file.campaign).changes_since(&system(&self.campaign), model)
+        // With unchanged programs, only a new release changes the checks. The engine reports that.
+        if self.programs.is_none()
+            && let Some(changes) =
+                system(&file.campaign).changes_since(&system(&self.campaign), model)
         {
             return Err(invalid(&changes));
         }

@@ -31,6 +31,9 @@ const CAMPAIGN_INTERVAL: Duration = Duration::from_secs(2);
 /// The end of a level triggers a checkpoint if the last one is at least this old.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(2);
 
+/// The runs in progress at the end of `--for` get as long again to finish, and at least this long.
+const MIN_OVERTIME: Duration = Duration::from_secs(20);
+
 /// Returns whether Ctrl-C or a termination signal was received.
 pub(crate) fn interrupted() -> bool {
     INTERRUPTED.load(Ordering::Relaxed)
@@ -319,6 +322,17 @@ impl Observer for Watcher {
             Display::Spinner(line) => line.println(format!("{}: {message}", line.prefix())),
             Display::Lines { title, .. } => to_stderr(&format!("{title}: {message}")),
         }
+    }
+
+    fn deadlines(&self) -> [Interrupt; 2] {
+        let Some(time) = self.target_duration else { return Default::default() };
+        let (elapsed, now) = (self.prior_elapsed + self.limits.elapsed(), Clock::now());
+        [time, time.saturating_add(time.max(MIN_OVERTIME))].map(|deadline| {
+            let [time, limit] = [time, deadline].map(format_duration);
+            let reason =
+                format!("a run had not ended after {limit} (--for {time}); allow more time");
+            Interrupt::when(move || (elapsed + now.elapsed() >= deadline).then(|| reason.clone()))
+        })
     }
 
     fn enough(&mut self) -> bool {

@@ -3,6 +3,15 @@
 use crate::lists::map_vec;
 use crate::protocol::{Embeds, Outbox, Protocol, Span};
 
+/// A fault that a runtime injects by itself.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RuntimeFault {
+    /// A process is asked to end.
+    Sigterm,
+    /// A write or a sync fails.
+    DiskError,
+}
+
 /// What the engines need to know about the runtime of a protocol; see [`Protocol::runtime`].
 pub trait RuntimeHooks<P: Protocol> {
     /// Returns whether a crash calls [`on_crash`](Self::on_crash).
@@ -13,6 +22,16 @@ pub trait RuntimeHooks<P: Protocol> {
     /// Models what the node's operating system does at a crash, such as closing connections.
     /// Messages are sent as usual, and timers are cancelled afterwards.
     fn on_crash(&self, _state: &mut P::State, _out: &mut Outbox<P>) {}
+
+    /// Returns the faults that the settings ask for. A check is vacuous unless each occurs.
+    fn requested_faults(&self) -> Vec<RuntimeFault> {
+        Vec::new()
+    }
+
+    /// Returns whether the node has had `fault`.
+    fn has_injected(&self, _state: &P::State, _fault: RuntimeFault) -> bool {
+        false
+    }
 
     /// Describes the choices of the step that led to `state`, as the words after "choosing". An
     /// empty text hides them. With `None`, a trace shows their numbers.
@@ -116,6 +135,14 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn on_crash(&self, state: &mut P::State, out: &mut Outbox<P>) {
         self.crash(state, out);
+    }
+
+    fn requested_faults(&self) -> Vec<RuntimeFault> {
+        self.wrapped().runtime().requested_faults()
+    }
+
+    fn has_injected(&self, state: &P::State, fault: RuntimeFault) -> bool {
+        P::state_in(state).is_some_and(|state| self.wrapped().runtime().has_injected(state, fault))
     }
 
     fn describe_choices(&self, state: &P::State) -> Option<String> {

@@ -62,8 +62,16 @@ pub(crate) fn simulated_facts(
     if simulated.verdict.holds() {
         facts.caveats = refinement_caveats(scenario, CheckedBy::Simulation);
         notes.extend(scenario_notes(scenario));
+        let remarks = scenario.goals.iter().flat_map(|goal| &goal.notes);
+        notes.extend(remarks.filter_map(|note| note(&simulated.measures.counts)));
         notes.extend(fault_notes(scenario, &campaign.plans));
         notes.extend((!campaign.twice).then(|| "determinism is not checked".to_string()));
+    }
+    if let Verdict::Vacuous { missing } = &simulated.verdict {
+        // The user has not written these goals. Each presupposes those before it.
+        let mut audited = scenario.goals.iter().filter(|goal| goal.required.is_some());
+        let first = audited.find(|goal| missing.iter().any(|name| name == goal.name));
+        notes.extend(first.map(|goal| format!("`{}` requires: {}", goal.name, goal.sentence)));
     }
     notes.extend(stall_note(scenario, simulated));
     facts.notes.extend(notes.into_iter().map(Note::Other));

@@ -19,8 +19,9 @@ use crate::explain::{Ending, RenderedTrace, describe_plan};
 use crate::explore::coverage::Coverage;
 use crate::explore::{Exploration, Found, SearchStats};
 use crate::lists::collect_by_insert;
-use crate::observer::{GRACE, NoObserver, Observer};
+use crate::observer::{NoObserver, Observer, grace_for};
 use crate::protocol::{Protocol, Saved};
+use crate::reason_format::without_signature;
 use crate::scenario::Scenario;
 use crate::shrink::{Effort, Minimality, Stage};
 use crate::simulate::{
@@ -290,7 +291,7 @@ pub struct FailureReport {
     pub seed: u64,
     /// Its fault plan, as a timeline.
     pub plan: String,
-    /// Its fault plan in TOML, if the campaign had a corpus, whose plans no seed may reproduce.
+    /// Its fault plan in TOML, if the seed may not reproduce it: with a corpus, or real programs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub toml: Option<String>,
     /// The number of steps, or 0 if it is no longer known.
@@ -327,7 +328,8 @@ impl SimulateReport {
     ) -> SimulateReport {
         let owned = |name: &&'static str| (*name).to_string();
         let mut failed = |failure: &Failure| FailureReport {
-            toml: campaign.guided.as_ref().map(|_| failure.plan.to_toml()),
+            toml: (campaign.guided.is_some() || scenario.runs_programs())
+                .then(|| failure.plan.to_toml()),
             ..failure_report(scenario, failure, effort, observer)
         };
         SimulateReport {
@@ -375,7 +377,7 @@ impl FailureReport {
         FailureReport {
             run,
             invariant,
-            reason,
+            reason: without_signature(&reason).to_string(),
             alike: count,
             seed,
             plan: String::new(),
@@ -455,8 +457,9 @@ impl CounterexampleReport {
         file: &Counterexample,
         observer: &dyn Observer,
     ) -> CounterexampleReport {
-        let rendered =
-            observer.interrupt(GRACE).run(|| (file.hint(scenario), file.render(scenario)));
+        let rendered = observer
+            .interrupt(grace_for(scenario))
+            .run(|| (file.hint(scenario), file.render(scenario)));
         let (hint, trace) = rendered.unwrap_or_else(|why| {
             let hint =
                 format!("its steps are not shown ({why}); `explain` shows them from the file");

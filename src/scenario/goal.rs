@@ -4,6 +4,7 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::protocol::{Embeds, Node, Nodes, Protocol};
+use crate::scenario::audit::{PassNote, Required, StartAudit};
 use crate::scenario::invariant::{ObservedFn, nodes_in};
 use crate::scenario::monitor::{Observed, observed_in};
 use crate::scenario::text::intern;
@@ -23,6 +24,11 @@ pub struct Goal<P: Protocol> {
     pub(crate) condition: GoalCondition<P>,
     /// The user's predicate. A checkpoint vouches only for the one that was checked.
     pub(crate) predicate: FunctionId,
+    /// Replaces the condition of a progress goal.
+    pub(crate) audit: Option<StartAudit<P>>,
+    /// Set if that audit decides this goal.
+    pub(crate) required: Option<Required>,
+    pub(crate) notes: Vec<PassNote>,
 }
 
 /// The predicate of a goal.
@@ -56,7 +62,15 @@ impl<P: Protocol> Goal<P> {
         condition: GoalCondition<P>,
         predicate: FunctionId,
     ) -> Goal<P> {
-        Goal { name: intern(name), sentence: intern(description), condition, predicate }
+        Goal {
+            name: intern(name),
+            sentence: intern(description),
+            condition,
+            predicate,
+            audit: None,
+            required: None,
+            notes: Vec::new(),
+        }
     }
 
     /// Records the address of the user's predicate.
@@ -104,6 +118,7 @@ impl<P: Protocol> Goal<P> {
                 }))
             }
         };
-        Goal { name: self.name, sentence: self.sentence, condition, predicate: self.predicate }
+        let Goal { name, sentence, predicate, required, notes, .. } = self;
+        Goal { name, sentence, condition, predicate, audit: None, required, notes }
     }
 }

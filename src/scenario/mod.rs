@@ -13,6 +13,7 @@
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties.
 
 pub(crate) mod append_only_log;
+pub(crate) mod audit;
 pub(crate) mod bounds;
 pub(crate) mod budget;
 pub(crate) mod byzantine;

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::protocol::{Data, Envelope, NodeId};
-use crate::reason_format::without_possible_answers;
+use crate::reason_format::{split_signature, without_possible_answers};
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::costly::has_costly_steps;
 use crate::simulate::campaign::kinds::kind_of;
@@ -168,7 +168,11 @@ pub(super) fn same_kind(scenario: &AnyScenario, one: &Violation, other: &Violati
         // Otherwise a trace has to keep the unanswered writes that make several answers possible.
         let reason = violation.reason.as_str();
         kind_of(
-            if has_costly_steps(scenario) { without_possible_answers(reason) } else { reason },
+            if has_costly_steps(scenario) && split_signature(reason).is_none() {
+                without_possible_answers(reason)
+            } else {
+                reason
+            },
             scenario,
         )
     };

@@ -7,9 +7,16 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::protocol::Span;
 use crate::simulate::CampaignState;
+use crate::system::untyped::AnyScenario;
 
 /// How long an engine may go on after a limit was reached, to record and render what it has found.
 pub(crate) const GRACE: Duration = Duration::from_millis(700);
+
+/// Returns how long recording and rendering a violation may go on after a limit was reached. Real
+/// programs need seconds for each replay.
+pub(crate) fn grace_for(scenario: &AnyScenario) -> Duration {
+    if scenario.runs_programs() { Duration::from_secs(120) } else { GRACE }
+}
 
 /// The progress of an engine, as passed to [`Observer::look`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -110,6 +117,13 @@ pub trait Observer {
     /// default ends it at once.
     fn enough(&mut self) -> bool {
         true
+    }
+
+    /// Returns the deadlines of an open-ended campaign of slow runs. No run starts after the first,
+    /// which must imply [`enough`](Observer::enough), and the second interrupts those in progress.
+    #[doc(hidden)]
+    fn deadlines(&self) -> [Interrupt; 2] {
+        Default::default()
     }
 
     /// Called periodically during a campaign, and with `last` set at its end. `results` returns the

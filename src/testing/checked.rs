@@ -231,9 +231,6 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     }
     let mut simulated = simulate(scenario, &campaign, sampler, &is_known, &mut observer)
         .map_err(|why| scenario.invalid(&why))?;
-    if has_costly_steps(scenario) {
-        simulated.discard_unrepeatable();
-    }
     let states = scenario.protocol.runtime().affordable_states().unwrap_or(SHRINK_STATES);
     let tries = shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });

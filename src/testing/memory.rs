@@ -3,11 +3,46 @@
 
 use std::fs::read_to_string;
 use std::path::Path;
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 /// Returns the resident memory of this process in bytes, if the system reports it.
 pub fn resident() -> Option<u64> {
     kilobytes("/proc/self/status", "VmRSS:")
+}
+
+/// Makes another process count toward memory limits, until this is dropped.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct CountedProcess(u32);
+
+fn counted_processes() -> MutexGuard<'static, Vec<u32>> {
+    static PIDS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
+    PIDS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl CountedProcess {
+    pub fn new(pid: u32) -> CountedProcess {
+        counted_processes().push(pid);
+        CountedProcess(pid)
+    }
+}
+
+impl Drop for CountedProcess {
+    fn drop(&mut self) {
+        counted_processes().retain(|pid| *pid != self.0);
+    }
+}
+
+/// Returns whether this process and the counted ones together use at least `bytes`.
+pub(super) fn has_reached(bytes: u64) -> bool {
+    let Some(own) = resident() else { return false };
+    let pids = counted_processes().clone();
+    let total = |file: &str, name| {
+        let sizes = pids.iter().filter_map(|pid| kilobytes(&format!("/proc/{pid}/{file}"), name));
+        own + sizes.sum::<u64>()
+    };
+    // The first sum is cheap, but counts the pages that forks share once for each of them.
+    total("status", "VmRSS:") >= bytes && total("smaps_rollup", "Pss:") >= bytes
 }
 
 /// Returns the resident memory that this process should stay below, in bytes, if the system reports

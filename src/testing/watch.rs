@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::testing::memory::resident;
+use crate::testing::memory::{has_reached, resident};
 
 #[expect(clippy::disallowed_types, reason = "only for progress and limits")]
 type Clock = std::time::Instant;
@@ -27,7 +27,7 @@ pub enum LimitReached {
     Cancelled,
     /// This time limit has passed.
     Time(Duration),
-    /// The process uses at least this limit, in bytes.
+    /// The process and its simulated hosts use at least this limit, in bytes.
     Memory(u64),
 }
 
@@ -134,7 +134,7 @@ impl SharedLimits {
         } else if let Some(time) = self.time.filter(|time| now >= *time) {
             Some(LimitReached::Time(time))
         } else {
-            (memory_threshold? <= resident()?).then_some(LimitReached::Memory(self.memory?))
+            has_reached(memory_threshold?).then_some(LimitReached::Memory(self.memory?))
         }
     }
 
@@ -151,7 +151,10 @@ impl SharedLimits {
         let Some(limit) = self.exceeded(now, self.interrupt_memory) else {
             // Memory may have been freed.
             *since = None;
-            self.next_check.store((now + INTERRUPT_INTERVAL).as_millis() as u64, Ordering::Relaxed);
+            // Measuring many large hosts is slow.
+            let spent = self.started.elapsed().saturating_sub(now);
+            let interval = INTERRUPT_INTERVAL.max(spent * 5);
+            self.next_check.store((now + interval).as_millis() as u64, Ordering::Relaxed);
             return None;
         };
         (now.saturating_sub(*since.get_or_insert(now)) >= grace).then(|| self.report(limit))

@@ -321,7 +321,7 @@ pub(crate) struct Simulate {
 }
 
 /// The flags that `simulate` and `run` share.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(crate) struct SimulationFlags {
     /// The number of runs, without the paced runs that follow them
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]

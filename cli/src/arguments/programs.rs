@@ -14,13 +14,17 @@ pub(crate) struct ProgramFlags {
 
 #[cfg(feature = "programs")]
 #[derive(Args, Debug)]
-#[command(mut_arg("runs", |runs| runs.default_value("100")))]
+#[command(mut_arg("runs", |runs| runs.default_value("100").default_value_if("retry", clap::builder::ArgPredicate::IsPresent, "20")))]
 #[command(mut_arg("check_determinism", |flag| {
     flag.help("Execute every run twice; the verdict is inconclusive if the two executions differ")
 }))]
 pub(crate) struct Run {
     /// The cluster file, which names the nodes, the clients, the faults and the checks
     pub(crate) file: PathBuf,
+    /// Try the faults of this saved failure on the current programs, as after a fix
+    #[arg(long, value_name = "FILE")]
+    #[arg(conflicts_with_all = ["plan", "seed", "first_run", "sampler", "campaign", "merge"])]
+    pub(crate) retry: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) flags: super::SimulationFlags,
 }

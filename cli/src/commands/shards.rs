@@ -9,7 +9,7 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, Error, Request};
 use splitbrain::counterexample::read;
 use splitbrain::engine::{Observer, Progress};
-use splitbrain::simulate::{Campaign, CampaignState, RunId, Sampler};
+use splitbrain::simulate::{Campaign, CampaignState, DistinctFailure, RunId, Sampler};
 use splitbrain::{Evidence, Omission, Violation};
 
 use super::CheckOutput;
@@ -118,12 +118,16 @@ pub(super) fn run(
         for kept in std::mem::take(&mut results.kept) {
             let single = Campaign { first: kept.run, runs: 1, from: None, ..part.clone() };
             let mut watcher = Watcher::new(&title, &simulate.resources, session.progress)?;
-            let mut report = model.simulate(request, &single, None, &mut watcher)?;
-            crate::programs::discard_unrepeatable(&mut report);
-            if report.failure.is_some_and(|failure| failure.run == kept.run) {
-                results.kept.push(kept);
-            } else {
-                unchecked.push(format!("the failure of {} did not repeat", RunId::of(kept.run)));
+            let report = model.simulate(request, &single, None, &mut watcher)?;
+            match report.failure.filter(|failure| failure.run == kept.run) {
+                Some(failure) => {
+                    results.kept.push(DistinctFailure { reason: failure.reason, ..kept })
+                }
+                None => unchecked.push(format!(
+                    "the failure of {} is not confirmed ({})",
+                    RunId::of(kept.run),
+                    report.verdict
+                )),
             }
         }
     }

@@ -24,6 +24,7 @@ use crate::parameters::format_value;
 use crate::print::command::Command;
 use crate::print::simulate::Context;
 use crate::print::{self, Page, metrics, report};
+use crate::programs::{Programs, plan_path};
 use crate::progress::Watcher;
 use crate::session::{CliError, Session, exit, verdict_code};
 use crate::values::run_argument;
@@ -257,13 +258,15 @@ pub(super) fn run_and_report(
     }
     let has_saved_runs =
         campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|path| path.exists());
-    let title = format!("{} {}", model.name(), request.scenario);
+    let scenario = session.programs.map_or(request.scenario.clone(), Programs::label);
+    let title = format!("{} {scenario}", model.name());
     let mut watcher = Watcher::new(&title, resources, session.progress)?;
     watcher.threads = campaign.threads;
-    let ((mut report, paced, facts), mut save_error) =
+    let ((mut report, paced, mut facts), mut save_error) =
         run_campaign(session, model, request, campaign, effort, flags, &mut watcher)?;
-    if session.runs_programs() {
-        crate::programs::discard_unrepeatable(&mut report);
+    // The assumptions of the kernel qualify a pass, and would bury any other result.
+    if session.runs_programs() && !report.verdict.holds() && !session.details {
+        facts.bounds.clear();
     }
     if let Verdict::Inconclusive { why, .. } = &mut report.verdict {
         why.push_str(watcher.remedy());
@@ -272,7 +275,7 @@ pub(super) fn run_and_report(
     if has_saved_runs && report.verdict.holds() && session.programs.is_none() {
         session.eprintln("note: the saved runs are assumed to be of the same code");
     }
-    let label = request.bug.as_deref().unwrap_or(&request.scenario);
+    let label = request.bug.as_deref().unwrap_or(&scenario);
     let mut saved: Vec<Option<String>> = Vec::new();
     for (index, failure) in failures(&report).enumerate() {
         let Some(found) = &failure.counterexample else {
@@ -295,7 +298,11 @@ pub(super) fn run_and_report(
         save_error.get_or_insert(cause);
     }
     let name = file_name(model.name(), label, "simulated");
-    let plans = corpus::save_failing_plans(session, &report, save_flags, &name);
+    let plans = if campaign.guided.is_some() {
+        corpus::save_failing_plans(session, &report, save_flags, &name)
+    } else {
+        save_plans_for_retry(&report, &saved).map(|()| vec![None; saved.len()])
+    };
     let plans = plans.unwrap_or_else(|cause| {
         save_error.get_or_insert(cause);
         vec![None; failures(&report).count()]
@@ -322,6 +329,11 @@ pub(super) fn run_and_report(
         runs,
         facts: &facts,
         rerun: first_command,
+        scenario: &scenario,
+        retry: session
+            .programs
+            .zip(first)
+            .map(|(programs, path)| programs.command(program).option("retry", path)),
         saved: first,
         unserved: &unserved,
         suggestions: &instead,
@@ -364,6 +376,16 @@ pub(super) fn run_and_report(
     }
     let summary = Summary::from_simulation(&report, &facts, runs);
     Ok((CheckOutput { page, value, code, save_error }, summary))
+}
+
+/// Saves the fault plan of each failure of programs beside its counterexample.
+fn save_plans_for_retry(report: &SimulateReport, saved: &[Option<String>]) -> Result<(), CliError> {
+    for (failure, path) in failures(report).zip(saved) {
+        if let (Some(plan), Some(path)) = (&failure.toml, path) {
+            write_whole(&plan_path(path), plan)?;
+        }
+    }
+    Ok(())
 }
 
 /// Warns of each given parameter that changes a budget which limits only an exploration.

@@ -2,10 +2,11 @@
 
 use splitbrain::Verdict;
 use splitbrain::catalog::Engine;
-use splitbrain::report::{Facts, FailureReport, SimulateReport};
+use splitbrain::report::{Facts, FailureReport, SimulateReport, SystemReport};
 use splitbrain::simulate::{Guided, RunId, Tally};
 use splitbrain_summary::{RunCounts, describe_notes, fault_kinds};
 
+use super::command::Command;
 use super::metrics::metrics;
 use super::{
     Page, Style, count, counterexample, format_tries, headline, progress_goal, quantity, reasons,
@@ -17,10 +18,14 @@ const PLAN_LINES: usize = 8;
 
 /// What the command knows about a simulation beyond its report.
 pub(crate) struct Context<'a> {
+    /// The scenario's name in the headline.
+    pub(crate) scenario: &'a str,
     pub(crate) runs: RunCounts,
     pub(crate) facts: &'a Facts,
     /// The command that repeats the failed run.
     pub(crate) rerun: String,
+    /// The command that tries its faults on changed programs.
+    pub(crate) retry: Option<Command>,
     /// The path of its counterexample.
     pub(crate) saved: Option<&'a str>,
     /// The command that repeats a run in which clients were rarely answered, or an empty string.
@@ -38,7 +43,8 @@ pub(crate) fn print(
     context: &Context<'_>,
     style: &Style,
 ) {
-    headline(page, Engine::Simulate, &report.system, &report.verdict);
+    let named = SystemReport { scenario: context.scenario.to_string(), ..report.system.clone() };
+    headline(page, Engine::Simulate, &named, &report.verdict);
     // Shrinking can change the reason. The one at the top must describe the diagram below it.
     match (
         &report.verdict,
@@ -98,6 +104,9 @@ fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>
         counterexample::size(page, found, Some(failure));
         counterexample::diagram(page, found, style);
         counterexample::saved(page, style.program, context.saved);
+        if let Some(retry) = &context.retry {
+            page.unwrapped_row("after a fix", &retry.to_string());
+        }
         if context.saved.is_none() {
             page.gap();
         }

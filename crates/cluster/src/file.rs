@@ -45,6 +45,8 @@ pub(crate) struct Group {
     pub may_crash: Option<bool>,
     #[serde(default)]
     pub may_exit: bool,
+    #[serde(default)]
+    pub may_be_silent: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -82,6 +84,14 @@ pub(crate) struct Faults {
     pub clock_drift_ppm: u32,
 }
 
+impl Faults {
+    pub fn has_crashes(&self) -> bool {
+        [FaultKind::Kill, FaultKind::PowerFailure, FaultKind::Wipe]
+            .iter()
+            .any(|kind| self.kinds.contains(kind))
+    }
+}
+
 impl Default for Faults {
     fn default() -> Faults {
         Faults {
@@ -109,6 +119,12 @@ pub(crate) struct Checks {
     pub settle: Duration,
     pub recovery: Duration,
     pub local_operations: bool,
+}
+
+impl Checks {
+    pub fn checks_answers(&self) -> bool {
+        self.linearizable.is_some() || self.isolation.is_some()
+    }
 }
 
 impl Default for Checks {
@@ -222,9 +238,7 @@ impl ClusterFile {
                 "clients cannot crash, because they record the history; remove `may_crash`".into(),
             );
         }
-        let crashes =
-            [FaultKind::Kill, FaultKind::PowerFailure, FaultKind::Wipe, FaultKind::Sigterm];
-        if crashes.iter().any(|kind| self.faults.kinds.contains(kind))
+        if (self.faults.has_crashes() || self.faults.kinds.contains(&FaultKind::Sigterm))
             && self.nodes.iter().all(|group| group.may_crash == Some(false))
         {
             return Err("no node may crash; list only other faults in `kinds` of [faults]".into());

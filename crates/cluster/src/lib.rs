@@ -9,6 +9,8 @@
 
 #![warn(missing_docs)]
 
+mod audit;
+mod failure;
 mod file;
 mod history;
 mod nodes;
@@ -18,9 +20,9 @@ mod scenario;
 
 use std::path::{Path, PathBuf};
 
-use splitbrain::Scenario;
 use splitbrain::catalog::{AnyModel, Scenarios};
 use splitbrain::counterexample::{Counterexample, FileError, Header, read};
+use splitbrain::{Protocol, Scenario};
 use splitbrain_process::Process;
 use splitbrain_process::executable::Difference;
 
@@ -72,6 +74,20 @@ impl Cluster {
         Ok(Cluster { path: path.to_path_buf(), scenario })
     }
 
+    /// Prepares the cluster for trying the faults of a saved failure on changed programs. Those faults
+    /// need not come between an update and a read, so a pass says that it covers no others.
+    #[must_use]
+    pub fn for_retry(mut self) -> Cluster {
+        let goals = &mut self.scenario.goals;
+        goals.retain(|goal| !audit::FAULT_TIMING.contains(&goal.name));
+        let note = |_: &[u64]| {
+            Some("this pass is a sample: it tried only the saved failure's faults, whose timing may \
+            miss the changed code, so run the whole check too".to_string())
+        };
+        goals[0] = goals[0].clone().with_note(note);
+        self
+    }
+
     /// Returns the path of the cluster file.
     pub fn path(&self) -> &Path {
         &self.path
@@ -99,7 +115,8 @@ impl Cluster {
     pub fn changes_since(&self, record: &Process<Nodes>) -> Vec<String> {
         let current = &self.scenario.protocol;
         let mut changes = Vec::new();
-        if current != record {
+        // A record of an earlier release keeps its version of the kernel.
+        if current.runtime().scheduled_like(record).as_ref() != Some(record) {
             let part = current.program.difference(&record.program);
             changes.push(format!("{} has changed in {part}", self.path.display()));
         }
@@ -120,11 +137,23 @@ impl Cluster {
         text: &str,
         source: &str,
     ) -> Result<Vec<String>, Error> {
+        Ok(self.changes_since(&self.counterexample(text, source)?.protocol))
+    }
+
+    /// Parses a counterexample of this cluster. `source` names it in errors.
+    ///
+    /// # Errors
+    /// The text is not a counterexample of a cluster file of this name.
+    pub fn counterexample(
+        &self,
+        text: &str,
+        source: &str,
+    ) -> Result<Counterexample<Process<Nodes>>, Error> {
         let Header { model, scenario, .. } = Header::parse(text, source)?;
         if model != MODEL || scenario != self.scenario.name {
             let reason = format!("{source} does not belong to it, but to `{model} {scenario}`");
             return Err(Error::Invalid { path: self.path.clone(), reason });
         }
-        Ok(self.changes_since(&Counterexample::parse(text, source)?.protocol))
+        Ok(Counterexample::parse(text, source)?)
     }
 }

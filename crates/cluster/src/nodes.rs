@@ -1,6 +1,6 @@
 //! The program of every host: it executes a command, and turns a client's output into events.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -8,8 +8,8 @@ use splitbrain::{Nothing, Span, data};
 use splitbrain_process::executable::Streams;
 use splitbrain_process::{Executable, Host, Program};
 
-use crate::file::{Checks, FaultKind, Faults, Progress};
-use crate::operation::{Access, Operation, Type};
+use crate::file::{Checks, FaultKind, Faults};
+use crate::operation::{Operation, Type};
 
 /// The number of characters of a malformed line that an error quotes.
 const MAX_QUOTED: usize = 200;
@@ -27,6 +27,8 @@ pub(crate) struct Node {
     pub name: String,
     pub role: Role,
     pub may_exit: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_be_silent: bool,
     pub executable: Executable,
     pub files: BTreeMap<String, String>,
 }
@@ -88,16 +90,8 @@ impl Program for Nodes {
         let node = &self.nodes[host.id().index()];
         let mut streams = Streams::new().failure(|failure| Event::Failed(failure.to_string()));
         if node.role == Role::Client {
-            #[allow(clippy::disallowed_types, reason = "a node's clock is simulated")]
-            let start = std::time::Instant::now();
-            let settled = self.settled();
-            let deadline = (self.checks.progress == Progress::Operations)
-                .then(|| settled + self.checks.recovery.0);
-            let mut client =
-                Client { name: node.name.clone(), settled, deadline, ..Client::default() };
-            streams = streams.stdout(move |line: &[u8]| {
-                client.read(line, Span::micros(start.elapsed().as_micros() as u64))
-            });
+            let mut client = Client { name: node.name.clone(), pending: BTreeMap::new() };
+            streams = streams.stdout(move |line: &[u8]| client.read(line));
         }
         host.exec_with(&node.executable, streams)
     }
@@ -108,28 +102,20 @@ impl Program for Nodes {
     }
 }
 
-/// Pairs the lines of one client, and notices when its operations succeed again.
-#[derive(Default)]
+/// Pairs the lines of one client.
 struct Client {
     name: String,
-    /// The open invocation of each process, and whether it came after faults had stopped.
-    pending: BTreeMap<String, (Operation, bool)>,
-    settled: Span,
-    /// When progress is due, if operations have to show it.
-    deadline: Option<Span>,
-    /// The accesses that began after faults had stopped.
-    attempted: BTreeSet<Access>,
-    /// Those that also succeeded.
-    recovered: BTreeSet<Access>,
+    /// The open invocation of each process.
+    pending: BTreeMap<String, Operation>,
 }
 
 impl Client {
-    fn read(&mut self, line: &[u8], now: Span) -> Option<Event> {
+    fn read(&mut self, line: &[u8]) -> Option<Event> {
         if line.trim_ascii().is_empty() {
             return None;
         }
         let parsed = Operation::parse(&self.name, line);
-        Some(match parsed.and_then(|operation| self.pair(operation, now)) {
+        Some(match parsed.and_then(|operation| self.pair(operation)) {
             Ok(operation) => Event::Operation(operation),
             Err(reason) => {
                 let line: String = String::from_utf8_lossy(line).chars().take(MAX_QUOTED).collect();
@@ -138,36 +124,21 @@ impl Client {
         })
     }
 
-    fn pair(&mut self, mut operation: Operation, now: Span) -> Result<Operation, String> {
-        let faults_stopped = now >= self.settled;
-        let both = BTreeSet::from([Access::Read, Access::Update]);
+    fn pair(&mut self, mut operation: Operation) -> Result<Operation, String> {
         match (operation.kind, self.pending.remove(&operation.process)) {
             (Type::Invoke, None) => {
-                if faults_stopped {
-                    self.attempted.extend(operation.accesses());
-                }
-                self.pending.insert(operation.process.clone(), (operation.clone(), faults_stopped));
+                self.pending.insert(operation.process.clone(), operation.clone());
             }
-            (Type::Invoke, Some((open, _))) => {
+            (Type::Invoke, Some(open)) => {
                 return Err(format!(
                     "`{open:?}` has not ended; print `ok`, `fail` or `info` first, or give each \
                      thread its own `process`"
                 ));
             }
             (_, None) => return Err("expected an `invoke` before the operation starts".to_string()),
-            (kind, Some((invocation, is_after_faults))) => {
+            (_, Some(invocation)) => {
                 if operation.key.is_some() && operation.key != invocation.key {
                     return Err(format!("expected the key of `{invocation:?}`"));
-                }
-                if kind == Type::Ok && is_after_faults {
-                    self.recovered.extend(invocation.accesses());
-                    operation.shows_progress = self.recovered == both;
-                    if self.attempted != both && self.deadline.is_some_and(|time| now >= time) {
-                        return Err(
-                            "to check progress, a client must keep both reading and updating"
-                                .to_string(),
-                        );
-                    }
                 }
                 operation.key = invocation.key;
             }

@@ -40,6 +40,26 @@ pub(crate) enum Access {
     Update,
 }
 
+/// What an operation does to one key.
+pub(crate) struct Part {
+    f: String,
+    pub key: Option<String>,
+}
+
+impl Part {
+    pub fn has_answer(&self) -> bool {
+        has_answer(&self.f)
+    }
+
+    pub fn is_update(&self) -> bool {
+        !is_read(&self.f)
+    }
+
+    pub fn appends(&self) -> bool {
+        self.f == "append"
+    }
+}
+
 /// What a client prints. Values stay unparsed, so that large numbers keep their digits.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -78,8 +98,6 @@ pub struct Operation {
     value: Option<String>,
     error: Option<String>,
     server: Option<String>,
-    /// Whether the client's reads and updates have now both succeeded since faults stopped.
-    pub(crate) shows_progress: bool,
 }
 
 impl Operation {
@@ -105,7 +123,6 @@ impl Operation {
             value: line.value.map(|value| value.get().to_string()),
             error: line.error.map(|error| error.to_string()),
             server: line.node.map(unquoted),
-            shows_progress: false,
         })
     }
 
@@ -119,24 +136,26 @@ impl Operation {
         json + "}"
     }
 
-    /// Returns the name of the operation or, for a transaction, those of its parts.
-    fn functions(&self) -> Vec<String> {
+    /// Returns the reads and writes of a transaction, or else the operation as one part.
+    pub(crate) fn parts(&self) -> Vec<Part> {
         let value = self.value.as_deref().filter(|_| !is_read(&self.f)).unwrap_or_default();
-        match serde_json::from_str::<Vec<(String, IgnoredAny, IgnoredAny)>>(value) {
-            Ok(parts) if !parts.is_empty() => parts.into_iter().map(|(f, ..)| f).collect(),
-            _ => vec![self.f.clone()],
+        let part =
+            |(f, key, _): (String, Value, IgnoredAny)| Part { f, key: Some(key.to_string()) };
+        match serde_json::from_str::<Vec<_>>(value) {
+            Ok(parts) if !parts.is_empty() => parts.into_iter().map(part).collect(),
+            _ => vec![Part { f: self.f.clone(), key: self.key.clone() }],
         }
     }
 
     pub(crate) fn accesses(&self) -> Vec<Access> {
-        let updates = self.functions().iter().any(|f| !is_read(f));
+        let updates = self.parts().iter().any(Part::is_update);
         let read = self.has_answer().then_some(Access::Read);
         read.into_iter().chain(updates.then_some(Access::Update)).collect()
     }
 
     /// Returns whether its result depends on earlier operations, and so can be wrong.
     pub(crate) fn has_answer(&self) -> bool {
-        self.functions().iter().any(|f| has_answer(f))
+        self.parts().iter().any(Part::has_answer)
     }
 }
 

@@ -74,6 +74,7 @@ fn resolve_node(
         name: placeholders.name.to_string(),
         role,
         may_exit: group.may_exit || role == Role::Client,
+        may_be_silent: group.may_be_silent,
         executable: command.resolve().map_err(|error| error.to_string())?,
         files: files(group, placeholders)?,
     })

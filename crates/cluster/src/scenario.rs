@@ -2,29 +2,29 @@
 //!
 //! No closure here captures a value, because a campaign could then be neither resumed nor merged.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use regex_lite::Regex;
+use splitbrain::engine::escape_controls;
 use splitbrain::invariants::InvariantResult;
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Goal, Invariant, NodeId, Observed, Scenario, Span, violated};
-use splitbrain_process::{Machine, Output, Process, Timer};
+use splitbrain::{Faults, Goal, Invariant, NodeId, Observed, Scenario, violated};
+use splitbrain_process::{Machine, Output, Process};
 
+use crate::audit;
+use crate::failure::{Crashes, check_log, check_server};
 use crate::file::{Checks, Duration, FaultKind, Progress, Simulation};
 use crate::history::History;
-use crate::nodes::{Event, Nodes, Role};
+use crate::nodes::{Event, Node, Nodes, Role};
 use crate::operation::{Access, Operation, Type};
 
-type Cluster = Process<Nodes>;
+pub(crate) type Cluster = Process<Nodes>;
+
+pub(crate) const PROGRESS: &str = "progress";
+pub(crate) const CLIENTS_RUN: &str = "clients-run";
 
 /// How often each wall clock may jump in a run.
 const CLOCK_JUMPS: u8 = 2;
-/// How Go and Java begin a stack trace. Python ends it with the error.
-const STACK_TRACE_HEADINGS: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread "];
-/// How long before a failure a log line may explain it.
-const STACK_TRACE_TIME: Span = Span::millis(1_000);
 
 pub(crate) fn build(name: &str, nodes: Nodes, simulation: &Simulation) -> Scenario<Cluster> {
     let checks = nodes.checks.clone();
@@ -59,10 +59,18 @@ fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
         slow: has(FaultKind::Slow),
         ..FaultKinds::NONE
     };
-    let crashes = u16::from(kinds.crashes || kinds.power || kinds.wipes);
+    let crashes = u16::from(faults.has_crashes());
     let process = &mut scenario.protocol;
     process.network_latency(faults.network_latency.0).disk_latency(faults.disk_latency.0);
     process.disk_errors(faults.disk_errors).clock_drift(faults.clock_drift_ppm);
+    if faults.disk_errors > 0 {
+        let names = |has: fn(&Node) -> bool| {
+            Vec::from_iter(nodes.iter().filter(|node| has(node)).map(|node| &*node.name))
+        };
+        // Clients record the history.
+        process.reliable_disks(&names(|node| node.role == Role::Client));
+        process.restart_after_disk_errors(&names(|node| node.may_exit));
+    }
     if let Some(Duration(offset)) = faults.clock_offset {
         process.clock_offset(offset);
     }
@@ -79,8 +87,11 @@ fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
     let simulation = SimulationConfig::default()
         .lasts(faults.duration.0, process.program.settled() + checks.recovery.0)
         .fault_kinds(kinds)
-        .progress(progress(checks.progress))
-        .counts("successful operations", |event| successful(event).is_some());
+        .progress(progress(checks.progress).with_audit(audit::start))
+        .counts("successful operations", |event| successful(event).is_some())
+        .counts("attempted operations", |event| {
+            operation(event).is_some_and(|operation| operation.kind == Type::Invoke)
+        });
     let budget = Faults {
         crashes,
         restarts: crashes,
@@ -132,12 +143,32 @@ fn with_fault_goals(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
 fn progress(progress: Progress) -> Goal<Cluster> {
     match progress {
         Progress::Operations => {
-            Goal::event("progress", "A client's reads and updates succeed.", |event| {
-                successful(event).is_some_and(|operation| operation.shows_progress)
-            })
+            let description = "Reads and updates succeed, no client hangs, and each server that is asked answers.";
+            Goal::event(PROGRESS, description, |event| successful(event).is_some())
         }
-        Progress::Exit => Goal::nodes("progress", "All clients exit.", clients_have_exited),
+        Progress::Exit => Goal::nodes(PROGRESS, "All clients exit.", clients_have_exited),
     }
+}
+
+/// Returns the most basic goal, with the notes on what a pass leaves out.
+fn successful_operation(checks: &Checks) -> Goal<Cluster> {
+    let mut goal = Goal::event("successful-operation", "An operation succeeds.", |event| {
+        successful(event).is_some()
+    });
+    if !checks.checks_answers() {
+        goal = goal.with_note(|_| {
+            Some("answers were not checked; set `linearizable` or `isolation` in [checks]".into())
+        });
+    }
+    if !checks.forbidden_logs.is_empty() {
+        goal = goal
+            .with_note(|_| Some("log lines that a program does not flush are not checked".into()));
+    }
+    goal.with_note(|counts| {
+        let [successful, attempted] = *counts else { return None };
+        (2 * successful < attempted)
+            .then(|| format!("only {successful} of {attempted} operations succeeded"))
+    })
 }
 
 fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Cluster> {
@@ -147,12 +178,11 @@ fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Clus
         .invariant(Invariant::history(
             "no-crash",
             description,
-            (hosts.clone(), BTreeMap::new()),
-            |(hosts, causes), observed| check_exit(hosts, causes, observed),
+            Crashes::new(&hosts),
+            Crashes::observe,
         ))
-        .goal(Goal::event("successful-operation", "An operation succeeds.", |event| {
-            successful(event).is_some()
-        }));
+        .goal(successful_operation(&checks));
+    scenario.goals.extend(audit::goals(&scenario.protocol.program));
     scenario = scenario.invariant(Invariant::node("servers-run", "No server exits.", check_server));
     if !checks.forbidden_logs.is_empty() {
         let description = "No log line matches a pattern of `forbidden_logs`.";
@@ -167,7 +197,7 @@ fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Clus
     if checks.progress == Progress::Operations {
         let description = "A client is left to observe progress.";
         scenario =
-            scenario.invariant(Invariant::nodes("clients-run", description, |cluster, nodes| {
+            scenario.invariant(Invariant::nodes(CLIENTS_RUN, description, |cluster, nodes| {
                 if clients_have_exited(cluster, nodes) {
                     let remedy = r#"let them loop forever, or set progress = "exit" in [checks]"#;
                     return violated(format!(
@@ -188,98 +218,31 @@ fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Clus
     };
     let invocations = (!checks.local_operations).then(BTreeMap::new);
     let monitor = (History::new(checks), invocations);
-    scenario
-        .invariant(Invariant::history(name, &description, monitor, check_history))
-        .goal(Goal::event("successful-update", "An update succeeds.", |event| {
+    scenario.invariant(Invariant::history(name, &description, monitor, check_history)).goal(
+        Goal::event("successful-update", "An update succeeds.", |event| {
             successful(event)
                 .is_some_and(|operation| operation.accesses().contains(&Access::Update))
-        }))
-        .goal(Goal::event(
-            "checked-answer",
-            "An operation returns an answer that could be wrong.",
-            |event| successful(event).is_some_and(Operation::has_answer),
-        ))
+        }),
+    )
 }
 
 /// Returns the operation of an event. Every reader of operations calls this, so that a malformed
 /// line ends the check whichever invariants are enabled.
-fn operation(event: &Output<Event>) -> Option<&Operation> {
+pub(crate) fn operation(event: &Output<Event>) -> Option<&Operation> {
     match event {
         Output::Event(Event::Operation(operation)) => Some(operation),
-        Output::Event(Event::Malformed(reason)) => abandon(reason.clone()),
+        Output::Event(Event::Malformed(reason)) => abandon(escape_controls(reason)),
         Output::Event(Event::Failed(_)) | Output::Log(_) => None,
     }
 }
 
-fn successful(event: &Output<Event>) -> Option<&Operation> {
+pub(crate) fn successful(event: &Output<Event>) -> Option<&Operation> {
     operation(event).filter(|operation| operation.kind == Type::Ok)
 }
 
 fn clients_have_exited(cluster: &Cluster, nodes: &splitbrain::Nodes<Cluster>) -> bool {
     let mut hosts = cluster.program.nodes.iter().zip(nodes.iter());
     hosts.all(|(host, node)| host.role != Role::Client || !node.state.is_running())
-}
-
-fn check_server(
-    cluster: &Cluster,
-    id: NodeId,
-    node: &splitbrain::Node<Cluster>,
-) -> InvariantResult {
-    let will_start = !node.up || node.timers.iter().any(|(timer, _)| *timer == Timer::Boot);
-    if node.state.is_running() || will_start || cluster.program.nodes[id.index()].may_exit {
-        return Ok(());
-    }
-    violated(format!("{id} has exited; if that is intended, set may_exit = true"))
-}
-
-/// `causes` has the log line of each host that would best explain a failure, with its time: the
-/// heading of a stack trace, or else the last line.
-fn check_exit(
-    hosts: &[&str],
-    causes: &mut BTreeMap<NodeId, (Span, String)>,
-    observed: &Observed<'_, Cluster>,
-) -> InvariantResult {
-    let Observed::Event { node, event, state } = *observed else { return Ok(()) };
-    let cause = causes
-        .get(&node)
-        .filter(|(time, _)| state.clock() <= *time + STACK_TRACE_TIME)
-        .map(|(_, line)| line);
-    let is_heading =
-        |line: &String| STACK_TRACE_HEADINGS.iter().any(|start| line.starts_with(start));
-    match event {
-        Output::Event(Event::Failed(failure)) => {
-            let cause = cause.map(|line| format!(" ({line})")).unwrap_or_default();
-            let failure = NodeId::escape_names(&format!("{failure}{cause}"), hosts);
-            return violated(format!("{node} {failure}"));
-        }
-        Output::Log(line) if !line.is_empty() && !cause.is_some_and(is_heading) => {
-            causes.insert(node, (state.clock(), line.clone()));
-        }
-        Output::Event(_) | Output::Log(_) => {}
-    }
-    Ok(())
-}
-
-fn check_log(
-    hosts: &[&str],
-    patterns: &[String],
-    observed: &Observed<'_, Cluster>,
-) -> InvariantResult {
-    thread_local! {
-        /// A monitor must be comparable, so it holds only the text of each pattern.
-        static COMPILED: RefCell<BTreeMap<String, Regex>> = RefCell::default();
-    }
-    let Observed::Event { node, event: Output::Log(line), .. } = observed else { return Ok(()) };
-    let matches = |pattern: &&String| {
-        let compile = || Regex::new(pattern).expect("the file has valid patterns");
-        COMPILED.with_borrow_mut(|compiled| {
-            compiled.entry(pattern.to_string()).or_insert_with(compile).is_match(line)
-        })
-    };
-    patterns.iter().find(matches).map_or(Ok(()), |pattern| {
-        let found = NodeId::escape_names(&format!("`{pattern}` ({line})"), hosts);
-        violated(format!("the log of {node} matches {found}"))
-    })
 }
 
 /// `invocations` has the state of each client after the step that began its operation. A client
@@ -296,11 +259,11 @@ fn check_history(
             invocations.insert(process.clone(), state.clone());
         } else if invocations.remove(process).as_ref() == Some(state) && operation.kind == Type::Ok
         {
-            abandon(format!(
+            abandon(escape_controls(&format!(
                 "{process} printed `{operation:?}` together with its `invoke`; print and flush \
                  that before sending the request, or set local_operations = true in [checks] if \
                  operations can succeed without waiting"
-            ));
+            )));
         }
     }
     history.record(operation)

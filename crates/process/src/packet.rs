@@ -186,6 +186,16 @@ impl<P> Packet<P> {
         Packet { body, program: PhantomData }
     }
 
+    /// Returns whether it asks for a TCP connection.
+    pub fn is_connect(&self) -> bool {
+        matches!(self.body, Body::Tcp { tcp: Tcp::Segment(_, Segment::Connect { .. }), .. })
+    }
+
+    /// Returns whether it accepts a TCP connection.
+    pub fn is_accept(&self) -> bool {
+        matches!(self.body, Body::Tcp { tcp: Tcp::Segment(_, Segment::Accept), .. })
+    }
+
     /// Returns the application's bytes, which are empty for a control segment.
     pub fn payload(&self) -> &[u8] {
         match &self.body {

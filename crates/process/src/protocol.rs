@@ -2,7 +2,7 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::{Activity, Choices, Data, RuntimeHooks, Written};
+use splitbrain::engine::{Activity, Choices, Data, RuntimeFault, RuntimeHooks, Written};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, Span, data};
 
@@ -207,6 +207,7 @@ impl<P: Program> Protocol for Process<P> {
         out: &mut Outbox<Self>,
     ) {
         machine.read_time(out.choices());
+        machine.note_payload(packet.payload());
         self.handle(machine, out, |machine, context| machine.receive(from, packet.body, context));
     }
 
@@ -285,6 +286,19 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
         };
         out.choices().describe(|| text.to_string());
         self.handle(machine, out, |machine, context| machine.crash(crash, context));
+    }
+
+    fn requested_faults(&self) -> Vec<RuntimeFault> {
+        let sigterm = self.settings.sigterm_nodes.first().map(|_| RuntimeFault::Sigterm);
+        let disk_error = (self.settings.disk_errors > 0).then_some(RuntimeFault::DiskError);
+        sigterm.into_iter().chain(disk_error).collect()
+    }
+
+    fn has_injected(&self, machine: &Machine, fault: RuntimeFault) -> bool {
+        match fault {
+            RuntimeFault::Sigterm => machine.was_terminated(),
+            RuntimeFault::DiskError => machine.disk_errors() > 0,
+        }
     }
 
     fn scheduled_like(&self, saved: &Self) -> Option<Self> {

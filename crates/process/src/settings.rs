@@ -38,6 +38,10 @@ pub(crate) struct Settings {
     pub network_latency: Option<Span>,
     pub disk_latency: Span,
     pub disk_errors: u8,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reliable_disks: Vec<NodeId>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fail_stop_nodes: Vec<NodeId>,
     pub clock_offset: Span,
     pub clock_drift: u32,
     pub clock_jumps: u8,
@@ -76,6 +80,8 @@ impl Settings {
             network_latency: None,
             disk_latency: Span::millis(50),
             disk_errors: 0,
+            reliable_disks: Vec::new(),
+            fail_stop_nodes: Vec::new(),
             clock_offset: Span::ZERO,
             clock_drift: 0,
             clock_jumps: 0,
@@ -100,8 +106,19 @@ impl Settings {
     /// Returns these settings with the model and the search bounds of `saved`.
     pub fn with_choices_like(&self, saved: &Settings) -> Settings {
         let Settings { model, late_deliveries, lost_sectors, crash_points, .. } = *saved;
+        let Settings { reliable_disks, fail_stop_nodes, .. } =
+            if model < Model::V3 { saved } else { self }.clone();
         let sector_size = if model == Model::V1 { saved.sector_size } else { self.sector_size };
-        Settings { model, late_deliveries, lost_sectors, crash_points, sector_size, ..self.clone() }
+        Settings {
+            model,
+            late_deliveries,
+            lost_sectors,
+            crash_points,
+            sector_size,
+            reliable_disks,
+            fail_stop_nodes,
+            ..self.clone()
+        }
     }
 }
 
@@ -199,6 +216,25 @@ impl<P: Program> Process<P> {
     /// A sync fails with `EIO`; its data stays readable, but no later sync makes it durable.
     pub fn disk_errors(&mut self, errors: u8) -> &mut Self {
         self.settings.disk_errors = errors;
+        self
+    }
+
+    /// Exempts `hosts` from [disk errors](Self::disk_errors).
+    ///
+    /// # Panics
+    /// If a host does not exist.
+    pub fn reliable_disks(&mut self, hosts: &[&str]) -> &mut Self {
+        self.settings.reliable_disks = hosts.iter().map(|host| self.settings.node(host)).collect();
+        self
+    }
+
+    /// Starts a new process on one of `hosts` if its process exits after a
+    /// [disk error](Self::disk_errors), as a service manager does.
+    ///
+    /// # Panics
+    /// If a host does not exist.
+    pub fn restart_after_disk_errors(&mut self, hosts: &[&str]) -> &mut Self {
+        self.settings.fail_stop_nodes = hosts.iter().map(|host| self.settings.node(host)).collect();
         self
     }
 

@@ -13,6 +13,10 @@ impl Control {
         match *self {}
     }
 
+    pub fn await_reply(&mut self, _: &PipeReader) {
+        match *self {}
+    }
+
     pub fn allow_debugger(&mut self, _: &mut PipeWriter) -> io::Result<u32> {
         match *self {}
     }

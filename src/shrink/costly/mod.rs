@@ -32,7 +32,7 @@ const MAX_LEN_FOR_PAIRS: usize = 28;
 const MAX_LEN_FOR_SEARCH: usize = 20;
 
 pub(crate) fn has_costly_steps(scenario: &AnyScenario) -> bool {
-    scenario.protocol.runtime().affordable_states().is_some()
+    scenario.runs_programs()
 }
 
 /// Returns the number of steps that all attempts may take, for a failure of `length` steps. There

@@ -7,6 +7,7 @@ use proptest::strategy::ValueTree;
 
 use crate::protocol::Span;
 use crate::shrink::Shrinker;
+use crate::shrink::lenient::same_kind;
 use crate::simulate::{Plan, PlanTree, Rerun, StallKind};
 
 /// The number of random streams with which a shorter fault phase is tried.
@@ -84,7 +85,7 @@ fn attempt(shrinker: &mut Shrinker<'_, Rerun>, plan: Plan, run: u64) -> bool {
     let candidate = Rerun { plan, run, ..shrinker.failing };
     let (outcome, journal) = candidate.count(&scenario, &shrinker.violation.invariant);
     shrinker.count_attempt(journal.count);
-    let stall = outcome.violation.filter(|found| found.invariant == shrinker.violation.invariant);
+    let stall = outcome.violation.filter(|found| same_kind(&scenario, found, &shrinker.violation));
     let Some(violation) = stall else { return false };
     shrinker.accept(Rerun { steps: journal.count, ..candidate }, violation);
     true

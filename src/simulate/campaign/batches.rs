@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use splitbrain_invariants::interrupt::Interrupt;
+
 use crate::facts::Note;
 use crate::observer::{Observer, Progress};
 use crate::scenario::DETERMINISTIC;
@@ -35,7 +37,14 @@ impl CampaignTotals {
             self.results.add_paced(PacedRuns::default());
         }
         let mut stopped = None;
-        let interrupt = observer.interrupt(Duration::ZERO);
+        let mut interrupt = observer.interrupt(Duration::ZERO);
+        let mut last_start = Interrupt::default();
+        let runs_programs = runner.prepared.scenario.runs_programs();
+        if runs_programs && campaign.until == Until::Enough {
+            let [soft, hard] = observer.deadlines();
+            last_start = soft;
+            interrupt = Interrupt::when(move || interrupt.reason().or_else(|| hard.reason()));
+        }
         while stopped.is_none() && !campaign.is_over(&self.results) {
             // A resumed campaign may already be done.
             if campaign.until == Until::Enough && self.results.runs > 0 && observer.enough() {
@@ -43,8 +52,12 @@ impl CampaignTotals {
             }
             let count = BATCH.min(campaign.end() - campaign.first - self.results.runs);
             let elapsed = self.results.virtual_micros;
-            let (finished, interrupted) = runner.batch(self.results.runs, count, &interrupt);
-            for round in finished {
+            let mut rounds =
+                runner.batch(self.results.runs, count, &interrupt, &last_start).into_iter();
+            let mut interrupted = None;
+            for round in
+                rounds.by_ref().map_while(|round| round.map_err(|why| interrupted = Some(why)).ok())
+            {
                 self.add(&round);
                 let violation = round.outcome.violation.as_ref();
                 let is_new =
@@ -59,6 +72,12 @@ impl CampaignTotals {
             }
             if campaign.is_over(&self.results) {
                 break;
+            }
+            // Without a limit, the result must not depend on the number of threads.
+            if runs_programs && interrupted.is_some() && interrupt.reason().is_some() {
+                self.later_failure = rounds
+                    .flatten()
+                    .find_map(|round| Some((round.entry, round.outcome.violation?)));
             }
             stopped = interrupted.or_else(|| observer.look(&self.progress(campaign)));
             if self.results.virtual_micros == elapsed && campaign.until != Until::Runs {

@@ -1,12 +1,14 @@
 //! A campaign: many runs in parallel, with the same result for any number of threads.
 //!
 //! - `batches` is the main loop, and `runner` executes the runs, which `sampler` numbers.
-//! - `recording` records a failing run, and `corpus` holds runs to repeat.
+//! - `recording` records a failing run, and `confirmation` decides whether it counts.
+//! - `corpus` holds runs to repeat.
 //! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `shards` divides a campaign among machines.
 //! - `rerun` is a saved run, and `determinism` checks determinism.
 
 mod batches;
+mod confirmation;
 pub(crate) mod corpus;
 mod determinism;
 pub(crate) mod kinds;
@@ -21,7 +23,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::facts::Note;
-use crate::observer::{GRACE, Observer};
+use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
 use crate::random::{Purpose, stream};
 use crate::scenario::{InvariantKind, Scenario, Violation};
@@ -239,7 +241,7 @@ pub(crate) fn simulate(
     let mut failures = Vec::new();
     let mut known = Vec::new();
     let mut last = None;
-    let interrupt = observer.interrupt(GRACE);
+    let interrupt = observer.interrupt(grace_for(scenario));
     for failure in &kinds.failures {
         let entry = runner.entry_within(failure.run, &interrupt);
         failures.push(record_failure(&runner, &entry, &failure.violation(), &interrupt));
@@ -252,6 +254,12 @@ pub(crate) fn simulate(
         last = Some(round.entry);
     };
     let stopped = stopped.or_else(|| totals.run_batches(&runner, &mut kinds, on_round, observer));
+    if let Some((entry, violation)) = totals.later_failure.take() {
+        totals.results.failures += 1;
+        if kinds.record(entry.run, &violation, 1) {
+            failures.push(record_failure(&runner, &entry, &violation, &interrupt));
+        }
+    }
     let failed = failures.iter().map(|failure| Entry {
         seed: failure.seed,
         run: failure.run,
@@ -262,6 +270,9 @@ pub(crate) fn simulate(
         .as_ref()
         .map(|guidance| guidance.report(totals.results.runs, failed.chain(last)));
     let mut simulation = totals.finish(scenario, campaign, failures, &kinds, stopped);
+    if scenario.runs_programs() {
+        simulation.confirm(&runner.prepared, &interrupt);
+    }
     if runner.lacks_paced {
         let note = "the campaign began without paced runs, and continues without them";
         simulation.untested.push(note.to_string());
@@ -380,7 +391,9 @@ impl CampaignTotals {
             pluralize(results.tally.steps, "step"),
             pluralize(seconds, "virtual second")
         );
-        let missing = results.goals.iter().filter(|(_, runs)| *runs == 0);
+        let missing = results.goals.iter().filter(|(name, runs)| {
+            *runs == 0 && confirmation::is_required(scenario, &campaign.plans, name)
+        });
         let mut missing: Vec<String> = missing.map(|(name, _)| name.clone()).collect();
         for invariant in &scenario.invariants {
             let seen = match invariant.kind() {

@@ -4,16 +4,16 @@ use std::borrow::Cow;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::reason_format::{split_signature, without_signature};
 use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
+use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
-use crate::simulate::campaign::{Failure, Simulation};
 use crate::system::Replay;
 use crate::system::replay::{replay, replay_all, without_monitors};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::RecordLevel;
-use crate::verdict::Omission;
 
 /// Repeats a failing run to record its steps. If that is interrupted, the failure has no steps, and
 /// its seed and number are the witness.
@@ -23,33 +23,33 @@ pub(super) fn record_failure(
     failed: &Violation,
     interrupt: &Interrupt,
 ) -> Failure {
-    interrupt.run(|| record_and_confirm(runner, entry.clone(), failed)).unwrap_or_else(|_| {
-        let Entry { seed, run, plan } = entry.clone();
-        let trace = Vec::new();
-        let replays = false;
-        let stalls = false;
-        Failure { seed, run, plan, violation: failed.clone(), trace, replays, stalls, alike: 1 }
-    })
+    // The inner call catches only what the scenario abandons.
+    let record = || Interrupt::default().run(|| record_and_confirm(runner, entry.clone(), failed));
+    let violation = match interrupt.run(record) {
+        Ok(Ok(failure)) => return failure,
+        Ok(Err(why)) if runner.prepared.scenario.runs_programs() => {
+            unrepeatable(entry.run, failed, &why)
+        }
+        Ok(Err(_)) | Err(_) => failed.clone(),
+    };
+    let Entry { seed, run, plan } = entry.clone();
+    Failure {
+        seed,
+        run,
+        plan,
+        violation,
+        trace: Vec::new(),
+        replays: false,
+        stalls: false,
+        alike: 1,
+    }
 }
 
-impl Simulation {
-    /// Turns a failure that no replay has confirmed into an omission. A model that does not repeat
-    /// has a bug, but a real program has only met a limit of the simulator.
-    pub(crate) fn discard_unrepeatable(&mut self) {
-        let is_unconfirmed = |failure: &mut Failure| {
-            failure.violation.invariant == DETERMINISTIC || !failure.replays && !failure.stalls
-        };
-        if let Some(Failure { run, violation, .. }) = self.failure.take_if(is_unconfirmed) {
-            self.evidence.violation = None;
-            self.evidence.omitted.push(Omission::Unchecked(format!(
-                "{} failed `{}` ({}), but repeating it gave another result or was interrupted",
-                RunId::of(run),
-                violation.invariant,
-                violation.reason
-            )));
-            self.verdict = self.evidence.verdict();
-        }
-    }
+/// Describes a failure of real programs that could not be repeated.
+fn unrepeatable(run: u64, Violation { invariant, reason }: &Violation, why: &str) -> Violation {
+    let (run, reason) = (RunId::of(run), without_signature(reason));
+    let reason = format!("{run} failed `{invariant}` ({reason}), but does not repeat: {why}");
+    Violation { invariant: DETERMINISTIC.to_string(), reason }
 }
 
 /// Repeats a failing run to record it, and confirms the trace by a strict replay.
@@ -115,7 +115,17 @@ fn record_and_confirm(
             }
         }
     };
-    if violation.invariant == DETERMINISTIC {
+    if scenario.runs_programs() {
+        // A signed reason quotes the program's output, which must repeat too.
+        let is_same = match split_signature(&failed.reason) {
+            Some(_) => violation == *failed,
+            None => violation.invariant != DETERMINISTIC || failed.invariant == DETERMINISTIC,
+        };
+        if !is_same {
+            let why = "a program may use `rdrand` or `rdseed`, as C++'s `std::random_device` does";
+            violation = unrepeatable(run, failed, why);
+        }
+    } else if violation.invariant == DETERMINISTIC {
         // This replay calls each handler twice, and so finds the first nondeterministic one.
         match replay(&without_monitors(scenario), &trace, Some(DETERMINISTIC)) {
             Replay::Breaks { steps, violation: found } if found.invariant == DETERMINISTIC => {

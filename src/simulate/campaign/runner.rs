@@ -219,22 +219,24 @@ impl<'a> Runner<'a> {
     }
 
     /// Executes the rounds `first..first + count` in parallel and returns them in order. Rounds
-    /// after a failure that ends the campaign may be omitted.
-    ///
-    /// If a round is interrupted, returns only those before it, and the reason. The result is
-    /// therefore always a prefix of the uninterrupted result.
+    /// after an interrupted one, or after a failure that ends the campaign, may be omitted. Once
+    /// `last_start` has fired, only the first round starts.
     pub(super) fn batch(
         &self,
         first: u64,
         count: u64,
         interrupt: &Interrupt,
-    ) -> (Vec<Round>, Option<String>) {
+        last_start: &Interrupt,
+    ) -> Vec<Result<Round, String>> {
         let Campaign { threads, keep_going, .. } = *self.campaign;
         let next = AtomicU64::new(first);
         let end = AtomicU64::new(first + count);
         let work = || {
             let mut done = Vec::new();
             loop {
+                if next.load(Ordering::Relaxed) > first && last_start.reason().is_some() {
+                    return done;
+                }
                 let index = next.fetch_add(1, Ordering::Relaxed);
                 if index >= end.load(Ordering::Relaxed) {
                     return done;
@@ -256,14 +258,7 @@ impl<'a> Runner<'a> {
             })
         };
         rounds.shared_sort_by_key(|(index, _)| *index);
-        let mut finished = Vec::new();
-        for (_, round) in rounds {
-            match round {
-                Ok(round) => finished.push(round),
-                Err(why) => return (finished, Some(why)),
-            }
-        }
-        (finished, None)
+        rounds.into_iter().map(|(_, round)| round).collect()
     }
 }
 

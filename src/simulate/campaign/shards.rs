@@ -75,6 +75,7 @@ pub(crate) fn append(
     }
     if merged.results.runs == 0 {
         merged.first_digest = part.first_digest;
+        merged.results.goals = shard.goals.iter().map(|(name, _)| (name.clone(), 0)).collect();
     }
     if is_outdated {
         merged.first_digest = 0;

@@ -7,8 +7,9 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::facts::Note;
 use crate::protocol::{Links, Span};
-use crate::scenario::DETERMINISTIC;
 use crate::scenario::capturing::Capture;
+use crate::scenario::{DETERMINISTIC, Violation};
+use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::{PacedRuns, RunId};
@@ -149,6 +150,8 @@ pub(in crate::simulate) struct CampaignTotals {
     capture: Option<Capture>,
     /// Whether resuming failed because the saved state may be from such a release.
     pub(in crate::simulate) is_outdated: bool,
+    /// A run that failed while an earlier one was interrupted. The totals end before it.
+    pub(super) later_failure: Option<(Entry, Violation)>,
 }
 
 /// The outcome of resuming a saved campaign.
@@ -213,6 +216,7 @@ impl CampaignTotals {
             correction,
             capture: capture_in(scenario),
             is_outdated: false,
+            later_failure: None,
         }
     }
 
@@ -292,7 +296,12 @@ impl CampaignTotals {
             return Err(capture.refusal("a saved campaign"));
         }
         self.load(results, runner.campaign)?;
-        results.check_compatible(runner.prepared.scenario)?;
+        if let Err(why) = results.check_compatible(runner.prepared.scenario) {
+            // Releases add to the evidence that a pass of programs needs.
+            self.is_outdated = runner.prepared.scenario.runs_programs();
+            kinds.resume(&results.kept);
+            return Err(why);
+        }
         let mut failures = results.kept.clone();
         let compared = interrupt.run(|| self.repeat_runs(runner, &mut failures));
         self.results.goals.clone_from(&results.goals);

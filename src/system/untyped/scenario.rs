@@ -65,6 +65,7 @@ fn untyped<P: Protocol>(
     adapter: Adapter<P>,
     codec: Option<Arc<dyn Codec>>,
 ) -> AnyScenario {
+    let scenario = scenario.clone().with_fault_goals();
     let input = |input: &P::Input| (adapter.input)(input.clone());
     let step = |step: &Step<P>| Step {
         node: step.node,
@@ -80,7 +81,6 @@ fn untyped<P: Protocol>(
         name: scenario.name.clone(),
         bug: scenario.bug.clone(),
         parameters: scenario.parameters.clone(),
-        protocol: adapter.wrap(scenario.clone(), codec),
         nodes: scenario.nodes,
         least_nodes: scenario.least_nodes,
         names: scenario.names.clone(),
@@ -121,6 +121,7 @@ fn untyped<P: Protocol>(
             reached: |_, _| via_rules(),
         }),
         storm: untyped_config(&scenario.storm, adapter),
+        protocol: adapter.wrap(scenario, codec),
     }
 }
 

@@ -39,9 +39,16 @@ impl ChildProcess {
     /// Sends the request of `step`, and adds the reply to it.
     pub fn run(&mut self, mut step: Step) -> Result<(History, Reply), String> {
         self.requests.write_all(&step.request).map_err(process_died)?;
-        wire::read_frame(&mut self.replies, &mut step.reply).map_err(process_died)?;
+        self.read_reply(&mut step.reply)?;
         let reply = wire::decode(&step.reply);
         Ok((History(Arc::new(step)), reply))
+    }
+
+    fn read_reply(&mut self, frame: &mut Vec<u8>) -> Result<(), String> {
+        if self.replies.buffer().is_empty() {
+            self.control.await_reply(self.replies.get_ref());
+        }
+        wire::read_frame(&mut self.replies, frame).map_err(process_died)
     }
 
     /// Repeats the last step of each history, many for each context switch.
@@ -58,7 +65,7 @@ impl ChildProcess {
             }
             self.requests.write_all(&bytes).map_err(process_died)?;
             for History(step) in &steps[..count] {
-                wire::read_frame(&mut self.replies, &mut bytes).map_err(process_died)?;
+                self.read_reply(&mut bytes)?;
                 step.confirm(&bytes)?;
             }
             steps = &steps[count..];

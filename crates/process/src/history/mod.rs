@@ -18,7 +18,7 @@ use rustc_hash::FxBuildHasher;
 use splitbrain::invariants::interrupt::{abandon, poll_now};
 
 use crate::machine::Context;
-use crate::wire::{self, Entry, Reply, Request};
+use crate::wire::{self, Effect, Entry, Reply, Request};
 use breakpoint::BREAKPOINT;
 pub(crate) use breakpoint::with_breakpoint;
 use pool::POOL;
@@ -154,9 +154,16 @@ impl Step {
     fn confirm(&self, reply: &[u8]) -> Result<(), String> {
         if reply != self.reply {
             let [first, second]: [Reply; 2] = [&self.reply, reply].map(wire::decode);
+            let pairs = first.effects.iter().zip(&second.effects);
+            let common = pairs.take_while(|(one, other)| one == other).count();
+            let [first, second] = [first, second].map(|reply| match reply.effects.get(common) {
+                Some(Effect::Event(json)) => format!("{:?}", String::from_utf8_lossy(json)),
+                Some(effect) => format!("{effect:?}"),
+                None => format!("{:?}", Reply { effects: Vec::new(), reads: None, ..reply }),
+            });
             return Err(format!(
                 "a node is not deterministic: it may use `rdtsc`, `rdrand` or the vDSO directly. \
-                 After the same history it first did {first:?}, and then {second:?}"
+                 After the same history it first did {first:.200}, and then {second:.200}"
             ));
         }
         self.is_confirmed.store(true, Relaxed);

@@ -30,6 +30,12 @@ impl Machine {
 
     fn may_fail(&self, context: &Context<'_>) -> bool {
         self.disk_errors < context.settings.disk_errors
+            && !context.settings.reliable_disks.contains(&context.me)
+    }
+
+    fn count_disk_error(&mut self, context: &Context<'_>) {
+        self.disk_errors += 1;
+        self.may_stop = context.settings.fail_stop_nodes.contains(&context.me);
     }
 
     pub(super) fn choose_clock_jump(&mut self, context: &mut Context<'_>) {
@@ -44,7 +50,7 @@ impl Machine {
             && self.considers_fault(context.choices)
             && context.choices.choose(2) == 1;
         if fails {
-            self.disk_errors += 1;
+            self.count_disk_error(context);
             let name = || self.files.name_of_sync(index);
             context.choices.describe(|| format!("EIO from the fsync of {}", name()));
         }
@@ -73,7 +79,7 @@ impl Machine {
         }
         let (history, reply) = history::step(self.history.as_ref(), &request, context);
         if let (Some((_, error)), Some(path)) = (request.write_error, &reply.failed_write) {
-            self.disk_errors += 1;
+            self.count_disk_error(context);
             context.choices.describe(|| match error {
                 DiskError::Io => format!("EIO from a write to {path}"),
                 DiskError::NoSpace => format!("ENOSPC halfway through a write to {path}"),

@@ -20,7 +20,7 @@ pub(crate) use self::faults::FALLIBLE_WRITES;
 use crate::clock::Clock;
 use crate::disk::Files;
 use crate::executable::launch::Launch;
-use crate::executable::registry;
+use crate::executable::{Failure, registry};
 use crate::files::{Image, ROOT};
 use crate::history::{self, History};
 use crate::packet::{Body, Connection, Segment};
@@ -28,7 +28,7 @@ use crate::power_failure::{PowerFailure, Recovery};
 use crate::protocol::Timer;
 use crate::settings::{Model, Settings};
 use crate::transport::Transport;
-use crate::wire::{Boot, Entry, Reply, Request, Stimulus};
+use crate::wire::{Boot, Entry, ExitReason, GuestExit, Reply, Request, Stimulus};
 use crate::{describe, exit};
 
 /// The period of acknowledgements, and the unit of retransmission timeouts.
@@ -68,6 +68,12 @@ pub struct Machine {
     clock: Clock,
     /// The number of disk errors so far.
     disk_errors: u8,
+    /// Whether the latest process has had a disk error, and is restarted if it exits.
+    may_stop: bool,
+    /// How an executable of this node last failed.
+    failure: Option<Failure>,
+    /// Whether data has reached a process of this node. A search does not record it.
+    has_received: bool,
     /// A simulation takes one in this many opportunities for a disk error or a clock jump.
     fault_odds: u32,
     signal: Option<shutdown::Signal>,
@@ -139,6 +145,30 @@ impl Machine {
         self.disk_errors
     }
 
+    /// Returns whether the latest process has had a disk error after which it
+    /// [is restarted](crate::Process::restart_after_disk_errors).
+    pub fn may_stop(&self) -> bool {
+        self.may_stop
+    }
+
+    /// Returns how an executable of this node last failed, if one has.
+    pub fn failure(&self) -> Option<Failure> {
+        self.failure
+    }
+
+    /// Returns whether a simulated node has yet to get data from another, a disk error or a restart.
+    pub fn is_starting(&self) -> bool {
+        self.is_timed
+            && !self.has_received
+            && self.incarnation == 0
+            && self.disk_errors == 0
+            && !self.was_terminated
+    }
+
+    pub(crate) fn note_payload(&mut self, payload: &[u8]) {
+        self.has_received |= self.is_timed && !payload.is_empty();
+    }
+
     /// Returns the node's clock: the time since the start of the run, without clock faults.
     pub fn clock(&self) -> Span {
         Span::micros(self.now)
@@ -165,6 +195,9 @@ impl Machine {
             restarts: 0,
             clock: Clock::new(settings, choices),
             disk_errors: 0,
+            may_stop: false,
+            failure: None,
+            has_received: false,
             fault_odds: 1,
             signal: None,
             was_terminated: false,
@@ -212,6 +245,7 @@ impl Machine {
             powered_on: if *model == Model::V1 { 0 } else { self.clock.to_local(self.powered_on) },
             restarts: self.restarts,
         };
+        self.may_stop = false;
         self.sample_fault_rate(context);
         self.sample_sigterm(context);
         self.run(Stimulus::Boot(Box::new(boot)), 0, context);
@@ -414,6 +448,9 @@ impl Machine {
         self.next_seed = None;
         self.now = self.now.max(self.clock.to_global(reply.now));
         self.record_failure(&reply, context);
+        if let Some(ExitReason::Guest(GuestExit::Failed { failure, .. })) = reply.end {
+            self.failure = Some(failure);
+        }
         self.resets = reply.resets;
         if let Some((command, paths)) = reply.reads {
             registry::note_reads(command, paths);

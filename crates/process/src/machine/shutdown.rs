@@ -71,12 +71,13 @@ impl Machine {
         }
     }
 
-    /// Ends the process while the node stays up. After `SIGTERM`, another one starts.
+    /// Ends the process while the node stays up. After `SIGTERM` or a disk error that it may stop
+    /// for, another one starts.
     pub(super) fn exit(&mut self, context: &mut Context<'_>) {
         self.confirm_changes();
         self.end_process();
         context.actions.push(Action::Cancel(Timer::Fsync));
-        if let Some(Signal::Kill(_)) = self.signal.take() {
+        if matches!(self.signal.take(), Some(Signal::Kill(_))) || self.may_stop {
             self.incarnation += 1;
             self.restarts += 1;
             self.schedule_boot(context);

@@ -9,6 +9,8 @@ use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
 
 use libc::*;
+use splitbrain::invariants::interrupt::poll_now;
+use splitbrain::testing::memory::CountedProcess;
 
 use super::filter::{self, RealFd, real_syscall};
 use super::shared_memory::{self, Views};
@@ -17,11 +19,13 @@ use crate::wire::EMPTY_FRAME;
 
 const FORK: isize = 0;
 const ALLOW_DEBUGGER: isize = 1;
+/// How often limits are checked while a process computes.
+const POLL_MILLIS: c_int = 50;
 
 /// The harness's end of a control socket.
 pub(crate) struct Control {
     socket: UnixStream,
-    pid: Option<u32>,
+    pid: Option<(u32, CountedProcess)>,
 }
 
 /// The process's ends.
@@ -84,8 +88,22 @@ pub(super) fn connect(
 impl Control {
     /// Waits until the process exists, and returns its id.
     fn pid(&mut self) -> io::Result<u32> {
-        let pid = self.pid.map_or_else(|| self.read_pid(), Ok)?;
-        Ok(*self.pid.insert(pid))
+        if let Some((pid, _)) = self.pid {
+            return Ok(pid);
+        }
+        let pid = self.read_pid()?;
+        Ok(self.pid.insert((pid, CountedProcess::new(pid))).0)
+    }
+
+    /// Waits until the process has answered a request or ended. A limit interrupts the wait.
+    pub fn await_reply(&mut self, replies: &PipeReader) {
+        // From here on, its memory counts. If it did not start, its reply says why.
+        let _ = self.pid();
+        let mut wanted = pollfd { fd: replies.as_raw_fd(), events: POLLIN, revents: 0 };
+        // SAFETY: the call gets one valid `pollfd`.
+        while unsafe { poll(&mut wanted, 1, POLL_MILLIS) } <= 0 {
+            poll_now();
+        }
     }
 
     fn read_pid(&mut self) -> io::Result<u32> {

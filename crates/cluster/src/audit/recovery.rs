@@ -1,0 +1,272 @@
+//! Decides whether a service has recovered after faults stop: a client's read and update succeed, no
+//! client hangs, and each server that a client asks sends data back to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use splitbrain::Span;
+use splitbrain::engine::{AuditedStep, signed_reason};
+use splitbrain::invariants::interrupt::abandon;
+use splitbrain_process::Packet;
+
+use crate::file::Progress;
+use crate::nodes::{Nodes, Role};
+use crate::operation::{Access, Operation, Type};
+use crate::scenario::{Cluster, operation};
+
+const ACCESSES: [Access; 2] = [Access::Read, Access::Update];
+
+#[derive(Default)]
+struct Host {
+    is_running: bool,
+    /// When it last printed an operation.
+    heard: Option<Span>,
+    /// The open operation of each process, and its start.
+    open: BTreeMap<String, (Span, Operation)>,
+    /// The accesses that it has ever begun.
+    used: BTreeSet<Access>,
+    /// Those that began after the cluster had settled, and those of them that succeeded.
+    attempted: BTreeSet<Access>,
+    recovered: BTreeSet<Access>,
+}
+
+/// What a client and a server have exchanged since the cluster settled.
+enum Exchange {
+    /// The client has sent data or tried to connect, first and last at these times.
+    Asked {
+        first: Span,
+        last: Span,
+    },
+    Answered,
+}
+
+/// Why a run has not shown progress. Hosts are indices.
+enum Stall<'a> {
+    StillRuns(usize),
+    NoSuccess,
+    Hangs { client: usize, since: Span, operation: &'a Operation },
+    Silent(usize),
+    Unanswered { client: usize, server: usize, since: Span },
+}
+
+pub(super) struct Recovery {
+    cluster: Nodes,
+    hosts: Vec<Host>,
+    /// By client and server.
+    exchanges: BTreeMap<(usize, usize), Exchange>,
+    /// The time from which operations count, once faults have stopped.
+    settled: Option<Span>,
+    /// When a read and an update had both succeeded.
+    recovered: Option<Span>,
+    has_ever_succeeded: bool,
+    last_failure: Option<Operation>,
+    pub was_server_reached: bool,
+}
+
+impl Recovery {
+    pub fn new(cluster: &Nodes) -> Recovery {
+        Recovery {
+            cluster: cluster.clone(),
+            hosts: cluster.nodes.iter().map(|_| Host::default()).collect(),
+            exchanges: BTreeMap::new(),
+            settled: None,
+            recovered: None,
+            has_ever_succeeded: false,
+            last_failure: None,
+            was_server_reached: false,
+        }
+    }
+
+    pub fn was_heard(&self, client: usize) -> bool {
+        self.hosts[client].heard.is_some()
+    }
+
+    pub fn has_running_client(&self) -> bool {
+        self.running_clients().next().is_some()
+    }
+
+    fn is_client(&self, host: usize) -> bool {
+        self.cluster.nodes[host].role == Role::Client
+    }
+
+    fn running_clients(&self) -> impl Iterator<Item = usize> {
+        (0..self.hosts.len()).filter(|host| self.is_client(*host) && self.hosts[*host].is_running)
+    }
+
+    fn is_settled(&self, time: Span) -> bool {
+        self.settled.is_some_and(|settled| time >= settled)
+    }
+
+    /// Observes a step, and returns whether the service has recovered.
+    pub fn observe(&mut self, step: &AuditedStep<'_, Cluster>) -> bool {
+        let (me, now) = (step.me.index(), step.run.now);
+        if let (None, Some(healed)) = (self.settled, step.run.healed) {
+            // A written plan may outlast `duration`.
+            self.settled = Some(self.cluster.settled().max(healed + self.cluster.checks.settle.0));
+        }
+        self.hosts[me].is_running = step.node.state.is_running();
+        for operation in step.events.iter().filter_map(operation) {
+            self.observe_operation(me, operation, now);
+        }
+        for (to, packet) in step.sends {
+            self.observe_packet(me, to.index(), packet, now);
+        }
+        // What starts after the recovery does not delay the end of the run.
+        self.settled.is_some() && self.find_stall(self.recovered, Span::ZERO).is_none()
+    }
+
+    fn observe_operation(&mut self, client: usize, operation: &Operation, now: Span) {
+        let settled = self.settled;
+        let counts = |start| settled.is_some_and(|settled| start >= settled);
+        let host = &mut self.hosts[client];
+        host.heard = Some(now);
+        match (operation.kind, host.open.remove(&operation.process)) {
+            (Type::Invoke, _) => {
+                let accesses = operation.accesses();
+                host.used.extend(&accesses);
+                host.attempted.extend(accesses.iter().filter(|_| counts(now)));
+                host.open.insert(operation.process.clone(), (now, operation.clone()));
+            }
+            (Type::Ok, invocation) => {
+                (self.has_ever_succeeded, self.was_server_reached) = (true, true);
+                if let Some((_, invocation)) = invocation.filter(|(start, _)| counts(*start)) {
+                    // A transaction may list its reads only when it ends.
+                    host.recovered.extend([invocation.accesses(), operation.accesses()].concat());
+                    self.recovered = self.recovered.or(self.has_succeeded().then_some(now));
+                }
+            }
+            (Type::Fail | Type::Info, _) => self.last_failure = Some(operation.clone()),
+        }
+    }
+
+    /// Returns whether a read and an update of one client have succeeded or, if each client has
+    /// only one kind of operation, of any clients.
+    fn has_succeeded(&self) -> bool {
+        let has_both = |accesses: &BTreeSet<Access>| accesses.len() == ACCESSES.len();
+        if self.running_clients().any(|client| has_both(&self.hosts[client].used)) {
+            self.hosts.iter().any(|host| has_both(&host.recovered))
+        } else {
+            has_both(&self.union(|host| &host.recovered))
+        }
+    }
+
+    fn union(&self, accesses: fn(&Host) -> &BTreeSet<Access>) -> BTreeSet<Access> {
+        self.hosts.iter().flat_map(accesses).copied().collect()
+    }
+
+    fn observe_packet(&mut self, from: usize, to: usize, packet: &Packet<Nodes>, now: Span) {
+        if self.is_client(from) == self.is_client(to) {
+            return;
+        }
+        let is_data = !packet.payload().is_empty();
+        self.was_server_reached |= self.is_client(to) && (is_data || packet.is_accept());
+        if !self.is_settled(now) {
+            return;
+        }
+        if self.is_client(from) {
+            let new = Exchange::Asked { first: now, last: now };
+            if (is_data || packet.is_connect())
+                && let Exchange::Asked { last, .. } =
+                    self.exchanges.entry((from, to)).or_insert(new)
+            {
+                *last = now;
+            }
+        } else if is_data {
+            self.exchanges.insert((to, from), Exchange::Answered);
+        }
+    }
+
+    /// Returns what keeps the run from having shown progress. It considers only operations and
+    /// requests that began by the time `begun`, and servers that were last asked from `asked` on.
+    fn find_stall(&self, begun: Option<Span>, asked: Span) -> Option<Stall<'_>> {
+        if self.cluster.checks.progress == Progress::Exit {
+            return self.running_clients().next().map(Stall::StillRuns);
+        }
+        let is_due = |start: Span| begun.is_none_or(|begun| start <= begun);
+        let must_speak = |host: &usize| !self.cluster.nodes[*host].may_be_silent;
+        for client in self.running_clients().filter(must_speak) {
+            let host = &self.hosts[client];
+            if let Some((since, operation)) = host.open.values().find(|(start, _)| is_due(*start)) {
+                return Some(Stall::Hangs { client, since: *since, operation });
+            } else if !host.heard.is_some_and(|time| self.is_settled(time)) {
+                return Some(Stall::Silent(client));
+            }
+        }
+        if self.recovered.is_none() {
+            return Some(Stall::NoSuccess);
+        }
+        self.exchanges.iter().find_map(|(&(client, server), exchange)| {
+            let Exchange::Asked { first, last } = *exchange else { return None };
+            let has_left = self.cluster.nodes[server].may_exit && !self.hosts[server].is_running;
+            let is_owed = is_due(first) && last >= asked && !has_left;
+            (is_owed && must_speak(&server) && must_speak(&client)).then_some(Stall::Unanswered {
+                client,
+                server,
+                since: first,
+            })
+        })
+    }
+
+    /// Returns why the service has not recovered when the run's time is up, if it has not.
+    pub fn stall(&self) -> Option<String> {
+        // Only what has had at least half of the time is overdue. A server that nobody has asked since
+        // then may have recovered unnoticed.
+        let settled = self.settled.unwrap_or(self.cluster.settled());
+        let halfway = settled + self.cluster.checks.recovery.0 / 2;
+        let stall = self.find_stall(Some(halfway), halfway)?;
+        let succeeded = self.union(|host| &host.recovered);
+        if matches!(stall, Stall::NoSuccess)
+            && succeeded.len() == 1
+            && succeeded == self.union(|host| &host.attempted)
+        {
+            abandon("to check progress, clients must keep both reading and updating".to_string());
+        }
+        let signature = match stall {
+            Stall::StillRuns(_) => "still runs",
+            Stall::NoSuccess => "no success",
+            Stall::Hangs { .. } | Stall::Silent(_) => "hangs",
+            Stall::Unanswered { .. } => "unanswered",
+        };
+        Some(signed_reason(&self.describe(&stall, settled), &signature))
+    }
+
+    fn describe(&self, stall: &Stall<'_>, settled: Span) -> String {
+        let name = |host: usize| &self.cluster.nodes[host].name;
+        let remedy = "if that is intended, set may_be_silent = true";
+        match *stall {
+            Stall::StillRuns(client) => format!("{} does not exit after faults stop", name(client)),
+            Stall::NoSuccess => {
+                let succeeded = self.union(|host| &host.recovered);
+                let missing = match ACCESSES.map(|access| succeeded.contains(&access)) {
+                    _ if !self.has_ever_succeeded => "no operation ever succeeds".to_string(),
+                    [false, false] => format!("no operation succeeds after {settled}"),
+                    [true, false] => format!("no update succeeds after {settled}"),
+                    [false, true] => format!("no read succeeds after {settled}"),
+                    [true, true] => format!("no client can both read and update after {settled}"),
+                };
+                let last = self
+                    .last_failure
+                    .as_ref()
+                    .map(|last| format!("; the last failure is `{last:?}`"));
+                format!("{missing}, although faults have stopped{}", last.unwrap_or_default())
+            }
+            Stall::Hangs { client, since, operation } => format!(
+                "{} hangs: its `{operation:?}` at {since} never ends, although faults have stopped",
+                name(client)
+            ),
+            Stall::Silent(client) => {
+                let since = self.hosts[client].heard.map(|time| format!(" after {time}"));
+                format!(
+                    "{} hangs: it prints no operation{}; {remedy}",
+                    name(client),
+                    since.unwrap_or_default()
+                )
+            }
+            Stall::Unanswered { client, server, since } => format!(
+                "{} never answers {}, which keeps asking from {since} on, although faults have \
+                 stopped; {remedy}",
+                name(server),
+                name(client)
+            ),
+        }
+    }
+}

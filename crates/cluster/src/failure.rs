@@ -1,0 +1,125 @@
+//! The checks of a host's exit and log. A failure is data, from which its text and the signature that
+//! distinguishes it from other failures are derived.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use regex_lite::Regex;
+use splitbrain::engine::signed_reason;
+use splitbrain::invariants::InvariantResult;
+use splitbrain::{Node, NodeId, Observed, data, violated};
+use splitbrain_process::executable::{Failure, LogTail};
+use splitbrain_process::{Machine, Output, Timer};
+
+use crate::nodes::Event;
+use crate::operation::Type;
+use crate::scenario::Cluster;
+
+const SIGABRT: i32 = 6;
+
+/// The monitor of `no-crash`.
+#[data]
+pub(crate) struct Crashes {
+    names: Vec<&'static str>,
+    hosts: Vec<Host>,
+    /// Whether an operation has succeeded.
+    has_begun: bool,
+}
+
+#[data(Default)]
+struct Host {
+    log: LogTail,
+    has_operated: bool,
+}
+
+impl Crashes {
+    pub fn new(names: &[&'static str]) -> Crashes {
+        Crashes {
+            names: names.to_vec(),
+            hosts: vec![Host::default(); names.len()],
+            has_begun: false,
+        }
+    }
+
+    pub fn observe(&mut self, observed: &Observed<'_, Cluster>) -> InvariantResult {
+        if let Observed::Crash { node, .. } = observed {
+            self.hosts[node.index()].log = LogTail::default();
+        }
+        let Observed::Event { node, event, state } = *observed else { return Ok(()) };
+        let host = &mut self.hosts[node.index()];
+        match event {
+            Output::Log(line) => host.log.push(state.clock(), line),
+            Output::Event(Event::Operation(operation)) => {
+                host.has_operated = true;
+                self.has_begun |= operation.kind == Type::Ok;
+            }
+            Output::Event(Event::Failed(_)) => {
+                let failure = state.failure().expect("the event reports a failure");
+                if !(state.may_stop() && is_deliberate(failure)) {
+                    return violated(self.reason(node, failure, state));
+                }
+            }
+            Output::Event(_) => {}
+        }
+        Ok(())
+    }
+
+    fn reason(&self, node: NodeId, failure: Failure, machine: &Machine) -> String {
+        let (name, Host { log, has_operated }) =
+            (self.names[node.index()], &self.hosts[node.index()]);
+        let mut text = if machine.is_starting() && !has_operated && !self.has_begun {
+            let log = log.quote().map(|lines| format!("its log ends with {lines}"));
+            format!(
+                "{name} did not start: it {failure}; {}",
+                log.as_deref().unwrap_or("it logged nothing")
+            )
+        } else {
+            let cause = log.cause(machine.clock()).map(|line| format!(" ({line})"));
+            format!("{name} {failure}{}", cause.unwrap_or_default())
+        };
+        if machine.disk_errors() > 0 && machine.restarts() == 0 && is_deliberate(failure) {
+            text += "; if it may stop after a disk error, set may_exit = true";
+        }
+        // A line before a segmentation fault is unrelated to it.
+        let cause = is_deliberate(failure).then(|| log.signature(machine.clock(), &self.names));
+        signed_reason(&text, &(failure, cause))
+    }
+}
+
+/// Returns whether a program ends in this way when it has noticed an error.
+fn is_deliberate(failure: Failure) -> bool {
+    matches!(failure, Failure::Code(_) | Failure::Signal(SIGABRT))
+}
+
+pub(crate) fn check_server(cluster: &Cluster, id: NodeId, node: &Node<Cluster>) -> InvariantResult {
+    let host = &cluster.program.nodes[id.index()];
+    let will_start = !node.up || node.timers.iter().any(|(timer, _)| *timer == Timer::Boot);
+    if node.state.is_running() || will_start || host.may_exit {
+        return Ok(());
+    }
+    let what = if node.state.is_starting() { "did not start: it exited" } else { "has exited" };
+    let text = format!("{} {what}; if that is intended, set may_exit = true", host.name);
+    violated(signed_reason(&text, &()))
+}
+
+pub(crate) fn check_log(
+    hosts: &[&str],
+    patterns: &[String],
+    observed: &Observed<'_, Cluster>,
+) -> InvariantResult {
+    thread_local! {
+        /// A monitor must be comparable, so it holds only the text of each pattern.
+        static COMPILED: RefCell<BTreeMap<String, Regex>> = RefCell::default();
+    }
+    let Observed::Event { node, event: Output::Log(line), .. } = observed else { return Ok(()) };
+    let matches = |pattern: &&String| {
+        let compile = || Regex::new(pattern).expect("the file has valid patterns");
+        COMPILED.with_borrow_mut(|compiled| {
+            compiled.entry(pattern.to_string()).or_insert_with(compile).is_match(line)
+        })
+    };
+    patterns.iter().find(matches).map_or(Ok(()), |pattern| {
+        let text = format!("the log of {} matches `{pattern}` ({line:.400})", hosts[node.index()]);
+        violated(signed_reason(&text, pattern))
+    })
+}

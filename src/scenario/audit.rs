@@ -1,0 +1,116 @@
+//! Goals that only a whole simulated run can decide, such as "a crash comes between an update and a
+//! read". Checks of real programs use them to show that a pass has tested something.
+
+use crate::protocol::runtime::RuntimeFault;
+use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
+use crate::scenario::{Goal, Scenario};
+
+/// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.
+pub trait RunAudit<P: Protocol> {
+    /// Observes a step. Returns whether the run has shown progress since faults stopped.
+    fn observe(&mut self, step: &AuditedStep<'_, P>) -> bool;
+    /// Returns why the run misses its progress goal when its time is up, if it does.
+    fn stall(&self) -> Option<String>;
+    /// Returns whether the run has reached an audited goal.
+    fn has_reached(&self, goal: &str) -> bool;
+}
+
+/// Creates the audit of a run.
+pub(crate) type StartAudit<P> = fn(&P) -> Box<dyn RunAudit<P>>;
+
+/// Returns a remark on a pass, given the values of the simulation's counters.
+pub(crate) type PassNote = fn(&[u64]) -> Option<String>;
+
+/// A step of a run, or the start of a node.
+#[non_exhaustive]
+pub struct AuditedStep<'a, P: Protocol> {
+    /// How far the run has come.
+    pub run: RunStatus,
+    /// The node that has taken the step.
+    pub me: NodeId,
+    /// The node after the step.
+    pub node: &'a Node<P>,
+    /// The events that the step has emitted.
+    pub events: &'a [P::Event],
+    /// The receiver of each message that the step has sent, and the message.
+    pub sends: &'a [(NodeId, &'a P::Message)],
+}
+
+/// How far a run has come.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct RunStatus {
+    /// The virtual time.
+    pub now: Span,
+    /// When faults stopped, if they have.
+    pub healed: Option<Span>,
+    /// The number of faults of any kind so far.
+    pub faults: u64,
+}
+
+/// When a simulation has to reach an audited goal.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Required {
+    /// Whatever its plans are.
+    Always,
+    /// If its plans may have a crash.
+    WithCrashes,
+    /// If its plans may have any fault.
+    WithFaults,
+    /// Always, and the property of this name presupposes it. If a run without faults misses the goal,
+    /// the test is set up wrongly, so a violation of the property makes the verdict vacuous.
+    For(&'static str),
+}
+
+#[doc(hidden)]
+impl<P: Protocol> Goal<P> {
+    /// Lets an audit decide this progress goal.
+    pub fn with_audit(self, start: StartAudit<P>) -> Goal<P> {
+        Goal { audit: Some(start), ..self }
+    }
+
+    /// Lets the audit of the progress goal decide this goal in simulations.
+    pub fn audited(self, required: Required) -> Goal<P> {
+        Goal { required: Some(required), ..self }
+    }
+
+    /// Adds a remark that is printed with a pass.
+    pub fn with_note(mut self, note: PassNote) -> Goal<P> {
+        self.notes.push(note);
+        self
+    }
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Returns whether the nodes are real programs, which run on a simulated kernel.
+    pub(crate) fn runs_programs(&self) -> bool {
+        self.protocol.runtime().affordable_states().is_some()
+    }
+
+    /// Adds a goal for each fault that the runtime is set to inject, so that a check in which it
+    /// never occurs is vacuous.
+    pub(crate) fn with_fault_goals(mut self) -> Scenario<P> {
+        fn occurred<P: Protocol>(protocol: &P, nodes: &Nodes<P>, fault: RuntimeFault) -> bool {
+            nodes.iter().any(|node| protocol.runtime().has_injected(&node.state, fault))
+        }
+        for fault in self.protocol.runtime().requested_faults() {
+            let goal = match fault {
+                RuntimeFault::Sigterm => {
+                    Goal::nodes("sigterm", "A node gets SIGTERM.", |protocol, nodes| {
+                        occurred(protocol, nodes, RuntimeFault::Sigterm)
+                    })
+                }
+                RuntimeFault::DiskError => {
+                    Goal::nodes("disk-error", "A write or a sync fails.", |protocol, nodes| {
+                        occurred(protocol, nodes, RuntimeFault::DiskError)
+                    })
+                }
+            };
+            if self.goals.iter().all(|other| other.name != goal.name) {
+                self.goals.push(goal);
+            }
+        }
+        self
+    }
+}

@@ -1,0 +1,55 @@
+//! Decides the progress goal of a run, and the goals of its [audit](crate::scenario::audit).
+
+use crate::protocol::{NodeId, Span};
+use crate::scenario::Violation;
+use crate::scenario::audit::RunStatus;
+use crate::simulate::Tally;
+use crate::simulate::run::Run;
+
+impl Run<'_> {
+    /// Whether the progress goal was reached in the healed phase.
+    #[inline]
+    pub(super) fn progressed(&self) -> bool {
+        let is_reached = || self.output.reached.get(self.scenario.goals.len()) == Some(&true);
+        !self.in_fault_phase && self.audited_progress.unwrap_or_else(is_reached)
+    }
+
+    /// Checks the progress goal when time is up. Goals are evaluated only on steps, so a goal on
+    /// node states that has held since the fault phase must be evaluated here.
+    pub(super) fn check_progress(&mut self, timeout: Span) {
+        let Some(progress) = &self.scenario.storm.progress else { return };
+        let reason = if self.only.is_some_and(|only| only != progress.name) {
+            return;
+        } else if self.audited_progress.is_some() {
+            self.cluster.audited_stall()
+        } else {
+            (!self.cluster.reaches(self.scenario.goals.len())).then(|| {
+                format!("not within {timeout} after faults stop; expected: {}", progress.sentence)
+            })
+        };
+        let invariant = progress.name.to_string();
+        self.outcome.violation = reason.map(|reason| Violation { invariant, reason });
+    }
+
+    /// Shows the step that `me` has just taken to the audit, before its messages are sent.
+    #[cold]
+    pub(super) fn audit(&mut self, me: NodeId) {
+        let Tally { lost, duplicated, partitions, pauses, crashes, slowed, .. } =
+            self.outcome.tally;
+        let status = RunStatus {
+            now: Span::micros(self.now),
+            healed: (!self.in_fault_phase).then_some(self.fault_phase),
+            faults: lost + duplicated + partitions + pauses + crashes + slowed,
+        };
+        self.audited_progress = self.cluster.audit(me, status, &self.output);
+    }
+
+    /// Returns whether each goal of the scenario has been reached.
+    pub(super) fn reached_goals(&self) -> Vec<bool> {
+        let goals = self.scenario.goals.iter().zip(&self.output.reached);
+        let reached = goals.map(|(goal, reached)| {
+            goal.required.and_then(|_| self.cluster.audited_goal(goal.name)).unwrap_or(*reached)
+        });
+        reached.collect()
+    }
+}
