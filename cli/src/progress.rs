@@ -111,6 +111,8 @@ pub(crate) struct Watcher {
     resumed: usize,
     /// The number of threads for shrinking and for confirming a fix.
     pub(crate) threads: usize,
+    /// Whether a violation gets a line at once, because shrinking is slow.
+    pub(crate) announces: bool,
 }
 
 /// The campaign file, the time of its last write, and the error if that failed.
@@ -189,6 +191,7 @@ impl Watcher {
             checkpoint_interval: Duration::MAX,
             resumed: 0,
             threads: cores(),
+            announces: false,
         })
     }
 
@@ -273,7 +276,12 @@ impl Observer for Watcher {
                 line.set_prefix(format!("{}: {violation}", line.prefix()));
                 line.set_message("shrinking");
             }
-            Display::Lines { title, .. } => *title = format!("{title}: {violation}"),
+            Display::Lines { title, .. } => {
+                *title = format!("{title}: {violation}");
+                if self.announces {
+                    to_stderr(title);
+                }
+            }
         }
     }
 

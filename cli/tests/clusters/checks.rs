@@ -49,13 +49,11 @@ fn each_bug_violates_its_check() {
         (&[("SERVER_BUG", "SYNC"), ("kill", "wipe")], "linearizable"),
         (&[("SERVER_BUG", "READ_ONLY")], "progress"),
         (&[("serve {address}", "print")], "servers-run"),
-        (&[("serve {address}", "print"), ("[[nodes]]", "[[nodes]]\nmay_exit = true")], "progress"),
         (&[("SERVER_BUG", "EXIT")], "no-crash"),
         (
             &[("./register request n1", "sh -c 'exec >&2; echo panic: cause; echo stack; exit 2'")],
             "no-crash",
         ),
-        (&[("request n1", "print")], "clients-run"),
         (&[LOGS], "logs"),
     ] {
         let report = Project::new(edits).run(exit::VIOLATED);
@@ -76,7 +74,8 @@ fn only_a_history_with_an_update_and_an_answer_passes() {
         (vec![write("ok")], exit::VACUOUS),
         (vec![write("fail"), read(0)], exit::VACUOUS),
         (vec![write("ok"), read(7)], exit::HOLDS),
-        (vec![write("info"), read(7), write("ok")], exit::HOLDS),
+        (vec![write("info"), read(7), write("ok")], exit::VACUOUS),
+        (vec![write("info"), read(7), write("ok"), read(7)], exit::HOLDS),
         (vec![write("ok"), read(0)], exit::VIOLATED),
         (vec![write("fail"), read(7)], exit::VIOLATED),
     ] {
@@ -85,10 +84,12 @@ fn only_a_history_with_an_update_and_an_answer_passes() {
 }
 
 #[test]
-fn keys_are_independent() {
-    for (key, code) in [("x", exit::VIOLATED), ("y", exit::HOLDS)] {
+fn keys_are_independent_and_an_updated_one_must_be_read() {
+    for (key, value, code) in
+        [("x", 0, exit::VIOLATED), ("y", 0, exit::VACUOUS), ("x", 7, exit::HOLDS)]
+    {
         let write = json!({"type": "ok", "f": "write", "key": "x", "value": 7});
-        let read = json!({"type": "ok", "f": "read", "key": key, "value": 0});
+        let read = json!({"type": "ok", "f": "read", "key": key, "value": value});
         printing(&lines(&[write, read]), &[(r#""register""#, "'key-value'")]).run(code);
     }
 }
@@ -165,8 +166,7 @@ fn a_host_name_that_looks_like_a_node_id_is_not_renamed() {
     let report = project.run(exit::VIOLATED);
     let reason = report["reason"].as_str().unwrap();
     assert!(reason.contains(line) && reason.contains("c1"), "{reason}");
-    let file = std::fs::read_dir(project.path("found")).unwrap().next().unwrap().unwrap().path();
-    let explain = format!("explain {} --cluster cluster.toml", file.display());
+    let explain = format!("explain {} --cluster cluster.toml", report["saved"].as_str().unwrap());
     let text = project.expect(exit::HOLDS, &explain)["told"].to_string();
     assert!(text.contains(line) && !text.contains("reach c1"), "{text}");
 }

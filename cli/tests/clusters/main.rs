@@ -3,6 +3,8 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
 mod checks;
+mod evidence;
+mod failures;
 mod file;
 #[path = "../../../tests/golden.rs"]
 mod golden;
@@ -70,12 +72,16 @@ impl Project {
         fs::write(self.path(name), text.replace(old, new)).unwrap();
     }
 
+    fn command(&self, line: &str) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
+        command.args(line.split(' ')).current_dir(&self.0);
+        command
+    }
+
     /// Runs a command in the folder, checks its exit code, and returns its JSON report.
     #[track_caller]
     fn expect(&self, code: u8, line: &str) -> Value {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
-        let output =
-            command.args(line.split(' ')).arg("--json").current_dir(&self.0).output().unwrap();
+        let output = self.command(line).arg("--json").output().unwrap();
         let report: Value =
             serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
         let summary = report.get("why").or(report.get("reason")).unwrap_or(&report);

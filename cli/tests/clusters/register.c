@@ -4,13 +4,29 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/time.h>
 #include <unistd.h>
 
-// A value of 0 requests a read.
+// A value of 0 requests a read, and -1 refuses a request.
 struct message { int id, value; };
 
+static unsigned hardware_random(void) {
+    unsigned number;
+    __asm__ volatile("rdrand %0" : "=r"(number));
+    return number;
+}
+
+static void die(const char *format, unsigned number) {
+    fprintf(stderr, format, number);
+    exit(1);
+}
+
 static void serve(int udp) {
+    if (getenv("SLOW_START")) usleep(1100000);
+    if (getenv("RANDOM_DEVICE")) die("%u\n", hardware_random());
+    if (getenv("ALLOCATE")) memset(malloc(200 << 20), 1, 200 << 20);
+    while (getenv("SPIN")) {}
     int disk = open("/value", O_RDWR | O_CREAT, 0600), value = 0;
     int has_restarted = pread(disk, &value, sizeof value, 0) > 0;
     if (has_restarted) fputs("recovered from disk\n", stderr);
@@ -22,13 +38,19 @@ static void serve(int udp) {
         struct sockaddr peer;
         socklen_t length = sizeof peer;
         recvfrom(udp, &message, sizeof message, 0, &peer, &length);
+        if (getenv("TWO_CRASHES")) {
+            getrandom(&value, sizeof value, 0);
+            die(value % 2 ? "peer n0 is \033[31munknown %u\n" : "empty quorum %u\n", value);
+        }
+        if (getenv("NO_REJOIN") && has_restarted) continue;
+        if (getenv("IGNORE_THIRD") && peer.sa_data[5] == 3) continue;
         if (message.value && has_restarted && getenv("READ_ONLY")) continue;
         if (message.value) {
             value = message.value;
-            pwrite(disk, &value, sizeof value, 0);
+            if (pwrite(disk, &value, sizeof value, 0) < 0) die("cannot write\n", 0);
         }
         if (getenv("SYNC")) fsync(disk);
-        message.value = value;
+        message.value = getenv("FOLLOWER") ? -1 : value;
         sendto(udp, &message, sizeof message, 0, &peer, length);
     }
 }
@@ -38,19 +60,30 @@ static void record(const char *type, const char *f, int value) {
     if (!getenv("BUFFER")) fflush(stdout);
 }
 
+static struct addrinfo *find(const char *host) {
+    struct addrinfo hints = {.ai_family = AF_INET}, *found;
+    if (getaddrinfo(host, getenv("WRONG_PORT") ? "7001" : "7000", &hints, &found)) exit(1);
+    return found;
+}
+
 static void request(int udp) {
     struct timeval timeout = {.tv_usec = 100000};
-    setsockopt(udp, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    if (!getenv("NO_TIMEOUT")) setsockopt(udp, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     for (int id = 1;; id++) {
         usleep(100000);
+        if (id > 5 && getenv("FINITE")) exit(0);
+        if (id > 5 && getenv("FALL_SILENT")) pause();
+        if (getenv("USE_DISK") && write(creat("/log", 0600), "ab", 2) < 2) exit(1);
         struct message sent = {id, id % 4 == 1 ? id : 0}, reply = {0};
         if (id > 1 && getenv("WRITE_ONCE")) sent.value = 0;
-        if (sent.value && getenv("RDRAND")) __asm__ volatile("rdrand %0" : "=r"(sent.value));
+        if (getenv("ONLY_READ")) sent.value = 0;
+        if (getenv("ONLY_WRITE")) sent.value = id;
+        if (sent.value && getenv("RDRAND")) sent.value = hardware_random();
         const char *f = sent.value ? "write" : "read";
         record("invoke", f, sent.value);
         send(udp, &sent, sizeof sent, 0);
         while (reply.id != id && recv(udp, &reply, sizeof reply, 0) > 0) {}
-        record(reply.id == id ? "ok" : "info", f, reply.value);
+        record(reply.id != id ? "info" : reply.value == -1 ? "fail" : "ok", f, reply.value);
     }
 }
 
@@ -63,8 +96,7 @@ int main(int count, char **arguments) {
         }
         return 0;
     }
-    struct addrinfo hints = {.ai_family = AF_INET}, *server;
-    if (getaddrinfo(arguments[2], "7000", &hints, &server)) return 1;
+    struct addrinfo *server = find(arguments[2]);
     int udp = socket(AF_INET, SOCK_DGRAM, 0);
     if (!strcmp(arguments[1], "serve")) {
         bind(udp, server->ai_addr, server->ai_addrlen);

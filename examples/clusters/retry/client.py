@@ -18,5 +18,5 @@ while True:
         else:
             value = call("backup", "read")
         record("ok", f, value)
-    except OSError:
+    except (OSError, ValueError):  # A server that is killed sends an empty reply.
         record("info", f, value)

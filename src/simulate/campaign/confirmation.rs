@@ -5,6 +5,7 @@
 
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::facts::Note;
 use crate::scenario::audit::Required;
 use crate::scenario::{DETERMINISTIC, FaultKinds};
 use crate::simulate::campaign::{Failure, Simulation};
@@ -12,6 +13,7 @@ use crate::simulate::run::PreparedScenario;
 use crate::simulate::{Plan, Plans};
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Omission;
+use crate::words::to_strings;
 
 impl Simulation {
     /// Replaces the failures that do not count with what they leave unchecked.
@@ -30,6 +32,11 @@ impl Simulation {
         self.failure = (!confirmed.is_empty()).then(|| confirmed.remove(0));
         self.others = confirmed;
         self.evidence.violation = self.failure.as_ref().map(|failure| failure.violation.clone());
+        // Goals say more precisely what an audited run has not tested.
+        if prepared.scenario.goals.iter().any(|goal| goal.required.is_some()) {
+            self.notes.retain(|note| matches!(note, Note::Other(_)));
+            self.untested = to_strings(&self.notes);
+        }
         self.verdict = self.evidence.verdict();
     }
 }

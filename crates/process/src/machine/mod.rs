@@ -72,8 +72,8 @@ pub struct Machine {
     may_stop: bool,
     /// How an executable of this node last failed.
     failure: Option<Failure>,
-    /// Whether data has reached a process of this node. A search does not record it.
-    has_received: bool,
+    /// Whether the first executable of this node has yet to get data from another.
+    awaits_data: bool,
     /// A simulation takes one in this many opportunities for a disk error or a clock jump.
     fault_odds: u32,
     signal: Option<shutdown::Signal>,
@@ -156,17 +156,13 @@ impl Machine {
         self.failure
     }
 
-    /// Returns whether a simulated node has yet to get data from another, a disk error or a restart.
+    /// Returns whether the node runs an executable that has had no fault and no data from another.
     pub fn is_starting(&self) -> bool {
-        self.is_timed
-            && !self.has_received
-            && self.incarnation == 0
-            && self.disk_errors == 0
-            && !self.was_terminated
+        self.awaits_data && self.disk_errors == 0 && !self.was_terminated
     }
 
     pub(crate) fn note_payload(&mut self, payload: &[u8]) {
-        self.has_received |= self.is_timed && !payload.is_empty();
+        self.awaits_data &= payload.is_empty();
     }
 
     /// Returns the node's clock: the time since the start of the run, without clock faults.
@@ -197,7 +193,7 @@ impl Machine {
             disk_errors: 0,
             may_stop: false,
             failure: None,
-            has_received: false,
+            awaits_data: false,
             fault_odds: 1,
             signal: None,
             was_terminated: false,
@@ -231,6 +227,7 @@ impl Machine {
         let seed = if self.is_timed { context.choices.sample(1 << 16) } else { 0 };
         let shared_seed =
             seed.checked_rem(context.settings.snapshots.into()).filter(|_| self.now == 0);
+        self.awaits_data = self.incarnation == 0 && !launches.is_empty();
         let boot = Boot {
             program,
             launches,

@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::{Faults, Nothing, Scenario, Units, data};
+use splitbrain::{Faults, Nothing, Scenario, Units, Verdict, data};
 use splitbrain_process::{Host, Process, Program};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -64,6 +64,20 @@ fn a_shutdown_that_outlasts_the_grace_period_is_cut_off() {
             }
         }
     }
+}
+
+#[test]
+fn a_requested_fault_that_never_occurs_is_no_pass() {
+    let vacuous = |goal: &str| Verdict::Vacuous { missing: vec![goal.to_string()] };
+    let mut late = scenario(Shutdown::DefaultAction);
+    late.goals.clear();
+    late.simulate(4, 1).assert_holds();
+    let mut without_writes = late.clone();
+    late.protocol.sigterm(&["a"], 1_000_000.s(), 1.s());
+    assert_eq!(late.simulate(4, 1).verdict, vacuous("sigterm"));
+    without_writes.protocol.disk_errors(1);
+    assert_eq!(without_writes.simulate(4, 1).verdict, vacuous("disk-error"));
+    assert_eq!(without_writes.explore().verdict, vacuous("disk-error"));
 }
 
 #[test]
