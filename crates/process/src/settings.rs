@@ -106,6 +106,13 @@ impl Settings {
 }
 
 impl<P: Program> Process<P> {
+    /// Selects the kernel model V2, to replay a file that does not contain these settings.
+    #[doc(hidden)]
+    pub fn kernel_v2(&mut self) -> &mut Self {
+        self.settings.model = Model::V2;
+        self
+    }
+
     /// Sets how often, in a search, a packet, an input or the end of an `fsync` may reach each
     /// process just before one of its wake-ups instead of at once. The default is 1.
     ///
