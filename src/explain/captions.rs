@@ -165,6 +165,9 @@ impl Captioner<'_> {
 
     /// Replaces node ids with their names, and `None` with `none`.
     fn with_names(&self, text: &str) -> String {
+        if self.trace.runs_programs() {
+            return self.trace.with_names(text);
+        }
         let mut named = String::new();
         for word in text.split_inclusive(|ch: char| !ch.is_alphanumeric() && ch != '_') {
             let end = word.trim_end_matches(|ch: char| !ch.is_alphanumeric() && ch != '_');

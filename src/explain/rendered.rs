@@ -1,9 +1,10 @@
 //! A rendered trace, as plain data and as text.
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use crate::changes::split_change;
-use crate::protocol::NodeId;
+use crate::protocol::{NodeId, Protocol};
+use crate::reason_format::escape_controls;
 use crate::shape::split_at_quotes;
 use crate::simulate::StallKind;
 use crate::system::causality::CausalStep;
@@ -18,6 +19,8 @@ pub(crate) const CHOOSING: &str = "choosing";
 pub(crate) const TIMERS: &str = "timers";
 /// The path of a change to a node's clock.
 pub(crate) const CLOCK: &str = "clock";
+/// The position of an empty remark that marks a trace of real programs. No step has this number.
+const PROGRAMS: usize = usize::MAX;
 
 /// A rendered trace: what each step did, and how the trace ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -44,10 +47,19 @@ pub struct RenderedTrace {
     pub steps: Vec<RenderedStep>,
     /// Annotations on a run that does not recover: where faults stop, which steps repeat forever,
     /// and how it ends. Each follows the step with the given number; 0 means before the first step.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    /// A trace of real programs has a last, empty one that follows no step and is not serialized.
+    #[serde(skip_serializing_if = "has_no_remarks", serialize_with = "serialize_remarks")]
     pub remarks: Vec<(usize, String)>,
     /// How the trace ended.
     pub ending: Ending,
+}
+
+fn has_no_remarks(remarks: &[(usize, String)]) -> bool {
+    remarks.iter().all(|(after, _)| *after == PROGRAMS)
+}
+
+fn serialize_remarks<S: Serializer>(remarks: &[(usize, String)], to: S) -> Result<S::Ok, S::Error> {
+    to.collect_seq(remarks.iter().filter(|(after, _)| *after != PROGRAMS))
 }
 
 /// One step of a [`RenderedTrace`].
@@ -197,6 +209,7 @@ pub enum Ending {
 impl RenderedTrace {
     /// Returns a trace of `scenario` without steps.
     pub(crate) fn empty(scenario: &AnyScenario, ending: Ending) -> RenderedTrace {
+        let runs_programs = scenario.protocol.runtime().timeline_rows().is_some();
         RenderedTrace {
             model: scenario.model.clone(),
             scenario: scenario.name.clone(),
@@ -207,7 +220,7 @@ impl RenderedTrace {
             down: Vec::new(),
             greetings: vec![Vec::new(); scenario.nodes],
             steps: Vec::new(),
-            remarks: Vec::new(),
+            remarks: Vec::from_iter(runs_programs.then(|| (PROGRAMS, String::new()))),
             ending,
         }
     }
@@ -224,7 +237,7 @@ impl RenderedTrace {
     #[inline]
     pub fn describe_continuation(&self, saved: usize, minimality: &str) -> Option<String> {
         let total = self.number_of(self.steps.len());
-        (total > saved && !self.remarks.is_empty()).then(|| {
+        (total > saved && !has_no_remarks(&self.remarks)).then(|| {
             format!(
                 "{}: {saved} to a bad state ({minimality}), then {} without recovery",
                 pluralize(total, "step"),
@@ -245,9 +258,17 @@ impl RenderedTrace {
         (self.left_out + number).saturating_sub(starts)
     }
 
-    /// Replaces the node ids in a printed value with the nodes' names. Inside a string, such as a
-    /// program's output, `n1` is kept if a node has that name.
+    /// Returns whether the values are the text of real programs, in which `n1` is not a node id.
+    pub(super) fn runs_programs(&self) -> bool {
+        self.remarks.last().is_some_and(|(after, _)| *after == PROGRAMS)
+    }
+
+    /// Replaces the node ids in a printed value with the nodes' names. Inside a string, `n1` is kept
+    /// if a node has that name.
     pub(super) fn with_names(&self, value: &str) -> String {
+        if self.runs_programs() {
+            return escape_controls(value);
+        }
         let parts = split_at_quotes(value).enumerate().map(|(index, part)| {
             NodeId::replace_ids(part, &|node| match node.to_string() {
                 name if index % 2 == 1 && self.nodes.contains(&name) => name,
@@ -292,6 +313,11 @@ impl RenderedTrace {
             line.push_str(&effects.join("; "));
         }
         line
+    }
+
+    /// Returns the remarks without the mark of real programs.
+    pub(super) fn shown_remarks(&self) -> &[(usize, String)] {
+        &self.remarks[..self.remarks.len() - usize::from(self.runs_programs())]
     }
 
     /// Returns the remarks that follow step `number`.

@@ -8,6 +8,7 @@ use crate::explain::rendered::{
     CHOOSING, CLOCK, Ending, RenderedStep, RenderedTrace, Sent, StepKind, TIMERS, at_node,
 };
 use crate::protocol::{Links, NodeId, Protocol, Shared};
+use crate::reason_format::escape_controls;
 use crate::shape::{Shape, simplified_debug};
 use crate::system::replay::{replay, try_step, without_monitors};
 use crate::system::sent_messages::SentMessages;
@@ -104,7 +105,7 @@ pub(crate) fn describe_step(scenario: &AnyScenario, step: &AnyStep, starts: bool
         format!("{START}, {CHOOSING} {:?}", step.choices)
     } else {
         let (kind, subject) = subject(scenario, None, &step.act);
-        label(scenario, step, kind, &scenario.with_node_names(&subject), None)
+        label(scenario, step, kind, &value_with_names(scenario, &subject), None)
     };
     at_node(&scenario.node_name(step.node), &what)
 }
@@ -118,11 +119,21 @@ pub(crate) fn describe_refusal(scenario: &AnyScenario, step: &AnyStep, why: &str
         | AnyAct::Duplicate { message: value, .. }
         | AnyAct::Timeout(value)
         | AnyAct::Input { input: value, .. } => {
-            scenario.with_node_names(&why.replace(&format!("{value:?}"), &simplified_debug(value)))
+            let printed = format!("{value:?}");
+            let around = why.split(&printed).map(|part| scenario.with_node_names(part));
+            Vec::from_iter(around).join(&value_with_names(scenario, &simplified_debug(value)))
         }
         AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped => {
             scenario.with_node_names(why)
         }
+    }
+}
+
+/// Replaces the node ids in a printed value, unless it is the text of a real program.
+fn value_with_names(scenario: &AnyScenario, value: &str) -> String {
+    match scenario.protocol.runtime().timeline_rows() {
+        Some(_) => escape_controls(value),
+        None => scenario.with_node_names(value),
     }
 }
 
@@ -299,7 +310,9 @@ impl<'a> Renderer<'a> {
 
     fn finish(self, ending: Ending) -> RenderedTrace {
         let Renderer { scenario, down, initial_sends: greetings, steps, remarks, .. } = self;
-        RenderedTrace { down, greetings, steps, remarks, ..RenderedTrace::empty(scenario, ending) }
+        let mut trace = RenderedTrace::empty(scenario, ending);
+        trace.remarks.splice(..0, remarks);
+        RenderedTrace { down, greetings, steps, ..trace }
     }
 
     /// Returns the sender, receiver and content of each message in flight.

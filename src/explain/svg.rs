@@ -126,7 +126,7 @@ impl<'a> Layout<'a> {
 
     /// Returns the position of a step on its node's line. Step 0 is the start.
     fn position(&self, node: usize, step: usize) -> Option<Point> {
-        let remarks = self.trace.remarks.iter().filter(|(after, _)| *after < step).count();
+        let remarks = self.trace.shown_remarks().iter().filter(|(after, _)| *after < step).count();
         let below = match step {
             0 => 4.0,
             _ => ROW * (step as f64 - 0.2) + REMARK * remarks as f64,
@@ -136,7 +136,7 @@ impl<'a> Layout<'a> {
 
     /// Returns the y coordinate at which the lines end.
     fn bottom(&self) -> f64 {
-        let remarks = self.trace.remarks.len() as f64;
+        let remarks = self.trace.shown_remarks().len() as f64;
         CARD_TOP + CARD_HEIGHT + ROW * (self.trace.steps.len() as f64 + 0.5) + REMARK * remarks
     }
 
@@ -278,7 +278,7 @@ impl<'a> Layout<'a> {
 
     /// Draws the remarks between steps, across all lines.
     fn remarks(&self, canvas: &mut Canvas) {
-        for (index, (after, remark)) in self.trace.remarks.iter().enumerate() {
+        for (index, (after, remark)) in self.trace.shown_remarks().iter().enumerate() {
             let y = CARD_TOP + CARD_HEIGHT + ROW * (*after as f64 + 0.3) + REMARK * index as f64;
             let at = Point { x: 9.0, y: y + 2.0 };
             canvas.rectangle(at, (self.width - 18.0, REMARK - 4.0), "card");

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::text::seconds;
 use super::{Row, Timeline, builder, relevance};
 use crate::protocol::NodeId;
+use crate::reason_format::escape_controls;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// The number of rows in the page's summary, which fit on a laptop's screen.
@@ -18,7 +19,7 @@ impl Timeline {
         let (rows, _) = builder::rows(scenario, trace);
         let names = Vec::from_iter(scenario.node_ids().map(|node| scenario.node_name(node)));
         let mut values = Vec::from_iter(rows.iter().map(to_json));
-        for (index, row) in relevance::select(&rows, reason, &names, SUMMARY_ROWS).0 {
+        for (index, row) in relevance::select(&rows, reason, &names, SUMMARY_ROWS, None).0 {
             values[index]["similar"] = json!(row.repeats);
         }
         values
@@ -33,7 +34,7 @@ fn to_json(row: &Row) -> Value {
         "node": row.node.map(NodeId::index),
         "from": row.sender.map(|(node, _)| node.index()),
         "kind": format!("{:?}", row.kind).to_lowercase(),
-        "text": row.text,
+        "text": escape_controls(&row.text),
         "remark": row.remark,
     })
 }

@@ -205,18 +205,35 @@ impl Timeline {
     /// Returns the rows that a failed check prints; see [`abridged`](Timeline::abridged).
     #[must_use]
     pub fn summary(&self) -> Timeline {
-        self.abridged(self.budget.unwrap_or(usize::MAX).saturating_sub(self.notes.len()))
+        self.abridged(self.summary_rows())
+    }
+
+    /// Like [`summary`](Timeline::summary), for a checker that knows which rows matter. `bonus` adds
+    /// to a row's score, which is about 50, and is highest for the row that shows the violation.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn focused_summary(&self, bonus: &dyn Fn(&Row) -> i32) -> Timeline {
+        self.select(self.summary_rows(), Some(&Vec::from_iter(self.rows.iter().map(bonus))))
+    }
+
+    fn summary_rows(&self) -> usize {
+        self.budget.unwrap_or(usize::MAX).saturating_sub(self.notes.len())
     }
 
     /// Keeps up to `rows` rows, those that seem most relevant to the violation, and shortens long
     /// ones. The result says how many it leaves out.
     #[must_use]
     pub fn abridged(&self, rows: usize) -> Timeline {
+        self.select(rows, None)
+    }
+
+    fn select(&self, rows: usize, bonuses: Option<&[i32]>) -> Timeline {
         let reason = match &self.frame.ending {
             Ending::Breaks { reason, .. } => reason.as_str(),
             _ => "",
         };
-        let (rows, mut omitted) = relevance::select(&self.rows, reason, &self.frame.nodes, rows);
+        let (rows, mut omitted) =
+            relevance::select(&self.rows, reason, &self.frame.nodes, rows, bonuses);
         let rows = rows.into_iter().map(|(_, row)| row).collect();
         omitted.extend(&self.omitted);
         Timeline { rows, omitted, frame: self.frame.clone(), notes: self.notes.clone(), ..*self }

@@ -42,19 +42,22 @@ fn base_score(kind: RowKind) -> i32 {
 }
 
 /// Returns up to `budget` of the rows, shortened and with their indices, and the kinds of the others.
+/// With a checker's `bonuses` for the rows, values matter, so only equal rows count as similar.
 pub(super) fn select(
     rows: &[Row],
     reason: &str,
     names: &[String],
     budget: usize,
+    bonuses: Option<&[i32]>,
 ) -> (Vec<(usize, Row)>, Vec<RowKind>) {
     let patterns = patterns(rows);
     let clues = clues(rows, reason, names);
     let similarity = |index: usize| {
-        (patterns[index], rows[index].node, rows[index].sender.map(|(node, _)| node))
+        let Row { node, sender, text, .. } = &rows[index];
+        (patterns[index], *node, sender.map(|(node, _)| node), bonuses.map(|_| text))
     };
     let mut is_kept = vec![rows.len() <= budget; rows.len()];
-    let mut scores = scores(rows, &patterns, &clues);
+    let mut scores = scores(rows, &patterns, &clues, bonuses.unwrap_or_default());
     let mut candidates = candidates(rows);
     let has_room = candidates.len() <= budget;
     for _ in 0..budget {
@@ -101,7 +104,7 @@ fn candidates(rows: &[Row]) -> Vec<usize> {
     candidates
 }
 
-fn scores(rows: &[Row], patterns: &[usize], clues: &[Option<usize>]) -> Vec<i32> {
+fn scores(rows: &[Row], patterns: &[usize], clues: &[Option<usize>], bonuses: &[i32]) -> Vec<i32> {
     let is_log = |row: &Row| matches!(row.kind, RowKind::Log | RowKind::Notice);
     let frequencies = count(patterns.iter().copied());
     let bursts = count(rows.iter().filter(|row| is_log(row)).map(|row| row.step));
@@ -126,7 +129,9 @@ fn scores(rows: &[Row], patterns: &[usize], clues: &[Option<usize>]) -> Vec<i32>
             scores[reply] += CLUE;
         }
     }
-    let Some(last) = last_effect(rows) else { return scores };
+    scores.iter_mut().zip(bonuses).for_each(|(score, bonus)| *score += bonus);
+    let focus = (0..bonuses.len()).max_by_key(|&index| bonuses[index]);
+    let Some(last) = focus.or_else(|| last_effect(rows)) else { return scores };
     scores[last] += CAUSE;
     for index in std::iter::successors(Some(last), |&index| cause(rows, index)).take(CAUSES) {
         scores[index] += CAUSE;

@@ -5,6 +5,7 @@ use std::fmt;
 use super::{Row, RowKind, Timeline};
 use crate::lists::SharedSort;
 use crate::protocol::{NodeId, Span};
+use crate::reason_format::escape_controls;
 use crate::words::pluralize;
 
 /// The least distance between two nodes' lines.
@@ -40,9 +41,7 @@ impl Row {
         };
         let mut caption = prefix.to_string();
         caption.extend(self.remark.iter().map(|remark| format!("({remark}) ")));
-        for ch in self.text.chars() {
-            if ch.is_control() { caption.extend(ch.escape_default()) } else { caption.push(ch) }
-        }
+        caption += &escape_controls(&self.text);
         if self.repeats > 0 {
             caption += &format!("  (+{} similar)", self.repeats);
         }
