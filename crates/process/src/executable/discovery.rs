@@ -9,6 +9,7 @@ use std::sync::{Mutex, PoisonError};
 
 use super::format::{Format, MAX_INTERPRETERS};
 use super::launch::{Launch, Mounts, is_within, normalize};
+use super::surroundings::Surroundings;
 use super::{Command, FOLDER, ResolveError};
 
 pub(super) const LIBRARY_CACHE: &str = "/etc/ld.so.cache";
@@ -67,6 +68,8 @@ struct Discovery {
     environment: BTreeMap<String, String>,
     /// The words of shell scripts that have been tried as programs.
     guesses: BTreeSet<String>,
+    /// The sources of Python's editable installs.
+    editable: Vec<PathBuf>,
 }
 
 pub(super) fn resolve(command: &Command) -> Result<Launch> {
@@ -89,6 +92,10 @@ pub(super) fn resolve(command: &Command) -> Result<Launch> {
             discovery.guess_programs(&read_script(&script).unwrap_or_else(|| argument.clone()));
         }
     }
+    let start = Path::new(if command.folder.is_some() { FOLDER } else { "/" });
+    let directory = start.join(line.current_dir.as_deref().unwrap_or_default());
+    let directory = normalize(&to_text(&directory)?);
+    discovery.add_surroundings(&directory);
 
     let Discovery { mounts, path, mut environment, .. } = discovery;
     let mut folders = Vec::new();
@@ -99,14 +106,12 @@ pub(super) fn resolve(command: &Command) -> Result<Launch> {
     folders.extend(SYSTEM_PATH.map(String::from));
     environment.insert("PATH".into(), folders.join(":"));
     environment.extend(line.env.clone());
-    let start = Path::new(if mounts.folder.is_some() { FOLDER } else { "/" });
-    let directory = start.join(line.current_dir.as_deref().unwrap_or_default());
     Ok(Launch {
         id: 0,
         line: line.clone(),
         arguments: [&[mounts.node_path(&to_text(&program)?)], &line.args[..]].concat(),
         environment,
-        directory: normalize(&to_text(&directory)?),
+        directory,
         mounts,
         traces_calls: std::env::var_os("SPLITBRAIN_STRACE").is_some_and(|value| value == "1"),
     })
@@ -130,13 +135,14 @@ impl Discovery {
             mounts: Mounts {
                 folder: command.folder.as_ref().map(|_| to_text(&base)).transpose()?,
                 hidden: hidden.collect(),
-                readable: BTreeSet::new(),
+                ..Mounts::default()
             },
             base,
             search_path: own_path.or_else(|| std::env::var_os("PATH")).unwrap_or_default(),
             path: BTreeSet::new(),
             environment: DEFAULT_ENVIRONMENT.map(|(name, text)| (name.into(), text.into())).into(),
             guesses: BTreeSet::new(),
+            editable: Vec::new(),
         };
         let settings = fs::read_dir("/etc").into_iter().flatten().flatten();
         let settings = settings
@@ -274,6 +280,8 @@ impl Discovery {
 
     /// Adds the base of a virtual environment, or else the packages of `pip install --user`.
     fn add_python_packages(&mut self, prefix: &Path) {
+        self.editable.extend(editable_sources(prefix));
+        self.editable.extend(editable_sources(&prefix.join("local")));
         if let Ok(settings) = fs::read_to_string(prefix.join("pyvenv.cfg")) {
             let homes = settings.lines().filter_map(|line| line.strip_prefix("home = "));
             homes.for_each(|home| self.add_installation(Path::new(home)));
@@ -282,8 +290,41 @@ impl Discovery {
         {
             self.allow(&base.join("lib"));
             self.environment.insert("PYTHONUSERBASE".into(), base.to_string_lossy().into());
+            self.editable.extend(editable_sources(&base));
         }
     }
+
+    /// Adds what lies near the folder, and the editable installs, which earlier kernel models must
+    /// not see either.
+    fn add_surroundings(&mut self, directory: &str) {
+        let mut surroundings = Surroundings::new(&self.mounts, directory);
+        let before = self.mounts.clone();
+        std::mem::take(&mut self.editable).iter().for_each(|path| self.allow(path));
+        let added = self.mounts.readable.difference(&before.readable);
+        surroundings.mounts.extend(added.map(|path| (path.clone(), path.clone())));
+        self.mounts = Mounts { surroundings, ..before };
+    }
+}
+
+/// Returns the paths that the `.pth` files and the import hooks of `pip install -e` name.
+fn editable_sources(prefix: &Path) -> BTreeSet<PathBuf> {
+    let list = |folder| fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
+    let versions = list(prefix.join("lib")).filter(|path| file_name(path).starts_with("python"));
+    let sites =
+        versions.flat_map(|path| ["site-packages", "dist-packages"].map(|it| path.join(it)));
+    let mut sources = BTreeSet::new();
+    for file in sites.flat_map(list) {
+        let name = file_name(&file);
+        if name.ends_with(".pth") || name.starts_with('_') && name.contains("_editable_") {
+            let text = read_script(&file).unwrap_or_default();
+            let paths = text.split(['\n', '\'', '"']).map(|part| Path::new(part.trim_end()));
+            for path in paths.filter(|path| path.is_absolute() && path.file_name().is_some()) {
+                // A hook names a single module without its extension.
+                sources.extend([path.into(), path.with_extension("py")]);
+            }
+        }
+    }
+    sources
 }
 
 /// Asks a version manager which program `path` selects in `folder`, if it is one of its shims.

@@ -14,6 +14,7 @@ use twox_hash::XxHash64;
 use super::discovery::LIBRARY_CACHE;
 use super::launch::Launch;
 use super::registry;
+use crate::settings::Model;
 use crate::{Process, Program, sys};
 
 const CHUNK_SIZE: usize = 1 << 16;
@@ -80,7 +81,11 @@ impl<P: Program> Process<P> {
     }
 
     fn launches(&self) -> Result<Vec<Launch>, String> {
-        registry::launches(&registry::executables(&self.program))
+        let mut launches = registry::launches(&registry::executables(&self.program))?;
+        if self.settings.model < Model::V3 {
+            launches.iter_mut().for_each(|launch| launch.mounts.surroundings = Default::default());
+        }
+        Ok(launches)
     }
 
     /// Returns the executables for a node, or why it must not start.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::data;
 
+use super::surroundings::Surroundings;
 use super::{CommandLine, FOLDER, registry};
 
 /// The folders whose real contents no node sees, even if they are listed.
@@ -32,6 +33,8 @@ pub(crate) struct Mounts {
     pub hidden: Vec<String>,
     /// The files, folders and links that appear at their own paths.
     pub readable: BTreeSet<String>,
+    /// What the kernel models before V3 do not show.
+    pub surroundings: Surroundings,
 }
 
 impl Mounts {
@@ -39,16 +42,33 @@ impl Mounts {
     /// its last name.
     pub fn real_path(&self, path: &str) -> Option<String> {
         let is_hidden = self.hidden.iter().any(|hidden| is_within(path, hidden))
-            || is_source(path) && path.ends_with("/__pycache__");
+            || path.ends_with("/__pycache__") && self.is_source(path);
         let real = match &self.folder {
             _ if is_hidden => return None,
             Some(folder) if is_within(path, FOLDER) => {
                 normalize(&format!("{folder}{}", &path[FOLDER.len()..]))
             }
-            _ if self.readable.iter().any(|top| is_within(path, top)) => path.to_string(),
-            _ => return None,
+            _ => match self.surrounding_mount(path) {
+                Some((top, real)) => format!("{real}{}", &path[top.len()..]),
+                None if self.readable.iter().any(|top| is_within(path, top)) => path.to_string(),
+                None => return None,
+            },
         };
         (!is_kernel_path(&real)).then_some(real)
+    }
+
+    /// Returns the mount of the surroundings that has `path`, unless a readable path within it does.
+    fn surrounding_mount(&self, path: &str) -> Option<(&String, &String)> {
+        self.surroundings.mount_of(path).filter(|(mount, _)| {
+            !self.readable.iter().any(|top| top.len() > mount.len() && is_within(path, top))
+        })
+    }
+
+    /// Returns whether a path belongs to the user's own files, whose timestamps and cached bytecode
+    /// differ between checkouts. Installed packages keep both, or Python would compile them again.
+    pub fn is_source(&self, path: &str) -> bool {
+        let is_near = self.surrounding_mount(path).is_some_and(|(top, real)| top != real);
+        (is_near || is_within(path, FOLDER)) && !path.contains("/site-packages/")
     }
 
     /// Returns the path in the node for an absolute real path.
@@ -60,12 +80,6 @@ impl Mounts {
             _ => real.to_string(),
         }
     }
-}
-
-/// Returns whether a path belongs to the user's own files, whose timestamps and cached bytecode
-/// differ between checkouts. Installed packages keep both, or Python would compile them again.
-pub(crate) fn is_source(path: &str) -> bool {
-    is_within(path, FOLDER) && !path.contains("/site-packages/")
 }
 
 pub(crate) fn is_kernel_path(path: &str) -> bool {

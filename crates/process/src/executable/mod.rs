@@ -32,6 +32,7 @@ pub(crate) mod launch;
 mod log_tail;
 pub(crate) mod registry;
 pub(crate) mod streams;
+mod surroundings;
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -97,6 +98,9 @@ impl Command {
 
     /// Shows a real folder at [`FOLDER`], which becomes the default working directory. Its real
     /// path is not saved, so a counterexample replays from a copy.
+    ///
+    /// Up to three `..` lead from it to `lib`, `node_modules`, `package.json` and
+    /// [readable](Self::readable) paths, which therefore also appear in the node's root.
     pub fn folder(mut self, path: impl Into<PathBuf>) -> Command {
         self.folder = Some(path.into());
         self

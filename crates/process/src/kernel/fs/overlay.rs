@@ -13,7 +13,7 @@ use super::{MAX_SYMLINKS, Path, ResolvedPath, check_size};
 use crate::contents::Contents;
 use crate::executable::FOLDER;
 use crate::executable::launch::{
-    KERNEL_FOLDERS, Launch, Mounts, is_kernel_path, is_source, is_within, normalize,
+    KERNEL_FOLDERS, Launch, Mounts, is_kernel_path, is_within, normalize,
 };
 use crate::files::{Inode, ROOT};
 use crate::kernel::descriptors::Object;
@@ -70,6 +70,7 @@ impl Overlay {
         let mounts = launch.mounts.clone();
         let mut generated = BTreeMap::new();
         let leaves = mounts.readable.iter().chain(&mounts.folder).map(String::as_str);
+        let leaves = leaves.chain(mounts.surroundings.mounts.keys().map(String::as_str));
         let leaves = leaves.chain(files.keys().copied()).chain(KERNEL_FOLDERS).chain(["/dev/shm"]);
         let leaves = leaves.filter(|path| mounts.folder.is_none() || !is_within(path, FOLDER));
         for path in leaves.chain([&*launch.directory]).chain(mounts.folder.iter().map(|_| FOLDER)) {
@@ -115,6 +116,9 @@ impl Overlay {
     }
 
     fn inspect(&self, path: &str) -> Option<Kind> {
+        if let Some(target) = self.mounts.surroundings.links.get(path) {
+            return Some(Kind::Symlink(target.clone()));
+        }
         let real = self.mounts.real_path(path)?;
         let status = RealFile::status(&real)?;
         match status.st_mode & S_IFMT {
@@ -124,7 +128,7 @@ impl Overlay {
                 size: status.st_size as usize,
                 is_executable: status.st_mode & S_IXUSR != 0,
                 // Python and the JVM compare it with the time in their caches.
-                modified: (!is_source(path)).then_some(status.st_mtime),
+                modified: (!self.mounts.is_source(path)).then_some(status.st_mtime),
             }),
             S_IFLNK => {
                 let mut target = RealFile::link_target(&real)?;
@@ -343,6 +347,9 @@ impl Kernel {
         });
         let mut paths = Vec::from_iter(unlisted.into_iter().map(|(path, _)| path));
         paths.retain(|path| self.locate((AT_FDCWD, path), false).is_err());
+        let surroundings = &self.guest().overlay.mounts.surroundings;
+        let near = Vec::from_iter(paths.iter().flat_map(|path| surroundings.candidates(path)));
+        paths.extend(near.into_iter().filter(|path| self.locate((AT_FDCWD, path), false).is_err()));
         paths
     }
 }
