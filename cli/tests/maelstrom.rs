@@ -35,3 +35,15 @@ fn a_failure_is_saved_and_its_replay_command_works() {
     run(folder, &replay.replace("step1.py", "step2.py"), 0);
     run(folder, &format!(r#"{test} --bin "$LESSON/node.py""#), 2);
 }
+
+#[test]
+fn a_node_that_does_not_start_gets_a_hint_at_exported_paths() {
+    let folder = tempfile::tempdir().unwrap();
+    let test = "echo 'exit 1' >node; chmod +x node; export PYTHONPATH=/shared
+        splitbrain maelstrom test --bin node --node-count 1 --shrink-tries 0 --cpu-seconds 20";
+    for (flags, has_hint) in [("", true), ("--env PYTHONPATH=/shared", false)] {
+        let found = run(folder.path(), &format!("{test} {flags}"), 1);
+        assert_eq!(found["notes"].to_string().contains("--env PYTHONPATH"), has_hint);
+        assert!(found["replay"].as_str().unwrap().contains("--cpu-seconds 20"));
+    }
+}

@@ -1,14 +1,16 @@
 //! Runs cases until one fails, and derives the verdict.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use splitbrain::engine::{Observer, Progress};
+use splitbrain::engine::{Interrupt, Observer, Progress, escape_controls};
 use splitbrain::{Evidence, Omission, Protocol, Span, Violation};
 use splitbrain_summary::quantity;
 
 use crate::case::{Case, Workload};
+use crate::check::{Property, exposure};
+use crate::failure::Failure;
 use crate::message::{Address, Message};
 use crate::nemesis::Nemesis;
 use crate::options::Logging;
@@ -16,12 +18,14 @@ use crate::protocol::{Cluster, Event};
 use crate::report::{Counterexample, Report};
 use crate::run::{Run, Runner};
 use crate::statistics::Statistics;
-use crate::{COUNTEREXAMPLE, check, shrink, store};
+use crate::{COUNTEREXAMPLE, check, shrink, store, summary};
 
-/// For how long after a time limit a failure may still be confirmed and rendered.
+/// For how long after a time limit a timeline may still be rendered. No verdict depends on it.
 const GRACE: Duration = Duration::from_secs(5);
-/// A longer counterexample is not rendered.
+/// A longer counterexample gets no timeline.
 const MAX_RENDERED_STEPS: u64 = 200_000;
+/// Stands for the kernel's assumptions, most of which concern faults that no nemesis injects.
+const KERNEL: &str = "the simulated kernel (--json has the details)";
 
 pub(crate) struct Campaign<'a> {
     runner: Runner,
@@ -29,6 +33,9 @@ pub(crate) struct Campaign<'a> {
     evidence: Evidence,
     goals: BTreeMap<String, bool>,
     faults: BTreeMap<Nemesis, u64>,
+    /// The faults that have come at a time at which a history could show their effect.
+    exposed: BTreeSet<Nemesis>,
+    workload: Workload,
     /// Whether any node has sent a message to another.
     has_peer_messages: bool,
     vacuous_runs: u64,
@@ -52,7 +59,9 @@ impl<'a> Campaign<'a> {
         if first.workload == Workload::TxnRwRegister {
             assumptions.push("any order of writes that the reads do not contradict".to_string());
         }
-        let kernel = Cluster::new(Arc::new(first.clone()), &runner.executable).assumes();
+        let printed_assumptions = [&assumptions[..], &[KERNEL.to_string()]].concat();
+        let kernel =
+            Cluster::new(Arc::new(first.clone()), &runner.executable, runner.cpu_seconds).assumes();
         assumptions.extend(kernel.iter().flat_map(|text| text.lines().map(String::from)));
         let evidence = Evidence::default();
         let report = Report {
@@ -64,6 +73,7 @@ impl<'a> Campaign<'a> {
             faults: BTreeMap::new(),
             counterexample: None,
             assumptions,
+            printed_assumptions,
             notes: Vec::new(),
             log: String::new(),
             files: BTreeMap::new(),
@@ -74,6 +84,8 @@ impl<'a> Campaign<'a> {
             evidence,
             goals: BTreeMap::new(),
             faults: BTreeMap::new(),
+            exposed: BTreeSet::new(),
+            workload: first.workload,
             has_peer_messages: false,
             vacuous_runs: 0,
             steps: 0,
@@ -105,7 +117,10 @@ impl<'a> Campaign<'a> {
                 self.last.insert(run).journal.failure.is_none()
             }
             Err(why) => {
-                self.evidence.omitted.push(Omission::Stopped(why));
+                self.evidence.omitted.push(Omission::Stopped(escape_controls(&why)));
+                if self.runner.progress.requests()[0] == 0 {
+                    self.report.notes.append(&mut self.runner.hints);
+                }
                 false
             }
         }
@@ -136,12 +151,16 @@ impl<'a> Campaign<'a> {
             (Nemesis::Duplicate, tally.duplicated),
             (Nemesis::Clock, case.clock_faults.into()),
         ]);
+        let mut occurred = BTreeSet::new();
         for (nemesis, times) in faults.filter(|(_, times)| *times > 0) {
             *self.faults.entry(nemesis).or_default() += times;
+            occurred.insert(nemesis);
         }
+        occurred.retain(|nemesis| exposure::is_exposed(case, &run.journal.history, *nemesis));
+        self.exposed.extend(occurred);
     }
 
-    /// Rules out a pass unless each type of request has succeeded, and each fault has occurred.
+    /// Rules out a pass unless each type of request has succeeded, and each fault could have shown.
     pub fn require_coverage(&mut self, requested: &[Nemesis]) {
         let unmet = self.goals.iter().filter(|(_, is_met)| !**is_met);
         self.evidence.unreached.extend(unmet.map(|(goal, _)| goal.clone()));
@@ -150,11 +169,16 @@ impl<'a> Campaign<'a> {
             self.report.notes.push(format!("in {runs}, some type of request never succeeded"));
         }
         for nemesis in requested {
-            if *self.faults.entry(*nemesis).or_default() > 0 {
+            let times = *self.faults.entry(*nemesis).or_default();
+            if self.exposed.contains(nemesis) {
                 continue;
             }
             let name = nemesis.name();
             match nemesis {
+                _ if times > 0 => self.evidence.unreached.push(format!(
+                    "the fault `{name}`{} (raise --time-limit, --rate or --runs)",
+                    exposure::requirement(self.workload)
+                )),
                 Nemesis::Partition | Nemesis::Loss | Nemesis::Duplicate
                     if self.report.nodes == 1 =>
                 {
@@ -179,7 +203,10 @@ impl<'a> Campaign<'a> {
                 self.observer.found(&format!("`{}` is violated", failure.property.name()));
                 let shrinks =
                     shrink_tries > 0 && shrink::is_shrinkable(&run.case, failure.property);
-                let original_reason = failure.reason.clone();
+                if failure.is_at_start || failure.property == Property::NoCrash {
+                    self.report.notes.append(&mut self.runner.hints);
+                }
+                let original_reason = failure.to_string();
                 let run = if shrinks { self.shrink(run, shrink_tries) } else { run };
                 self.confirm(&run, original_reason);
             }
@@ -197,34 +224,59 @@ impl<'a> Campaign<'a> {
         shrunk
     }
 
-    /// Reports a failure as a violation if it repeats.
+    /// Repeats a failed run, and returns an error if it ends otherwise. A limit or a signal says
+    /// nothing against the failure, so it only adds a note.
+    fn repeat(&mut self, run: &Run) -> Result<(), String> {
+        let limit = self.observer.interrupt(Duration::ZERO);
+        let reached = OnceLock::new();
+        // A limit on memory is no longer exceeded once the run has been dropped.
+        let interrupt = Interrupt::when(move || {
+            limit.reason().map(|why| reached.get_or_init(|| why)).or(reached.get()).cloned()
+        });
+        match (interrupt.run(|| self.runner.run(Case::clone(&run.case))), interrupt.reason()) {
+            (Ok(second), _)
+                if second.signature() == run.signature()
+                    && second.journal.history == run.journal.history => {}
+            (_, Some(why)) => {
+                self.report.notes.push(format!("the failure was not repeated: {why}"))
+            }
+            (Ok(_), None) => {
+                return Err("a second run differs, so a node is not deterministic".into());
+            }
+            (Err(why), None) => return Err(escape_controls(&why)),
+        }
+        Ok(())
+    }
+
+    /// Adds the files with the trace of a failed run, and returns the part to print.
+    fn render(&mut self, run: &Run, failure: &Failure) -> String {
+        let timeline = if run.tally.steps <= MAX_RENDERED_STEPS {
+            self.observer.interrupt(GRACE).run(|| self.runner.timeline(&run.case, failure))
+        } else {
+            Err(format!("the run has more than {MAX_RENDERED_STEPS} steps"))
+        };
+        let Ok(Some(timeline)) = timeline else {
+            let note = |why| format!("the trace has no messages: {why}");
+            self.report.notes.extend(timeline.err().map(note));
+            return summary::outline(run, failure);
+        };
+        let summary = summary::abridge(&timeline, run, failure);
+        self.report.files.insert("counterexample.txt".to_string(), timeline.to_string());
+        self.report.files.insert("counterexample.svg".to_string(), summary.to_svg());
+        summary.to_string()
+    }
+
+    /// Reports a failure as a violation, unless a second run contradicts it.
     fn confirm(&mut self, run: &Run, original_reason: String) {
         let failure = run.journal.failure.as_ref().expect("the run has failed");
-        let repeated = self.observer.interrupt(GRACE).run(|| {
-            if self.runner.run(Case::clone(&run.case)).journal.failure.as_ref() != Some(failure) {
-                return Err("a second run differs, so a node is not deterministic".to_string());
-            }
-            let is_short = run.tally.steps <= MAX_RENDERED_STEPS;
-            Ok(if is_short { self.runner.timeline(&run.case, failure) } else { None })
-        });
-        let timeline = match repeated.flatten() {
-            Ok(timeline) => timeline,
-            Err(why) => {
-                let why = format!("a failure could not be repeated ({}): {why}", failure.reason);
-                return self.evidence.omitted.push(Omission::Stopped(why));
-            }
-        };
-        let invariant = failure.property.name().to_string();
-        self.evidence.violation = Some(Violation { invariant, reason: failure.reason.clone() });
-        let files = &mut self.report.files;
-        files.insert(COUNTEREXAMPLE.to_string(), store::to_json(&run.case));
-        let mut trace = format!("(the run has more than {MAX_RENDERED_STEPS} steps)");
-        if let Some(timeline) = timeline {
-            let summary = timeline.summary();
-            trace = summary.to_string();
-            files.insert("counterexample.txt".to_string(), timeline.to_string());
-            files.insert("counterexample.svg".to_string(), summary.to_svg());
+        if let Err(why) = self.repeat(run) {
+            let why = format!("a failure could not be repeated ({failure}): {why}");
+            return self.evidence.omitted.push(Omission::Stopped(why));
         }
+        let invariant = failure.property.name().to_string();
+        self.evidence.violation = Some(Violation { invariant, reason: failure.to_string() });
+        self.report.files.insert(COUNTEREXAMPLE.to_string(), store::to_json(&run.case));
+        let trace = self.render(run, failure);
         self.report.counterexample = Some(Counterexample {
             property: failure.property,
             original_reason,

@@ -79,9 +79,21 @@ pub(crate) struct ScheduledRequest {
     pub request: Request,
 }
 
+/// The version of the simulated kernel, on which the outcome of a case depends.
+#[data(Copy, Saved, Default)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum KernelModel {
+    /// The version of files that name none.
+    #[default]
+    V2,
+    V3,
+}
+
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Case {
+    #[serde(default)]
+    pub kernel: KernelModel,
     pub workload: Workload,
     pub consistency_models: Vec<String>,
     /// The fraction of operations that must succeed, in millionths.

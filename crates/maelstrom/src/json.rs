@@ -6,6 +6,7 @@ use std::fmt;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use splitbrain::data;
+use splitbrain::engine::escape_controls;
 
 /// Values that are nested more deeply are compared by their text.
 const MAX_DEPTH: usize = 32;
@@ -74,13 +75,13 @@ fn canonical(value: &RawValue, depth: usize) -> String {
     rewritten.unwrap_or_else(|| text.to_string())
 }
 
-/// Returns the start of `text`, without control characters, for an error message.
+/// Returns the start of `text`, with control characters escaped, for an error message.
 pub(crate) fn excerpt(text: &str) -> String {
     let start = match text.char_indices().nth(MAX_QUOTED) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_string(),
     };
-    start.replace(char::is_control, " ")
+    escape_controls(&start)
 }
 
 #[cfg(test)]

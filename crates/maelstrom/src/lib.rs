@@ -33,6 +33,7 @@ mod random;
 
 // From a case to a checked history.
 mod check;
+mod failure;
 mod history;
 mod protocol;
 mod run;
@@ -43,6 +44,7 @@ mod report;
 mod shrink;
 mod statistics;
 mod store;
+mod summary;
 
 use std::path::{Path, PathBuf};
 
@@ -55,6 +57,7 @@ use campaign::Campaign;
 pub use check::Property;
 pub use options::{NodeOptions, Options};
 pub use report::{Counterexample, Report};
+pub use run::RunProgress;
 pub use statistics::{Counts, Quantiles, Statistics};
 pub use store::is_counterexample;
 
@@ -115,7 +118,9 @@ pub fn replay(
     campaign.require_coverage(&[]);
     let mut report = campaign.finish(0, Default::default());
     if report.result.holds() {
-        report.notes.push("this repeats one small test; run the full test again too".to_string());
+        report
+            .notes
+            .push("this pass is a sample of one run; run the full test again too".to_string());
     }
     Ok(report)
 }

@@ -29,13 +29,26 @@ pub(crate) struct Message {
     pub body: Arc<str>,
 }
 
+/// Why a line is not a message.
+#[data(Copy)]
+pub(crate) enum LineError {
+    NotJson,
+    Fields,
+    Body,
+    /// This field has an unknown address.
+    Address(&'static str),
+}
+
 impl Message {
     pub fn involves_client(&self) -> bool {
         matches!(self.src, Address::Client(_)) || matches!(self.dest, Address::Client(_))
     }
 
-    /// Parses a line of a node's stdout. The error completes a sentence that starts with the node.
-    pub fn parse(line: &str, find: impl Fn(&str) -> Option<Address>) -> Result<Message, String> {
+    /// Parses a line of a node's stdout. An error's text completes a sentence that starts with the node.
+    pub fn parse(
+        line: &str,
+        find: impl Fn(&str) -> Option<Address>,
+    ) -> Result<Message, (LineError, String)> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields, expecting = "an object with `src`, `dest` and `body`")]
         struct Line<'a> {
@@ -46,19 +59,27 @@ impl Message {
             #[serde(default, rename = "id")]
             _id: i64,
         }
-        let invalid =
-            |why: String| format!("printed an invalid message ({why}): {}", excerpt(line));
+        let invalid = |error, why: String| {
+            (error, format!("printed an invalid message ({why}): {}", excerpt(line)))
+        };
         let parsed = match serde_json::from_str::<Line<'_>>(line) {
-            _ if !line.trim_start().starts_with('{') => Err(not_json(line)),
+            _ if !line.trim_start().starts_with('{') => Err((LineError::NotJson, not_json(line))),
             Ok(parsed) => Ok(parsed),
-            Err(error) if error.is_data() => Err(invalid(excerpt(&error.to_string()))),
-            Err(_) => Err(not_json(line)),
+            Err(error) if error.is_data() => {
+                Err(invalid(LineError::Fields, excerpt(&error.to_string())))
+            }
+            Err(_) => Err((LineError::NotJson, not_json(line))),
         }?;
         if !parsed.body.get().starts_with('{') {
-            return Err(invalid("`body` is not an object".to_string()));
+            return Err(invalid(LineError::Body, "`body` is not an object".to_string()));
         }
-        let find = |field: &str, name: &str| {
-            find(name).ok_or_else(|| invalid(format!("`{field}` is no node, service or client")))
+        let find = |field: &'static str, name: &str| {
+            find(name).ok_or_else(|| {
+                invalid(
+                    LineError::Address(field),
+                    format!("`{field}` is no node, service or client"),
+                )
+            })
         };
         Ok(Message {
             src: find("src", &parsed.src)?,

@@ -1,27 +1,43 @@
 //! Maelstrom's flags, and the cases that they describe.
 
+use std::fs::File;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, FromArgMatches, ValueEnum, value_parser};
 use splitbrain::{Span, counterexample, shell};
-use splitbrain_process::executable::Command;
+use splitbrain_process::executable::{Command, ResolveError};
 
-use crate::case::{Case, MAX_CLIENTS, MAX_DURATION, MILLION, Workload};
+use crate::case::{Case, KernelModel, MAX_CLIENTS, MAX_DURATION, MILLION, Workload};
 use crate::generator::Generator;
 use crate::nemesis::{self, Distribution, FaultKind, Nemesis, Network, ScheduledFault};
 use crate::protocol::REQUEST_TIMEOUT;
 use crate::random::Random;
-use crate::run::{Runner, STARTS};
+use crate::run::{RunProgress, Runner, STARTS};
 use crate::topology::Topology;
 use crate::{Error, STORE};
 
 const DEFAULT_MAX_OUTPUT: u32 = 512;
+const DEFAULT_CPU_SECONDS: u32 = 10;
 const DEFAULT_NODES: u8 = 5;
 /// The rate of `--nemesis loss` and `duplicate`, in millionths.
 const MESSAGE_FAULT_RATE: u32 = 200_000;
 const MAX_REQUESTS: u32 = 1_000_000;
 const MAX_RATE: u32 = 100_000;
 const MAX_FAULTS: u64 = 10_000;
+/// The variables with which runtimes find code.
+const SEARCH_PATHS: [&str; 10] = [
+    "BUNDLE_GEMFILE",
+    "CLASSPATH",
+    "GEM_HOME",
+    "GEM_PATH",
+    "LD_LIBRARY_PATH",
+    "LUA_PATH",
+    "NODE_PATH",
+    "PERL5LIB",
+    "PYTHONPATH",
+    "RUBYLIB",
+];
 
 /// The program that each node runs.
 #[derive(Clone, Debug, Args)]
@@ -41,6 +57,12 @@ pub struct NodeOptions {
     /// End a run when its messages and logs exceed this many MiB
     #[arg(long, value_name = "MIB", default_value_t = DEFAULT_MAX_OUTPUT)]
     max_output: u32,
+    /// The CPU time that a node may use without waiting
+    #[arg(long, value_name = "N", default_value_t = DEFAULT_CPU_SECONDS)]
+    #[arg(value_parser = value_parser!(u32).range(1..))]
+    cpu_seconds: u32,
+    #[arg(skip)]
+    progress: RunProgress,
 }
 
 /// The flags of `splitbrain maelstrom test`.
@@ -182,6 +204,13 @@ fn assignment(text: &str) -> Result<(String, String), String> {
     Ok((name.to_string(), value.to_string()))
 }
 
+/// Returns whether a file starts with text, unlike a binary for another system.
+fn is_text(path: &Path) -> bool {
+    let mut head = [0; 80];
+    let length = File::open(path).and_then(|mut file| file.read(&mut head));
+    length.is_ok_and(|length| length > 0 && !head[..length].contains(&0))
+}
+
 fn parse<T: Args + FromArgMatches>(words: &[&str]) -> Result<T, Error> {
     let command = T::augment_args(clap::Command::new("maelstrom").no_binary_name(true));
     let parsed = command.try_get_matches_from(words).and_then(|found| T::from_arg_matches(&found));
@@ -207,9 +236,18 @@ impl NodeOptions {
         if self.max_output != DEFAULT_MAX_OUTPUT {
             words.push(format!("--max-output {}", self.max_output));
         }
+        if self.cpu_seconds != DEFAULT_CPU_SECONDS {
+            words.push(format!("--cpu-seconds {}", self.cpu_seconds));
+        }
         words.extend((!self.args.is_empty()).then(|| "--".to_string()));
         words.extend(self.args.iter().map(|argument| shell::word(argument)));
         words.join(" ")
+    }
+
+    /// Returns the progress of the runs that use these options.
+    #[doc(hidden)]
+    pub fn progress(&self) -> RunProgress {
+        self.progress.clone()
     }
 
     pub(crate) fn runner(&self) -> Result<Runner, Error> {
@@ -220,7 +258,35 @@ impl NodeOptions {
             return Err(invalid("it is not a file".to_string()));
         };
         let program = format!("./{}", name.to_string_lossy());
-        let mut command = Command::new(program).folder(folder).args(&self.args);
+        let mut hints = Vec::from_iter(self.environment_hint());
+        let executable = match self.configure(Command::new(&program), folder)?.resolve() {
+            // Maelstrom starts nodes with Java's `ProcessBuilder`, which does the same.
+            Err(ResolveError::UnknownFormat { .. }) if is_text(&path) => {
+                hints.push(format!(
+                    "{program} ran as a shell script; any other needs a first line such as \
+                     `#!/usr/bin/env python3`"
+                ));
+                self.configure(Command::new("/bin/sh").arg(program), folder)?.resolve()
+            }
+            resolved => resolved,
+        }?;
+        let NodeOptions { max_output, cpu_seconds, .. } = *self;
+        Ok(Runner { executable, max_output, cpu_seconds, hints, progress: self.progress() })
+    }
+
+    /// Names the exported search paths that nodes do not get.
+    fn environment_hint(&self) -> Option<String> {
+        let withheld = SEARCH_PATHS.into_iter().filter(|name| {
+            std::env::var_os(name).is_some_and(|value| !value.is_empty())
+                && self.env.iter().all(|(given, _)| given != name)
+        });
+        let flags = Vec::from_iter(withheld.map(|name| format!("--env {name}=\"${name}\"")));
+        (!flags.is_empty())
+            .then(|| format!("nodes inherit no environment; they may need {}", flags.join(" ")))
+    }
+
+    fn configure(&self, command: Command, folder: &Path) -> Result<Command, Error> {
+        let mut command = command.folder(folder).args(&self.args);
         // Saved results must not change the next run. A node may have its own `store`, though.
         let results = folder.join(STORE);
         let has_results = |workload: &Workload| results.join(workload.name()).is_dir();
@@ -234,7 +300,7 @@ impl NodeOptions {
             let invalid = |error| Error::Options(format!("--readable {}: {error}", path.display()));
             command = command.readable(path.canonicalize().map_err(invalid)?);
         }
-        Ok(Runner { executable: command.resolve()?, max_output: self.max_output })
+        Ok(command)
     }
 }
 
@@ -297,6 +363,7 @@ impl Options {
         let nodes = self.node_names()?;
         let models = self.consistency_models.iter().map(|model| model.trim().to_string());
         let mut case = Case {
+            kernel: KernelModel::V3,
             workload: self.workload,
             consistency_models: models.collect(),
             availability: self.availability,

@@ -38,6 +38,8 @@ pub struct Report {
     pub log: String,
     #[serde(skip)]
     pub(crate) files: Files,
+    #[serde(skip)]
+    pub(crate) printed_assumptions: Vec<String>,
 }
 
 /// A test that fails.
@@ -96,7 +98,7 @@ impl Report {
         }
         self.print_statistics(page);
         if self.result.holds() {
-            page.list("assuming", &self.assumptions, "; ");
+            page.list("assuming", &self.printed_assumptions, "; ");
         }
         self.notes.iter().for_each(|note| page.row("note", note));
     }

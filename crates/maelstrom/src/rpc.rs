@@ -123,6 +123,22 @@ pub(crate) enum Outcome {
     },
 }
 
+/// What is wrong with the body of a reply.
+#[data]
+#[derive(thiserror::Error)]
+pub(crate) enum SchemaError {
+    #[error("`type` must be `{request}_ok` or `error`")]
+    Type { request: &'static str },
+    #[error("`{request}_ok` has no field `{field}`")]
+    Extra { request: &'static str, field: String },
+    #[error("`{0}` is missing")]
+    Missing(&'static str),
+    #[error("`{name}` must be {shape}")]
+    Shape { name: &'static str, shape: &'static str },
+    #[error("`txn` must repeat the request, with {value} or null for each read")]
+    Txn { value: &'static str },
+}
+
 pub(crate) fn to_json(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("maps have strings as keys")
 }
@@ -175,8 +191,12 @@ impl Request {
         }
     }
 
-    /// Checks the body of a reply against the schema. The error says what is wrong with it.
-    pub fn outcome(&self, workload: Workload, mut body: Fields<'_>) -> Result<Outcome, String> {
+    /// Checks the body of a reply against the schema.
+    pub fn outcome(
+        &self,
+        workload: Workload,
+        mut body: Fields<'_>,
+    ) -> Result<Outcome, SchemaError> {
         let kind: String = take(&mut body, "type", "a string")?;
         if kind == "error" {
             // Maelstrom's Go library omits a code of 0.
@@ -188,7 +208,7 @@ impl Request {
             return Ok(Outcome::Error { code, text: field(&body, "text").unwrap_or_default() });
         }
         if kind.strip_suffix("_ok") != Some(self.name()) {
-            return Err(format!("`type` must be `{}_ok` or `error`", self.name()));
+            return Err(SchemaError::Type { request: self.name() });
         }
         if let Request::Init { .. } = self {
             // Maelstrom has no schema for this reply.
@@ -200,14 +220,14 @@ impl Request {
         }
         let reply = self.take_reply(workload, &mut body)?;
         match body.keys().next() {
-            Some(extra) => Err(format!("`{kind}` has no field `{extra}`")),
+            Some(extra) => Err(SchemaError::Extra { request: self.name(), field: extra.clone() }),
             None => Ok(Outcome::Ok(reply)),
         }
     }
 
     /// As in Maelstrom, `null` counts as an empty list, but not as an empty object.
-    fn take_reply(&self, workload: Workload, body: &mut Fields<'_>) -> Result<Reply, String> {
-        let mut any = |name| body.remove(name).map(Json::new).ok_or_else(|| missing(name));
+    fn take_reply(&self, workload: Workload, body: &mut Fields<'_>) -> Result<Reply, SchemaError> {
+        let mut any = |name| body.remove(name).map(Json::new).ok_or(SchemaError::Missing(name));
         Ok(match (self, workload) {
             (Request::Echo { .. }, _) => Reply::Value(any("echo")?),
             (Request::Generate, _) => Reply::Value(any("id")?),
@@ -240,16 +260,20 @@ impl Request {
 
 const INTEGER: &str = "an integer";
 
-fn missing(name: &str) -> String {
-    format!("`{name}` is missing")
+fn take<T: DeserializeOwned>(
+    body: &mut Fields<'_>,
+    name: &'static str,
+    shape: &'static str,
+) -> Result<T, SchemaError> {
+    let value = body.remove(name).ok_or(SchemaError::Missing(name))?;
+    serde_json::from_str(value.get()).map_err(|_| SchemaError::Shape { name, shape })
 }
 
-fn take<T: DeserializeOwned>(body: &mut Fields<'_>, name: &str, shape: &str) -> Result<T, String> {
-    let value = body.remove(name).ok_or_else(|| missing(name))?;
-    serde_json::from_str(value.get()).map_err(|_| format!("`{name}` must be {shape}"))
-}
-
-fn check_completion(sent: &[MicroOp], got: &[MicroOp], workload: Workload) -> Result<(), String> {
+fn check_completion(
+    sent: &[MicroOp],
+    got: &[MicroOp],
+    workload: Workload,
+) -> Result<(), SchemaError> {
     let has_lists = workload == Workload::TxnListAppend;
     let completes = |(sent, got): (&MicroOp, &MicroOp)| match (sent, got) {
         (MicroOp(Function::Read, key, _), MicroOp(Function::Read, same, value)) => {
@@ -262,7 +286,7 @@ fn check_completion(sent: &[MicroOp], got: &[MicroOp], workload: Workload) -> Re
         return Ok(());
     }
     let value = if has_lists { "a list" } else { INTEGER };
-    Err(format!("`txn` must repeat the request, with {value} or null for each read"))
+    Err(SchemaError::Txn { value })
 }
 
 /// Formats as `write {"key":0,"value":3}`.

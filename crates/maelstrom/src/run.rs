@@ -1,5 +1,7 @@
 //! Executes a case with the engine's simulator, and checks its history.
 
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use splitbrain::counterexample::{Counterexample, FoundBy};
@@ -12,9 +14,11 @@ use splitbrain::{
     Faults, Goal, Invariant, InvariantResult, NodeId, Observed, Scenario, Span, violated,
 };
 use splitbrain_process::Executable;
+use splitbrain_process::executable::LogTail;
 
 use crate::case::{Case, MAX_DURATION, Workload};
-use crate::check::{self, Failure, Property};
+use crate::check::{self, Property};
+use crate::failure::{Failure, NodeLog, Signature};
 use crate::history::Operation;
 use crate::json::excerpt;
 use crate::message::Message;
@@ -43,6 +47,32 @@ pub(crate) struct Runner {
     pub executable: Executable,
     /// The limit on the output of all nodes in a run, in MiB.
     pub max_output: u32,
+    pub cpu_seconds: u32,
+    /// What may explain a node that crashes or does not start.
+    pub hints: Vec<String>,
+    pub progress: RunProgress,
+}
+
+/// How far the current run is. An [`Observer`](splitbrain::engine::Observer) is called only between
+/// runs, but its interrupt can read this during one.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct RunProgress(Arc<[AtomicUsize; 2]>);
+
+impl RunProgress {
+    /// Returns the numbers of completed and of scheduled requests.
+    pub fn requests(&self) -> [usize; 2] {
+        self.0.each_ref().map(|count| count.load(Relaxed))
+    }
+
+    fn start(&self, requests: usize) {
+        self.0[0].store(0, Relaxed);
+        self.0[1].store(requests, Relaxed);
+    }
+
+    fn advance(&self) {
+        self.0[0].fetch_add(1, Relaxed);
+    }
 }
 
 /// What happened in a run.
@@ -66,13 +96,23 @@ pub(crate) struct Run {
     pub lasted: Span,
 }
 
+impl Run {
+    pub fn signature(&self) -> Option<Signature> {
+        Some(self.journal.failure.as_ref()?.signature(&self.case.nodes))
+    }
+}
+
 impl Journal {
-    /// Returns the last line on the stderr of a node that has violated the protocol.
-    pub fn last_log_line(&self) -> Option<&str> {
-        self.events.iter().rev().find_map(|(node, event)| match event {
-            Event::Log(_, line) if Some(*node) == self.failed_node => Some(&**line),
-            _ => None,
-        })
+    /// Adds its circumstances to a failure that has ended the run at `time`.
+    fn with_context(&self, failure: Failure, case: &Case, time: Span) -> Failure {
+        let mut tail = LogTail::default();
+        for (node, event) in &self.events {
+            if let (true, Event::Log(at, line)) = (Some(*node) == self.failed_node, event) {
+                tail.push(*at, line);
+            }
+        }
+        let log = Some(Box::new(NodeLog { tail, time }));
+        Failure { is_at_start: time < case.start, log, ..failure }
     }
 
     fn record(&mut self, node: NodeId, event: &Event) -> InvariantResult {
@@ -102,6 +142,7 @@ impl Runner {
     /// Executes and checks a case. Abandons the test if the run cannot be finished.
     pub fn run(&self, case: Case) -> Run {
         let case = Arc::new(case);
+        self.progress.start(case.requests.len());
         let shared = Arc::new(Mutex::new(Journal::default()));
         let scenario = self.scenario(&case).invariant(self.recorder(Arc::clone(&shared)));
         let outcome = simulate::run(&scenario, &nemesis::plan(&case), case.seed);
@@ -112,7 +153,9 @@ impl Runner {
         }
         let mut undecided = Vec::new();
         if let Some(violation) = outcome.violation {
-            journal.failure.get_or_insert(Failure::new(Property::NoCrash, violation.reason, &[]));
+            let panic = || Failure::new(Property::NoCrash, violation.reason, &[]);
+            let failure = journal.failure.take().unwrap_or_else(panic);
+            journal.failure = Some(journal.with_context(failure, &case, outcome.lasted));
         } else if journal.is_finished {
             match check::check(&case, &journal.history) {
                 Ok(reasons) => undecided = reasons,
@@ -131,6 +174,7 @@ impl Runner {
     /// Returns a monitor that fills the journal, and ends the run if a node violates the protocol.
     fn recorder(&self, journal: Arc<Mutex<Journal>>) -> Invariant<Cluster> {
         let limit = self.max_output;
+        let progress = self.progress.clone();
         Invariant::history_capturing("protocol", "Nodes obey the protocol.", (), move |(), seen| {
             let Observed::Event { node, event, .. } = seen else { return Ok(()) };
             let mut journal = journal.lock().expect("a panic ends the run");
@@ -143,12 +187,15 @@ impl Runner {
                     excerpt(text)
                 ));
             }
+            if matches!(event, Event::Completed(operation) if operation.origin.index().is_some()) {
+                progress.advance();
+            }
             journal.record(*node, event)
         })
     }
 
     fn scenario(&self, case: &Arc<Case>) -> Scenario<Cluster> {
-        let cluster = Cluster::new(Arc::clone(case), &self.executable);
+        let cluster = Cluster::new(Arc::clone(case), &self.executable, self.cpu_seconds);
         let finished = Goal::event("finished", "The test ends.", |event| *event == Event::Finished);
         let mut simulation = simulate::SimulationConfig::default().progress(finished);
         simulation.healed = MAX_DURATION;
@@ -161,22 +208,27 @@ impl Runner {
     }
 
     /// Returns the scenario for displaying a case, in which the checkers are an invariant.
-    fn checked_scenario(&self, case: &Arc<Case>) -> Scenario<Cluster> {
+    fn checked_scenario(&self, case: &Arc<Case>, focus: Option<Failure>) -> Scenario<Cluster> {
         // The engine takes static names. A command displays only one case.
         let nodes = case.nodes.iter().map(|name| &*name.clone().leak());
         let names = Vec::from_iter(nodes.chain(SERVICES.map(ServiceName::name)).chain(["clients"]));
-        let scenario = self.scenario(case).names(&names);
+        let mut scenario = self.scenario(case).names(&names);
+        scenario.protocol.focus.clone_from(&focus);
         let case = Arc::clone(case);
         let name = case.workload.name();
         let check = move |history: &mut Vec<Operation>, seen: &Observed<'_, Cluster>| {
             let Observed::Event { event, .. } = seen else { return Ok(()) };
             match event {
                 Event::Completed(operation) => history.push(Operation::clone(operation)),
-                Event::Failed(failure) => report(failure, &names)?,
+                Event::Failed(failure) => {
+                    // Only the known failure has its node's log.
+                    let known = focus.as_ref().filter(|known| known.reason == failure.reason);
+                    return violated(known.unwrap_or(failure).signed(&case.nodes));
+                }
                 Event::Finished => {
                     check::check(&case, history)
                         .map(drop)
-                        .or_else(|found| report(&found, &names))?;
+                        .or_else(|found| violated(found.signed(&case.nodes)))?;
                 }
                 _ => {}
             }
@@ -188,8 +240,7 @@ impl Runner {
 
     /// Returns the timeline of a case up to the operation that shows its failure.
     pub fn timeline(&self, case: &Arc<Case>, failure: &Failure) -> Option<Timeline> {
-        let mut scenario = self.checked_scenario(case);
-        scenario.protocol.focus = Some(failure.clone());
+        let mut scenario = self.checked_scenario(case, Some(failure.clone()));
         // Some failures depend on later operations, which the checkers do not name. Others show in
         // final reads, and a cut would leave the replies to the other ones undelivered.
         let needs_the_end = matches!(
@@ -198,8 +249,7 @@ impl Runner {
         ) || failure.property == Property::NoLostValues
             && case.workload != Workload::Kafka;
         if !needs_the_end {
-            let names = scenario.names.clone();
-            scenario = scenario.invariant(stop_at(failure.clone(), names));
+            scenario = scenario.invariant(stop_at(failure.clone(), case));
             scenario.invariants.reverse();
         }
         let (outcome, steps) =
@@ -210,25 +260,20 @@ impl Runner {
     }
 
     pub fn play(&self, Run { case, journal, .. }: &Run) -> Play {
-        let mut scenario = self.checked_scenario(case);
-        scenario.protocol.focus.clone_from(&journal.failure);
+        let scenario = self.checked_scenario(case, journal.failure.clone());
         let (_, steps) = simulate::record(&scenario, &nemesis::plan(case), (case.seed, 0), None);
         Play::new(&scenario, &steps)
     }
 }
 
-/// Reports a failure, whose reason has the nodes' `names`. These differ from their ids in a shrunk case.
-fn report(failure: &Failure, names: &[&str]) -> InvariantResult {
-    violated(NodeId::escape_names(&failure.reason, names))
-}
-
 /// Returns a monitor that reports a known failure as soon as its last witness is complete.
-fn stop_at(failure: Failure, names: Vec<&'static str>) -> Invariant<Cluster> {
+fn stop_at(failure: Failure, case: &Case) -> Invariant<Cluster> {
+    let reason = failure.signed(&case.nodes);
     Invariant::history_capturing("reply", "Each reply is right.", (), move |(), seen| match seen {
         Observed::Event { event: Event::Completed(operation), .. }
             if failure.completions.last() == Some(&operation.completed) =>
         {
-            report(&failure, &names)
+            violated(reason.clone())
         }
         _ => Ok(()),
     })

@@ -1,7 +1,10 @@
-//! Shrinks a failing case: its requests, faults, nodes, clients and time.
+//! Shrinks a failing case: its requests, faults, clients and time.
 //!
 //! Every candidate is a complete test, with recovery and final reads. The engine's shrinker removes
 //! steps instead, and without some deliveries even a correct node would never learn a value.
+//!
+//! The nodes stay. A program may rely on having a peer or a certain hub, so in a smaller cluster it
+//! can fail in the same way for another reason, and even after its bug is fixed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,7 +14,8 @@ use splitbrain::Span;
 use splitbrain::engine::{Observer, Progress};
 
 use crate::case::{Case, MILLION, ScheduledRequest, elapsed};
-use crate::check::{Failure, Property};
+use crate::check::Property;
+use crate::failure::{Failure, Signature};
 use crate::nemesis::{Distribution, FaultKind, Network};
 use crate::rpc::Request;
 use crate::run::{Run, Runner};
@@ -44,17 +48,17 @@ pub(crate) fn is_shrinkable(case: &Case, property: Property) -> bool {
     }
 }
 
-/// Returns the smallest run found that violates the same property, and whether shrinking finished.
+/// Returns the smallest run found that has the same signature, and whether shrinking finished.
 pub(crate) fn shrink(
     runner: &Runner,
     failed: Run,
     max_tries: u64,
     observer: &mut dyn Observer,
 ) -> (Run, bool) {
-    let signature = signature(&failed);
+    let signature = failed.signature();
     let mut shrinker = Shrinker { runner, observer, best: failed, signature, tries: 0, max_tries };
     let property = shrinker.failure().property;
-    // With fewer nodes or less time, a correct node may be unavailable for another reason.
+    // With less time, a correct node may be unavailable for another reason.
     let is_liveness =
         matches!(property, Property::Availability | Property::FinalReads | Property::Initialized);
     let case = Arc::make_mut(&mut shrinker.best.case);
@@ -64,9 +68,6 @@ pub(crate) fn shrink(
         let before = shrinker.case();
         shrinker.keep_witnesses();
         shrinker.remove_faults();
-        if !is_liveness {
-            shrinker.remove_nodes();
-        }
         shrinker.remove_requests();
         shrinker.simplify_requests();
         shrinker.remove_clients();
@@ -79,26 +80,6 @@ pub(crate) fn shrink(
             return (shrinker.best, is_complete);
         }
     }
-}
-
-/// What distinguishes one bug from another: the property and, where that has many unrelated causes,
-/// the words that describe the failure. A node's output is free text, so nothing better is known.
-type Signature = (Property, BTreeSet<String>);
-
-fn signature(run: &Run) -> Option<Signature> {
-    let Failure { property, reason, .. } = run.journal.failure.as_ref()?;
-    let text = match property {
-        Property::NoCrash => run.journal.last_log_line().unwrap_or(reason),
-        Property::ValidMessages
-        | Property::ValidReplies
-        | Property::Initialized
-        | Property::Availability
-        | Property::FinalReads => reason,
-        _ => "",
-    };
-    let words = text.split(|letter: char| !letter.is_alphanumeric());
-    let words = words.filter(|word| word.chars().all(char::is_alphabetic));
-    Some((*property, words.map(String::from).collect()))
 }
 
 impl Shrinker<'_> {
@@ -139,7 +120,7 @@ impl Shrinker<'_> {
             return false;
         };
         self.tries += 1 + run.tally.steps / STEPS_PER_TRY;
-        let is_same = signature(&run) == self.signature;
+        let is_same = run.signature() == self.signature;
         if is_same {
             self.best = run;
         }
@@ -214,24 +195,6 @@ impl Shrinker<'_> {
                         fault.nodes.remove(position);
                     }
                 });
-            }
-        }
-    }
-
-    fn remove_nodes(&mut self) {
-        for count in [1, 2, self.best.case.nodes.len().div_ceil(2)] {
-            let seeds = if self.best.case.requests.len() <= SHORT_LIST { SEEDS } else { 1 };
-            self.attempt_with_seeds(seeds, |case| {
-                while case.nodes.len() > count {
-                    let nodes = (0..case.nodes.len()).rev();
-                    let idlest = nodes.min_by_key(|node| involvement(case, *node));
-                    remove_node(case, idlest.expect("there are nodes"));
-                }
-            });
-        }
-        for node in (0..self.best.case.nodes.len()).rev() {
-            if self.best.case.nodes.len() > 2 {
-                self.attempt(|case| remove_node(case, node));
             }
         }
     }
@@ -319,22 +282,4 @@ impl Shrinker<'_> {
 fn times(case: &mut Case) -> impl Iterator<Item = &mut Span> {
     let faults = case.faults.iter_mut().flat_map(|due| [&mut due.at, &mut due.until]);
     case.requests.iter_mut().map(|due| &mut due.at).chain(faults).chain([&mut case.duration])
-}
-
-/// Returns the number of faults and of requests that concern a node.
-fn involvement(case: &Case, node: usize) -> usize {
-    case.faults.iter().filter(|due| due.fault.nodes.contains(&node)).count()
-        + case.requests.iter().filter(|due| case.clients[due.client] == node).count()
-}
-
-/// Removes a node. The later ones move up, and its clients go to the one before it.
-fn remove_node(case: &mut Case, removed: usize) {
-    let renumber = |node: &mut usize| *node = node.saturating_sub(usize::from(*node >= removed));
-    case.nodes.pop();
-    case.clients.iter_mut().for_each(renumber);
-    case.faults.retain_mut(|due| {
-        due.fault.nodes.retain(|node| *node != removed);
-        due.fault.nodes.iter_mut().for_each(renumber);
-        !due.fault.nodes.is_empty()
-    });
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use splitbrain::counterexample::{read, write_whole};
+use splitbrain::engine::escape_controls;
 
 use crate::case::Case;
 use crate::message::Message;
@@ -66,17 +67,17 @@ pub(crate) fn files(run: &Run) -> Files {
 pub(crate) fn log(run: &Run, logging: Logging) -> String {
     let case = &run.case;
     let show = |at, verb, Message { src, dest, body }: &Message| {
-        format!("{at} {verb} {} → {} {body}\n", case.name(*src), case.name(*dest))
+        format!("{at} {verb} {} → {} {body}", case.name(*src), case.name(*dest))
     };
     let lines = run.journal.events.iter().filter_map(|(node, event)| match event {
         Event::Sent(at, message) if logging.log_net_send => Some(show(at, "send", message)),
         Event::Received(at, message) if logging.log_net_recv => Some(show(at, "recv", message)),
         Event::Log(at, line) if logging.log_stderr => {
-            Some(format!("{at} {} {line}\n", case.nodes[node.index()]))
+            Some(format!("{at} {} {line}", case.nodes[node.index()]))
         }
         _ => None,
     });
-    lines.collect()
+    lines.map(|line| escape_controls(&line) + "\n").collect()
 }
 
 /// Writes the files to the first numbered folder in `parent` that does not exist.

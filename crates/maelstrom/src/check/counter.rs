@@ -6,6 +6,8 @@ use crate::history::{Completion, Operation, Origin};
 use crate::json::excerpt;
 use crate::rpc::{Reply, Request};
 
+const MAX_LISTED_ADDS: usize = 30;
+
 /// The least and the greatest of a range of integers.
 type Range = [i64; 2];
 
@@ -16,6 +18,7 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
     }));
     adds.sort_by_key(|(add, _)| add.invoked);
     let sums = final_sums(&adds);
+    let total = describe_total(&adds);
     let witnesses = |read| Vec::from_iter(adds.iter().map(|(add, _)| *add).chain([read]));
     let mut first_final = None;
     let mut adds = adds.iter().peekable();
@@ -28,7 +31,7 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
             greatest += delta.max(&0);
         }
         let (property, allowed, source) = if read.origin == Origin::Final {
-            (Property::CounterSum, &sums[..], "the adds sum to")
+            (Property::CounterSum, &sums[..], total.as_str())
         } else {
             (Property::NoInventedValues, &[[least, greatest]][..], "the adds so far allow only")
         };
@@ -40,7 +43,7 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
             let first = *first_final.get_or_insert(read);
             if first.outcome != read.outcome {
                 let reason = format!("{}, but {}", read.describe(case), first.describe(case));
-                return fail(property, reason, &witnesses(read));
+                return fail(property, reason, &[witnesses(read), vec![first]].concat());
             }
         }
     }
@@ -65,6 +68,18 @@ fn final_sums(adds: &[(&Operation, i64)]) -> Vec<Range> {
         });
     }
     sums
+}
+
+/// Introduces the sum of the adds, with their amounts if there are few. A trace may not show all.
+fn describe_total(adds: &[(&Operation, i64)]) -> String {
+    if !(2..=MAX_LISTED_ADDS).contains(&adds.len()) {
+        return "the adds sum to".to_string();
+    }
+    let amounts = adds.iter().map(|(add, delta)| match add.reply() {
+        Some(_) => delta.to_string(),
+        None => format!("perhaps {delta}"),
+    });
+    format!("the adds ({}) sum to", Vec::from_iter(amounts).join(", "))
 }
 
 fn describe(ranges: &[Range]) -> String {

@@ -1,6 +1,7 @@
 //! The checkers. Each takes the operations of a finished run, in the order of their completion.
 
 mod counter;
+pub(crate) mod exposure;
 mod kafka;
 mod register;
 pub(crate) mod set;
@@ -13,7 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use splitbrain::data;
 
 use crate::case::{Case, MILLION, Workload};
-use crate::history::{Moment, Operation, Origin};
+use crate::failure::Failure;
+use crate::history::{Operation, Origin};
 use crate::json::Json;
 use crate::nemesis::Nemesis;
 use crate::rpc::{Outcome, Reply, Request};
@@ -65,24 +67,6 @@ pub enum Property {
     NoWriteCycle,
     /// Transactions satisfy `--consistency-models`.
     Isolation,
-}
-
-#[data]
-pub(crate) struct Failure {
-    pub property: Property,
-    pub reason: String,
-    /// The indices of the scheduled requests that show it.
-    pub witnesses: BTreeSet<usize>,
-    /// When the operations that show it, including final reads, were completed.
-    pub completions: BTreeSet<Moment>,
-}
-
-impl Failure {
-    pub fn new(property: Property, reason: String, witnesses: &[&Operation]) -> Failure {
-        let scheduled = witnesses.iter().filter_map(|operation| operation.origin.index());
-        let completions = witnesses.iter().map(|operation| operation.completed).collect();
-        Failure { property, reason, witnesses: scheduled.collect(), completions }
-    }
 }
 
 fn fail<T>(property: Property, reason: String, witnesses: &[&Operation]) -> Result<T, Failure> {

@@ -7,6 +7,7 @@ use super::Property::*;
 use super::*;
 use crate::Options;
 use crate::history::Moment;
+use crate::nemesis::{Fault, FaultKind, ScheduledFault};
 
 fn case(flags: &str) -> Case {
     let flags = format!("--bin node --rate 0 -w {flags}");
@@ -29,7 +30,9 @@ fn history(case: &Case, text: &str) -> Result<Vec<Operation>, String> {
         };
         let outcome = match reply {
             "?" => Outcome::Timeout { other_reply: None },
-            _ => request.outcome(case.workload, serde_json::from_str(&body).unwrap())?,
+            _ => request
+                .outcome(case.workload, serde_json::from_str(&body).unwrap())
+                .map_err(|error| error.to_string())?,
         };
         let moment = |index: usize| Moment { index, at: Span::millis(index as u64) };
         let overlaps = call.starts_with('&');
@@ -280,5 +283,40 @@ fn a_node_that_falls_silent_or_stays_behind_is_undecided() {
             undecided,
             "{text}"
         );
+    }
+}
+
+#[test]
+fn a_fault_counts_only_between_an_update_and_a_read_of_it() {
+    use FaultKind::{Kill, Split};
+    let append = r#"txn [["append",1,2]] > [["append",1,2]]; txn [["r",1,null]] > [["r",1,[2]]]"#;
+    // The first operation ends at 5 ms, and the second starts at 10 ms.
+    for (workload, text, kind, [at, until], expected) in [
+        ("g-set", "add 1; final read > [1]", Kill, [6, 7], true),
+        ("g-set", "add 1; final read > [1]", Kill, [1, 7], false),
+        ("g-set", "add 1; final read > [1]", Split, [1, 7], true),
+        ("g-set", "add 1; final read > [1]", Split, [1, 2], false),
+        ("g-set", "add 1 > ?; final read > [1]", Kill, [6, 7], false),
+        ("g-set", "add 1; read > [1]", Kill, [6, 7], false),
+        ("g-counter", "add 0; add 1; final read > 1", Kill, [6, 7], false),
+        ("g-counter", "add 1; add 1; final read > 2", Kill, [6, 7], true),
+        ("lin-kv", "write 1; read > 1", Kill, [6, 7], true),
+        ("lin-kv", "write 1; cas 1 2", Kill, [6, 7], true),
+        ("lin-kv", "write 1; read > 1", Kill, [16, 17], false),
+        ("lin-kv", "write 1; write 1; read > 1", Kill, [6, 7], false),
+        ("kafka", r#"send 7 > 0; poll 0 > {"k":[[0,7]]}"#, Kill, [6, 7], true),
+        ("kafka", "send 7 > 0; poll 0 > {}", Kill, [6, 7], false),
+        ("txn-list-append", append, Kill, [6, 7], true),
+        ("txn-list-append", append, Kill, [1, 2], false),
+        ("unique-ids", "generate > 1; generate > 2", Kill, [6, 7], true),
+        ("unique-ids", "generate > 1; generate > 2", Kill, [1, 2], false),
+        ("echo", r#"echo "a" > "a""#, Kill, [1, 2], true),
+    ] {
+        let fault = Fault { kind, nodes: vec![0] };
+        let nemesis = fault.nemesis();
+        let due = ScheduledFault { at: Span::millis(at), until: Span::millis(until), fault };
+        let case = Case { start: Span::ZERO, faults: vec![due], ..case(workload) };
+        let found = exposure::is_exposed(&case, &history(&case, text).unwrap(), nemesis);
+        assert_eq!(found, expected, "{text}: {kind:?} at {at}");
     }
 }

@@ -8,12 +8,13 @@ use splitbrain::{NodeId, Span, data};
 
 use super::{Cluster, Event, Out, Packet, Timer, read_time};
 use crate::case::{Case, Workload, elapsed};
-use crate::check::{Failure, Property};
+use crate::check::Property;
+use crate::failure::{Cause, Failure};
 use crate::history::{Moment, Operation, Origin};
 use crate::json::{Fields, excerpt, field};
 use crate::message::{Address, Message};
 use crate::nemesis::{FaultKind, MIN_LATENCY};
-use crate::rpc::{Offsets, Outcome, Reply, Request};
+use crate::rpc::{Offsets, Outcome, Reply, Request, SchemaError};
 
 pub(crate) const REQUEST_TIMEOUT: Span = Span::seconds(5);
 /// A request of `lin-kv` waits for this long, or for this many latencies if that is longer.
@@ -252,7 +253,7 @@ impl Clients {
             && let Err(why) = ended.request.outcome(case.workload, body.clone())
         {
             let node = case.name(message.src);
-            return out.emit(ended.reject(Property::ValidReplies, &node, &message.body, &why));
+            return out.emit(ended.reject_body(&node, &message.body, why));
         }
         let Some(pending) = pending else { return };
         if in_reply_to == Some(*msg_id) {
@@ -260,7 +261,7 @@ impl Clients {
                 Ok(outcome) => self.complete(cluster, index, outcome, out),
                 Err(why) => {
                     let node = case.name(message.src);
-                    out.emit(pending.reject(Property::ValidReplies, &node, &message.body, &why));
+                    out.emit(pending.reject_body(&node, &message.body, why));
                 }
             }
         } else if field(&body, "type") == Some(format!("{}_ok", pending.request.name())) {
@@ -282,6 +283,7 @@ impl Clients {
                 let why = format!("`in_reply_to` must be the request's `msg_id`, {msg_id}");
                 return out.emit(pending.reject(
                     Property::InReplyTo,
+                    Cause::Unanswered(pending.request.name(), None),
                     &case.nodes[*node],
                     body,
                     &why,
@@ -363,10 +365,23 @@ impl Clients {
 }
 
 impl Pending {
-    fn reject(&self, property: Property, node: &str, reply: &str, why: &str) -> Event {
+    fn reject_body(&self, node: &str, reply: &str, error: SchemaError) -> Event {
+        let why = error.to_string();
+        let cause = Cause::Reply(self.request.name(), error);
+        self.reject(Property::ValidReplies, cause, node, reply, &why)
+    }
+
+    fn reject(
+        &self,
+        property: Property,
+        cause: Cause,
+        node: &str,
+        reply: &str,
+        why: &str,
+    ) -> Event {
         let [request, reply, why] = [&self.request.to_string(), reply, why].map(excerpt);
         let reason = format!("{node} answered {request} with {reply}, but {why}");
         let witnesses = self.origin.index().into_iter().collect();
-        Event::Failed(Failure { witnesses, ..Failure::new(property, reason, &[]) })
+        Event::Failed(Failure { witnesses, ..Failure::of_protocol(property, cause, reason) })
     }
 }

@@ -12,8 +12,9 @@ use splitbrain_process::{Executable, Machine, Output, Process};
 
 use self::clients::{ClientTimer, Clients};
 use self::server::{NodeOutput, NodeProgram, Server};
-use crate::case::Case;
-use crate::check::{Failure, Property};
+use crate::case::{Case, KernelModel};
+use crate::check::Property;
+use crate::failure::{Cause, Failure};
 use crate::history::Operation;
 use crate::json::excerpt;
 use crate::message::{Address, Message};
@@ -84,11 +85,14 @@ pub(crate) enum Event {
 }
 
 impl Cluster {
-    pub fn new(case: Arc<Case>, executable: &Executable) -> Cluster {
+    pub fn new(case: Arc<Case>, executable: &Executable, cpu_seconds: u32) -> Cluster {
         let hosts = Vec::from_iter((0..case.nodes.len()).map(|index| format!("n{index}")));
         let hosts = Vec::from_iter(hosts.iter().map(String::as_str));
         let mut process = Process::new(NodeProgram(executable.clone()), &hosts);
-        process.snapshots(SNAPSHOTS).disk_latency(DISK_LATENCY);
+        process.snapshots(SNAPSHOTS).disk_latency(DISK_LATENCY).cpu_seconds(cpu_seconds);
+        if case.kernel == KernelModel::V2 {
+            process.kernel_v2();
+        }
         if case.faults.iter().all(|due| due.fault.kind != FaultKind::Kill) {
             // A stall at a crash point would add to the measured latencies.
             process.crash_points(0);
@@ -130,8 +134,8 @@ fn read_time(out: &mut Out) -> Span {
     now
 }
 
-fn report(property: Property, reason: String, out: &mut Out) {
-    out.emit(Event::Failed(Failure::new(property, reason, &[])));
+fn report(property: Property, cause: Cause, reason: String, out: &mut Out) {
+    out.emit(Event::Failed(Failure::of_protocol(property, cause, reason)));
 }
 
 impl Protocol for Cluster {

@@ -2,12 +2,13 @@
 
 use splitbrain::engine::{Activity, RuntimeHooks};
 use splitbrain::{NodeId, Outbox, Protocol, Span, data};
-use splitbrain_process::executable::Streams;
+use splitbrain_process::executable::{self, Streams};
 use splitbrain_process::{Executable, Host, Machine, Output, Program};
 
 use super::{Cluster, Event, Inner, Out, Packet, REQUEST_TIMEOUT, Timer, read_time, report};
 use crate::case::{Case, Workload, elapsed};
 use crate::check::Property;
+use crate::failure::Cause;
 use crate::json::{Fields, excerpt, field};
 use crate::message::{Address, Message};
 use crate::rpc::{Outcome, Request};
@@ -21,7 +22,7 @@ pub(crate) struct NodeProgram(pub Executable);
 pub(crate) enum NodeOutput {
     Line(String),
     /// The process has ended with an error code or a signal.
-    Failure(String),
+    Failure(executable::Failure),
 }
 
 impl Program for NodeProgram {
@@ -32,7 +33,7 @@ impl Program for NodeProgram {
         let streams = Streams::new()
             .stdin(|line: String| (line + "\n").into_bytes())
             .stdout(|line| Some(NodeOutput::Line(String::from_utf8_lossy(line).into_owned())))
-            .failure(|failure| NodeOutput::Failure(failure.to_string()));
+            .failure(NodeOutput::Failure);
         host.exec_with(&self.0, streams)
     }
 }
@@ -113,7 +114,7 @@ impl Server {
              request, end the line with a newline, and flush stdout",
             case.nodes[me]
         );
-        report(Property::Initialized, reason, out);
+        report(Property::Initialized, Cause::Unanswered(name, None), reason, out);
     }
 
     fn write(&mut self, cluster: &Cluster, message: &Message, out: &mut Out) {
@@ -149,7 +150,7 @@ impl Server {
                 }
                 Output::Event(NodeOutput::Failure(failure)) => {
                     let reason = format!("{name} {failure}");
-                    return report(Property::NoCrash, reason, out);
+                    return report(Property::NoCrash, Cause::Exit(Some(failure)), reason, out);
                 }
                 Output::Event(NodeOutput::Line(line)) => line,
             };
@@ -159,12 +160,15 @@ impl Server {
                     advances = advances || self.is_setup_reply(case, &message, out);
                 }
                 Ok(message) => cluster.send(now, message, out),
-                Err(why) => return report(Property::ValidMessages, format!("{name} {why}"), out),
+                Err((error, why)) => {
+                    let reason = format!("{name} {why}");
+                    return report(Property::ValidMessages, Cause::Line(error), reason, out);
+                }
             }
         }
         if !self.machine.is_running() {
             let reason = format!("{name} exited with code 0, but a node must keep reading stdin");
-            report(Property::NoCrash, reason, out);
+            report(Property::NoCrash, Cause::Exit(None), reason, out);
         } else if advances {
             self.advance(cluster, out);
         }
@@ -195,14 +199,26 @@ impl Server {
         let Some((request, _)) = self.setup_request(case, me) else { return false };
         let body: Fields<'_> = serde_json::from_str(&message.body).unwrap_or_default();
         let msg_id = self.stage as i64;
-        let (property, why) = if field(&body, "in_reply_to") == Some(msg_id) {
+        let (property, cause, why) = if field(&body, "in_reply_to") == Some(msg_id) {
             match request.outcome(case.workload, body) {
                 Ok(Outcome::Ok(_)) => return true,
-                Ok(_) => (Property::Initialized, "it must succeed".to_string()),
-                Err(why) => (Property::ValidReplies, why),
+                Ok(outcome) => (
+                    Property::Initialized,
+                    Cause::of_outcome(&request, &outcome),
+                    "it must succeed".to_string(),
+                ),
+                Err(why) => (
+                    Property::ValidReplies,
+                    Cause::Reply(request.name(), why.clone()),
+                    why.to_string(),
+                ),
             }
         } else if field(&body, "type") == Some(format!("{}_ok", request.name())) {
-            (Property::InReplyTo, format!("`in_reply_to` must be the request's `msg_id`, {msg_id}"))
+            (
+                Property::InReplyTo,
+                Cause::Unanswered(request.name(), None),
+                format!("`in_reply_to` must be the request's `msg_id`, {msg_id}"),
+            )
         } else {
             return false;
         };
@@ -210,6 +226,7 @@ impl Server {
         let node = &case.nodes[me];
         report(
             property,
+            cause,
             format!("{node} answered {} with {answer}, but {why}", request.name()),
             out,
         );

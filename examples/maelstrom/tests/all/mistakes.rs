@@ -5,12 +5,13 @@ use splitbrain_maelstrom::Property::*;
 use splitbrain_maelstrom::{Error, Report};
 
 use crate::golden::pin;
-use crate::{NODE, assert_holds, assert_violates, is_thorough, test, test_node, try_test};
+use crate::{
+    NODE, ONE_ECHO, assert_holds, assert_violates, is_thorough, test, test_node, try_test,
+};
 
 /// Sends one `echo` to a node with a mistake.
 fn run(mistake: &str) -> Report {
-    let flags = "-w echo --node-count 1 --time-limit 0.001 --shrink-tries 0";
-    test("tests/mistakes.py", &format!("{flags} {mistake}"))
+    test("tests/mistakes.py", &format!("{ONE_ECHO} {mistake}"))
 }
 
 #[test]
@@ -52,7 +53,7 @@ fn an_exception_is_shown() {
 #[test]
 fn shrinking_does_not_replace_an_exception_with_another() {
     let report = run("two-exceptions --node-count 3 --shrink-tries 20");
-    assert_eq!(assert_violates(&report, NoCrash).nodes, 2);
+    assert!(assert_violates(&report, NoCrash).trace.contains("KeyError"));
 }
 
 #[test]

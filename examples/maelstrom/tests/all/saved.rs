@@ -63,3 +63,22 @@ fn a_history_depends_only_on_the_seed_and_is_in_jepsens_format() {
     assert!(matches!(check(&correct), Serialization::Holds { .. }));
     assert!(matches!(check(&history("unshared")), Serialization::Violated(_)));
 }
+
+#[test]
+fn a_file_without_a_kernel_model_replays_as_recorded() {
+    let wrong = node(&["unique-ids", "in-memory"]);
+    let report = replay("tests/kernel-v2.json".as_ref(), &wrong, &mut NoObserver).unwrap();
+    crate::golden::pin(&report.result);
+}
+
+#[test]
+fn simultaneous_tests_get_their_own_folders() {
+    let store = tempfile::tempdir().unwrap();
+    let report = test_node("echo", crate::ONE_ECHO);
+    std::thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| report.save(store.path()).unwrap());
+        }
+    });
+    assert_eq!(fs::read_dir(store.path().join("echo")).unwrap().count(), 4);
+}
