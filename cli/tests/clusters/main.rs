@@ -8,6 +8,7 @@ mod failures;
 mod file;
 #[path = "../../../tests/golden.rs"]
 mod golden;
+mod layout;
 mod saved;
 
 use std::fs;
