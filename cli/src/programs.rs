@@ -30,7 +30,7 @@ pub(crate) fn open<'a>(
 pub(crate) trait Programs: Sync {
     /// Returns the command that simulates them.
     fn command(&self, program: &str) -> Command;
-    /// Returns the name of the cluster in reports and saved files.
+    /// Returns the name of the cluster in reports.
     fn label(&self) -> String;
     /// Returns their settings, and the hashes of the files that they have read so far.
     fn record(&self) -> serde_json::Result<Value>;

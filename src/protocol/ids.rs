@@ -48,17 +48,6 @@ impl NodeId {
         renamed + &NodeId::replace_standalone_ids(&text[start..], name_of)
     }
 
-    /// Prepares a program's own text for use in a violation's reason. Reports replace the ids in a
-    /// reason with `names`, so a host name that looks like an id, such as `n1`, becomes that host's id.
-    #[doc(hidden)]
-    #[inline]
-    pub fn escape_names(text: &str, names: &[&str]) -> String {
-        NodeId::replace_ids(text, &|word| {
-            let host = names.iter().position(|name| NodeId::parse_exact(name) == Some(word));
-            host.map_or(word, NodeId::at).to_string()
-        })
-    }
-
     /// Replaces the node ids in `text` that are not part of a compound.
     pub(crate) fn replace_standalone_ids(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
         let is_word_char = |ch: char| ch.is_alphanumeric() || ch == '_';

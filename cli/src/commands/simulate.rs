@@ -276,7 +276,7 @@ pub(super) fn run_and_report(
     if has_saved_runs && report.verdict.holds() && session.programs.is_none() {
         session.eprintln("note: the saved runs are assumed to be of the same code");
     }
-    let label = request.bug.as_deref().unwrap_or(&scenario);
+    let label = request.bug.as_deref().unwrap_or(&request.scenario);
     let mut saved: Vec<Option<String>> = Vec::new();
     for (index, failure) in failures(&report).enumerate() {
         let Some(found) = &failure.counterexample else {

@@ -72,9 +72,14 @@ fn a_saved_failure_is_retried_on_changed_programs() {
 }
 
 #[test]
-fn a_cluster_in_another_folder_saves_under_another_name() {
-    let [here, there] = [(); 2].map(|()| Project::new(&[("SERVER_BUG", "EXIT")]));
+fn two_clusters_of_one_name_keep_their_own_files() {
+    let [here, there] =
+        ["A", "B"].map(|name| Project::new(&[("SERVER_BUG", "EXIT"), ("CLIENT_BUG", name)]));
     let own = here.run(exit::VIOLATED);
     let run = format!("run {} --no-shrink", there.path("cluster.toml").display());
     assert_ne!(here.expect(exit::VIOLATED, &run)["saved"], own["saved"]);
+    here.expect(
+        exit::VIOLATED,
+        &format!("replay {} --cluster cluster.toml", own["saved"].as_str().unwrap()),
+    );
 }
