@@ -1,41 +1,37 @@
-//! The assumptions and bounds that are printed with a verdict, one item per line. Those that no
-//! setting changes are only named by topic; `docs/unmodified-programs.md` lists them.
+//! The assumptions and bounds that are printed with a verdict, one item per line. Those of the
+//! default settings are left to `docs/unmodified-programs.md`, except for what a disk guarantees.
 
 use crate::machine::FALLIBLE_WRITES;
 use crate::settings::{Model, Settings};
 use crate::wire::WAKEUPS_PER_STEP;
 
-const FIXED: &str = "the model of threads, time, panics, crashes, files and network in \
-     docs/unmodified-programs.md#assumptions";
-const EXECUTABLES: &str = "executables switch threads only at system calls, and use no `rdrand`: \
-     docs/clusters.md#limits";
+const LINKED: &str = "the simulated kernel of docs/unmodified-programs.md#assumptions";
+const EXECUTABLES: &str = "the simulated kernel of docs/clusters.md#limits";
 
 /// Returns what searches and simulations both assume.
 pub(crate) fn shared(settings: &Settings, has_executables: bool) -> String {
-    let Settings { sector_size, disk_latency, buffer, snapshots, .. } = settings;
-    let mut absent = Vec::new();
-    let mut items = Vec::new();
-    for (name, bound) in optional_faults(settings) {
-        match bound {
-            Some(bound) => items.push(format!("{name} {bound}")),
-            None => absent.push(name),
-        }
+    let Settings { sector_size, disk_latency, buffer, snapshots, file_system, .. } = settings;
+    let default = Settings::new(Vec::new());
+    let faults = optional_faults(settings).into_iter();
+    let mut items =
+        Vec::from_iter(faults.filter_map(|(name, bound)| Some(format!("{name} {}", bound?))));
+    // Scenarios without crashes have no crash points.
+    if settings.crash_points > 0 || *sector_size != default.sector_size || !file_system.is_posix() {
+        let standard = if file_system.is_posix() { "POSIX" } else { "ext4, XFS and btrfs" };
+        items.push(format!(
+            "the durability of {standard}, atomic {sector_size}-byte sectors, simulated syncs of \
+             up to {disk_latency}"
+        ));
     }
-    if !absent.is_empty() {
-        items.push(format!("no {}", absent.join(", no ")));
-    }
-    items.push(format!(
-        "atomic {sector_size}-byte sectors, simulated syncs of up to {disk_latency}, {buffer}-byte socket buffers"
-    ));
     let restrictions = [
-        (has_executables, EXECUTABLES),
         (settings.crash_points == 0, "a node crashes only while all its threads wait"),
         (settings.lost_sectors == 0, "each file's writes reach the disk in order"),
         (settings.model == Model::V1, "no thread switch in a spin loop"),
+        (*buffer != default.buffer, &format!("{buffer}-byte socket buffers")),
         (*snapshots > 0, &format!("different first starts per node: at most {snapshots}")),
     ];
     items.extend(restrictions.iter().filter(|(holds, _)| *holds).map(|(_, text)| text.to_string()));
-    items.push(FIXED.to_string());
+    items.push(if has_executables { EXECUTABLES } else { LINKED }.to_string());
     items.join("\n")
 }
 
@@ -71,7 +67,7 @@ pub(crate) fn search_bounds(settings: &Settings) -> String {
          first, middle or last of a write\n\
          with such a loss, no torn write and no last writes lost in other files; writes torn only \
          in the middle\n\
-         a sync can outlast any timer\n\
+         a sync can outlast any timer; no TCP keepalive or user timeout\n\
          crash points before the outputs of a step: at most {crash_points}\n\
          late deliveries per process: at most {late_deliveries}, each 1 ms before a wake-up\n\
          a timeout covers up to {WAKEUPS_PER_STEP} wake-ups that have no effect; a node's clock \

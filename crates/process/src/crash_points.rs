@@ -15,7 +15,7 @@ pub(crate) fn stall_points(effects: &[Effect], exits: bool) -> Vec<usize> {
     let is_point = |index: &usize| match (&effects[index - 1], effects.get(*index)) {
         (previous, None) => exits && !previous.is_output(),
         (Effect::Event(_) | Effect::Log(_), Some(Effect::Event(_) | Effect::Log(_))) => false,
-        (_, Some(Effect::Segment(_, _, Segment::Window(_)))) => false,
+        (_, Some(Effect::Segment(_, _, segment))) if segment.is_bare_ack() => false,
         // The network has split one segment.
         (
             Effect::Segment(_, previous, Segment::Data { .. }),

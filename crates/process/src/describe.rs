@@ -9,6 +9,9 @@ use crate::files::Change;
 const WIDTH: usize = 100;
 /// The number of lost ranges of a file that a trace shows.
 const MAX_RANGES: usize = 4;
+/// Marks a power failure that [`FileSystem::Linux`](crate::FileSystem::Linux) rules out.
+pub(crate) const POSIX_ONLY: &str = "an outcome that POSIX allows, but ext4, XFS and btrfs cannot \
+     produce; to rule it out, set `file_system` to \"linux\"";
 
 pub(crate) fn as_text(bytes: &[u8]) -> Option<&str> {
     let is_text = |text: &&str| text.chars().all(|ch| !ch.is_control() || ch.is_whitespace());
@@ -98,6 +101,7 @@ pub(crate) fn change(change: &Change) -> String {
         Change::Relink { remove: Some((_, name)), .. } => format!("the removal of {name}"),
         Change::Relink { add: Some(((_, name), _)), .. } => format!("the creation of {name}"),
         Change::Relink { .. } | Change::Create { .. } => "a new file".to_string(),
+        Change::Attributes { .. } => "a change of a mode or a time".to_string(),
     }
 }
 

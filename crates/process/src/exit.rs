@@ -1,41 +1,34 @@
 //! Turns the end of a process into a verdict.
 
-use std::path::Path;
+mod causes;
 
+use std::collections::BTreeSet;
+
+use splitbrain::Span;
+use splitbrain::engine::escape_controls;
 use splitbrain::invariants::interrupt::abandon;
 
-use crate::executable::Failure;
 use crate::executable::launch::is_kernel_path;
+use crate::executable::{Failure, LogTail};
+use crate::refusal::Refused;
 use crate::sys;
 use crate::wire::{Effect, ExitReason, GuestExit, Stack};
 
 /// The exit codes with which shells and the dynamic linker report that a program cannot start.
 const CANNOT_START: [Failure; 2] = [Failure::Code(126), Failure::Code(127)];
-/// The starts of real paths that runtimes look for, and do without.
-const OPTIONAL_PATHS: [&str; 10] = [
-    "/etc/gai.conf",
-    "/etc/ld.so.",
-    "/etc/locale",
-    "/etc/localtime",
-    "/etc/mime.types",
-    "/etc/os-release",
-    "/etc/pki",
-    "/etc/ssl/cert",
-    "/var/lib/gems",
-    "/var/tmp",
-];
-/// The words with which runtimes introduce an error that a long stack trace follows.
-const ERROR_MARKERS: [&str; 5] = ["panic", "fatal", "Exception", "Error:", "ASSERT"];
-const QUOTED_LINES: usize = 4;
-const QUOTED_LENGTH: usize = 300;
-const NAMED_PATHS: usize = 3;
+const NAMED_CAUSES: usize = 3;
 
 /// Returns only if the process exited normally. A bug is a panic of the handler, and anything that
 /// the harness cannot do abandons the check.
-pub(crate) fn check(end: &ExitReason, effects: &[Effect], host: &str) {
+pub(crate) fn check(
+    end: &ExitReason,
+    effects: &[Effect],
+    survived: &BTreeSet<Refused>,
+    host: &str,
+) {
     match end {
         ExitReason::Exited => {}
-        ExitReason::Guest(exit) => check_guest(exit, effects, host),
+        ExitReason::Guest(exit) => check_guest(exit, effects, survived, host),
         ExitReason::Failed(error) => {
             // A step that panics has no events, so its last log lines go into the reason.
             let lines = effects.iter().filter_map(|effect| match effect {
@@ -70,20 +63,22 @@ pub(crate) fn check(end: &ExitReason, effects: &[Effect], host: &str) {
     }
 }
 
-fn check_guest(exit: &GuestExit, effects: &[Effect], host: &str) {
-    let log = quote_log(effects);
+fn check_guest(exit: &GuestExit, effects: &[Effect], survived: &BTreeSet<Refused>, host: &str) {
+    let lines = Vec::from_iter(effects.iter().filter_map(Effect::log_line));
+    let log_after = |earlier: &[String]| {
+        let mut tail = LogTail::default();
+        earlier.iter().for_each(|line| tail.push(Span::ZERO, line));
+        lines.iter().for_each(|line| tail.push(Span::ZERO, line));
+        tail.quote().map(|quote| format!("; it logged {quote}")).unwrap_or_default()
+    };
+    let log = log_after(&[]);
     abandon(match exit {
-        GuestExit::Failed { failure, is_event, unlisted } => {
-            let hidden =
-                unlisted.iter().rev().map(String::as_str).filter(|path| may_be_needed(path));
-            let hidden = Vec::from_iter(hidden.take(NAMED_PATHS)).join(", ");
-            if let Some(path) = unlisted.iter().rfind(|path| is_kernel_path(path)) {
-                format!("{host} {failure} after looking for {path}, which is not simulated{log}")
-            } else if !hidden.is_empty() {
-                format!(
-                    "{host} {failure} after looking for {hidden}, which this machine has but nodes \
-                     cannot see; list what it needs as `readable`{log}"
-                )
+        GuestExit::Failed { failure, is_event, refusals, is_starting, earlier_log } => {
+            let causes = causes::find(refusals, *is_starting, survived, &lines);
+            if !causes.is_empty() {
+                let start = if *is_starting { " did not start: it" } else { "" };
+                let (causes, log) = (describe_causes(&causes), log_after(earlier_log));
+                format!("{host}{start} {failure} after {causes}{log}")
             } else if CANNOT_START.contains(failure) {
                 format!(
                     "{host} {failure}, so a program or a library is missing; install it, or add \
@@ -111,24 +106,27 @@ fn check_guest(exit: &GuestExit, effects: &[Effect], host: &str) {
     })
 }
 
-/// Returns whether a program may have failed only because it cannot see this real path.
-fn may_be_needed(path: &str) -> bool {
-    !OPTIONAL_PATHS.iter().any(|start| path.starts_with(start))
-        && Path::new(path).metadata().is_ok_and(|status| status.is_file() || status.is_dir())
-}
-
-/// Quotes the last log lines of a step, or those from an error that they would leave out.
-fn quote_log(effects: &[Effect]) -> String {
-    let lines = Vec::from_iter(effects.iter().filter_map(|effect| match effect {
-        Effect::Log(line) if line.contains(char::is_alphanumeric) => Some(line.trim()),
-        _ => None,
-    }));
-    let is_error = |line: &&str| ERROR_MARKERS.iter().any(|marker| line.contains(marker));
-    let tail = lines.len().saturating_sub(QUOTED_LINES);
-    let error = lines.iter().position(is_error).filter(|_| !lines[tail..].iter().any(is_error));
-    let quoted = lines[error.unwrap_or(tail)..].iter().take(QUOTED_LINES);
-    let quoted = Vec::from_iter(quoted.map(|line| format!("`{line:.QUOTED_LENGTH$}`")));
-    if quoted.is_empty() { String::new() } else { format!("; it logged {}", quoted.join(", ")) }
+/// Names refusals, as the words that follow "after".
+fn describe_causes(causes: &[&Refused]) -> String {
+    let (hidden, absent): (Vec<&Refused>, _) = causes
+        .iter()
+        .partition(|what| matches!(what, Refused::Path(path) if !is_kernel_path(path)));
+    let list = |causes: &[&Refused]| {
+        Vec::from_iter(causes.iter().take(NAMED_CAUSES).map(ToString::to_string)).join(", ")
+    };
+    let mut parts = Vec::new();
+    if !absent.is_empty() {
+        parts
+            .push(format!("asking for {}, which Linux has but the simulator lacks", list(&absent)));
+    }
+    if !hidden.is_empty() {
+        parts.push(format!(
+            "looking for {}, which this machine has but nodes cannot see; list what it needs as \
+             `readable`",
+            list(&hidden)
+        ));
+    }
+    escape_controls(&parts.join(", and ")).to_string()
 }
 
 fn unsupported(host: &str, what: &str, stack: &Stack) -> ! {

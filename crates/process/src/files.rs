@@ -22,6 +22,46 @@ pub(crate) enum Inode {
     Socket,
 }
 
+/// A time of the wall clock, as in a `timespec`.
+#[data(Copy, Saved)]
+pub(crate) struct Timestamp {
+    pub seconds: i64,
+    pub nanos: u32,
+}
+
+impl Timestamp {
+    /// The start of a run: 2024-01-01.
+    pub const START: Timestamp = Timestamp { seconds: 1_704_067_200, nanos: 0 };
+}
+
+/// The permission bits and the times of an inode.
+#[data(Copy, Saved)]
+pub(crate) struct Attributes {
+    pub permissions: u32,
+    pub created: Timestamp,
+    pub accessed: Timestamp,
+    pub modified: Timestamp,
+    pub changed: Timestamp,
+}
+
+impl Attributes {
+    pub fn new(permissions: u32, time: Timestamp) -> Attributes {
+        Attributes { permissions, created: time, accessed: time, modified: time, changed: time }
+    }
+}
+
+impl Inode {
+    fn default_attributes(&self) -> Attributes {
+        let permissions = match self {
+            Inode::File { read_only: true, .. } => 0o444,
+            Inode::File { .. } => 0o644,
+            Inode::Directory(_) | Inode::Socket => 0o755,
+            Inode::Symlink(_) => 0o777,
+        };
+        Attributes::new(permissions, Timestamp::START)
+    }
+}
+
 /// A name in a directory.
 pub(crate) type Name = (u32, String);
 
@@ -46,6 +86,10 @@ pub(crate) enum Change {
         remove: Option<Name>,
         add: Option<(Name, u32)>,
     },
+    Attributes {
+        inode: u32,
+        attributes: Attributes,
+    },
 }
 
 impl Change {
@@ -57,25 +101,31 @@ impl Change {
     pub fn file(&self) -> Option<u32> {
         match self {
             Change::Write { inode, .. } | Change::Resize { inode, .. } => Some(*inode),
-            Change::Create { .. } | Change::Relink { .. } => None,
+            Change::Create { .. } | Change::Relink { .. } | Change::Attributes { .. } => None,
         }
     }
 }
 
 /// The inodes of a file system, by number.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Image(BTreeMap<u32, Arc<Inode>>);
+pub(crate) struct Image {
+    inodes: BTreeMap<u32, Arc<Inode>>,
+    /// Only those that differ from the default, so that equal file systems compare equal.
+    attributes: BTreeMap<u32, Attributes>,
+}
 
 impl Serialize for Image {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(self.0.iter().map(|(number, inode)| (number, &**inode)))
+        let inodes = Vec::from_iter(self.inodes.iter().map(|(number, inode)| (number, &**inode)));
+        (inodes, &self.attributes).serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Image {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Image, D::Error> {
-        let inodes = BTreeMap::<u32, Inode>::deserialize(deserializer)?;
-        Ok(Image(inodes.into_iter().map(|(number, inode)| (number, Arc::new(inode))).collect()))
+        let (inodes, attributes): (Vec<(u32, Inode)>, _) = Deserialize::deserialize(deserializer)?;
+        let inodes = inodes.into_iter().map(|(number, inode)| (number, Arc::new(inode))).collect();
+        Ok(Image { inodes, attributes })
     }
 }
 
@@ -83,7 +133,8 @@ impl Image {
     /// Returns a file system with `/tmp` and these read-only files.
     pub fn new(files: Vec<(String, Vec<u8>)>) -> Result<Image, String> {
         let directory = || Inode::Directory(BTreeMap::new());
-        let mut image = Image(BTreeMap::from([(ROOT, Arc::new(directory()))]));
+        let inodes = BTreeMap::from([(ROOT, Arc::new(directory()))]);
+        let mut image = Image { inodes, attributes: BTreeMap::new() };
         image.add(ROOT, "tmp", directory());
         for (path, bytes) in files {
             let names: Vec<&str> = path.split('/').collect();
@@ -116,18 +167,30 @@ impl Image {
 
     fn add(&mut self, parent: u32, name: &str, content: Inode) -> u32 {
         let inode = self.next_inode();
-        self.0.insert(inode, Arc::new(content));
+        self.inodes.insert(inode, Arc::new(content));
         self.apply(&Change::Relink { remove: None, add: Some(((parent, name.into()), inode)) });
         inode
     }
 
     /// Returns a number that no inode has.
     pub fn next_inode(&self) -> u32 {
-        self.0.last_key_value().map_or(ROOT, |(last, _)| last + 1)
+        self.inodes.last_key_value().map_or(ROOT, |(last, _)| last + 1)
     }
 
     pub fn inode(&self, inode: u32) -> &Inode {
-        &self.0[&inode]
+        &self.inodes[&inode]
+    }
+
+    pub fn attributes(&self, inode: u32) -> Attributes {
+        self.attributes
+            .get(&inode)
+            .copied()
+            .unwrap_or_else(|| self.inode(inode).default_attributes())
+    }
+
+    /// Moves all attributes to another version of this file system.
+    pub fn move_attributes(&mut self, to: &mut Image) {
+        to.attributes = std::mem::take(&mut self.attributes);
     }
 
     pub fn entries(&self, inode: u32) -> Option<&BTreeMap<String, u32>> {
@@ -150,7 +213,7 @@ impl Image {
 
     /// Returns the directories that name `inode`, once for each name.
     pub fn parents(&self, inode: u32) -> impl Iterator<Item = u32> {
-        self.0.keys().flat_map(move |&parent| {
+        self.inodes.keys().flat_map(move |&parent| {
             let children = self.entries(parent).into_iter().flat_map(BTreeMap::values);
             children.filter(move |child| **child == inode).map(move |_| parent)
         })
@@ -177,11 +240,14 @@ impl Image {
     /// Removes the inodes that no path leads to.
     pub fn remove_orphans(&mut self) {
         let reachable: BTreeSet<u32> = self.walk().into_values().chain([ROOT]).collect();
-        self.0.retain(|inode, _| reachable.contains(inode));
+        self.inodes.retain(|inode, _| reachable.contains(inode));
+        self.attributes.retain(|inode, _| reachable.contains(inode));
     }
 
     fn inode_mut(&mut self, inode: u32) -> &mut Inode {
-        Arc::make_mut(self.0.get_mut(&inode).expect("an inode is created before it is changed"))
+        Arc::make_mut(
+            self.inodes.get_mut(&inode).expect("an inode is created before it is changed"),
+        )
     }
 
     pub fn file_mut(&mut self, inode: u32) -> &mut Contents {
@@ -199,12 +265,19 @@ impl Image {
     pub fn apply(&mut self, change: &Change) {
         match change {
             Change::Create { inode, content } => {
-                drop(self.0.insert(*inode, Arc::new(content.clone())))
+                drop(self.inodes.insert(*inode, Arc::new(content.clone())))
             }
             Change::Write { inode, offset, bytes: Bytes(bytes) } => {
                 self.file_mut(*inode).write(*offset, bytes);
             }
             Change::Resize { inode, length } => self.file_mut(*inode).resize(*length),
+            Change::Attributes { inode, attributes } => {
+                if *attributes == self.inode(*inode).default_attributes() {
+                    self.attributes.remove(inode);
+                } else {
+                    self.attributes.insert(*inode, *attributes);
+                }
+            }
             Change::Relink { remove, add } => {
                 if let Some((directory, name)) = remove {
                     self.directory_mut(*directory).remove(name);

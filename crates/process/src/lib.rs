@@ -76,6 +76,7 @@ mod files;
 mod packet;
 mod program;
 mod random;
+mod refusal;
 mod settings;
 mod wire;
 pub mod workload;
@@ -98,6 +99,7 @@ pub use machine::Machine;
 pub use packet::Packet;
 pub use program::{Host, Output, Program};
 pub use protocol::{Process, Timer};
+pub use settings::FileSystem;
 
 /// Whether nodes can run on this target: Linux on x86-64, dynamically linked with glibc.
 pub const IS_SUPPORTED: bool = cfg!(supported);

@@ -132,6 +132,17 @@ pub(crate) enum Segment {
     Window(u32),
     Finish,
     Abort,
+    /// A keepalive probe.
+    Probe,
+    /// The answer to one.
+    Alive,
+}
+
+impl Segment {
+    /// Returns whether real TCP sends this without a system call, and never retransmits it.
+    pub fn is_bare_ack(&self) -> bool {
+        matches!(self, Segment::Window(_) | Segment::Probe | Segment::Alive)
+    }
 }
 
 #[data]
@@ -225,6 +236,8 @@ fn fmt_body(
         }
         Tcp::Segment(_, Segment::Window(bytes)) => write!(f, "window +{bytes}"),
         Tcp::Segment(_, Segment::Finish) => f.write_str("FIN"),
+        Tcp::Segment(_, Segment::Probe) => f.write_str("keepalive"),
+        Tcp::Segment(_, Segment::Alive) => f.write_str("keepalive ACK"),
         Tcp::Segment(_, Segment::Abort) | Tcp::Reset => f.write_str("RST"),
         Tcp::Ack(segments) => write!(f, "ACK {segments}"),
     }

@@ -47,6 +47,8 @@ pub(crate) struct PowerFailure<'a> {
     budget: u8,
     /// Whether an earlier file has lost its last changes.
     has_cut_file: bool,
+    /// Whether something is lost that ext4, XFS and btrfs would all have kept.
+    is_posix_only: bool,
 }
 
 impl<'a> PowerFailure<'a> {
@@ -57,11 +59,19 @@ impl<'a> PowerFailure<'a> {
             is_simulated,
             budget: settings.lost_sectors,
             has_cut_file: false,
+            is_posix_only: false,
         }
     }
 
     /// Applies what survives of the changes to one file, or to directories. `name` is for traces.
-    pub fn apply(&mut self, durable: &mut Image, changes: &[Change], name: &dyn Fn() -> String) {
+    /// On Linux, the first `written` changes would be on the disk.
+    pub fn apply(
+        &mut self,
+        durable: &mut Image,
+        changes: &[Change],
+        written: usize,
+        name: &dyn Fn() -> String,
+    ) {
         // A search combines a loss out of order only with the longest prefixes of other files.
         // Otherwise the numbers of outcomes would multiply.
         let keeps_all = self.budget < self.settings.lost_sectors;
@@ -69,6 +79,7 @@ impl<'a> PowerFailure<'a> {
             if keeps_all { (changes.len(), false) } else { self.recovery.survivors(changes.len()) };
         let torn = if is_torn { self.tear(&changes[kept]) } else { None };
         self.recovery.choices().describe(|| describe::loss(&name(), changes, kept, torn.as_ref()));
+        self.is_posix_only |= kept < written && !is_later_version(durable, changes, kept, written);
         let prefix = changes[..kept].iter().chain(&torn);
         let reorders = self.settings.model != Model::V1
             && (self.is_simulated || !is_torn && !self.has_cut_file);
@@ -79,9 +90,19 @@ impl<'a> PowerFailure<'a> {
         let file = durable.file_mut(inode);
         let updates = split(file.clone(), prefix, self.settings.sector_size);
         let lost = self.choose_lost(&updates);
+        self.is_posix_only |= lost.first().is_some_and(|first| {
+            *first < split(file.clone(), changes[..written].iter(), self.settings.sector_size).len()
+        });
         let (ranges, is_short) = apply_updates(file, &updates, &lost, self.settings.sector_size);
         let length = is_short.then_some(file.len());
         self.recovery.choices().describe(|| describe::lost_sectors(&name(), &ranges, length));
+    }
+
+    /// Completes the description of the outcome.
+    pub fn finish(&mut self) {
+        if self.is_posix_only {
+            self.recovery.choices().describe(|| describe::POSIX_ONLY.to_string());
+        }
     }
 
     /// Returns the start of a write, if it can be torn.
@@ -125,6 +146,18 @@ impl<'a> PowerFailure<'a> {
     }
 }
 
+/// Returns whether the first `kept` changes have the same result as `min` or more of them, as when
+/// a temporary file comes and goes.
+fn is_later_version(durable: &Image, changes: &[Change], kept: usize, min: usize) -> bool {
+    let mut image = durable.clone();
+    changes[..kept].iter().for_each(|change| image.apply(change));
+    let outcome = image.clone();
+    (1..).zip(changes).skip(kept).any(|(count, change)| {
+        image.apply(change);
+        count >= min && image == outcome
+    })
+}
+
 /// Returns none of the candidates, one, or a random set.
 fn sample_lost(mut candidates: Vec<usize>, choices: &mut Choices) -> Vec<usize> {
     match choices.sample(3) {
@@ -161,7 +194,9 @@ fn split<'a>(
                 file.write(offset, bytes);
             }
             Change::Resize { length, .. } => file.resize(length),
-            Change::Create { .. } | Change::Relink { .. } => unreachable!("not a file's change"),
+            Change::Create { .. } | Change::Relink { .. } | Change::Attributes { .. } => {
+                unreachable!("not a file's change")
+            }
         }
         if file.len() > old_length {
             updates.push(Update::Grow(file.len()));

@@ -219,7 +219,7 @@ impl<P: Program> Protocol for Process<P> {
             Timer::Fsync => self.handle(machine, out, Machine::finish_sync),
             Timer::Boot if machine.is_stalled() => self.handle(machine, out, Machine::resume),
             Timer::Boot => self.boot(machine, out),
-            Timer::Tcp => self.handle(machine, out, |it, _| it.tick()),
+            Timer::Tcp => self.handle(machine, out, Machine::tick),
         }
     }
 

@@ -24,6 +24,75 @@ pub(crate) enum Model {
     V3,
 }
 
+impl Model {
+    /// Returns whether files have modes and times, and directories count their links.
+    pub fn stores_attributes(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether descriptors follow a copied real file, working directories follow a rename,
+    /// and input files can lie in `/proc` and `/sys`.
+    pub fn has_coherent_files(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether a crash records its time if Linux would have written changes back by then.
+    pub fn ages_writes(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether keepalive and `TCP_USER_TIMEOUT` take effect.
+    pub fn has_tcp_timeouts(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether a write of up to `PIPE_BUF` bytes to a pipe is never split.
+    pub fn has_atomic_pipes(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether bad offsets, clocks and trailing slashes fail, and devices can seek.
+    pub fn checks_arguments(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether resource limits and `SO_PEERCRED` have their actual values.
+    pub fn reports_settings(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether the crash of a child process fails its node.
+    pub fn reports_child_crashes(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether any refusal can explain a failure, and not only a recently missed path.
+    pub fn records_refusals(self) -> bool {
+        self >= Model::V3
+    }
+}
+
+/// What a disk guarantees in a power failure; see [`Process::file_system`].
+#[data(Copy, Saved)]
+#[derive(Default)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FileSystem {
+    /// Data is durable after a sync of its file, and a name after a sync of its directory.
+    #[default]
+    Posix,
+    /// What ext4, XFS and btrfs have in common. Syncing a file also makes its creation durable,
+    /// and `fsync` its renames. Every change is written back after 30 seconds.
+    Linux,
+}
+
+impl FileSystem {
+    /// Returns whether this is [`FileSystem::Posix`].
+    pub fn is_posix(&self) -> bool {
+        *self == FileSystem::Posix
+    }
+}
+
 #[data(Saved)]
 #[serde(default = "Settings::v1")]
 pub(crate) struct Settings {
@@ -32,6 +101,8 @@ pub(crate) struct Settings {
     pub buffer: u32,
     pub cpu_seconds: u32,
     pub model: Model,
+    #[serde(skip_serializing_if = "FileSystem::is_posix")]
+    pub file_system: FileSystem,
     pub sector_size: usize,
     pub lost_sectors: u8,
     pub crash_points: u8,
@@ -70,6 +141,7 @@ impl Settings {
             buffer: 256 << 10,
             cpu_seconds: 10,
             model: Model::V1,
+            file_system: FileSystem::Posix,
             sector_size: 1,
             lost_sectors: 0,
             crash_points: 0,
@@ -136,6 +208,12 @@ impl<P: Program> Process<P> {
     pub fn cpu_seconds(&mut self, seconds: u32) -> &mut Self {
         assert!(seconds > 0, "a step needs at least 1 second of CPU time");
         self.settings.cpu_seconds = seconds;
+        self
+    }
+
+    /// Sets what a disk guarantees in a power failure. The default is [`FileSystem::Posix`].
+    pub fn file_system(&mut self, file_system: FileSystem) -> &mut Self {
+        self.settings.file_system = file_system;
         self
     }
 

@@ -7,12 +7,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use splitbrain::{NodeId, data};
+use splitbrain::{NodeId, Span, data};
 
 use crate::packet::{Body, Connection, Segment, Tcp};
 
 /// The number of ticks between retransmissions, once they have backed off.
 const MAX_BACKOFF: u32 = 16;
+/// The ticks that can pass without any latency, because acknowledgements also wait for one.
+const ACK_TICKS: u32 = 2;
 
 /// This node's end of a connection.
 #[data]
@@ -49,6 +51,8 @@ pub(crate) struct Transport {
     unacknowledged: Vec<Unacknowledged>,
     /// The connections that need an acknowledgement at the next tick.
     owed: BTreeSet<Connection>,
+    /// The `TCP_USER_TIMEOUT` of each connection that has one, in microseconds.
+    pub user_timeouts: Vec<(Connection, u64)>,
     /// The packets to send.
     pub outgoing: Vec<(NodeId, Body)>,
 }
@@ -159,6 +163,19 @@ impl Transport {
                     .push(self.endpoints[&pending.connection].packet(pending.connection, tcp));
             }
         }
+    }
+
+    /// Returns the connections whose user timeout has expired, if ticks have this `period`.
+    pub fn take_expired(&mut self, period: Span) -> Vec<Connection> {
+        let expired = self.user_timeouts.extract_if(.., |(connection, timeout)| {
+            self.unacknowledged.iter().any(|pending| {
+                let age = u64::from(pending.ticks.saturating_sub(ACK_TICKS)) * period.as_micros();
+                pending.connection == *connection
+                    && age >= *timeout
+                    && !pending.segment.is_bare_ack()
+            })
+        });
+        expired.map(|(connection, _)| connection).collect()
     }
 
     /// Closes all established connections, as the kernel does when a process ends.

@@ -11,6 +11,7 @@ use crate::executable::launch::Launch;
 use crate::executable::{Failure, registry};
 use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
+use crate::refusal::{Refusal, Refused};
 use crate::settings::Model;
 
 /// The function that a node runs, given its program as JSON, its id, and the host names.
@@ -37,6 +38,8 @@ pub(crate) struct Boot {
     /// The time from which the monotonic clock counts.
     pub powered_on: u64,
     pub restarts: u32,
+    /// Whether connections can time out. A search has no acknowledgements to wait for.
+    pub has_tcp_timeouts: bool,
 }
 
 #[derive(Serialize, Deserialize, Debug)]
@@ -44,6 +47,8 @@ pub(crate) enum Stimulus {
     Boot(Box<Boot>),
     /// The segments that one packet made ready. No thread runs between them.
     Segments(NodeId, Connection, Vec<Segment>),
+    /// A segment has stayed unacknowledged for the `TCP_USER_TIMEOUT` of these connections.
+    Unacknowledged(Vec<Connection>),
     Datagram(NodeId, Datagram),
     Input(Vec<u8>),
     /// The pending `fsync` with this index completes. The oldest has index 0.
@@ -81,28 +86,39 @@ pub(crate) enum DiskError {
     NoSpace,
 }
 
+/// Distinguishes `fdatasync` from `fsync`.
+#[data(Copy, Saved)]
+pub(crate) enum SyncScope {
+    Data,
+    All,
+}
+
 #[data(Saved)]
 pub(crate) enum Effect {
     Segment(NodeId, Connection, Segment),
     Datagram(NodeId, Datagram),
     Event(Vec<u8>),
     Log(String),
-    Change(Change),
-    /// Changes that a kill does not separate: those of one system call, or the stores to mappings
-    /// between two calls.
+    /// The changes of one system call, which a kill does not separate.
     Changes(Vec<Change>),
+    /// Likewise, the stores to mappings between two calls.
+    Stores(Vec<Change>),
     /// Changes that copy a real path to the disk. It existed before, so no crash takes them back.
     CopyUp(Vec<Change>),
     /// An `fsync` of this inode starts.
-    Sync(u32),
+    Sync(u32, SyncScope),
     /// At this point, a write has appended this many bytes to the connection's last segment.
     Appended(Connection, usize),
 }
 
 impl Effect {
+    pub fn log_line(&self) -> Option<&str> {
+        if let Effect::Log(line) = self { Some(line) } else { None }
+    }
+
     /// Returns whether another node or an invariant can observe the effect as it happens.
     pub fn is_output(&self) -> bool {
-        !matches!(self, Effect::Change(_) | Effect::Changes(_) | Effect::Sync(_))
+        !matches!(self, Effect::Changes(_) | Effect::Stores(_) | Effect::Sync(..))
     }
 }
 
@@ -145,8 +161,12 @@ pub(crate) enum GuestExit {
         failure: Failure,
         /// Whether the failure has been emitted as an event.
         is_event: bool,
-        /// The paths outside of the readable folders that the last step looked for, latest last.
-        unlisted: Vec<String>,
+        /// What the kernel has refused since the start, latest last.
+        refusals: Vec<Refusal>,
+        /// Whether this is the node's first start, and it has read nothing from a peer or stdin.
+        is_starting: bool,
+        /// The last lines that earlier steps have logged.
+        earlier_log: Vec<String>,
     },
     /// The first process has left others behind.
     Daemon,
@@ -167,6 +187,10 @@ pub(crate) struct Reply {
     pub wakeups: u8,
     /// The connections that are reset, and not just closed, if the process ends now.
     pub resets: Vec<Connection>,
+    /// The `TCP_USER_TIMEOUT` of each connection that has one, in microseconds.
+    pub user_timeouts: Vec<(Connection, u64)>,
+    /// What this step has shown that the program can do without.
+    pub survived: Vec<Refused>,
     /// The path of the file that got the error of [`Request::write_error`], if any did.
     pub failed_write: Option<String>,
     /// The command that has opened real files in this step, and their paths.

@@ -16,19 +16,22 @@ pub enum Failure {
     Code(u8),
     /// The signal with this number killed it.
     Signal(i32),
+    /// One of its child processes crashed with this signal: `SIGSEGV`, `SIGABRT`, `SIGBUS`,
+    /// `SIGILL` or `SIGFPE`, which no other process had sent.
+    ChildSignal(i32),
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const NAMES: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM";
-        match *self {
-            Failure::Code(code) => write!(f, "exited with code {code}"),
-            Failure::Signal(signal) => {
-                match NAMES.split(' ').nth(signal.wrapping_sub(1) as usize) {
-                    Some(name) => write!(f, "was killed by SIG{name}"),
-                    None => write!(f, "was killed by signal {signal}"),
-                }
-            }
+        let (subject, signal) = match *self {
+            Failure::Code(code) => return write!(f, "exited with code {code}"),
+            Failure::Signal(signal) => ("was", signal),
+            Failure::ChildSignal(signal) => ("had a child process", signal),
+        };
+        match NAMES.split(' ').nth(signal.wrapping_sub(1) as usize) {
+            Some(name) => write!(f, "{subject} killed by SIG{name}"),
+            None => write!(f, "{subject} killed by signal {signal}"),
         }
     }
 }

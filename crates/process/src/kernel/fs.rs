@@ -1,5 +1,6 @@
-//! Paths and open files. There are no owners, permissions or timestamps.
+//! Paths and open files.
 
+mod attributes;
 mod errors;
 mod generated;
 pub(super) mod lower;
@@ -15,10 +16,11 @@ use super::locks::RangeLock;
 use super::threads::PendingSync;
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::contents::Contents;
-use crate::files::{Change, Image, Inode, Name, ROOT};
+use crate::executable::launch::is_within;
+use crate::files::{Attributes, Change, Image, Inode, Name, ROOT, Timestamp};
 use crate::packet::Bytes;
 use crate::settings::Model;
-use crate::wire::Effect;
+use crate::wire::{Effect, SyncScope};
 
 /// An invariant may ask for a whole file as one slice.
 pub(crate) const MAX_FILE_SIZE: usize = 1 << 30;
@@ -70,13 +72,25 @@ pub(super) struct OpenFile {
     reported_errors: u32,
 }
 
+impl OpenFile {
+    fn new(inode: u32, offset: usize, reported_errors: u32) -> OpenFile {
+        OpenFile { inode, offset, last_listed: None, lock: LOCK_UN, reported_errors }
+    }
+}
+
 pub(crate) struct Status {
     pub inode: u32,
-    pub mode: u32,
+    /// The `S_IFMT` bits of the mode.
+    pub kind: u32,
     pub links: usize,
     pub size: usize,
-    /// The modification time of a real file, in seconds.
-    pub modified: Option<i64>,
+    pub attributes: Attributes,
+}
+
+impl Status {
+    pub fn mode(&self) -> u32 {
+        self.kind | self.attributes.permissions
+    }
 }
 
 /// Where a path leads.
@@ -95,8 +109,16 @@ impl ResolvedPath {
 impl Kernel {
     fn change(&mut self, change: Change) {
         self.invalidate_mapping(&change);
-        self.fs.image.apply(&change);
-        self.report(Effect::Change(change));
+        let changes = self.apply_with_times(vec![change]);
+        self.report(Effect::Changes(changes));
+    }
+
+    fn relink(&mut self, remove: Option<Name>, add: Option<(Name, u32)>) -> Result {
+        for (directory, _) in remove.iter().chain(add.iter().map(|(name, _)| name)) {
+            self.check_access(*directory, S_IWUSR | S_IXUSR)?;
+        }
+        self.change(Change::Relink { remove, add });
+        Ok(0)
     }
 
     pub(super) fn file(&mut self, fd: i32) -> Result<&mut OpenFile> {
@@ -213,26 +235,31 @@ impl Kernel {
         }
     }
 
-    fn create(&mut self, resolved: ResolvedPath, content: Inode) -> Result<u32> {
-        self.create_as(Effect::Changes, resolved, content)
-    }
-
-    fn create_as(
-        &mut self,
-        effect: fn(Vec<Change>) -> Effect,
-        resolved: ResolvedPath,
-        content: Inode,
-    ) -> Result<u32> {
+    /// Creates an inode whose permissions are `mode` without the bits of the umask.
+    fn create(&mut self, resolved: ResolvedPath, content: Inode, mode: u32) -> Result<u32> {
         let ResolvedPath { name: Some(name), inode: None } = resolved else { return errno(EEXIST) };
-        let inode = self.fs.image.next_inode();
-        let link = Change::Relink { remove: None, add: Some((name, inode)) };
-        let changes = vec![Change::Create { inode, content }, link];
-        changes.iter().for_each(|change| self.fs.image.apply(change));
-        self.report(effect(changes));
+        self.check_access(name.0, S_IWUSR | S_IXUSR)?;
+        let umask = if let Inode::Symlink(_) = content { 0 } else { self.process().umask };
+        let attributes =
+            Attributes::new(mode & attributes::PERMISSION_BITS & !umask, self.timestamp());
+        let (inode, changes) = self.creation(name, content, attributes);
+        let changes = self.apply_with_times(changes);
+        self.report(Effect::Changes(changes));
         Ok(inode)
     }
 
-    pub fn open(&mut self, path: Path<'_>, flags: i32) -> Result {
+    /// Returns the number of a new inode, and the changes that create it.
+    fn creation(&self, name: Name, content: Inode, attributes: Attributes) -> (u32, Vec<Change>) {
+        let inode = self.fs.image.next_inode();
+        let link = Change::Relink { remove: None, add: Some((name, inode)) };
+        let mut changes = vec![Change::Create { inode, content }, link];
+        if self.model.stores_attributes() {
+            changes.push(Change::Attributes { inode, attributes });
+        }
+        (inode, changes)
+    }
+
+    pub fn open(&mut self, path: Path<'_>, flags: i32, mode: u32) -> Result {
         let status_flags = flags & (O_ACCMODE | O_APPEND | O_NONBLOCK | O_SYNC);
         if flags & O_DIRECT != 0 {
             return unsupported("`O_DIRECT`");
@@ -252,6 +279,7 @@ impl Kernel {
         let creates = flags & O_CREAT != 0;
         let is_exclusive = creates && flags & O_EXCL != 0;
         let resolved = self.follow_path(path, flags & O_NOFOLLOW == 0 && !is_exclusive)?;
+        let is_new = resolved.inode.is_none();
         let inode = match resolved.inode {
             Some(inode) if !is_exclusive => inode,
             None if !creates => return errno(ENOENT),
@@ -259,6 +287,7 @@ impl Kernel {
             _ => self.create(
                 resolved,
                 Inode::File { contents: Contents::default(), read_only: false },
+                mode,
             )?,
         };
         if self.link_target(inode).is_some() && flags & O_DIRECTORY == 0 {
@@ -276,11 +305,16 @@ impl Kernel {
             true if writes || creates => return errno(EISDIR),
             false if flags & O_DIRECTORY != 0 => return errno(ENOTDIR),
             false if writes && self.is_read_only(inode) => return errno(EACCES),
-            false if flags & O_TRUNC != 0 => self.resize(inode, 0)?,
             _ => {}
         }
-        let reported_errors = self.fs.errors.failed_syncs(inode);
-        let file = OpenFile { inode, offset: 0, last_listed: None, lock: LOCK_UN, reported_errors };
+        if writes && !is_new {
+            let read = if flags & O_ACCMODE == O_WRONLY { 0 } else { S_IRUSR };
+            self.check_access(inode, read | S_IWUSR)?;
+        }
+        if flags & O_TRUNC != 0 {
+            self.resize(inode, 0)?;
+        }
+        let file = OpenFile::new(inode, 0, self.fs.errors.failed_syncs(inode));
         Ok(self.table.open(Object::File(file), status_flags))
     }
 
@@ -290,6 +324,9 @@ impl Kernel {
             return file.read(buffer, position);
         }
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
+        if self.restarts > 0 && !self.is_read_only(inode) {
+            self.refusals.note_input();
+        }
         let contents = self.fs.image.contents(inode).ok_or(Stop::Errno(EISDIR))?;
         let length = contents.read(position.unwrap_or(offset), buffer);
         self.file(fd)?.offset += if position.is_none() { length } else { 0 };
@@ -310,7 +347,8 @@ impl Kernel {
                 self.file(fd)?.offset = offset + bytes.len();
             }
         }
-        if flags & O_DSYNC != 0 { self.sync(fd, bytes.len()) } else { Ok(bytes.len()) }
+        let scope = if flags & O_SYNC == O_SYNC { SyncScope::All } else { SyncScope::Data };
+        if flags & O_DSYNC != 0 { self.sync(fd, scope, bytes.len()) } else { Ok(bytes.len()) }
     }
 
     /// Writes up to `max` bytes of the file `from` to `to`. If the write blocks, the repeated call
@@ -339,7 +377,7 @@ impl Kernel {
 
     /// Blocks until the harness has made the file durable, and then returns `result`. A crash can
     /// come in between.
-    pub fn sync(&mut self, fd: i32, result: usize) -> Result {
+    pub fn sync(&mut self, fd: i32, scope: SyncScope, result: usize) -> Result {
         if self.threads.current().call.sync.is_none() {
             self.table.id(fd)?;
             let inode = match self.lower_file(fd).map(|file| file.entry.clone()) {
@@ -347,7 +385,7 @@ impl Kernel {
                 None => Some(self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode),
             };
             let Some(inode) = inode else { return Ok(result) };
-            self.start_sync(inode, result);
+            self.start_sync(inode, scope, result);
         }
         let result = self.await_sync()?;
         // Another thread may have closed the descriptor.
@@ -359,13 +397,13 @@ impl Kernel {
     }
 
     /// Starts the sync of the current call, unless it has.
-    fn start_sync(&mut self, inode: u32, result: usize) {
+    fn start_sync(&mut self, inode: u32, scope: SyncScope, result: usize) {
         if self.threads.current().call.sync.is_none() {
             self.fs.syncs_started += 1;
             self.fs.syncing.push((self.fs.syncs_started, inode));
             self.threads.current().call.sync =
                 Some(PendingSync { number: self.fs.syncs_started, result });
-            self.report(Effect::Sync(inode));
+            self.report(Effect::Sync(inode, scope));
         }
     }
 
@@ -380,6 +418,11 @@ impl Kernel {
     pub fn seek(&mut self, fd: i32, distance: isize, whence: i32) -> Result {
         if let Some(file) = self.lower_file(fd) {
             return file.seek(distance, whence);
+        }
+        if self.model.checks_arguments()
+            && let Object::Null | Object::Random = self.table.get(self.table.id(fd)?).object
+        {
+            return Ok(0);
         }
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         let base = match whence {
@@ -401,6 +444,8 @@ impl Kernel {
         check_size(length)?;
         if length != self.size(inode) {
             self.change(Change::Resize { inode, length });
+        } else if let Some(change) = self.touch(inode, true) {
+            self.change(change);
         }
         Ok(())
     }
@@ -478,13 +523,13 @@ impl Kernel {
         // grep prints nothing if its output has the inode of /dev/null.
         let id = self.table.id(path.0).ok().filter(|_| self.has_guest());
         let inode = id.map_or(0, |id| u32::MAX - id as u32);
-        let special =
-            |kind| Ok(Status { inode, mode: kind | 0o666, links: 1, size: 0, modified: None });
+        let attributes = Attributes::new(0o666, Timestamp::START);
+        let special = |kind| Ok(Status { inode, kind, links: 1, size: 0, attributes });
         let inode = match path {
             (fd @ 0.., "") if flags & AT_EMPTY_PATH != 0 => {
                 match &self.table.get(self.table.id(fd)?).object {
                     Object::File(file) => file.inode,
-                    Object::Lower(file) => return Ok(file.entry.status()),
+                    Object::Lower(file) => return Ok(self.merged_status(&file.entry)),
                     Object::Stdin | Object::Stdout => return special(S_IFIFO),
                     Object::Socket(socket) if socket.local_address().is_err() => {
                         return special(if self.flags(fd)? & O_RDWR == 0 {
@@ -501,7 +546,7 @@ impl Kernel {
             _ => {
                 let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
                 if let Some(entry) = self.lower_entry(path, follows)? {
-                    return Ok(entry.status());
+                    return Ok(self.merged_status(&entry));
                 }
                 self.follow_path(path, follows)?.existing()?
             }
@@ -510,25 +555,22 @@ impl Kernel {
     }
 
     fn inode_status(&self, inode: u32) -> Status {
-        if let Some(target) = self.link_target(inode) {
-            let links = self.fs.image.parents(inode).count();
-            return Status {
-                inode,
-                mode: S_IFLNK | 0o777,
-                links,
-                size: target.len(),
-                modified: None,
-            };
-        }
-        let (mode, links) = if self.is_directory(inode) {
-            (S_IFDIR | 0o755, 1)
-        } else if *self.fs.image.inode(inode) == Inode::Socket {
-            (S_IFSOCK | 0o755, self.fs.image.parents(inode).count())
-        } else {
-            let permissions = if self.is_read_only(inode) { 0o444 } else { 0o644 };
-            (S_IFREG | permissions, self.fs.image.parents(inode).count())
+        let image = &self.fs.image;
+        let (kind, size) = match image.inode(inode) {
+            Inode::File { contents, .. } => (S_IFREG, contents.len()),
+            Inode::Directory(_) => (S_IFDIR, 0),
+            Inode::Symlink(target) => (S_IFLNK, target.len()),
+            Inode::Socket => (S_IFSOCK, 0),
         };
-        Status { inode, mode, links, size: self.size(inode), modified: None }
+        let links = match image.entries(inode) {
+            None => image.parents(inode).count(),
+            Some(_) if !self.model.stores_attributes() => 1,
+            Some(_) if self.is_removed(inode) => 0,
+            Some(entries) => {
+                2 + entries.values().filter(|child| self.is_directory(**child)).count()
+            }
+        };
+        Status { inode, kind, links, size, attributes: image.attributes(inode) }
     }
 
     /// Passes the next entries of a directory to `add`, until it returns `false`.
@@ -566,14 +608,15 @@ impl Kernel {
         Ok(())
     }
 
-    pub fn make_directory(&mut self, path: Path<'_>) -> Result {
+    pub fn make_directory(&mut self, path: Path<'_>, mode: u32) -> Result {
         let resolved = self.resolve_path(path)?;
-        self.create(resolved, Inode::Directory(BTreeMap::new())).map(|_| 0)
+        self.create(resolved, Inode::Directory(BTreeMap::new()), mode & !(S_ISUID | S_ISGID))
+            .map(|_| 0)
     }
 
     pub(super) fn make_socket_file(&mut self, path: &str) -> Result<u32> {
         let resolved = self.resolve_path((AT_FDCWD, path))?;
-        self.create(resolved, Inode::Socket)
+        self.create(resolved, Inode::Socket, 0o777)
     }
 
     pub fn make_symlink(&mut self, target: &str, path: Path<'_>) -> Result {
@@ -581,7 +624,7 @@ impl Kernel {
         if target.is_empty() || resolved.inode.is_none() && path.1.ends_with('/') {
             return errno(ENOENT);
         }
-        self.create(resolved, Inode::Symlink(target.into())).map(|_| 0)
+        self.create(resolved, Inode::Symlink(target.into()), 0o777).map(|_| 0)
     }
 
     pub fn read_link(&mut self, path: Path<'_>, buffer: &mut [u8]) -> Result {
@@ -618,8 +661,7 @@ impl Kernel {
         let resolved = self.resolve_path(path)?;
         self.check_removal(resolved.existing()?, as_directory)?;
         let name = resolved.name.ok_or(Stop::Errno(EINVAL))?;
-        self.change(Change::Relink { remove: Some(name), add: None });
-        Ok(0)
+        self.relink(Some(name), None)
     }
 
     pub fn link(&mut self, from: Path<'_>, to: Path<'_>, flags: i32) -> Result {
@@ -631,8 +673,7 @@ impl Kernel {
         if self.is_directory(inode) {
             return errno(EPERM);
         }
-        self.change(Change::Relink { remove: None, add: Some((name, inode)) });
-        Ok(0)
+        self.relink(None, Some((name, inode)))
     }
 
     fn is_within(&self, directory: u32, ancestor: u32) -> bool {
@@ -645,6 +686,7 @@ impl Kernel {
             return unsupported("`renameat2` with `RENAME_EXCHANGE` or `RENAME_WHITEOUT`");
         }
         self.check_not_lower(from)?;
+        let needs_directory = self.model.checks_arguments() && to.1.ends_with('/');
         let from = self.resolve_path(from)?;
         let to = self.resolve_path(to)?;
         let inode = from.existing()?;
@@ -652,6 +694,7 @@ impl Kernel {
         self.check_same_mount(old.0, new.0)?;
         match to.inode {
             Some(_) if flags != 0 => return errno(EEXIST),
+            _ if needs_directory && !self.is_directory(inode) => return errno(ENOTDIR),
             _ if self.is_within(new.0, inode) => return errno(EINVAL),
             _ if self.is_read_only(inode) => return errno(EACCES),
             Some(target) if self.is_within(old.0, target) => return errno(ENOTEMPTY),
@@ -659,7 +702,19 @@ impl Kernel {
             Some(target) => self.check_removal(target, self.is_directory(inode))?,
             None => {}
         }
-        self.change(Change::Relink { remove: Some(old), add: Some((new, inode)) });
+        // The working directories of a guest are paths.
+        let moves_processes =
+            self.has_guest() && self.model.has_coherent_files() && self.is_directory(inode);
+        let old_path = moves_processes.then(|| self.path_to(inode)).transpose()?;
+        self.relink(Some(old), Some((new, inode)))?;
+        if let Some(old_path) = old_path {
+            let new_path = self.path_to(inode)?;
+            for process in &mut self.processes.all {
+                if is_within(&process.directory, &old_path) {
+                    process.directory.replace_range(..old_path.len(), &new_path);
+                }
+            }
+        }
         Ok(0)
     }
 

@@ -15,6 +15,7 @@ use crate::executable::{Failure, registry};
 use crate::wire::{Effect, ExitReason, GuestExit};
 
 const MAX_LINE_MEBIBYTES: usize = 16;
+const KEPT_LOG_LINES: usize = 32;
 /// More than the number of nodes, so that each start of each node has another pid.
 const PIDS_PER_RESTART: usize = 256;
 
@@ -25,6 +26,8 @@ pub(crate) struct Guest {
     pub(super) stdin: VecDeque<u8>,
     /// The unfinished line of stdout.
     stdout: Vec<u8>,
+    /// The last lines that earlier steps have logged.
+    log: VecDeque<String>,
     /// Why the guest cannot go on, if its streams have been misused.
     pub(super) stream_error: Option<String>,
 }
@@ -61,9 +64,10 @@ impl Kernel {
         self.guest = Some(Box::new(Guest {
             id: launch.id,
             converters,
-            overlay: Overlay::new(launch, self.generated_files()),
+            overlay: Overlay::new(launch, self.generated_files(), self.model),
             stdin: VecDeque::new(),
             stdout: Vec::new(),
+            log: VecDeque::new(),
             stream_error: None,
         }));
         std::mem::take(&mut self.inputs).iter().for_each(|input| self.feed_stdin(input));
@@ -86,7 +90,10 @@ impl Kernel {
 
     pub(super) fn read_stdin(&mut self, id: Id, buffer: &mut [u8]) -> Result {
         match self.guest().stdin.read(buffer) {
-            Ok(length) if length > 0 || buffer.is_empty() => Ok(length),
+            Ok(length) if length > 0 || buffer.is_empty() => {
+                self.refusals.note_message();
+                Ok(length)
+            }
             _ => self.or_block(id, (true, None), errno(EAGAIN)),
         }
     }
@@ -154,7 +161,13 @@ impl Kernel {
         if let Some(convert) = convert {
             self.report(Effect::Event(convert(failure)));
         }
-        ExitReason::Guest(GuestExit::Failed { failure, is_event, unlisted: self.unlisted_paths() })
+        ExitReason::Guest(GuestExit::Failed {
+            failure,
+            is_event,
+            refusals: self.take_refusals(),
+            is_starting: self.is_starting(),
+            earlier_log: std::mem::take(&mut self.guest().log).into(),
+        })
     }
 }
 
@@ -162,6 +175,7 @@ impl Guest {
     /// Completes the reason for an exit, and returns the real files that the step has opened.
     pub(super) fn finish_step(
         &mut self,
+        effects: &[Effect],
         end: &mut Option<ExitReason>,
     ) -> Option<(registry::Id, Vec<String>)> {
         if let Some(error) = self.stream_error.take() {
@@ -169,6 +183,8 @@ impl Guest {
         } else if let Some(ExitReason::Unsupported { what, .. }) = end {
             *end = Some(ExitReason::Guest(GuestExit::Unsupported(std::mem::take(what))));
         }
+        self.log.extend(effects.iter().filter_map(Effect::log_line).map(String::from));
+        self.log.drain(..self.log.len().saturating_sub(KEPT_LOG_LINES));
         let reads = self.overlay.finish_step();
         (!reads.is_empty()).then_some((self.id, reads))
     }

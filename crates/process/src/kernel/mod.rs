@@ -14,6 +14,7 @@ pub(crate) mod locks;
 pub(crate) mod options;
 mod poll;
 mod processes;
+mod refusals;
 pub(crate) mod regions;
 pub(crate) mod signals;
 pub(crate) mod sockets;
@@ -75,6 +76,8 @@ pub(crate) struct Kernel {
     pub names: Vec<String>,
     /// Microseconds since the start of the run.
     pub now: u64,
+    /// How far the wall clock is ahead, in microseconds.
+    pub clock_offset: i64,
     pub threads: threads::Threads,
     pub processes: processes::Processes,
     /// The executables that the linked program may run.
@@ -82,6 +85,8 @@ pub(crate) struct Kernel {
     guest: Option<Box<guest::Guest>>,
     pub model: Model,
     pub restarts: u32,
+    pub refusals: refusals::Refusals,
+    has_tcp_timeouts: bool,
     incarnation: u64,
     seed: u32,
     /// The seed of the order of directory entries, which never changes.
@@ -115,12 +120,15 @@ impl Kernel {
             me: boot.me,
             names: boot.names,
             now,
+            clock_offset: 0,
             threads: threads::Threads::new(boot.model),
             processes: processes::Processes::new(),
             launches: boot.launches,
             guest: None,
             model: boot.model,
             restarts: boot.restarts,
+            refusals: Default::default(),
+            has_tcp_timeouts: boot.has_tcp_timeouts,
             incarnation: boot.incarnation,
             seed: boot.seed,
             listing_seed: boot.seed,
@@ -145,7 +153,9 @@ impl Kernel {
         self.fs.errors.planned = error;
     }
 
-    pub fn begin_step(&mut self, Request { at, late, stimulus, write_error, seed, .. }: Request) {
+    pub fn begin_step(&mut self, request: Request) {
+        let Request { at, late, stimulus, write_error, seed, clock_offset } = request;
+        self.clock_offset = clock_offset;
         if let Some(seed) = seed {
             self.seed = seed;
             self.entropy = Random::from_seeds([self.entropy.next(), seed.into(), 0]);
@@ -167,6 +177,9 @@ impl Kernel {
             Stimulus::Boot(_) => unreachable!("a process boots once"),
             Stimulus::Segments(from, connection, segments) => {
                 segments.into_iter().for_each(|it| self.receive_segment(from, connection, it));
+            }
+            Stimulus::Unacknowledged(connections) => {
+                connections.into_iter().for_each(|connection| self.time_out(connection))
             }
             Stimulus::Datagram(from, datagram) => self.receive_datagram(from, datagram),
             Stimulus::Input(input) if self.has_guest() => self.feed_stdin(&input),
@@ -214,7 +227,8 @@ impl Kernel {
 
     pub fn finish_step(&mut self, mut end: Option<ExitReason>) -> Reply {
         self.finish_log_line();
-        let reads = self.guest.as_mut().and_then(|guest| guest.finish_step(&mut end));
+        let reads =
+            self.guest.as_mut().and_then(|guest| guest.finish_step(&self.effects, &mut end));
         self.insert_appends();
         let deadline = self.threads.deadline().filter(|_| end.is_none());
         let (effects, resets) = (self.take_effects(), self.resets_on_exit());
@@ -225,6 +239,8 @@ impl Kernel {
             deadline,
             wakeups: self.wakeups,
             resets,
+            user_timeouts: self.user_timeouts(),
+            survived: std::mem::take(&mut self.refusals.survived),
             failed_write,
             reads,
             end,
@@ -250,8 +266,9 @@ impl Kernel {
         let payload = match &effect {
             Effect::Event(json) => json.len(),
             Effect::Datagram(_, datagram) => datagram.bytes.0.len(),
-            Effect::Change(change) => change.bytes_written(),
-            Effect::Changes(changes) => changes.iter().map(Change::bytes_written).sum(),
+            Effect::Changes(changes) | Effect::Stores(changes) => {
+                changes.iter().map(Change::bytes_written).sum()
+            }
             // `log` has counted the bytes of a line.
             _ => 0,
         };

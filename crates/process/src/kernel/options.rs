@@ -7,6 +7,8 @@ use super::{Kernel, Result, errno, unsupported};
 use crate::settings::Model;
 
 const DEFAULT_HOP_LIMIT: i32 = 64;
+const MAX_KEEPALIVE_SECONDS: i32 = 32_767;
+const MAX_KEEPALIVE_PROBES: i32 = 127;
 
 /// The level and the number of an option or of a control message.
 pub(crate) type OptionId = (i32, i32);
@@ -22,14 +24,19 @@ enum Values {
     /// A byte, or -1 for this default.
     ByteOr(i32),
     UpTo(i32),
+    /// A setting of the timeouts of TCP, with its bounds.
+    Timeout(i32, i32),
 }
 
 fn values(option: OptionId) -> Result<Values> {
     Ok(match option {
-        (SOL_SOCKET, SO_REUSEADDR | SO_KEEPALIVE | SO_RCVBUF | SO_SNDBUF)
+        (SOL_SOCKET, SO_REUSEADDR | SO_RCVBUF | SO_SNDBUF)
         | (SOL_IP, IP_TTL)
-        | (SOL_TCP, TCP_NODELAY | TCP_QUICKACK | TCP_USER_TIMEOUT)
-        | (SOL_TCP, TCP_KEEPIDLE | TCP_KEEPINTVL | TCP_KEEPCNT) => Values::Inert,
+        | (SOL_TCP, TCP_NODELAY | TCP_QUICKACK) => Values::Inert,
+        (SOL_SOCKET, SO_KEEPALIVE) => Values::Timeout(i32::MIN, i32::MAX),
+        (SOL_TCP, TCP_KEEPIDLE | TCP_KEEPINTVL) => Values::Timeout(1, MAX_KEEPALIVE_SECONDS),
+        (SOL_TCP, TCP_KEEPCNT) => Values::Timeout(1, MAX_KEEPALIVE_PROBES),
+        (SOL_TCP, TCP_USER_TIMEOUT) => Values::Timeout(0, i32::MAX),
         (SOL_IP, IP_RECVTOS | IP_PKTINFO)
         | (SOL_IPV6, IPV6_V6ONLY | IPV6_RECVTCLASS | IPV6_RECVPKTINFO | IPV6_DONTFRAG)
         | (SOL_UDP, UDP_GRO) => Values::Flag,
@@ -40,6 +47,16 @@ fn values(option: OptionId) -> Result<Values> {
         (SOL_UDP, UDP_SEGMENT) => Values::UpTo(u16::MAX.into()),
         _ => return unsupported(format!("the socket option {}", option_name(option))),
     })
+}
+
+/// Returns the default of Linux, if this option of `SOL_TCP` is one of keepalive.
+pub(super) fn keepalive_default(name: i32) -> Option<i32> {
+    match name {
+        TCP_KEEPIDLE => Some(7200),
+        TCP_KEEPINTVL => Some(75),
+        TCP_KEEPCNT => Some(9),
+        _ => None,
+    }
 }
 
 pub(crate) fn check_supported(option: OptionId) -> Result<()> {
@@ -84,14 +101,20 @@ impl Kernel {
                 return errno(EINVAL);
             }
             (Values::Inert, _) => value,
+            (Values::Timeout(min, max), _)
+                if (min..=max).contains(&value) || !model.has_tcp_timeouts() =>
+            {
+                value
+            }
             (Values::Flag, _) => (value != 0).into(),
             (Values::Byte, _) => (value as u8).into(),
             (Values::ByteOr(default), -1) => default,
             (Values::ByteOr(_), 0..) if value <= u8::MAX.into() => value,
             (Values::UpTo(max), 0..) if value <= max => value,
-            (Values::ByteOr(_) | Values::UpTo(_), _) => return errno(EINVAL),
+            (Values::ByteOr(_) | Values::UpTo(_) | Values::Timeout(..), _) => return errno(EINVAL),
         };
         socket.options.insert(option, value);
+        self.invalidate_timeouts();
         Ok(0)
     }
 
@@ -113,6 +136,12 @@ impl Kernel {
             (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => buffer as i32,
             (level, _) if model != Model::V1 && !socket.has_level(level) => {
                 return errno(EOPNOTSUPP);
+            }
+            (SOL_TCP, name)
+                if model.has_tcp_timeouts() && !socket.options.contains_key(&option) =>
+            {
+                check_supported(option)?;
+                keepalive_default(name).unwrap_or(0)
             }
             _ => values(option).map(|_| socket.option(option))?,
         })

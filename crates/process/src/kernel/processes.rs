@@ -25,11 +25,16 @@ pub(crate) struct Process {
     pub is_go: bool,
     /// The limit on the stack, if a guest has set one.
     pub stack_limit: usize,
+    /// The soft and hard limits that a guest has set, by resource.
+    pub limits: BTreeMap<u32, [usize; 2]>,
+    pub umask: u32,
     /// The working directory of a guest.
     pub directory: String,
     pub close_on_exec: BTreeSet<i32>,
     pub(super) actions: BTreeMap<i32, Action>,
     pub(super) pending: SignalSet,
+    /// The signals that other processes have sent to it.
+    pub(super) received: SignalSet,
     pub(super) alarms: BTreeMap<i32, Alarm>,
 }
 
@@ -54,7 +59,7 @@ pub(crate) struct Processes {
 
 impl Processes {
     pub(super) fn new() -> Processes {
-        let all = vec![Process { id: PID, parent: INIT, ..Process::default() }];
+        let all = vec![Process { id: PID, parent: INIT, umask: 0o022, ..Process::default() }];
         Processes { all, zombies: Vec::new(), last_space: 0, lock_user: 0, was_terminated: false }
     }
 
@@ -94,7 +99,8 @@ impl Kernel {
         thread.signals.stack = stack;
         let parent = self.process().clone();
         let alarms = BTreeMap::new();
-        let child = Process { id, parent: parent.id, space, pending: 0, alarms, ..parent };
+        let child =
+            Process { id, parent: parent.id, space, pending: 0, received: 0, alarms, ..parent };
         self.processes.all.push(child);
         self.table.copy_descriptors(id);
         Ok(id)

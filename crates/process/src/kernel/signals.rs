@@ -14,6 +14,8 @@ pub(crate) const ERESTARTSYS: i32 = 512;
 /// Shells and the JVM exit with this code plus the number of a fatal signal.
 const SIGNAL_EXIT_CODE: i32 = 128;
 const UNBLOCKABLE: SignalSet = bit(SIGKILL) | bit(SIGSTOP);
+/// The signals that indicate a bug.
+const CRASHES: SignalSet = bit(SIGSEGV) | bit(SIGABRT) | bit(SIGBUS) | bit(SIGILL) | bit(SIGFPE);
 
 pub(crate) type SignalSet = u64;
 
@@ -133,6 +135,22 @@ impl Kernel {
         self.processes.was_terminated && usual.contains(&failure)
     }
 
+    /// Returns the failure of the node, if the current process is a child and this end is a crash.
+    pub fn child_crash(&mut self, end: Failure) -> Option<Failure> {
+        let Failure::Signal(signal) = end else { return None };
+        let is_crash = bit(signal) & CRASHES & !self.process().received != 0;
+        (is_crash && self.model.reports_child_crashes() && !self.is_first_process())
+            .then_some(Failure::ChildSignal(signal))
+    }
+
+    fn note_sender(&mut self, target: usize, signal: i32) {
+        if target != self.process().id
+            && let Some(process) = self.processes.find(target)
+        {
+            process.received |= bit(signal);
+        }
+    }
+
     pub(super) fn signal_process(&mut self, id: usize, signal: i32) {
         if let Some(process) = self.processes.find(id) {
             process.pending |= bit(signal);
@@ -152,6 +170,7 @@ impl Kernel {
         if signal != 0 {
             check_sendable(signal)?;
             self.signal_process(id, signal);
+            self.note_sender(id, signal);
         }
         Ok(0)
     }
@@ -164,6 +183,8 @@ impl Kernel {
             check_sendable(signal)?;
             thread.signals.pending |= bit(signal);
             thread.interrupt();
+            let target = thread.process;
+            self.note_sender(target, signal);
         }
         Ok(0)
     }
@@ -232,6 +253,7 @@ impl Kernel {
 
     /// Takes the signal of a faulting instruction, which is fatal if it is blocked or ignored.
     pub fn take_fault(&mut self, info: SignalInfo) -> Delivery {
+        self.process().received &= !bit(info.signal);
         let is_blocked = self.threads.current().signals.mask & bit(info.signal) != 0;
         if is_blocked || self.process().ignores(info.signal) {
             self.process().actions.remove(&info.signal);
@@ -240,6 +262,9 @@ impl Kernel {
     }
 
     fn deliver(&mut self, info: SignalInfo) -> Delivery {
+        if bit(info.signal) & CRASHES != 0 {
+            self.note_crash_signal();
+        }
         let action = self.process().action(info.signal);
         if action.has(SA_RESETHAND) {
             self.process().actions.remove(&info.signal);

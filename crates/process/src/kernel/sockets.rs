@@ -52,6 +52,8 @@ pub(crate) struct Socket {
     pub(super) peer: Option<SocketAddr>,
     /// The error that the next call reports, or 0.
     pub error: i32,
+    /// The process that `SO_PEERCRED` names. For a listener, it is the one that listens.
+    pub peer_pid: usize,
     pub receive_timeout: Option<u64>,
     pub send_timeout: Option<u64>,
     /// Whether `SO_LINGER` is 0, so that closing resets the connection.
@@ -68,6 +70,7 @@ impl Socket {
             local: None,
             peer: None,
             error: 0,
+            peer_pid: 0,
             receive_timeout: None,
             send_timeout: None,
             resets_on_close: false,
@@ -191,6 +194,9 @@ impl Kernel {
             (SOCK_DGRAM, 0 | IPPROTO_UDP) => State::Udp(Udp::default()),
             _ => return unsupported("an IP socket that is neither TCP nor UDP"),
         };
+        if domain != Domain::Unix {
+            self.refusals.note_name_lookup();
+        }
         Ok(self.table.open(Socket::object(domain, state), O_RDWR | flags & O_NONBLOCK))
     }
 
@@ -313,12 +319,16 @@ impl Kernel {
         let blocks = self.blocks(id, may_wait);
         let socket = self.socket(fd)?;
         let timeout = socket.receive_timeout;
+        let is_ip = matches!(socket.domain, Domain::Ipv4 | Domain::Ipv6);
         let result = if socket.is_udp() {
             socket.read_datagram(buffer, peek, blocks)
         } else {
             self.read_stream(id, buffer, peek)
                 .map(|length| Received { length, ..Received::default() })
         };
+        if is_ip && result.as_ref().is_ok_and(|received| received.length > 0) {
+            self.refusals.note_message();
+        }
         self.or_block(id, (may_wait, timeout), result)
     }
 }

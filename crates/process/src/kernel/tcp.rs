@@ -2,6 +2,8 @@
 //!
 //! The harness delivers segments in order and once. Within a node they arrive immediately.
 
+mod timeouts;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 
@@ -41,6 +43,7 @@ impl Endpoint {
 pub(super) struct Network {
     endpoints: BTreeMap<Endpoint, Id>,
     connections: u32,
+    pub has_stale_timeouts: bool,
     /// The number of ephemeral ports tried so far.
     pub ports: usize,
     /// For each connection that has sent data, its decoder if it speaks HTTP/2.
@@ -78,6 +81,9 @@ pub(super) struct Stream {
     has_sent_fin: bool,
     has_received_fin: bool,
     is_read_shut: bool,
+    /// The length up to which a write is never split. With a smaller window, it is not writable.
+    atomic_length: usize,
+    liveness: timeouts::Liveness,
 }
 
 impl Stream {
@@ -103,7 +109,7 @@ impl Stream {
     pub fn pipe_readiness(&self, mode: i32) -> i32 {
         let (is_ready, ready, closed) = match mode {
             O_RDONLY => (!self.inbox.is_empty(), EPOLLIN, EPOLLHUP),
-            _ => (self.window > 0, EPOLLOUT, EPOLLERR),
+            _ => (self.window >= self.atomic_length, EPOLLOUT, EPOLLERR),
         };
         (if is_ready { ready } else { 0 }) | if self.phase == Phase::Broken { closed } else { 0 }
     }
@@ -123,6 +129,8 @@ impl Kernel {
             has_sent_fin: false,
             has_received_fin: false,
             is_read_shut: false,
+            atomic_length: 1,
+            liveness: Default::default(),
         }
     }
 
@@ -153,8 +161,12 @@ impl Kernel {
             Connection { client: self.me, incarnation: u64::MAX, number, port: 0, is_ipv6: false };
         for id in ids {
             let end = Endpoint { connection, is_client: id == ids[0], peer: self.me };
-            self.socket_at(id).state =
-                State::Stream(Self::new_stream(end, Phase::Open, true, capacity));
+            let mut stream = Self::new_stream(end, Phase::Open, true, capacity);
+            if self.model.has_atomic_pipes() && self.socket_at(id).domain == Domain::Pipe {
+                stream.atomic_length = PIPE_BUF;
+            }
+            self.socket_at(id).state = State::Stream(stream);
+            self.socket_at(id).peer_pid = self.process().id;
             self.net.endpoints.insert(end, id);
         }
     }
@@ -175,6 +187,7 @@ impl Kernel {
                     return errno(EINVAL);
                 }
                 self.socket(fd)?.state = State::Listening(VecDeque::new());
+                self.socket(fd)?.peer_pid = self.process().id;
                 Ok(0)
             }
             State::Listening(_) => Ok(0),
@@ -280,10 +293,9 @@ impl Kernel {
         connection: Connection,
         segment: Segment,
     ) {
-        self.handle_segment(
-            Endpoint { connection, is_client: connection.client == self.me, peer },
-            segment,
-        );
+        let end = Endpoint { connection, is_client: connection.client == self.me, peer };
+        self.handle_segment(end, segment);
+        self.note_arrival(end);
     }
 
     fn handle_segment(&mut self, end: Endpoint, segment: Segment) {
@@ -298,8 +310,10 @@ impl Kernel {
                         SocketAddr::new(node_ip(self.me, is_ipv6), port),
                     );
                 }
-                Segment::Accept | Segment::Data { .. } => self.transmit(end, Segment::Abort),
-                Segment::Window(_) | Segment::Finish | Segment::Abort => {}
+                Segment::Accept | Segment::Data { .. } | Segment::Probe => {
+                    self.transmit(end, Segment::Abort)
+                }
+                Segment::Window(_) | Segment::Finish | Segment::Abort | Segment::Alive => {}
             };
         };
         let Socket { state: State::Stream(stream), error, .. } = self.socket_at(id) else {
@@ -307,12 +321,14 @@ impl Kernel {
         };
         let edge = match segment {
             Segment::Data { .. } => Some(EPOLLIN),
-            Segment::Window(_) => (stream.window == 0).then_some(EPOLLOUT),
+            Segment::Window(_) => (stream.window < stream.atomic_length).then_some(EPOLLOUT),
             _ => Some(STATE_CHANGE),
         };
         match segment {
             Segment::Connect { .. } => unreachable!("a connection opens once"),
             Segment::Accept => stream.phase = Phase::Open,
+            Segment::Probe => return self.transmit(end, Segment::Alive),
+            Segment::Alive => return,
             Segment::Data { .. } if stream.is_read_shut && stream.has_sent_fin => {
                 self.handle_segment(end, Segment::Abort);
                 return self.transmit(end, Segment::Abort);
@@ -381,6 +397,9 @@ impl Kernel {
         let result = self.write_stream(id, &bytes[written..]);
         written += result.as_ref().unwrap_or(&0);
         self.threads.current().call.written = written;
+        if written < bytes.len() {
+            self.invalidate_timeouts();
+        }
         let is_short = result.is_ok() && written < bytes.len();
         let result = if is_short && self.blocks(id, wait_mode.0) { errno(EAGAIN) } else { result };
         match self.or_block(id, wait_mode, result) {
@@ -392,6 +411,7 @@ impl Kernel {
     fn write_stream(&mut self, id: Id, bytes: &[u8]) -> Result {
         let may_split = self.table.get(id).flags & O_NONBLOCK != 0;
         let split = self.split_point(bytes.len()).filter(|_| may_split);
+        let now = self.now;
         let socket = self.socket_at(id);
         let is_unix = socket.domain == Domain::Unix;
         if !is_unix {
@@ -406,7 +426,14 @@ impl Kernel {
         if bytes.is_empty() {
             return Ok(0);
         }
-        if stream.phase == Phase::Connecting || stream.window == 0 {
+        if stream.phase == Phase::Open
+            && bytes.len() > stream.window
+            && split.is_none_or(|length| length >= stream.window)
+        {
+            stream.liveness.blocked.get_or_insert(now);
+        }
+        let needed = if bytes.len() <= stream.atomic_length { bytes.len() } else { 1 };
+        if stream.phase == Phase::Connecting || stream.window < needed {
             return errno(EAGAIN);
         }
         let split = split.filter(|_| !stream.is_pair);
@@ -460,6 +487,7 @@ impl Kernel {
     }
 
     pub(super) fn close_socket(&mut self, id: Id) {
+        self.invalidate_timeouts();
         let socket = self.socket_at(id);
         let resets = socket.resets_on_close;
         match std::mem::replace(&mut socket.state, State::Fresh) {

@@ -113,7 +113,7 @@ pub(crate) struct Threads {
     last_id: usize,
     polls: u32,
     tickets: u64,
-    /// When the next `timerfd` expires.
+    /// When the next `timerfd`, alarm or timeout of a connection expires.
     pub next_timer: Option<u64>,
 }
 

@@ -85,14 +85,16 @@ impl Kernel {
 
     /// Expires the timers that are due, now that the clock may have advanced.
     pub(super) fn expire_timers(&mut self) {
-        if self.threads.next_timer.is_some_and(|next| next <= self.now) {
+        if self.net.has_stale_timeouts
+            || self.threads.next_timer.is_some_and(|next| next <= self.now)
+        {
             self.update_timers();
         }
     }
 
     /// Expires the timers that are due, and finds the next one.
     pub(super) fn update_timers(&mut self) {
-        let mut shortest = self.expire_alarms();
+        let mut shortest = self.expire_alarms().min(self.expire_connections().unwrap_or(u64::MAX));
         for id in 0..self.table.descriptions.len() {
             let Some(description) = &mut self.table.descriptions[id] else { continue };
             let Object::Timer(timer) = &mut description.object else { continue };

@@ -67,6 +67,7 @@ impl Kernel {
         self.socket_at(client).unix.peer = local.clone();
         self.socket_at(server).unix = UnixNames { local, peer, binding: None };
         self.join_pair([client, server], self.buffer);
+        self.socket_at(client).peer_pid = self.socket_at(listener).peer_pid;
         self.queue_connection(listener, server);
         Ok(0)
     }

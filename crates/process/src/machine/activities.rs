@@ -51,6 +51,7 @@ impl Machine {
             Stimulus::Timer | Stimulus::TimersUntil(_) => {
                 Activity::Trigger("a timer fires".to_string())
             }
+            Stimulus::Unacknowledged(_) => Activity::Detail("a connection times out".to_string()),
             Stimulus::Boot(_) if self.restarts > 0 => {
                 Activity::Detail("the process starts".to_string())
             }
@@ -82,7 +83,7 @@ impl Machine {
                 Segment::Abort => {
                     Activity::Detail(format!("{peer} has refused or reset a connection"))
                 }
-                Segment::Window(_) => continue,
+                Segment::Window(_) | Segment::Probe | Segment::Alive => continue,
             });
         }
     }
@@ -130,11 +131,10 @@ impl Machine {
                 }
                 Effect::Event(json) => activities.push(Activity::Event((decoders.event)(json))),
                 Effect::Log(line) => activities.push(compact::log(line)),
-                Effect::Change(change) => activities.extend(apply(change, &mut image)),
-                Effect::Changes(group) => {
+                Effect::Changes(group) | Effect::Stores(group) => {
                     activities.extend(group.iter().filter_map(|change| apply(change, &mut image)));
                 }
-                Effect::Sync(_) | Effect::Appended(..) => {}
+                Effect::Sync(..) | Effect::Appended(..) => {}
                 Effect::CopyUp(changes) => changes.iter().for_each(|change| image.apply(change)),
             }
         }
@@ -180,7 +180,7 @@ fn apply(change: &Change, image: &mut Image) -> Option<Activity> {
     image.apply(change);
     let text = describe::change(change);
     Some(Activity::Detail(match (change, change.file()) {
-        (Change::Create { .. }, _) => return None,
+        (Change::Create { .. } | Change::Attributes { .. }, _) => return None,
         (Change::Write { bytes, .. }, Some(inode)) => {
             format!("{} gets {text}: {}", image.describe(inode), compact::payload(&bytes.0))
         }

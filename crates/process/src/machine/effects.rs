@@ -2,13 +2,15 @@
 
 use std::sync::Arc;
 
-use splitbrain::data;
 use splitbrain::engine::{Activity, Choices};
+use splitbrain::{Span, data};
 
 use super::{Action, Context, Crash, Machine, disk_delay};
+use crate::disk::WriteBack;
 use crate::files::Change;
 use crate::packet::{Body, Segment};
 use crate::protocol::Timer;
+use crate::settings::Settings;
 use crate::wire::Effect;
 use crate::{crash_points, describe};
 
@@ -89,13 +91,14 @@ impl Machine {
                 }
                 Effect::Event(json) => actions.push(Action::Emit(json)),
                 Effect::Log(line) => actions.push(Action::Log(line)),
-                Effect::Change(change) => self.change_files(vec![change], is_tentative),
-                Effect::Changes(group) => self.change_files(group, is_tentative),
-                Effect::Sync(inode) => {
+                Effect::Changes(group) | Effect::Stores(group) => {
+                    self.change_files(group, is_tentative, settings)
+                }
+                Effect::Sync(inode, scope) => {
                     if !self.files.is_syncing() {
                         actions.push(Action::Set(Timer::Fsync, disk_delay(settings)));
                     }
-                    Arc::make_mut(&mut self.files).start_sync(inode);
+                    Arc::make_mut(&mut self.files).start_sync(inode, scope);
                 }
                 Effect::CopyUp(changes) => {
                     let files = Arc::make_mut(&mut self.files);
@@ -110,12 +113,14 @@ impl Machine {
         }
     }
 
-    fn change_files(&mut self, group: Vec<Change>, is_tentative: bool) {
+    fn change_files(&mut self, group: Vec<Change>, is_tentative: bool, settings: &Settings) {
+        let is_compared = self.is_timed || !settings.file_system.is_posix();
+        let write_back = WriteBack::new(self.now, is_compared);
         let files = Arc::make_mut(&mut self.files);
         if is_tentative {
-            files.change_tentatively(group);
+            files.change_tentatively(group, &write_back);
         } else {
-            group.into_iter().for_each(|change| files.change(change));
+            group.into_iter().for_each(|change| files.change(change, &write_back));
         }
     }
 
@@ -132,6 +137,19 @@ impl Machine {
             self.undo_changes(context.choices);
         }
         self.confirm_changes();
+    }
+
+    /// Marks what Linux has written back before a crash. The node may have been idle for long, so
+    /// this reads the time, which a trace records only if it is past the first write-back.
+    pub(super) fn write_back(&mut self, context: &mut Context<'_>) {
+        let Some(first) = self.files.next_write_back() else { return };
+        if self.is_timed && context.settings.model.ages_writes() {
+            let time = context.choices.time(Span::micros(first)).as_micros();
+            if time > first {
+                self.now = self.now.max(time);
+            }
+        }
+        Arc::make_mut(&mut self.files).write_back(self.now);
     }
 
     /// Lets a kill come before any of the file changes that no output has followed.

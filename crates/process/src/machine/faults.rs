@@ -3,7 +3,6 @@
 use splitbrain::engine::Choices;
 
 use super::{Context, Machine};
-use crate::files::Change;
 use crate::history::{self, History};
 use crate::wire::{DiskError, Effect, Reply, Request};
 
@@ -63,8 +62,7 @@ impl Machine {
                 let writes = 1 << context.choices.sample(WRITE_RANGES);
                 Some(context.choices.sample(writes))
             } else {
-                let is_write =
-                    |effect: &&Effect| matches!(effect, Effect::Change(Change::Write { .. }));
+                let is_write = |effect: &&Effect| matches!(effect, Effect::Changes(group) if group[0].bytes_written() > 0);
                 let writes = self.probe(&request, context).effects.iter().filter(is_write).count();
                 context.choices.choose(writes as u32 + 1).checked_sub(1)
             };

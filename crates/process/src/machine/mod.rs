@@ -7,7 +7,7 @@ mod faults;
 mod shrinking;
 mod shutdown;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -26,6 +26,7 @@ use crate::history::{self, History};
 use crate::packet::{Body, Connection, Segment};
 use crate::power_failure::{PowerFailure, Recovery};
 use crate::protocol::Timer;
+use crate::refusal::Refused;
 use crate::settings::{Model, Settings};
 use crate::transport::Transport;
 use crate::wire::{Boot, Entry, Reply, Request, Stimulus};
@@ -47,6 +48,8 @@ pub struct Machine {
     transport: Transport,
     /// The connections that are reset if the process ends.
     resets: Vec<Connection>,
+    /// The refusals after which a process of this node has gone on to read from a peer.
+    survived: Arc<BTreeSet<Refused>>,
     /// Differs for each process of this node.
     incarnation: u64,
     /// Whether steps have times, as in a simulation and its replays.
@@ -152,6 +155,7 @@ impl Machine {
             files: Arc::new(Files::new(image)),
             transport: Transport::new(is_timed),
             resets: Vec::new(),
+            survived: Arc::default(),
             incarnation: 0,
             is_timed,
             now: 0,
@@ -211,6 +215,7 @@ impl Machine {
             model: *model,
             powered_on: if *model == Model::V1 { 0 } else { self.clock.to_local(self.powered_on) },
             restarts: self.restarts,
+            has_tcp_timeouts: self.is_timed && model.has_tcp_timeouts(),
         };
         self.sample_fault_rate(context);
         self.sample_sigterm(context);
@@ -221,6 +226,7 @@ impl Machine {
     /// Ends the process. A kill closes its connections, and a power failure is silent.
     pub(crate) fn crash(&mut self, crash: Crash, context: &mut Context<'_>) {
         self.cut_step(crash, context);
+        self.write_back(context);
         match crash {
             Crash::Kill => self.end_process(),
             Crash::PowerFailure => (self.history, self.resets) = (None, Vec::new()),
@@ -290,7 +296,11 @@ impl Machine {
             return self.deliver(Stimulus::Segments(from, connection, segments), context);
         }
         for segment in segments {
-            if let Segment::Connect { .. } | Segment::Accept | Segment::Data { .. } = segment {
+            if let Segment::Connect { .. }
+            | Segment::Accept
+            | Segment::Data { .. }
+            | Segment::Probe = segment
+            {
                 self.transport.send(from, connection, Segment::Abort);
             }
         }
@@ -372,9 +382,13 @@ impl Machine {
         self.deliver(stimulus, context);
     }
 
-    pub(crate) fn tick(&mut self) {
+    pub(crate) fn tick(&mut self, context: &mut Context<'_>) {
         self.is_ticking = false;
         self.transport.tick();
+        let expired = self.transport.take_expired(TCP_TICK);
+        if !expired.is_empty() {
+            self.deliver(Stimulus::Unacknowledged(expired), context);
+        }
     }
 
     /// Ends a step: sends its TCP packets.
@@ -415,11 +429,20 @@ impl Machine {
         self.now = self.now.max(self.clock.to_global(reply.now));
         self.record_failure(&reply, context);
         self.resets = reply.resets;
+        self.transport.user_timeouts = reply.user_timeouts;
+        if !reply.survived.is_empty() {
+            Arc::make_mut(&mut self.survived).extend(reply.survived);
+        }
         if let Some((command, paths)) = reply.reads {
             registry::note_reads(command, paths);
         }
         if let Some(end) = &reply.end {
-            exit::check(end, &reply.effects, &context.settings.hosts[context.me.index()]);
+            exit::check(
+                end,
+                &reply.effects,
+                &self.survived,
+                &context.settings.hosts[context.me.index()],
+            );
         }
         self.apply_or_stall(reply.effects, reply.end.is_some(), context);
         let signal = self.signal.filter(|_| reply.end.is_none());
@@ -450,7 +473,7 @@ impl fmt::Debug for Machine {
                 .filter_map(|(path, inode)| Some((path, describe::file(image.contents(*inode)?)))),
         );
         let unsynced = fmt_map(paths.iter().filter_map(|(path, inode)| {
-            let changes = Vec::from_iter(self.files.unsynced(*inode).iter().map(describe::change));
+            let changes = Vec::from_iter(self.files.unsynced(*inode).map(describe::change));
             (!changes.is_empty()).then(|| (path, format!("[{}]", changes.join(", "))))
         }));
         let mut faults = Vec::from_iter(self.clock.faults());

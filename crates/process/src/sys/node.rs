@@ -179,6 +179,7 @@ pub(super) fn run(entry: Entry, descriptors: Descriptors) -> ! {
     NOW.store(at, Relaxed);
     let mut kernel = Kernel::new(*boot, at);
     kernel.plan_write_error(write_error);
+    kernel.clock_offset = clock_offset();
     // SAFETY: on x86-64, the first word of the thread control block is its own address.
     unsafe { asm!("mov {}, fs:0", out(reg) kernel.threads.current().registers.tls) };
     NODE.store(Box::into_raw(Box::new(Node { kernel, link })), Relaxed);

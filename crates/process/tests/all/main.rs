@@ -10,9 +10,11 @@ mod failures;
 mod faults;
 #[allow(unsafe_code, reason = "mappings, C functions and `rdtsc` have no safe interface")]
 mod ffi;
+mod file_systems;
 #[path = "../../../../tests/golden.rs"]
 mod golden;
 mod isolation;
+mod keepalive;
 mod kills;
 mod pitfalls;
 mod planted;
@@ -55,6 +57,14 @@ fn scenario<P: Program<Event = Result<String, String>>>(
 
 fn progress<P: Program<Event = Result<String, String>>>() -> Goal<Process<P>> {
     Goal::event("progress", "A node reports progress.", |it| matches!(it, Output::Event(Ok(_))))
+}
+
+/// Returns a scenario with the kernel of files that were saved under the second model.
+fn with_second_model<P: Program>(mut scenario: Scenario<Process<P>>) -> Scenario<Process<P>> {
+    let mut json = serde_json::to_value(&scenario.protocol).unwrap();
+    json["settings"]["model"] = "v2".into();
+    scenario.protocol = serde_json::from_value(json).unwrap();
+    scenario
 }
 
 /// Returns the counterexample as a failed test lists it.

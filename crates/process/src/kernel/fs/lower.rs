@@ -5,7 +5,9 @@ use std::rc::Rc;
 use libc::*;
 
 use super::overlay::{Entry, Kind};
-use super::{Path, Status};
+use super::{OpenFile, Path, Status, check_size};
+use crate::contents::Contents;
+use crate::files::{Attributes, ROOT, Timestamp};
 use crate::kernel::descriptors::Object;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::RealFile;
@@ -22,7 +24,7 @@ pub(in crate::kernel) struct LowerFile {
 impl Status {
     /// Returns the `d_type` of a directory entry.
     pub(super) fn entry_type(&self) -> u8 {
-        (self.mode >> S_IFMT.trailing_zeros()) as u8
+        (self.kind >> S_IFMT.trailing_zeros()) as u8
     }
 }
 
@@ -36,7 +38,11 @@ impl Entry {
                 (S_IFREG | if is_executable { 0o755 } else { 0o644 }, size, modified)
             }
         };
-        Status { inode: self.inode, mode, links: 1, size, modified }
+        let permissions = mode & if self.is_private { S_IRWXU } else { !S_IFMT };
+        let time = modified.map_or(Timestamp::START, |seconds| Timestamp { seconds, nanos: 0 });
+        let attributes =
+            Attributes { created: Timestamp::START, ..Attributes::new(permissions, time) };
+        Status { inode: self.inode, kind: mode & S_IFMT, links: 1, size, attributes }
     }
 }
 
@@ -77,9 +83,55 @@ impl Kernel {
         }
     }
 
-    /// Returns the real file of a descriptor, if it has one.
-    pub fn real_file(&mut self, fd: i32) -> Option<Rc<RealFile>> {
-        self.lower_file(fd)?.real.clone()
+    /// Returns the real file of a descriptor for `mmap`, if it has one.
+    pub fn map_real_file(&mut self, fd: i32, is_shared: bool) -> Option<Rc<RealFile>> {
+        let file = self.lower_file(fd)?;
+        let (inode, real) = (file.entry.inode, file.real.clone()?);
+        if is_shared {
+            let shared = &mut self.guest().overlay.shared;
+            shared.retain(|(_, file)| file.strong_count() > 0);
+            shared.push((inode, Rc::downgrade(&real)));
+        }
+        Some(real)
+    }
+
+    /// Returns the status of a lower entry. A directory of both layers has the upper attributes.
+    pub(super) fn merged_status(&self, entry: &Entry) -> Status {
+        let image = &self.fs.image;
+        let mut status = entry.status();
+        let mut names = entry.path.split('/').skip(1);
+        if status.kind == S_IFDIR
+            && let Some(upper) = names.try_fold(ROOT, |parent, name| image.child(parent, name))
+        {
+            status.attributes = image.attributes(upper);
+        }
+        status
+    }
+
+    pub(super) fn read_entry(&mut self, entry: &Rc<Entry>) -> Result<Contents> {
+        check_size(entry.status().size)?;
+        let mut bytes = vec![0; entry.status().size];
+        self.open_entry(entry.clone())?.read(&mut bytes, None)?;
+        Ok(Contents::new(&bytes))
+    }
+
+    /// Points the open descriptions of a lower file to its copy, so that they see later writes.
+    pub(super) fn redirect_readers(&mut self, entry: &Entry, copy: u32) -> Result<()> {
+        for description in self.table.descriptions.iter_mut().flatten() {
+            if let Object::Lower(file) = &description.object
+                && file.entry.inode == entry.inode
+            {
+                description.object = Object::File(OpenFile::new(copy, file.offset, 0));
+            }
+        }
+        let mut shared = self.guest().overlay.shared.iter();
+        if shared.any(|(inode, file)| *inode == entry.inode && file.strong_count() > 0) {
+            return unsupported(format!(
+                "a change to the real file {} after a shared `mmap`",
+                entry.path
+            ));
+        }
+        Ok(())
     }
 
     pub(super) fn open_entry(&mut self, entry: Rc<Entry>) -> Result<LowerFile> {
@@ -112,6 +164,9 @@ impl Kernel {
         if let Kind::Symlink(_) = entry.kind {
             return errno(ELOOP);
         }
+        if entry.path == "/etc/hosts" {
+            self.refusals.note_name_lookup();
+        }
         let file = Box::new(self.open_entry(entry)?);
         Ok(Some(self.table.open(Object::Lower(file), flags & O_NONBLOCK)))
     }
@@ -119,10 +174,22 @@ impl Kernel {
     /// Opens a file for `execve`, and returns its path without links.
     pub fn open_program(&mut self, path: &str) -> Result<(String, Rc<RealFile>)> {
         let Some(entry) = self.lower_entry((AT_FDCWD, path), true)? else {
-            return unsupported(format!("the execution of {path} from the simulated disk"));
+            return self.open_copied_program(path);
         };
         let Kind::Real { is_executable: true, .. } = entry.kind else { return errno(EACCES) };
         Ok((entry.path.clone(), self.open_entry(entry)?.real.expect("a real file")))
+    }
+
+    /// Opens the real file of a program whose copy differs only in its mode or times.
+    fn open_copied_program(&mut self, path: &str) -> Result<(String, Rc<RealFile>)> {
+        let location = self.locate((AT_FDCWD, path), true)?;
+        if let (Some(copy), Some(entry)) = (location.upper, location.lower)
+            && let Some(real) = self.open_entry(entry.clone())?.real
+            && Some(&self.read_entry(&entry)?) == self.fs.image.contents(copy)
+        {
+            return self.check_access(copy, S_IXUSR).map(|()| (location.path, real));
+        }
+        unsupported(format!("the execution of {path} from the simulated disk"))
     }
 
     /// Returns the inode on the simulated disk that has the path of a lower entry.

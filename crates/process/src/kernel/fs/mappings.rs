@@ -10,7 +10,7 @@ use crate::contents::{PAGE_SIZE, blocks};
 use crate::files::Change;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::packet::Bytes;
-use crate::wire::Effect;
+use crate::wire::{Effect, SyncScope};
 
 pub(crate) struct MappedFile {
     /// The address of the memory that all its mappings are views of.
@@ -72,7 +72,9 @@ impl Kernel {
         file.stale.push(match change {
             Change::Write { offset, bytes, .. } => size.min(*offset)..offset + bytes.0.len(),
             Change::Resize { length, .. } => size.min(*length)..size.max(*length),
-            Change::Create { .. } | Change::Relink { .. } => unreachable!("not a file's change"),
+            Change::Create { .. } | Change::Relink { .. } | Change::Attributes { .. } => {
+                unreachable!("not a file's change")
+            }
         });
     }
 
@@ -107,8 +109,8 @@ impl Kernel {
             }
         }
         if !changes.is_empty() {
-            changes.iter().for_each(|change| self.fs.image.apply(change));
-            self.report(Effect::Changes(changes));
+            let changes = self.apply_with_times(changes);
+            self.report(Effect::Stores(changes));
         }
     }
 
@@ -122,7 +124,7 @@ impl Kernel {
         {
             return unsupported("`msync` of a file whose sync has failed before");
         }
-        self.start_sync(inode, 0);
+        self.start_sync(inode, SyncScope::Data, 0);
         self.await_sync()?;
         let file = self.fs.mapped.get_mut(&inode).expect("a mapped file");
         report_once(&mut file.reported_errors, self.fs.errors.failed_syncs(inode)).map(|()| 0)

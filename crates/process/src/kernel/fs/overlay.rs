@@ -5,12 +5,11 @@
 //! without `..` and without links, so neither leads out.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 
 use libc::*;
 
-use super::{MAX_SYMLINKS, Path, ResolvedPath, check_size};
-use crate::contents::Contents;
+use super::{MAX_SYMLINKS, Path, ResolvedPath};
 use crate::executable::FOLDER;
 use crate::executable::launch::{
     KERNEL_FOLDERS, Launch, Mounts, is_kernel_path, is_source, is_within, normalize,
@@ -18,15 +17,13 @@ use crate::executable::launch::{
 use crate::files::{Inode, ROOT};
 use crate::kernel::descriptors::Object;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
+use crate::refusal::Refused;
+use crate::settings::Model;
 use crate::sys::RealFile;
 use crate::wire::Effect;
 
 /// Lower inodes are numbered from here, in the order of their first use.
 const FIRST_INODE: u32 = 1 << 31;
-/// The number of failed lookups that are remembered.
-const MAX_UNLISTED: usize = 256;
-/// How long a program may take to exit for lack of a file. The JVM first waits for its threads.
-const RECENT_MICROS: u64 = 1_000_000;
 const OWN_PROGRAM: &str = "/proc/self/exe";
 
 #[derive(Clone)]
@@ -42,6 +39,8 @@ pub(super) struct Entry {
     pub path: String,
     pub inode: u32,
     pub kind: Kind,
+    /// Whether only its owner has access. Other differences in modes depend on the checkout.
+    pub is_private: bool,
 }
 
 pub(in crate::kernel) struct Overlay {
@@ -52,8 +51,9 @@ pub(in crate::kernel) struct Overlay {
     last_inode: u32,
     /// The real files that this step has opened.
     pub(super) reads: BTreeSet<String>,
-    /// The paths outside of the mounts that were not found, latest last, each with its time.
-    unlisted: Vec<(String, u64)>,
+    /// The real files that have had a shared mapping, by inode. A mapping keeps its file open.
+    pub(super) shared: Vec<(u32, Weak<RealFile>)>,
+    model: Model,
 }
 
 /// Where a path leads in each layer.
@@ -66,7 +66,7 @@ pub(super) struct Location {
 }
 
 impl Overlay {
-    pub fn new(launch: &Launch, files: BTreeMap<&str, String>) -> Overlay {
+    pub fn new(launch: &Launch, files: BTreeMap<&str, String>, model: Model) -> Overlay {
         let mounts = launch.mounts.clone();
         let mut generated = BTreeMap::new();
         let leaves = mounts.readable.iter().chain(&mounts.folder).map(String::as_str);
@@ -89,7 +89,8 @@ impl Overlay {
             cache: BTreeMap::new(),
             last_inode: FIRST_INODE,
             reads: BTreeSet::new(),
-            unlisted: Vec::new(),
+            shared: Vec::new(),
+            model,
         }
     }
 
@@ -103,21 +104,25 @@ impl Overlay {
         if let Some(known) = self.cache.get(path) {
             return known.clone();
         }
-        let kind = match self.generated.get(path).cloned() {
-            fallback @ (None | Some(Kind::Directory)) => self.inspect(path).or(fallback),
-            generated => generated,
-        };
-        self.last_inode += u32::from(kind.is_some());
-        let entry =
-            kind.map(|kind| Rc::new(Entry { path: path.into(), inode: self.last_inode, kind }));
+        let generated = self.generated.get(path).cloned();
+        let real =
+            matches!(generated, None | Some(Kind::Directory)).then(|| self.inspect(path)).flatten();
+        let found = real.or(generated.map(|kind| (kind, false)));
+        self.last_inode += u32::from(found.is_some());
+        let entry = found.map(|(kind, is_private)| {
+            Rc::new(Entry { path: path.into(), inode: self.last_inode, kind, is_private })
+        });
         self.cache.insert(path.into(), entry.clone());
         entry
     }
 
-    fn inspect(&self, path: &str) -> Option<Kind> {
+    /// Returns the kind of a real path, and whether it is private.
+    fn inspect(&self, path: &str) -> Option<(Kind, bool)> {
         let real = self.mounts.real_path(path)?;
         let status = RealFile::status(&real)?;
-        match status.st_mode & S_IFMT {
+        let is_private =
+            self.model.stores_attributes() && status.st_mode & (S_IRWXG | S_IRWXO) == 0;
+        let kind = match status.st_mode & S_IFMT {
             S_IFDIR => Some(Kind::Directory),
             S_IFREG => Some(Kind::Real {
                 path: real,
@@ -136,7 +141,8 @@ impl Overlay {
             }
             // Devices, sockets and pipes would be a way out.
             _ => None,
-        }
+        };
+        Some((kind?, is_private))
     }
 
     /// Returns the names in a directory of the lower layer, with their types.
@@ -157,14 +163,8 @@ impl Overlay {
         names
     }
 
-    fn note_missing(&mut self, path: &str, now: u64) {
-        let path = normalize(path);
-        let is_listed = self.mounts.real_path(&path).is_some() || is_within(&path, FOLDER);
-        if !is_listed {
-            self.unlisted.retain(|(other, _)| *other != path);
-            self.unlisted.drain(..self.unlisted.len().saturating_sub(MAX_UNLISTED));
-            self.unlisted.push((path, now));
-        }
+    fn is_listed(&self, path: &str) -> bool {
+        self.mounts.real_path(path).is_some() || is_within(path, FOLDER)
     }
 }
 
@@ -200,7 +200,7 @@ impl Kernel {
         let upper = parent.upper.and_then(|directory| self.fs.image.child(directory, name));
         let lower = if path == OWN_PROGRAM {
             let kind = Kind::Symlink(self.process().program.clone());
-            Some(Rc::new(Entry { path: path.clone(), inode: FIRST_INODE, kind }))
+            Some(Rc::new(Entry { path: path.clone(), inode: FIRST_INODE, kind, is_private: false }))
         } else {
             parent.has_lower_directory().then(|| self.guest().overlay.entry(&path)).flatten()
         };
@@ -234,10 +234,10 @@ impl Kernel {
                     let child = self.child_location(&current, name);
                     let after = || names[index + 1..].join("/");
                     if !child.exists() {
-                        let now = self.now;
-                        self.guest()
-                            .overlay
-                            .note_missing(&format!("{}/{}", child.path, after()), now);
+                        let missing = normalize(&format!("{}/{}", child.path, after()));
+                        if !self.guest().overlay.is_listed(&missing) {
+                            self.note_refusal(Refused::Path(missing));
+                        }
                     } else if let Some(target) = self.link_at(&child)
                         && (follows || index + 1 < names.len())
                     {
@@ -288,7 +288,8 @@ impl Kernel {
     /// Copies what exists of a path to the simulated disk, and resolves it there.
     pub(super) fn copy_up(&mut self, path: Path<'_>, follows: bool) -> Result<ResolvedPath> {
         let (ancestors, end) = self.descend(path, follows)?;
-        if is_kernel_path(&end.path) {
+        let is_input = self.model.has_coherent_files() && end.upper.is_some();
+        if is_kernel_path(&end.path) && !is_input {
             // Shells look for a terminal, and runtimes try to tune the kernel.
             if end.path == "/dev/tty" || !is_within(&end.path, "/dev") {
                 return errno(EACCES);
@@ -301,14 +302,17 @@ impl Kernel {
                 Kind::Directory => Inode::Directory(BTreeMap::new()),
                 Kind::Symlink(target) => Inode::Symlink(target.clone()),
                 Kind::Generated(_) | Kind::Real { .. } => {
-                    check_size(entry.status().size)?;
-                    let mut bytes = vec![0; entry.status().size];
-                    self.open_entry(entry.clone())?.read(&mut bytes, None)?;
-                    Inode::File { contents: Contents::new(&bytes), read_only: false }
+                    Inode::File { contents: self.read_entry(entry)?, read_only: false }
                 }
             };
             let resolved = self.walk_path(ROOT, &location.path, false, &mut 0)?;
-            self.create_as(Effect::CopyUp, resolved, content)?;
+            let name = resolved.name.expect("the root is in the upper layer");
+            let (inode, changes) = self.creation(name, content, entry.status().attributes);
+            changes.iter().for_each(|change| self.fs.image.apply(change));
+            self.report(Effect::CopyUp(changes));
+            if self.model.has_coherent_files() && !self.is_directory(inode) {
+                self.redirect_readers(entry, inode)?;
+            }
         }
         self.walk_path(ROOT, &end.path, false, &mut 0)
     }
@@ -329,20 +333,5 @@ impl Kernel {
         self.is_directory_at(&location).then_some(()).ok_or(Stop::Errno(ENOTDIR))?;
         self.process().directory = normalize(&location.path);
         Ok(0)
-    }
-
-    /// Returns the paths outside of the mounts whose absence may have caused a failure: those
-    /// that this step has logged, and recent ones outside of the folders that all runtimes probe.
-    pub(in crate::kernel) fn unlisted_paths(&mut self) -> Vec<String> {
-        let mut unlisted = std::mem::take(&mut self.guest().overlay.unlisted);
-        unlisted.retain(|(path, time)| {
-            let names_it =
-                |effect: &Effect| matches!(effect, Effect::Log(line) if line.contains(path));
-            self.now - time <= RECENT_MICROS && !is_kernel_path(path)
-                || self.effects.iter().any(names_it)
-        });
-        let mut paths = Vec::from_iter(unlisted.into_iter().map(|(path, _)| path));
-        paths.retain(|path| self.locate((AT_FDCWD, path), false).is_err());
-        paths
     }
 }

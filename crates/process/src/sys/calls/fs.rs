@@ -2,50 +2,71 @@
 
 use libc::*;
 
-use super::{Pointer, REALTIME_START, gather, mappings, scatter, unknown};
+use super::{Pointer, gather, mappings, scatter, unknown};
+use crate::files::{Attributes, Timestamp};
 use crate::kernel::fs::{Path, Status};
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::settings::Model;
+use crate::wire::SyncScope;
 
 const BLOCK_SIZE: usize = 4096;
 /// The blocks and the inodes that every file system reports. Half of each are free.
 const CAPACITY: u64 = 1 << 26;
 const MAX_NAME_LENGTH: i64 = 255;
-/// The time that every file reports for everything, in seconds.
-const TIMESTAMP: i64 = (REALTIME_START / 1_000_000) as i64;
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
+const NANOS_PER_MICRO: i64 = 1000;
 
 pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
     let ([a, b, c, d, e, _], fd) = (arguments, arguments[0] as i32);
     let cwd_path = |path| path_at(AT_FDCWD as usize, path);
     match number {
-        SYS_open => kernel.open(cwd_path(a)?, b as i32),
-        SYS_openat => kernel.open(path_at(a, b)?, c as i32),
+        SYS_open => kernel.open(cwd_path(a)?, b as i32, c as u32),
+        SYS_openat => kernel.open(path_at(a, b)?, c as i32, d as u32),
+        SYS_pread64 | SYS_pwrite64 | SYS_preadv | SYS_pwritev
+            if (d as isize) < 0 && kernel.model.checks_arguments() =>
+        {
+            errno(EINVAL)
+        }
         SYS_pread64 => kernel.read_file(fd, Pointer(b).slice_mut(c), Some(d)),
         SYS_pwrite64 => kernel.write_file(fd, Pointer(b).slice(c), Some(d)),
         SYS_preadv => scatter(b, c, |buffer| kernel.read_file(fd, buffer, Some(d))),
         SYS_pwritev => kernel.write_file(fd, &gather(b, c), Some(d)),
         SYS_sendfile => {
             let offset = Pointer(c).read::<usize>();
+            if offset > Some(isize::MAX as usize) && kernel.model.checks_arguments() {
+                return errno(EINVAL);
+            }
             let sent = kernel.send_file(fd, b as i32, offset, d)?;
             Pointer(c).write(offset.unwrap_or(0) + sent);
             Ok(sent)
         }
         SYS_lseek => kernel.seek(fd, b as isize, c as i32),
-        SYS_fsync | SYS_fdatasync => kernel.sync(fd, 0),
+        SYS_fsync => kernel.sync(fd, SyncScope::All, 0),
+        SYS_fdatasync => kernel.sync(fd, SyncScope::Data, 0),
         SYS_ftruncate => kernel.truncate(fd, b as isize),
         SYS_fallocate => kernel.allocate(fd, b as i32, c.saturating_add(d)),
         SYS_flock => kernel.lock(fd, b as i32),
         SYS_mmap if d as i32 & MAP_SHARED != 0 => mappings::map(kernel, arguments),
         SYS_mmap => map(kernel, arguments),
         SYS_msync => mappings::sync(kernel, a, b, c as i32),
-        // Hints, and permissions, which are not stored. `sync_file_range` guarantees nothing.
-        SYS_fadvise64 | SYS_readahead | SYS_sync_file_range | SYS_fchmod => {
-            kernel.flags(fd).map(|_| 0)
+        // Hints. `sync_file_range` guarantees nothing.
+        SYS_fadvise64 | SYS_readahead | SYS_sync_file_range => kernel.flags(fd).map(|_| 0),
+
+        SYS_umask => Ok(kernel.set_umask(a as u32)),
+        SYS_chmod => kernel.set_mode(cwd_path(a)?, 0, b as u32),
+        SYS_fchmod => {
+            kernel.flags(fd).and_then(|_| kernel.set_mode((fd, ""), AT_EMPTY_PATH, b as u32))
         }
-        SYS_chmod => kernel.status(cwd_path(a)?, 0).map(|_| 0),
-        SYS_utimensat if b == 0 => set_times(kernel, (fd, ""), c, AT_EMPTY_PATH),
-        SYS_utimensat => set_times(kernel, path_at(a, b)?, c, d as i32),
-        SYS_umask => Ok(0o022),
+        SYS_fchmodat => kernel.set_mode(path_at(a, b)?, 0, c as u32),
+        SYS_utimensat if b == 0 => set_times(kernel, (fd, ""), Pointer(c).read(), AT_EMPTY_PATH),
+        SYS_utimensat => set_times(kernel, path_at(a, b)?, Pointer(c).read(), d as i32),
+        SYS_utimes => set_times(kernel, cwd_path(a)?, read_timevals(b), 0),
+        SYS_futimesat => set_times(kernel, path_at(a, b)?, read_timevals(c), AT_EMPTY_PATH),
+        SYS_utime => {
+            let times =
+                Pointer(b).read::<[i64; 2]>().map(|times| times.map(|seconds| [seconds, 0]));
+            set_times(kernel, cwd_path(a)?, times, 0)
+        }
 
         SYS_lstat => Ok(write_stat(&kernel.status(cwd_path(a)?, AT_SYMLINK_NOFOLLOW)?, b)),
         SYS_stat => Ok(write_stat(&kernel.status(cwd_path(a)?, 0)?, b)),
@@ -64,8 +85,8 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_symlinkat => kernel.make_symlink(cwd_path(a)?.1, path_at(b, c)?),
 
         SYS_getdents64 => list(kernel, fd, Pointer(b).slice_mut(c as u32 as usize)),
-        SYS_mkdir => kernel.make_directory(cwd_path(a)?),
-        SYS_mkdirat => kernel.make_directory(path_at(a, b)?),
+        SYS_mkdir => kernel.make_directory(cwd_path(a)?, b as u32),
+        SYS_mkdirat => kernel.make_directory(path_at(a, b)?, c as u32),
         SYS_rmdir => kernel.remove(cwd_path(a)?, true),
         SYS_unlink => kernel.remove(cwd_path(a)?, false),
         SYS_unlinkat => kernel.remove(path_at(a, b)?, c as i32 & AT_REMOVEDIR != 0),
@@ -92,29 +113,45 @@ pub(in crate::sys) fn path_at<'a>(directory: usize, path: usize) -> Result<Path<
     path.map_or_else(|_| unsupported("a path that is not UTF-8"), |it| Ok((directory as i32, it)))
 }
 
-/// Checks the arguments of `utimensat`. Timestamps are not stored.
-fn set_times(kernel: &mut Kernel, path: Path<'_>, times: usize, flags: i32) -> Result {
-    const NANOS_PER_SECOND: i64 = 1_000_000_000;
-    let times = Pointer(times).read::<[timespec; 2]>();
-    let nanos = times.map_or([UTIME_NOW; 2], |times| times.map(|time| time.tv_nsec));
-    if nanos != [UTIME_OMIT; 2] {
-        kernel.status(path, flags)?;
+/// The seconds and nanoseconds of the last access and the last modification.
+type Times = [[i64; 2]; 2];
+
+fn read_timevals(address: usize) -> Option<Times> {
+    let times: Times = Pointer(address).read()?;
+    Some(times.map(|[seconds, micros]| [seconds, micros.saturating_mul(NANOS_PER_MICRO)]))
+}
+
+fn set_times(kernel: &mut Kernel, path: Path<'_>, times: Option<Times>, flags: i32) -> Result {
+    let times = times.unwrap_or([[0, UTIME_NOW]; 2]);
+    if let [[_, UTIME_OMIT], [_, UTIME_OMIT]] = times {
+        return Ok(0);
     }
-    let is_valid = |nanos| matches!(nanos, 0..NANOS_PER_SECOND | UTIME_NOW | UTIME_OMIT);
-    if nanos.into_iter().all(is_valid) { Ok(0) } else { errno(EINVAL) }
+    // A bad path takes precedence over a bad time.
+    kernel.status(path, flags)?;
+    let [accessed, modified] = times.map(|[seconds, nanos]| match nanos {
+        UTIME_OMIT => Ok(None),
+        UTIME_NOW => Ok(Some(kernel.timestamp())),
+        0..NANOS_PER_SECOND => Ok(Some(Timestamp { seconds, nanos: nanos as u32 })),
+        _ => errno(EINVAL),
+    });
+    kernel.set_times(path, flags, [accessed?, modified?])
 }
 
 fn access(status: &Status, mode: usize) -> Result {
-    if (mode as u32) << 6 & !status.mode == 0 { Ok(0) } else { errno(EACCES) }
+    if (mode as u32) << 6 & !status.mode() == 0 { Ok(0) } else { errno(EACCES) }
 }
 
 fn write_stat(status: &Status, dest: usize) -> usize {
     Pointer(dest).fill(|it: &mut stat| {
-        (it.st_dev, it.st_ino, it.st_mode) = (1, status.inode.into(), status.mode);
+        (it.st_dev, it.st_ino, it.st_mode) = (1, status.inode.into(), status.mode());
         (it.st_nlink, it.st_uid, it.st_gid) = (status.links as _, 1000, 1000);
         (it.st_size, it.st_blksize) = (status.size as _, BLOCK_SIZE as _);
         it.st_blocks = status.size.div_ceil(512) as _;
-        [it.st_atime, it.st_mtime, it.st_ctime] = [status.modified.unwrap_or(TIMESTAMP); 3];
+        let Attributes { accessed, modified, changed, .. } = status.attributes;
+        let times = [accessed, modified, changed];
+        [it.st_atime, it.st_mtime, it.st_ctime] = times.map(|time| time.seconds);
+        [it.st_atime_nsec, it.st_mtime_nsec, it.st_ctime_nsec] =
+            times.map(|time| time.nanos.into());
     });
     0
 }
@@ -133,15 +170,19 @@ fn write_statfs(dest: usize) -> usize {
 fn write_statx(status: &Status, dest: usize, model: Model) -> usize {
     Pointer(dest).fill(|it: &mut statx| {
         (it.stx_mask, it.stx_dev_minor) = (STATX_BASIC_STATS, 1);
-        (it.stx_ino, it.stx_mode) = (status.inode.into(), status.mode as _);
+        (it.stx_ino, it.stx_mode) = (status.inode.into(), status.mode() as _);
         (it.stx_nlink, it.stx_uid, it.stx_gid) = (status.links as _, 1000, 1000);
         (it.stx_size, it.stx_blksize) = (status.size as _, BLOCK_SIZE as _);
         it.stx_blocks = status.size.div_ceil(512) as _;
-        [it.stx_atime.tv_sec, it.stx_mtime.tv_sec, it.stx_ctime.tv_sec] =
-            [status.modified.unwrap_or(TIMESTAMP); 3];
+        let set = |field: &mut statx_timestamp, time: Timestamp| {
+            (field.tv_sec, field.tv_nsec) = (time.seconds, time.nanos);
+        };
+        set(&mut it.stx_atime, status.attributes.accessed);
+        set(&mut it.stx_mtime, status.attributes.modified);
+        set(&mut it.stx_ctime, status.attributes.changed);
         if model != Model::V1 {
             it.stx_mask |= STATX_BTIME;
-            it.stx_btime.tv_sec = TIMESTAMP;
+            set(&mut it.stx_btime, status.attributes.created);
         }
     });
     0

@@ -12,6 +12,7 @@ use super::memory::Pointer;
 use super::node;
 use super::spin::SYS_SPIN;
 use crate::executable::Failure;
+use crate::files::Timestamp;
 use crate::kernel::descriptors::MAX_OPEN_FILES;
 use crate::kernel::threads::{Wait, thread_name};
 use crate::kernel::{Kernel, Result, errno, unsupported};
@@ -22,8 +23,8 @@ pub(super) use mappings::{map as map_shared, reconciled};
 pub(super) use net::encode_address;
 pub(super) use signals::{interruptible, mask_call, run_handlers};
 
-/// The wall clock at the start of a run, in microseconds: 2024-01-01.
-const REALTIME_START: u64 = 1_704_067_200_000_000;
+/// The wall clock at the start of a run, in microseconds.
+const REALTIME_START: u64 = Timestamp::START.seconds as u64 * 1_000_000;
 /// The monotonic clock at power-on. It is large so that programs can subtract from it.
 const MONOTONIC_START: u64 = 1_000_000_000_000;
 /// The memory that every node reports, whatever the real machine has. Half of it is free.
@@ -40,6 +41,12 @@ pub(super) fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
         return if has_failed { -EINVAL as isize } else { 0 };
     }
     node::pause_if_busy(matches!(number, SYS_clock_gettime | SYS_gettimeofday | SYS_time));
+    if number == SYS_clock_gettime
+        && !is_clock(a)
+        && node::with_kernel(|kernel| kernel.model.checks_arguments())
+    {
+        return -EINVAL as isize;
+    }
     // These do not borrow the kernel.
     match number {
         SYS_clock_gettime => Pointer(b).write(split_micros(clock(a as i32), 1000)),
@@ -58,6 +65,11 @@ pub(super) fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
         _ => return signals::call_and_handle(number, arguments),
     }
     0
+}
+
+/// Returns whether Linux has a clock with this id. Negative ids are for the CPU time of a task.
+pub(super) fn is_clock(id: usize) -> bool {
+    matches!(id as clockid_t, clockid_t::MIN..=CLOCK_BOOTTIME_ALARM | CLOCK_TAI)
 }
 
 /// Reads a clock, in microseconds.
@@ -100,6 +112,11 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_getrandom => return Ok(kernel.fill_random(Pointer(a).slice_mut(b))),
         SYS_sched_yield => kernel.yield_thread()?,
         SYS_SPIN => kernel.wait_in_spin()?,
+        SYS_clock_getres | SYS_clock_nanosleep
+            if !is_clock(a) && kernel.model.checks_arguments() =>
+        {
+            return errno(EINVAL);
+        }
         SYS_nanosleep if !is_valid_time(a) => return errno(EINVAL),
         SYS_clock_nanosleep if !is_valid_time(c) => return errno(EINVAL),
         SYS_nanosleep => kernel.wait(Wait::Time, read_duration(a, 1000))?,
@@ -149,7 +166,7 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
 }
 
 /// Reports a limit. None is enforced, so a program cannot change one, except that on core dumps.
-fn resource_limit(resource: u32, new: Pointer, old: Pointer) -> Result<()> {
+pub(super) fn resource_limit(resource: u32, new: Pointer, old: Pointer) -> Result<()> {
     let limits = match resource {
         RLIMIT_NOFILE => [MAX_OPEN_FILES as u64; 2],
         RLIMIT_STACK => [8 << 20, RLIM_INFINITY],

@@ -6,7 +6,7 @@ use libc::*;
 use super::loader::{self, CLOCK_TICKS};
 use super::processes::{self, FORK, VFORK};
 use super::traps::Context;
-use super::{descriptors, launch, memory, trace, vdso};
+use super::{descriptors, launch, memory, refusals, trace, vdso};
 use crate::executable::Failure;
 use crate::kernel::alarms::INTERVAL_TIMER;
 use crate::kernel::signals::check_signal;
@@ -26,6 +26,8 @@ const MICROS_PER_SECOND: u64 = 1_000_000;
 const CLOCK_PAUSE: u64 = 1000;
 /// What `getpriority` returns for a niceness of 0.
 const DEFAULT_PRIORITY: usize = 20;
+/// The default of `fs.nr_open`.
+const MAX_FILE_LIMIT: usize = 1 << 20;
 
 /// Handles the call in the registers, and returns its result or its error number.
 pub(super) fn handle(context: &mut Context<'_>) -> std::result::Result<usize, i32> {
@@ -35,11 +37,13 @@ pub(super) fn handle(context: &mut Context<'_>) -> std::result::Result<usize, i3
         node::call(|kernel| kernel.pause_thread(CLOCK_PAUSE))?;
     }
     node::pause_if_busy(false);
-    if launch().traces_calls {
+    let result = if launch().traces_calls {
         trace::traced(number, arguments, || answer(context, number, arguments))
     } else {
         answer(context, number, arguments)
-    }
+    };
+    node::with_kernel(|kernel| refusals::note_call(kernel, number, arguments, result));
+    result
 }
 
 /// Handles the calls that use the registers, or do not return.
@@ -106,16 +110,9 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         SYS_setuid | SYS_setgid | SYS_setpgid | SYS_getgroups => {}
 
         // Servers adjust their limits as a matter of course. None is enforced.
-        SYS_setrlimit => return dispatch(kernel, SYS_prlimit64, [0, a, b, 0, 0, 0]),
-        SYS_getrlimit => return calls::dispatch(kernel, SYS_prlimit64, [0, a, 0, b, 0, 0]),
-        SYS_prlimit64 => {
-            if let (RLIMIT_STACK, Some(limit)) = (b as u32, Pointer(c).read()) {
-                kernel.process().stack_limit = limit;
-                memory::CURRENT
-                    .with_borrow_mut(|space| space.grow_stack(limit, memory::READ_WRITE))?;
-            }
-            return calls::dispatch(kernel, number, [0, b, 0, d, 0, 0]);
-        }
+        SYS_setrlimit => exchange_limits(kernel, a as u32, b, 0)?,
+        SYS_getrlimit => exchange_limits(kernel, a as u32, 0, b)?,
+        SYS_prlimit64 => exchange_limits(kernel, b as u32, c, d)?,
         SYS_getrusage => Pointer(b).fill(|_: &mut rusage| {}),
         SYS_getcpu => [a, b].into_iter().for_each(|address| Pointer(address).write(0u32)),
         SYS_getpriority => return Ok(DEFAULT_PRIORITY),
@@ -134,10 +131,37 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
     Ok(0)
 }
 
+/// Exchanges the soft and the hard limit of a resource.
+fn exchange_limits(kernel: &mut Kernel, resource: u32, new: usize, old: usize) -> Result<()> {
+    let new = Pointer(new).read::<[usize; 2]>();
+    match kernel.process().limits.get(&resource) {
+        Some(limits) => Pointer(old).write(*limits),
+        None => calls::resource_limit(resource, Pointer(0), Pointer(old))?,
+    }
+    let Some([soft, hard]) = new else { return Ok(()) };
+    if kernel.model.reports_settings() {
+        if soft > hard {
+            return errno(EINVAL);
+        }
+        if resource == RLIMIT_NOFILE && hard > MAX_FILE_LIMIT {
+            return errno(EPERM);
+        }
+        kernel.process().limits.insert(resource, [soft, hard]);
+    }
+    if resource == RLIMIT_STACK {
+        kernel.process().stack_limit = soft;
+        memory::CURRENT.with_borrow_mut(|space| space.grow_stack(soft, memory::READ_WRITE))?;
+    }
+    Ok(())
+}
+
 fn dispatch_time(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
     let [a, b, c, d, ..] = arguments;
     let id = a as i32;
     match number {
+        SYS_clock_gettime if !calls::is_clock(a) && kernel.model.checks_arguments() => {
+            return errno(EINVAL);
+        }
         SYS_clock_gettime => Pointer(b).write(vdso::read_clock(id)),
         SYS_gettimeofday => {
             Pointer(a).write(split_micros(clock(CLOCK_REALTIME), 1));

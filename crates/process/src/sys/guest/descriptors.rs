@@ -70,17 +70,17 @@ fn decode(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result 
 
         (SYS_chdir, _) => kernel.enter_directory(cwd_path(a)?),
         (SYS_fchdir, _) => kernel.enter_directory((fd, ".")),
-        (SYS_creat, _) => kernel.open(cwd_path(a)?, O_CREAT | O_WRONLY | O_TRUNC),
+        (SYS_creat, _) => kernel.open(cwd_path(a)?, O_CREAT | O_WRONLY | O_TRUNC, b as u32),
         (SYS_mkdir, _) if Pointer(a).c_str().to_bytes().starts_with(JVM_COUNTERS) => errno(EACCES),
         (SYS_truncate, _) => {
-            let fd = kernel.open(cwd_path(a)?, O_WRONLY)? as i32;
+            let fd = kernel.open(cwd_path(a)?, O_WRONLY, 0)? as i32;
             let result = kernel.truncate(fd, b as isize);
             kernel.close(fd).and(result)
         }
-        // Owners, permissions, times and extended attributes are not stored.
+        // Owners and extended attributes are not stored.
         (SYS_fchown, _) => kernel.flags(fd).map(|_| 0),
-        (SYS_chown | SYS_utime | SYS_utimes, _) => kernel.status(cwd_path(a)?, 0).map(|_| 0),
-        (SYS_fchmodat | SYS_fchownat, _) => kernel.status(path_at(a, b)?, 0).map(|_| 0),
+        (SYS_chown, _) => kernel.status(cwd_path(a)?, 0).map(|_| 0),
+        (SYS_fchownat, _) => kernel.status(path_at(a, b)?, 0).map(|_| 0),
         (SYS_setxattr..=SYS_fremovexattr, _) => errno(EOPNOTSUPP),
 
         // Runtimes probe for these, and do without them.

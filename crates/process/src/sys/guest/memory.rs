@@ -153,7 +153,7 @@ impl Space {
             let backing = if is_shared { Backing::SharedAnonymous } else { Backing::Anonymous };
             return self.map(range, protection, backing);
         }
-        if let Some(file) = kernel.real_file(fd) {
+        if let Some(file) = kernel.map_real_file(fd, is_shared) {
             if is_shared && was_writable {
                 return errno(EACCES);
             }

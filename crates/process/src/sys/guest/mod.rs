@@ -27,6 +27,7 @@ mod loader;
 mod memory;
 mod processes;
 mod processor;
+mod refusals;
 mod spaces;
 mod trace;
 mod traps;

@@ -57,9 +57,10 @@ pub(super) fn handle_clone(
 
 /// Ends the current process.
 pub(super) fn exit(failure: Option<Failure>) -> ! {
-    if node::with_kernel(Kernel::is_first_process) {
+    let crash = node::with_kernel(|kernel| kernel.child_crash(failure?));
+    if crash.is_some() || node::with_kernel(Kernel::is_first_process) {
         node::end(node::with_kernel(|kernel| {
-            reconciled(kernel, |kernel| kernel.end_guest(failure))
+            reconciled(kernel, |kernel| kernel.end_guest(crash.or(failure)))
         }));
     }
     node::with_kernel(|kernel| reconciled(kernel, |kernel| kernel.end_child(failure)));
@@ -75,7 +76,7 @@ pub(super) fn handle_wait4(
     Pointer(status).write(match child.failure {
         None => 0,
         Some(Failure::Code(code)) => W_EXITCODE(code.into(), 0),
-        Some(Failure::Signal(signal)) => W_EXITCODE(0, signal),
+        Some(Failure::Signal(signal) | Failure::ChildSignal(signal)) => W_EXITCODE(0, signal),
     });
     Pointer(usage).fill(|_: &mut rusage| {});
     Ok(child.id)
@@ -92,7 +93,7 @@ pub(super) fn handle_waitid(kernel: &mut Kernel, [kind, id, to, flags, ..]: [usi
         let (code, status) = match child.failure {
             None => (CLD_EXITED, 0),
             Some(Failure::Code(code)) => (CLD_EXITED, code.into()),
-            Some(Failure::Signal(signal)) => (CLD_KILLED, signal),
+            Some(Failure::Signal(signal) | Failure::ChildSignal(signal)) => (CLD_KILLED, signal),
         };
         info = SignalInfo {
             signal: SIGCHLD,

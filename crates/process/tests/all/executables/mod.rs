@@ -1,8 +1,10 @@
 //! Executables as nodes. The programs in `tests/nodes` are built by the tests.
 
 mod discovery;
+mod files;
 mod isolation;
 mod loader;
+mod refusals;
 mod repeats;
 mod replay;
 

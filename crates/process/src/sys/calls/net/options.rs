@@ -58,6 +58,7 @@ pub(super) fn get(
     to: Pointer,
     size: Pointer,
 ) -> Result {
+    let model = kernel.model;
     let socket = kernel.socket(fd)?;
     let timeout =
         |micros: Option<u64>| split_micros(micros.unwrap_or(0), 1).map(u64::to_ne_bytes).concat();
@@ -70,7 +71,8 @@ pub(super) fn get(
         (SOL_SOCKET, SO_PEERCRED)
             if socket.domain == Domain::Unix && socket.peer_address().is_ok() =>
         {
-            [PID as u32, USER_ID, USER_ID].map(u32::to_ne_bytes).concat()
+            let pid = if model.reports_settings() { socket.peer_pid } else { PID };
+            [pid as u32, USER_ID, USER_ID].map(u32::to_ne_bytes).concat()
         }
         _ => kernel.option(fd, option)?.to_ne_bytes().to_vec(),
     };

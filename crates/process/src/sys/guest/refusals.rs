@@ -1,0 +1,62 @@
+//! Recognizes the results of a guest's calls that Linux would not have given.
+
+use libc::*;
+
+use crate::kernel::Kernel;
+use crate::kernel::regions::MAPPABLE;
+use crate::refusal::Refused;
+
+/// The end of a process's addresses on Linux.
+const LINUX_END: usize = 1 << 47;
+
+pub(super) fn note_call(
+    kernel: &mut Kernel,
+    number: c_long,
+    arguments: [usize; 6],
+    result: Result<usize, i32>,
+) {
+    kernel.refusals.count_call();
+    if let Some(what) = refused(number, arguments, result.err()) {
+        kernel.note_refusal(what);
+    }
+}
+
+fn refused(number: c_long, arguments: [usize; 6], error: Option<i32>) -> Option<Refused> {
+    let [a, b, c, ..] = arguments;
+    let option = |name: &str| Refused::Option(name.into());
+    if number == SYS_mmap {
+        return refused_mapping(arguments, error);
+    }
+    Some(match (number, error?) {
+        (_, ENOSYS) => Refused::Call(syscalls::Sysno::new(number as usize)?.name().into()),
+        (SYS_prctl, EINVAL) => Refused::Prctl(a as i32),
+        (SYS_setxattr..=SYS_fremovexattr, EOPNOTSUPP) => Refused::ExtendedAttributes,
+        (SYS_socket, EAFNOSUPPORT) => Refused::Netlink,
+        (SYS_socket, ESOCKTNOSUPPORT) => Refused::UnixDatagrams,
+        (SYS_socket, EPROTONOSUPPORT) => option("IPPROTO_MPTCP"),
+        (SYS_open | SYS_openat, EOPNOTSUPP) => option("O_TMPFILE"),
+        (SYS_getsockopt, ENOPROTOOPT) if (b as i32, c as i32) == (SOL_SOCKET, SO_REUSEPORT) => {
+            option("SO_REUSEPORT")
+        }
+        _ => return None,
+    })
+}
+
+fn refused_mapping(
+    [address, length, protection, flags, ..]: [usize; 6],
+    error: Option<i32>,
+) -> Option<Refused> {
+    let has = |flag| flags as i32 & flag != 0;
+    let is_outside = (MAPPABLE.end + 1..LINUX_END).contains(&address.saturating_add(length));
+    // Linux does not commit terabytes either, so a `malloc` of a garbage length is a bug.
+    let commits = protection as i32 & PROT_WRITE != 0 && !has(MAP_NORESERVE | MAP_SHARED);
+    match error {
+        None if is_outside => Some(Refused::AddressHint),
+        Some(ENOMEM) if has(MAP_HUGETLB) => None,
+        Some(ENOMEM) if has(MAP_FIXED | MAP_FIXED_NOREPLACE) => {
+            is_outside.then_some(Refused::Address)
+        }
+        Some(ENOMEM) if length < LINUX_END && !commits => Some(Refused::Reservation(length)),
+        _ => None,
+    }
+}

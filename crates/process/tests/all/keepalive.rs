@@ -1,0 +1,88 @@
+//! Keepalive and `TCP_USER_TIMEOUT` end a connection to a silent peer, and no other.
+
+use std::io::{self, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use rustix::net::sockopt;
+use splitbrain::simulate::{Fault, Plan, SimulationConfig, record};
+use splitbrain::{Faults, NodeId, Nothing, Units, data};
+use splitbrain_process::{Host, Program};
+
+/// A client whose server neither reads nor writes, and closes after 12 seconds.
+#[data(Copy, Saved)]
+struct Client {
+    /// Whether it probes after 2 seconds, 3 times, a second apart.
+    keeps_alive: bool,
+    user_timeout_millis: u32,
+    /// The number of bytes that it writes after a second.
+    length: usize,
+}
+
+const KEEPALIVE: Client = Client { keeps_alive: true, user_timeout_millis: 0, length: 0 };
+const USER_TIMEOUT: Client = Client { keeps_alive: false, user_timeout_millis: 3000, length: 1 };
+const PARTITION: Option<Fault> = Some(Fault::Isolate(NodeId(0)));
+
+impl Client {
+    fn wait(self) -> io::Result<usize> {
+        let mut stream = TcpStream::connect("server:1")?;
+        sockopt::set_socket_keepalive(&stream, self.keeps_alive)?;
+        sockopt::set_tcp_keepidle(&stream, Duration::from_secs(2))?;
+        sockopt::set_tcp_keepintvl(&stream, Duration::from_secs(1))?;
+        sockopt::set_tcp_keepcnt(&stream, 3)?;
+        sockopt::set_tcp_user_timeout(&stream, self.user_timeout_millis)?;
+        sleep(Duration::from_secs(1));
+        stream.write_all(&vec![0; self.length])?;
+        stream.read(&mut [0])
+    }
+}
+
+impl Program for Client {
+    type Input = Nothing;
+    type Event = Result<String, String>;
+
+    fn run(self, host: Host<Self>) {
+        if host.name() == "server" {
+            let _stream = TcpListener::bind("0.0.0.0:1").unwrap().accept().unwrap();
+            return sleep(Duration::from_secs(12));
+        }
+        let start = Instant::now();
+        let result = self.wait().map_err(|error| error.kind());
+        host.emit(Err(format!("{result:?} after {} s", start.elapsed().as_secs())));
+    }
+}
+
+/// Returns how the connection ends, with a fault from 0.5 seconds on.
+fn end(client: Client, fault: Option<Fault>, seconds: u64) -> String {
+    let mut scenario = crate::scenario(client, &["server", "client"])
+        .faults(Faults { crashes: 1, restarts: 1, drops: 1, ..Faults::NONE })
+        .simulation(SimulationConfig::default().lasts(15.s(), 1.s()));
+    scenario.protocol.socket_buffer(8);
+    let plan = fault
+        .into_iter()
+        .fold(Plan::fault_free(15.s()), |plan, fault| plan.fault(500.ms(), seconds.s(), fault));
+    record(&scenario, &plan, (1, 0), None).0.violation.map_or("never".into(), |end| end.reason)
+}
+
+#[test]
+fn keepalive_detects_a_lost_peer() {
+    assert_eq!(end(KEEPALIVE, None, 0), "Ok(0) after 12 s");
+    assert_eq!(end(KEEPALIVE, PARTITION, 2), "Ok(0) after 12 s");
+    assert_eq!(end(KEEPALIVE, PARTITION, 9), "Err(TimedOut) after 5 s");
+    assert_eq!(
+        end(Client { user_timeout_millis: 7000, ..KEEPALIVE }, PARTITION, 9),
+        "Err(TimedOut) after 7 s"
+    );
+    let power_cut = || Some(Fault::PowerCut(NodeId(0)));
+    assert_eq!(end(KEEPALIVE, power_cut(), 1), "Err(ConnectionReset) after 2 s");
+    assert_eq!(end(Client { keeps_alive: false, ..KEEPALIVE }, power_cut(), 1), "never");
+}
+
+#[test]
+fn a_user_timeout_limits_how_long_data_waits() {
+    assert_eq!(end(USER_TIMEOUT, PARTITION, 9), "Err(TimedOut) after 4 s");
+    assert_eq!(end(Client { length: 9, ..USER_TIMEOUT }, None, 0), "Err(TimedOut) after 4 s");
+    assert_eq!(end(USER_TIMEOUT, PARTITION, 1), "Err(ConnectionReset) after 12 s");
+    assert_eq!(end(Client { length: 0, ..USER_TIMEOUT }, PARTITION, 9), "Ok(0) after 12 s");
+}
