@@ -20,14 +20,16 @@ pub(crate) enum Refused {
     Address,
     /// The same address as a hint, so that the mapping is elsewhere.
     AddressHint,
+    /// The program's own extended attributes.
     ExtendedAttributes,
     UnixDatagrams,
-    /// A flag or an option, by its name in C, that many real systems lack too.
+    /// A flag, an option or a call, by its name in C, that many real systems lack too.
     Option(String),
 }
 
 impl Refused {
-    /// Returns what an error message about this refusal would contain.
+    /// Returns what an error message about this refusal would contain. Runtimes differ in the case
+    /// of the first letter.
     pub fn symptoms(&self) -> Vec<&str> {
         match self {
             Refused::Path(path) => vec![path],

@@ -62,7 +62,10 @@ impl Machine {
                 let writes = 1 << context.choices.sample(WRITE_RANGES);
                 Some(context.choices.sample(writes))
             } else {
-                let is_write = |effect: &&Effect| matches!(effect, Effect::Changes(group) if group[0].bytes_written() > 0);
+                let is_write = |effect: &&Effect| match effect {
+                    Effect::Changes(group) => group[0].bytes_written() > 0,
+                    _ => false,
+                };
                 let writes = self.probe(&request, context).effects.iter().filter(is_write).count();
                 context.choices.choose(writes as u32 + 1).checked_sub(1)
             };

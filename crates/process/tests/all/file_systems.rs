@@ -6,8 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::thread::sleep;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Nothing, Scenario, Units, data};
+use splitbrain::simulate::{Fault, Plan, SimulationConfig, record};
+use splitbrain::{Faults, NodeId, Nothing, Scenario, Units, data};
 use splitbrain_process::{FileSystem, Host, Process, Program};
 
 const MARK: &str = "ext4, XFS and btrfs cannot produce";
@@ -22,8 +22,6 @@ enum Save {
     },
     /// It waits for this many seconds.
     Aged(u64),
-    /// It commits at once, and then stays idle. The next process checks only after a long time.
-    Idle,
     /// It also sets a mode and a time, and syncs everything.
     WithAttributes,
 }
@@ -43,7 +41,6 @@ impl Save {
             Save::RenamedThenSynced { with_metadata: true } => rename().and(file.sync_all())?,
             Save::RenamedThenSynced { with_metadata: false } => rename().and(file.sync_data())?,
             Save::Aged(seconds) => sleep(Duration::from_secs(seconds)),
-            Save::Idle => {}
             Save::WithAttributes => {
                 file.set_permissions(Permissions::from_mode(0o600))?;
                 file.set_modified(UNIX_EPOCH)?;
@@ -73,11 +70,7 @@ impl Program for Save {
             return self.save().unwrap();
         }
         let commit = fs::read_to_string("/commit").unwrap_or_default();
-        let age = || fs::metadata("/commit").unwrap().modified().unwrap().elapsed().unwrap();
-        if host.restarts() == 1
-            && commit.ends_with('}')
-            && (self != Save::Idle || age().as_secs() > 300)
-        {
+        if host.restarts() == 1 && commit.ends_with('}') {
             let is_saved = self.is_saved(&commit).unwrap_or(false);
             host.emit(if is_saved { Ok("saved".into()) } else { Err("lost".into()) });
         }
@@ -85,10 +78,9 @@ impl Program for Save {
 }
 
 fn scenario(save: Save, file_system: FileSystem) -> Scenario<Process<Save>> {
-    let kinds = FaultKinds { power: true, ..FaultKinds::NONE };
     let mut scenario = crate::scenario(save, &["store"])
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
-        .simulation(SimulationConfig::default().fault_kinds(kinds).lasts(1000.s(), 1.s()));
+        .simulation(SimulationConfig::default().lasts(35.s(), 1.s()));
     scenario.protocol.file_system(file_system);
     scenario
 }
@@ -121,8 +113,14 @@ fn a_loss_that_linux_allows_is_not_marked() {
 
 #[test]
 fn an_idle_node_writes_back() {
-    scenario(Save::Idle, FileSystem::Posix).simulate(50, 1).assert_violates("correct");
-    scenario(Save::Idle, FileSystem::Linux).simulate(50, 1).assert_holds();
+    let loses_data = |file_system, seconds: u64| {
+        let scenario = scenario(Save::Aged(0), file_system);
+        let plan = Plan::fault_free(35.s()).fault(seconds.s(), 1.s(), Fault::PowerCut(NodeId(0)));
+        (0..10).any(|run| record(&scenario, &plan, (1, run), None).0.violation.is_some())
+    };
+    assert!(loses_data(FileSystem::Posix, 31));
+    assert!(loses_data(FileSystem::Linux, 29));
+    assert!(!loses_data(FileSystem::Linux, 31));
 }
 
 #[test]
@@ -134,13 +132,13 @@ fn modes_and_times_survive_a_crash() {
 
 #[test]
 fn times_add_no_outcomes_to_a_crash() {
-    let states = |scenario: Scenario<Process<Save>>| {
+    let transitions = |scenario: Scenario<Process<Save>>| {
         let mut scenario = scenario.faults(Faults { crashes: 2, restarts: 2, ..Faults::NONE });
         scenario.invariants.clear();
         let checked = scenario.explore();
         checked.assert_holds();
-        checked.covered
+        checked.covered.transitions
     };
     let scenario = scenario(Save::Aged(1), FileSystem::Posix);
-    assert_eq!(states(scenario.clone()), states(crate::with_second_model(scenario)));
+    assert_eq!(transitions(scenario.clone()), transitions(crate::with_second_model(scenario)));
 }

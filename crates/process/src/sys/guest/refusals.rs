@@ -5,6 +5,7 @@ use libc::*;
 use crate::kernel::Kernel;
 use crate::kernel::regions::MAPPABLE;
 use crate::refusal::Refused;
+use crate::sys::memory::Pointer;
 
 /// The end of a process's addresses on Linux.
 const LINUX_END: usize = 1 << 47;
@@ -30,7 +31,15 @@ fn refused(number: c_long, arguments: [usize; 6], error: Option<i32>) -> Option<
     Some(match (number, error?) {
         (_, ENOSYS) => Refused::Call(syscalls::Sysno::new(number as usize)?.name().into()),
         (SYS_prctl, EINVAL) => Refused::Prctl(a as i32),
-        (SYS_setxattr..=SYS_fremovexattr, EOPNOTSUPP) => Refused::ExtendedAttributes,
+        (SYS_setxattr..=SYS_fgetxattr, EOPNOTSUPP)
+            if Pointer(b).c_str().to_bytes().starts_with(b"user.") =>
+        {
+            Refused::ExtendedAttributes
+        }
+        // Tools that list or copy files ask for ACLs and security labels.
+        (SYS_setxattr..=SYS_fremovexattr, EOPNOTSUPP) => {
+            option(syscalls::Sysno::new(number as usize)?.name())
+        }
         (SYS_socket, EAFNOSUPPORT) => Refused::Netlink,
         (SYS_socket, ESOCKTNOSUPPORT) => Refused::UnixDatagrams,
         (SYS_socket, EPROTONOSUPPORT) => option("IPPROTO_MPTCP"),

@@ -88,7 +88,11 @@ fn a_harmless_probe_does_not_hide_a_failure() {
     assert_eq!(fails.run("read handle abort"), Ok(Some(Failure::Signal(SIGABRT))));
     assert_eq!(fails.restart("hidden memfd restart load", ""), exit);
     assert_eq!(fails.restart("hidden memfd restart", "x"), exit);
-    assert_eq!(run(python("import ssl; assert False"), &[]).map(failure), exit);
+    assert_eq!(
+        run(python("import shutil, ssl; shutil.copy2(ssl.__file__, '/a'); assert False"), &[])
+            .map(failure),
+        exit
+    );
 }
 
 #[test]
