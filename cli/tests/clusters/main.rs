@@ -6,6 +6,7 @@ mod checks;
 mod file;
 #[path = "../../../tests/golden.rs"]
 mod golden;
+mod kernel;
 mod saved;
 
 use std::fs;

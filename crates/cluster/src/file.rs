@@ -6,6 +6,7 @@ use std::num::NonZeroU32;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use splitbrain::{Span, data};
+use splitbrain_process::FileSystem;
 
 use crate::history::Check;
 
@@ -76,6 +77,8 @@ pub(crate) struct Faults {
     pub network_latency: Duration,
     pub disk_latency: Duration,
     pub disk_errors: u8,
+    #[serde(skip_serializing_if = "FileSystem::is_posix")]
+    pub file_system: FileSystem,
     pub grace_period: Duration,
     pub clock_offset: Option<Duration>,
     pub clock_jump: Option<Duration>,
@@ -90,6 +93,7 @@ impl Default for Faults {
             network_latency: Duration(Span::millis(10)),
             disk_latency: Duration(Span::millis(10)),
             disk_errors: 0,
+            file_system: FileSystem::Posix,
             grace_period: Duration(Span::millis(5_000)),
             clock_offset: None,
             clock_jump: None,

@@ -63,6 +63,7 @@ fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
     let process = &mut scenario.protocol;
     process.network_latency(faults.network_latency.0).disk_latency(faults.disk_latency.0);
     process.disk_errors(faults.disk_errors).clock_drift(faults.clock_drift_ppm);
+    process.file_system(faults.file_system);
     if let Some(Duration(offset)) = faults.clock_offset {
         process.clock_offset(offset);
     }

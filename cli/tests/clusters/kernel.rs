@@ -1,0 +1,39 @@
+//! A service that relies on the details of Linux passes.
+
+use std::fs;
+use std::process::Command;
+
+use splitbrain_cli::inside::exit;
+
+use crate::Project;
+
+#[test]
+fn a_service_that_is_correct_on_linux_holds_with_its_file_systems() {
+    let project = Project::new(&[
+        (r#"["kill"]"#, "[\"power-failure\"]\nfile_system = \"linux\""),
+        (r#"duration = "1s""#, r#"duration = "5s""#),
+        (r#"recovery = "2s""#, r#"recovery = "5s""#),
+    ]);
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clusters/kernel.c");
+    assert!(
+        Command::new("cc")
+            .args([source, "-o"])
+            .arg(project.path("register"))
+            .status()
+            .unwrap()
+            .success()
+    );
+    fs::write(project.path("seeded"), "none").unwrap();
+    project.expect(exit::HOLDS, "run cluster.toml --runs 8 --threads 1 --sampler timed");
+
+    project.edit("cluster.toml", "linux", "posix");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
+    let output = command
+        .args(["run", "cluster.toml", "--threads", "1", "--no-shrink"])
+        .current_dir(&project.0)
+        .output()
+        .unwrap();
+    let text = Vec::from_iter(str::from_utf8(&output.stdout).unwrap().split_whitespace()).join(" ");
+    assert_eq!(output.status.code(), Some(exit::VIOLATED.into()), "{text}");
+    assert!(text.contains("btrfs cannot produce; to rule it out, set `file_system`"), "{text}");
+}
