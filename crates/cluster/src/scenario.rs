@@ -71,6 +71,7 @@ fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
         process.reliable_disks(&names(|node| node.role == Role::Client));
         process.restart_after_disk_errors(&names(|node| node.may_exit));
     }
+    process.file_system(faults.file_system);
     if let Some(Duration(offset)) = faults.clock_offset {
         process.clock_offset(offset);
     }

@@ -100,7 +100,7 @@ impl Server {
         let ((), outputs) =
             embed(cluster, out, |out| cluster.process.on_timeout(&mut self.machine, timer, out));
         // TCP also retransmits while no process runs.
-        if timer != splitbrain_process::Timer::Tcp {
+        if timer != splitbrain_process::Timer::Tcp || !outputs.is_empty() {
             self.handle_outputs(cluster, outputs, out);
         }
     }

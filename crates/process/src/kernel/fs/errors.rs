@@ -37,7 +37,12 @@ pub(super) fn report_once(reported: &mut u32, failures: u32) -> Result<()> {
 
 impl Kernel {
     /// Returns how many of the `length` bytes of a write the disk accepts.
-    pub(super) fn admit_write(&mut self, inode: u32, length: usize) -> Result {
+    pub(super) fn admit_write(&mut self, inode: u32, offset: usize, length: usize) -> Result {
+        /// Linux allocates whole blocks, so a write within one is never short.
+        const BLOCK_SIZE: usize = 4096;
+        let is_atomic = self.has_guest()
+            && self.model.allocates_blocks()
+            && offset % BLOCK_SIZE + length <= BLOCK_SIZE;
         let errors = &mut self.fs.errors;
         if errors.full.contains(&inode) {
             errors.full.retain(|other| *other != inode);
@@ -51,7 +56,7 @@ impl Kernel {
         errors.failed_write = Some(self.fs.image.describe(inode));
         match error {
             DiskError::Io => errno(EIO),
-            DiskError::NoSpace if length == 1 => errno(ENOSPC),
+            DiskError::NoSpace if length == 1 || is_atomic => errno(ENOSPC),
             DiskError::NoSpace => {
                 errors.full.push(inode);
                 Ok(length / 2)
