@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use splitbrain::{Evidence, Omission, Verdict, Violation};
 use splitbrain_histories::objects::{
     Checked, HistoryReport, HistoryVerdict, Object, Operation, PossibleState,
+    describe_valid_answers,
 };
 use splitbrain_histories::record::Process;
 
@@ -213,22 +214,8 @@ fn describe_violation(
     key: Option<&str>,
     candidates: &[PossibleState],
 ) -> String {
-    const MAX_SHOWN: usize = 6;
     let op = &analysis.operations[operation];
-    let mut answers: Vec<&str> = candidates.iter().map(|op| op.answer.as_str()).collect();
-    answers.sort_unstable();
-    answers.dedup();
-    let more = answers.len().saturating_sub(MAX_SHOWN);
-    answers.truncate(MAX_SHOWN);
-    let possible = match answers.as_slice() {
-        // Other responses may be valid too: the search does not always list every state.
-        [op] => format!("{op} would be valid"),
-        answers if more > 0 => {
-            format!("{} or {} more would be valid", answers.join(", "), count(more as u64))
-        }
-        [first @ .., last] => format!("{} or {last} would be valid", first.join(", ")),
-        [] => "no answer would be valid".to_string(),
-    };
+    let possible = describe_valid_answers(candidates);
     let invocation = &op.asked;
     let response = op.answered.as_deref().unwrap_or_default();
     let process = &op.process;

@@ -1,6 +1,6 @@
 //! Pairs starts with ends: the operations of a history, and the outcome of each.
 
-mod drains;
+pub(crate) mod drains;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -69,7 +69,7 @@ impl Call {
 }
 
 /// The operations that have not ended, by number.
-type Pending = BTreeMap<(Process, Slot), usize>;
+pub(crate) type Pending = BTreeMap<(Process, Slot), usize>;
 
 /// The operations of a history, and in which order they began and ended.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -87,7 +87,7 @@ pub struct Calls {
 
 /// How the keys of a history are written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum KeyFormat {
+pub(crate) enum KeyFormat {
     None,
     /// As a field of their own.
     Field,
@@ -122,7 +122,7 @@ impl Calls {
         }
     }
 
-    fn begin(
+    pub(crate) fn begin(
         &mut self,
         record: Record,
         keys: KeyFormat,
@@ -162,7 +162,7 @@ impl Calls {
         Ok(())
     }
 
-    fn finish(
+    pub(crate) fn finish(
         &mut self,
         record: Record,
         keys: KeyFormat,
@@ -234,7 +234,7 @@ impl Calls {
 }
 
 /// Splits an event's value into key and value. A cas may use one flat list: key, expected, new.
-fn pair_of(record: &Record) -> Option<(Datum, Datum)> {
+pub(crate) fn pair_of(record: &Record) -> Option<(Datum, Datum)> {
     match record.value.as_ref()? {
         Datum::List(values) if record.function == Function::Cas && values.len() == 3 => {
             Some((values[0].clone(), Datum::List(values[1..].to_vec())))
@@ -244,7 +244,7 @@ fn pair_of(record: &Record) -> Option<(Datum, Datum)> {
 }
 
 /// How keys are written, or that there are none.
-fn key_format(records: &[Record], keyed: Option<bool>) -> Result<KeyFormat, ParseError> {
+pub(crate) fn key_format(records: &[Record], keyed: Option<bool>) -> Result<KeyFormat, ParseError> {
     let invokes: Vec<&Record> =
         records.iter().filter(|record| record.kind == Type::Invoke).collect();
     let with_key = invokes.iter().find(|record| record.key.is_some());

@@ -44,6 +44,8 @@ mod json;
 mod log;
 mod number;
 pub mod objects;
+#[cfg(feature = "online")]
+pub mod online;
 pub mod record;
 mod time;
 pub mod transactions;

@@ -5,6 +5,8 @@ mod check;
 mod collections;
 mod direct;
 mod kinds;
+#[cfg(feature = "online")]
+pub(crate) mod online;
 mod report;
 
 use super::ParseError;
@@ -14,7 +16,10 @@ use super::function::Function;
 use super::record::{Record, Records, Type};
 
 pub use check::{Checked, Options, check, check_owned};
-pub use report::{Answers, HistoryReport, HistoryVerdict, Operation, PossibleState, check_calls};
+pub use report::{
+    Answers, HistoryReport, HistoryVerdict, Operation, PossibleState, check_calls,
+    describe_valid_answers,
+};
 
 /// The objects that a history can be checked against.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

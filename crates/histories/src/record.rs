@@ -146,7 +146,7 @@ pub struct Records {
     pub ignored: BTreeSet<String>,
     faults: Vec<Fault>,
     /// Whether each transaction is kept whole, as `check-isolation` needs.
-    is_transactional: bool,
+    pub(crate) is_transactional: bool,
     pub(crate) dialect: Dialect,
     pub(crate) ok_usage: OkUsage,
     /// How many operations count as concurrent with the previous one of their own client.
@@ -272,7 +272,11 @@ impl Records {
         Ok(self)
     }
 
-    fn add_event(&mut self, position: Position, event: &Datum) -> Result<(), ParseError> {
+    pub(crate) fn add_event(
+        &mut self,
+        position: Position,
+        event: &Datum,
+    ) -> Result<(), ParseError> {
         let invalid = |message: String| ParseError::at(position, message);
         let hint = if self.is_transactional { TRANSACTION_HINT } else { EVENT_HINT };
         let Datum::Map(fields) = event else {
@@ -454,6 +458,12 @@ impl Dialect {
 
 /// Reads the process of a record. Records without one share a placeholder.
 pub(crate) fn process_of(client: Option<&Datum>) -> Result<Process, String> {
+    // Data frames write a column of integers with gaps as floats.
+    if let Some(Datum::Number(text)) = client
+        && let Some(Ok(number)) = text.strip_suffix(".0").map(str::parse)
+    {
+        return Ok(Process::Number(number));
+    }
     match client {
         None | Some(Datum::Nil) => Ok(Process::Name("?".to_string())),
         Some(Datum::Int(number)) if *number >= 0 => Ok(Process::Number(number.unsigned_abs())),
@@ -499,6 +509,7 @@ pub(crate) fn is_missing_key(error: &Datum) -> bool {
 fn index_of(event: &Datum) -> Option<i64> {
     match field(event, &["index"]) {
         Some(Datum::Int(number)) => Some(*number),
+        Some(Datum::Number(text)) => text.strip_suffix(".0")?.parse().ok(),
         _ => None,
     }
 }

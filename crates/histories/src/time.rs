@@ -55,8 +55,17 @@ fn day_of(year: i128, month: i128) -> i128 {
     365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5
 }
 
+/// Rewrites a time zone such as `+0100` or `+01`, which may follow a space, as `+01:00`.
+fn with_standard_zone(text: &str) -> Option<String> {
+    let (local, zone) = text.split_at(text.rfind(['+', '-'])?);
+    let (hours, minutes) = zone.split_at_checked(3)?;
+    let minutes = if minutes.is_empty() { "00" } else { minutes.trim_start_matches(':') };
+    Some(format!("{}{hours}:{minutes}", local.trim_end()))
+}
+
 fn date(text: &str) -> Option<i128> {
-    let Datetime { date: Some(date), time: Some(time), offset } = text.parse().ok()? else {
+    let parsed = text.parse().ok().or_else(|| with_standard_zone(text)?.parse().ok())?;
+    let Datetime { date: Some(date), time: Some(time), offset } = parsed else {
         return None;
     };
     let minutes = match offset {

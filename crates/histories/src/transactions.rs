@@ -16,6 +16,8 @@
 //! ```
 
 mod levels;
+#[cfg(feature = "online")]
+pub(crate) mod online;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -118,7 +120,7 @@ pub struct Listing {
 }
 
 /// The transactions of a history, roughly in order of completion.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Transactions {
     listings: Vec<Listing>,
     transactions: Vec<Transaction<Truncated<String>, Truncated<Datum>, Truncated<Datum>>>,
@@ -189,14 +191,11 @@ impl Transactions {
             order.sort_unstable();
         }
         let mut history = Transactions {
-            listings: Vec::new(),
-            transactions: Vec::new(),
-            timings: Vec::new(),
             clock: ranks.as_ref().and_then(|(_, clock)| *clock),
             is_unordered: ranks.is_none(),
             by_process: (!records.other_clients.is_empty()).then(Vec::new),
-            changed: Vec::new(),
             skipped,
+            ..Transactions::default()
         };
         // Either the clock of such a process stepped back, or its events are out of order in the
         // file.

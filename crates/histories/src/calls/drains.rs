@@ -24,7 +24,11 @@ pub(crate) struct DrainStep {
 
 /// Returns the dequeues of a drain. If its outcome is unknown, it may have taken up to `max_values`
 /// values.
-fn dequeues(call: &Call, drain: usize, max_values: usize) -> Result<Vec<Call>, ParseError> {
+pub(crate) fn dequeues(
+    call: &Call,
+    drain: usize,
+    max_values: usize,
+) -> Result<Vec<Call>, ParseError> {
     let error = |message: String| Err(call.response_error(message));
     let dequeue =
         Call { function: Function::Dequeue, outcome: Completion::Unknown, ..call.clone() };
@@ -64,7 +68,7 @@ fn dequeues(call: &Call, drain: usize, max_values: usize) -> Result<Vec<Call>, P
 
 impl Calls {
     /// Replaces each drain with its dequeues.
-    pub(super) fn expand_drains(self) -> Result<Calls, ParseError> {
+    pub(crate) fn expand_drains(self) -> Result<Calls, ParseError> {
         // By key: how many values the first drain of unknown outcome may have taken. It may take
         // them at any later time, so later drains of unknown outcome add nothing.
         let mut enqueued: BTreeMap<&Option<Datum>, usize> = BTreeMap::new();

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HistoryReport, HistoryVerdict, Object};
+use super::{HistoryReport, Object};
 use crate::calls::{Call, Calls, Completion};
 use crate::datum::Datum;
 use crate::function::Function;
@@ -11,10 +11,15 @@ use crate::function::Function;
 const MAX_SHOWN: usize = 3;
 
 /// Describes the elements that a read of a set lost, and the values that no operation stored.
-pub(super) fn likely_cause(calls: &Calls, report: &HistoryReport) -> Option<String> {
-    let HistoryVerdict::Violated { operation, own, .. } = &report.told else { return None };
-    let call = &calls.calls[*operation];
-    let times = &report.operations[*operation];
+/// `operation` has the wrong answer, and `own` lists the operations on its key.
+pub(super) fn likely_cause(
+    calls: &Calls,
+    report: &HistoryReport,
+    operation: usize,
+    own: &[usize],
+) -> Option<String> {
+    let call = &calls.calls[operation];
+    let times = &report.operations[operation];
     let Completion::Ok(Some(answer)) = &call.outcome else { return None };
     let earlier = own.iter().filter(|index| Some(report.operations[**index].from) < times.to);
     let earlier = earlier.map(|index| (&calls.calls[*index], report.operations[*index].to));

@@ -184,7 +184,12 @@ fn check_as(
         check_and_count(object, &calls, initial, nil_is_unknown, should_continue)?;
     notes.extend(unanswered.filter(|_| report.told == HistoryVerdict::Holds));
     notes.extend(errors.filter(|_| matches!(report.told, HistoryVerdict::Vacuous { .. })));
-    let cause = likely_cause(&calls, &report);
+    let cause = match &report.told {
+        HistoryVerdict::Violated { operation, own, .. } => {
+            likely_cause(&calls, &report, *operation, own)
+        }
+        _ => None,
+    };
     let ends = calls
         .calls
         .iter()

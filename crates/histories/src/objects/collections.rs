@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Object, Operation};
+use super::Object;
 use crate::calls::{Call, Completion};
 use crate::datum::Datum;
 use crate::function::Function;
@@ -13,11 +13,25 @@ const NEVER: usize = usize::MAX;
 /// Operation numbers, each after the time at which it takes effect. Equal times keep their order.
 type Schedule = Vec<(usize, usize)>;
 
+/// An operation with its times. It has no end if its outcome is unknown.
+pub(super) struct Entry<'a> {
+    pub(super) call: &'a Call,
+    pub(super) start: usize,
+    pub(super) end: Option<usize>,
+}
+
+/// The earliest times at which the next enqueue and the next dequeue can take effect.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Earliest {
+    last_in: usize,
+    last_out: usize,
+}
+
 /// A history that needs no search.
 pub(super) struct Collections<'a> {
     object: Object,
-    calls: &'a [Call],
-    operations: &'a [Operation],
+    /// In order of invocation.
+    entries: Vec<Entry<'a>>,
     /// By key, the operations that did not fail.
     keys: BTreeMap<&'a Option<Datum>, Vec<usize>>,
 }
@@ -26,24 +40,23 @@ impl<'a> Collections<'a> {
     /// Returns `None` for other objects, if a set has removals, or if a queue has a value twice.
     pub(super) fn new(
         object: Object,
-        calls: &'a [Call],
-        operations: &'a [Operation],
+        entries: &mut dyn Iterator<Item = Entry<'a>>,
     ) -> Option<Self> {
         if !matches!(object, Object::Set | Object::Queue | Object::UnorderedQueue) {
             return None;
         }
         let mut keys = BTreeMap::<_, Vec<usize>>::new();
         let mut enqueued = BTreeSet::new();
-        for (number, call) in
-            calls.iter().enumerate().filter(|(_, call)| call.outcome != Completion::Fail)
-        {
+        let entries = Vec::from_iter(entries);
+        for (number, &Entry { call, .. }) in entries.iter().enumerate() {
             match call.function {
+                _ if call.outcome == Completion::Fail => {}
                 Function::Remove | Function::Delete => return None,
                 Function::Enqueue if !enqueued.insert((&call.key, &call.value)) => return None,
                 _ => keys.entry(&call.key).or_default().push(number),
             }
         }
-        Some(Collections { object, calls, operations, keys })
+        Some(Collections { object, entries, keys })
     }
 
     /// Returns an order that explains the responses before the event `until`, if there is one. A
@@ -53,7 +66,13 @@ impl<'a> Collections<'a> {
         for indices in self.keys.values() {
             match self.object {
                 Object::Set => self.set(indices, until, &mut schedule)?,
-                _ => self.queue(indices, until, &mut schedule)?,
+                _ => self.queue(
+                    indices,
+                    until,
+                    Earliest::default(),
+                    &mut schedule,
+                    &mut |_, _, _| (),
+                )?,
             }
         }
         schedule.sort_by_key(|(time, _)| *time);
@@ -61,11 +80,11 @@ impl<'a> Collections<'a> {
     }
 
     fn start(&self, number: usize) -> usize {
-        self.operations[number].from
+        self.entries[number].start
     }
 
     fn end(&self, number: usize) -> usize {
-        self.operations[number].to.unwrap_or(NEVER)
+        self.entries[number].end.unwrap_or(NEVER)
     }
 
     /// Each read contains the previous one, so their sizes order them. The earliest add of an
@@ -74,7 +93,7 @@ impl<'a> Collections<'a> {
         let mut adds = BTreeMap::<_, Vec<usize>>::new();
         let mut reads = BTreeMap::<_, Vec<_>>::new();
         for &number in indices.iter().filter(|number| self.start(**number) < until) {
-            let call = &self.calls[number];
+            let call = self.entries[number].call;
             match (call.function, &call.outcome) {
                 (Function::Add, _) => adds.entry(&call.value).or_default().push(number),
                 (_, Completion::Ok(Some(Datum::Set(members) | Datum::List(members))))
@@ -119,17 +138,19 @@ impl<'a> Collections<'a> {
     /// Dequeues of unknown outcome take the values that no dequeue returns. The enqueue that ends
     /// first blocks the queue first, so it gets the earliest of them.
     fn pairs(&self, indices: &[usize], until: usize) -> Vec<(Option<usize>, usize)> {
-        let is_enqueue = |number: &usize| self.calls[*number].function == Function::Enqueue;
+        let is_enqueue = |number: &usize| self.entries[*number].call.function == Function::Enqueue;
         let (enqueues, mut dequeues): (Vec<usize>, Vec<usize>) =
             indices.iter().copied().partition(is_enqueue);
-        let mut waiting: BTreeMap<&Datum, usize> =
-            enqueues.into_iter().map(|enqueue| (&self.calls[enqueue].value, enqueue)).collect();
+        let mut waiting: BTreeMap<&Datum, usize> = enqueues
+            .into_iter()
+            .map(|enqueue| (&self.entries[enqueue].call.value, enqueue))
+            .collect();
         // If two dequeues return one value, one that has completed gets it.
         dequeues.sort_by_key(|dequeue| self.end(*dequeue) >= until);
         let mut pairs = Vec::new();
         let mut unknown = Vec::new();
         for dequeue in dequeues {
-            match &self.calls[dequeue].outcome {
+            match &self.entries[dequeue].call.outcome {
                 Completion::Ok(Some(Datum::Nil)) if self.end(dequeue) >= until => {}
                 Completion::Ok(Some(Datum::Nil)) => pairs.push((None, dequeue)),
                 Completion::Ok(Some(value)) => {
@@ -146,10 +167,20 @@ impl<'a> Collections<'a> {
 
     /// Repeatedly takes an empty dequeue if one can be next, or else the value that can leave the
     /// queue earliest. Neither choice delays another operation beyond its response.
-    fn queue(&self, indices: &[usize], until: usize, schedule: &mut Schedule) -> Option<()> {
+    ///
+    /// `on_dequeue` receives each dequeue in order, the enqueue of its value, and the times after it.
+    pub(super) fn queue(
+        &self,
+        indices: &[usize],
+        until: usize,
+        Earliest { mut last_in, mut last_out }: Earliest,
+        schedule: &mut Schedule,
+        on_dequeue: &mut dyn FnMut(usize, Option<usize>, Earliest),
+    ) -> Option<()> {
         let is_fifo = self.object == Object::Queue;
         let deadlines = |function| -> BTreeSet<(usize, usize)> {
-            let all = indices.iter().filter(|number| self.calls[**number].function == function);
+            let all =
+                indices.iter().filter(|number| self.entries[**number].call.function == function);
             all.map(|number| (self.end(*number), *number)).filter(|(end, _)| *end < until).collect()
         };
         let mut enqueues = deadlines(Function::Enqueue);
@@ -163,8 +194,6 @@ impl<'a> Collections<'a> {
         let mut blocked = BTreeMap::<_, Vec<_>>::new();
         let mut drained = BTreeMap::new();
         let mut released = Vec::new();
-        let mut last_in = 0;
-        let mut last_out = 0;
         while let Some(&(out_deadline, _)) = dequeues.first() {
             let in_deadline = enqueues.first().map_or(NEVER, |(end, _)| *end);
             let can_enter = |(enqueue, _): &(Option<usize>, usize)| {
@@ -172,7 +201,7 @@ impl<'a> Collections<'a> {
             };
             while let Some((enqueue, dequeue)) = released.pop().or_else(|| pairs.next_if(can_enter))
             {
-                let step = self.calls[dequeue].drain_step;
+                let step = self.entries[dequeue].call.drain_step;
                 match (
                     step.filter(|step| drained.get(&step.drain).unwrap_or(&0) < &step.after),
                     enqueue,
@@ -189,12 +218,12 @@ impl<'a> Collections<'a> {
                     }
                 }
             }
-            let dequeue = match empties.first() {
+            let (dequeue, enqueue) = match empties.first() {
                 Some(&(time, dequeue)) if time.max(last_out) < in_deadline.min(out_deadline) => {
                     empties.pop_first();
                     last_out = last_out.max(time);
                     last_in = last_out;
-                    dequeue
+                    (dequeue, None)
                 }
                 _ => {
                     let (time, enqueue, dequeue) =
@@ -204,15 +233,16 @@ impl<'a> Collections<'a> {
                     enqueues.remove(&(self.end(enqueue), enqueue));
                     last_in = if is_fifo { entered } else { last_in };
                     last_out = last_out.max(time);
-                    if let Some(step) = self.calls[dequeue].drain_step {
+                    if let Some(step) = self.entries[dequeue].call.drain_step {
                         let count = drained.entry(step.drain).or_insert(0);
                         *count += 1;
                         released = blocked.remove(&(step.drain, *count)).unwrap_or_default();
                     }
-                    dequeue
+                    (dequeue, Some(enqueue))
                 }
             };
             schedule.push((last_out, dequeue));
+            on_dequeue(dequeue, enqueue, Earliest { last_in, last_out });
             dequeues.remove(&(self.end(dequeue), dequeue));
         }
         schedule.extend(

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use splitbrain_invariants::{History, Part, Placement, Specification, linearize_together};
 
 use super::Object;
-use super::collections::Collections;
+use super::collections::{Collections, Entry};
 use super::direct::decide;
 use super::kinds::{
     Atom, Atoms, Banks, Counters, Documents, Guard, Guarded, Kind, Locks, Mutexes, Queues, Sets,
@@ -16,7 +16,7 @@ use crate::datum::Datum;
 use crate::record::{Process, Unchecked};
 use crate::{ParseError, Position};
 
-/// Up to this many operations are always searched, because the search lists every possible state.
+/// Up to this many operations are always searched, because the search lists more possible states.
 const MAX_SHORT_HISTORY: usize = 32;
 
 /// An operation, formatted for reports.
@@ -49,6 +49,18 @@ pub struct PossibleState {
     pub answer: String,
 }
 
+/// Describes the first few answers of `states`. They are examples, because a check does not visit
+/// every state in which an operation could have taken effect.
+pub fn describe_valid_answers(states: &[PossibleState]) -> String {
+    const MAX_SHOWN: usize = 6;
+    let answers = BTreeSet::from_iter(states.iter().map(|state| state.answer.as_str()));
+    match Vec::from_iter(answers.into_iter().take(MAX_SHOWN)).as_slice() {
+        [] => "no order of the operations explains it".to_string(),
+        [only] => format!("valid answers include {only}"),
+        [first @ .., last] => format!("valid answers include {} and {last}", first.join(", ")),
+    }
+}
+
 /// The result of a linearizability check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[doc(alias = "Verdict")]
@@ -65,7 +77,7 @@ pub enum HistoryVerdict {
         own: Vec<usize>,
         /// The longest linearization found for that key.
         placed: Vec<usize>,
-        /// The states in which the operation could have taken effect.
+        /// Some states in which the operation could have taken effect.
         situations: Vec<PossibleState>,
         /// The number of other keys with a violation.
         others: usize,
@@ -301,7 +313,9 @@ fn check_kind<K: Kind>(
     let BuiltHistory { history, operations, answers, processes } =
         build_history(kind, &mut atoms, calls, should_continue)?;
     let initial = |key: &Atom| Guarded::new(kind.initial(*key));
-    let direct = Collections::new(object, &calls.calls, &operations)
+    let entries = calls.calls.iter().zip(&operations);
+    let mut entries = entries.map(|(call, op)| Entry { call, start: op.from, end: op.to });
+    let direct = Collections::new(object, &mut entries)
         .filter(|_| operations.len() > MAX_SHORT_HISTORY)
         .and_then(|collections| {
             decide(&collections, initial, &history, &mut || should_continue(Some(0)))

@@ -1,6 +1,8 @@
 //! What a record means, which answers count as checked, and what is said about other readings.
 
-use splitbrain_histories::objects::{Object, Options, check};
+use splitbrain_histories::objects::{
+    HistoryVerdict, Object, Options, check, describe_valid_answers,
+};
 use splitbrain_histories::record::{OkFalse, Records, Unchecked};
 use splitbrain_histories::{MAX_DEPTH, value};
 
@@ -300,5 +302,56 @@ fn indices_that_repeat_do_not_order_events() {
             assert_eq!(verdict(&checked(&text, &options)), expected, "{text}");
             assert_rejected(&text.replace(":time", ":other"), &options);
         }
+    }
+}
+
+fn valid_answers(text: &str) -> String {
+    match checked(text, &Options::default()).looked.told {
+        HistoryVerdict::Violated { situations, .. } => describe_valid_answers(&situations),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn valid_answers_are_described_as_examples() {
+    let adds = completed("add", "30", "30") + &completed("add", "-12", "-12");
+    let history = |total| format!("4 :invoke :read nil\n{adds}4 :ok :read {total}\n");
+    assert_eq!(valid_answers(&history(-12)), "valid answers include 18");
+    for total in [0, 30, 18] {
+        assert_eq!(verdict(&checked(&history(total), &Options::default())), "holds");
+    }
+}
+
+#[test]
+fn a_valid_refusal_names_the_value() {
+    let history = completed("write", "11", "11") + &completed("cas", "[10 12]", "[10 12]");
+    assert_eq!(valid_answers(&history), "valid answers include a refusal (the value is 11)");
+}
+
+#[test]
+fn a_time_zone_needs_no_colon() {
+    for (zone, expected) in [
+        ("+0130", "holds"),
+        ("+01", "holds"),
+        (" +0100", "holds"),
+        ("+0000", "violated"),
+        ("-0100", "violated"),
+    ] {
+        let history = format!(
+            r#"{{"client": 0, "op": "put", "value": 1, "start": "2026-03-04T10:00:00Z", "end": "2026-03-04T10:00:01Z"}}
+            {{"client": 1, "op": "get", "value": null, "start": "2026-03-04T10:30:00{zone}", "end": "2026-03-04T10:30:00.5{zone}"}}"#
+        );
+        assert_eq!(verdict(&checked(&history, &Options::default())), expected, "{zone}");
+    }
+}
+
+#[test]
+fn a_process_may_be_a_whole_float() {
+    for (process, is_valid) in [("0.0", true), ("0.5", false), ("-1.0", false), ("1.0", false)] {
+        let history = format!(
+            r#"{{"process": {process}, "type": "invoke", "f": "write", "value": 1}}
+            {{"process": 0, "type": "ok", "f": "write"}}"#
+        );
+        assert_eq!(check(&history, &Options::default(), &mut |_| true).is_ok(), is_valid);
     }
 }

@@ -6,6 +6,8 @@ mod formats;
 #[path = "../../../../tests/golden.rs"]
 mod golden;
 mod linearize;
+#[cfg(feature = "online")]
+mod online;
 mod transactions;
 mod workloads;
 

@@ -35,9 +35,8 @@ pub struct Unplaceable<S: Specification> {
     /// A linearization of the history before that response, as operation numbers
     /// ([`History::is_explained_until`]). No order explains a longer prefix.
     pub placed: Vec<usize>,
-    /// Each state in which the operation could have taken effect, with the output that it would
-    /// have had there. None is the observed output. If there are too many to enumerate, only the
-    /// states along `placed` are listed.
+    /// Some states in which the operation could have taken effect, with the output that it would
+    /// have had there. None is the observed output. Other outputs may be valid too.
     pub situations: Vec<(S, S::Output)>,
 }
 

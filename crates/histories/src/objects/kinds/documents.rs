@@ -67,8 +67,14 @@ impl Documents {
             call.function == Function::Read
                 && matches!(call.outcome, Completion::Ok(Some(Datum::List(_))))
         };
-        let content_kind =
-            if calls.iter().any(finds_list) { ContentKind::List } else { ContentKind::Text };
+        // Before the first read, only the appended values show the kind.
+        let is_text = |value: &Datum| matches!(value, Datum::Text(_));
+        let has_text = |call: &Call| is_text(&call.value) || call.response().is_some_and(is_text);
+        let content_kind = if calls.iter().any(finds_list) || !calls.iter().any(has_text) {
+            ContentKind::List
+        } else {
+            ContentKind::Text
+        };
         let mut documents = Documents { stores, content_kind, initial: None };
         documents.initial = documents
             .content(Some(documents.stores.initial), atoms)
@@ -169,7 +175,7 @@ impl Kind for Documents {
             DocumentOutput::Holds(value) => text(value.as_ref(), atoms),
             DocumentOutput::Done => "done".to_string(),
             DocumentOutput::Differs(value) => {
-                format!("refused: it is {}", text(value.as_ref(), atoms))
+                format!("a refusal (the value is {})", text(value.as_ref(), atoms))
             }
         }
     }

@@ -84,7 +84,9 @@ impl Kind for Stores {
             KeyValueOutput::Found(value) => atoms.text(*value),
             KeyValueOutput::Written => "written".to_string(),
             KeyValueOutput::Swapped => "swapped".to_string(),
-            KeyValueOutput::Differs(value) => format!("refused: it is {}", atoms.text(*value)),
+            KeyValueOutput::Differs(value) => {
+                format!("a refusal (the value is {})", atoms.text(*value))
+            }
         }
     }
 }

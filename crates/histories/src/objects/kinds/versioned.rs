@@ -112,7 +112,7 @@ impl Kind for VersionedRegisters {
             VersionedRegisterOutput::Holds { version, value } => versioned(*version, *value, atoms),
             VersionedRegisterOutput::Written { version } => format!("version {version}"),
             VersionedRegisterOutput::Differs { version, value } => {
-                format!("refused: it is {}", versioned(*version, *value, atoms))
+                format!("a refusal (the value is {})", versioned(*version, *value, atoms))
             }
         }
     }
