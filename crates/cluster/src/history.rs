@@ -1,26 +1,25 @@
 //! Checks the clients' history whenever an operation ends, so that a run stops at the first wrong
 //! answer. An operation that is still open counts as one whose outcome is unknown.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cmp::Ordering;
+use std::fmt;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Arc, Mutex, PoisonError};
 
+use splitbrain::engine::{escape_controls, signed_reason};
 use splitbrain::invariants::interrupt::{abandon, poll};
-use splitbrain::invariants::{InvariantResult, Serialization};
+use splitbrain::invariants::{InvariantResult, Phenomenon};
 use splitbrain::{data, violated};
-use splitbrain_histories::objects::{self, Checked, HistoryVerdict, Object, Options};
-use splitbrain_histories::record::Records;
-use splitbrain_histories::transactions::{Level, Transactions};
-use splitbrain_histories::{Datum, ParseError};
+use splitbrain_histories::Datum;
+use splitbrain_histories::objects::{self, Object};
+use splitbrain_histories::online::{Checker, Rejection};
+use splitbrain_histories::transactions::Level;
 
 use crate::file::{Checks, variant};
-use crate::operation::{Operation, Type};
+use crate::operation::Operation;
 
-/// The limit on the operations of one key, whose square bounds the cost of checking a run.
-const MAX_OPERATIONS: usize = 2_000;
-/// The limit on the states or steps of one search.
-const MAX_SEARCH: u64 = 5_000_000;
-/// The number of valid answers, or of transactions, that a violation lists.
+/// The number of transactions that a violation lists.
 const MAX_SHOWN: usize = 4;
-const SHORTEN: &str = "let clients sleep between operations, use more keys, or shorten `duration`";
 
 /// A consistency model, with the initial value.
 pub(crate) enum Check {
@@ -48,104 +47,174 @@ impl Check {
     }
 }
 
+/// What distinguishes one violation from another.
+#[derive(PartialEq, Debug)]
+enum Signature {
+    NotLinearizable,
+    Anomaly(Phenomenon),
+}
+
+/// The monitor. Cloning, comparing and hashing it take constant time: its events are a prefix of a
+/// log that its clones share, and a digest stands for them.
 #[data]
 pub(crate) struct History {
-    checks: Checks,
-    /// The JSON lines of each key. Linearizability is checked for each key separately.
-    lines: BTreeMap<Option<String>, Vec<String>>,
+    length: usize,
+    digest: u64,
+    checks: Arc<Checks>,
+    log: SharedLog,
 }
+
+/// Events that have passed the check, in JSON.
+#[derive(Default)]
+struct Log {
+    lines: Vec<Arc<str>>,
+    /// The checker after all of them, unless it was interrupted or has rejected an event.
+    checker: Option<Checker>,
+}
+
+/// A log that takes no part in comparisons.
+#[derive(Clone, Default)]
+struct SharedLog(Arc<Mutex<Log>>);
 
 impl History {
     pub fn new(checks: Checks) -> History {
-        History { checks, lines: BTreeMap::new() }
+        History { length: 0, digest: 0, checks: Arc::new(checks), log: SharedLog::default() }
     }
 
     pub fn record(&mut self, operation: &Operation) -> InvariantResult {
-        let key = operation.key.clone().filter(|_| self.checks.linearizable.is_some());
-        if self.lines.keys().next().is_some_and(|other| other.is_some() != key.is_some()) {
-            abandon(format!(
-                "expected a `key` in every operation or in none: {}",
-                operation.to_json()
-            ));
+        let line: Arc<str> = operation.to_json().into();
+        let mut hasher = DefaultHasher::new();
+        (self.digest, &line).hash(&mut hasher);
+        self.digest = hasher.finish();
+        if self.length == 0 {
+            // All runs start from clones of one monitor, and must not wait for each other.
+            self.log = SharedLog::default();
         }
-        let lines = self.lines.entry(key).or_default();
-        lines.push(operation.to_json());
-        if operation.kind == Type::Invoke {
-            return Ok(());
+        let shared = self.log.clone();
+        let mut log = shared.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if log.lines.len() == self.length {
+            log.push(&self.checks, line)?;
+        } else if log.lines[self.length] != line {
+            let mut fork = Log { lines: log.lines[..self.length].to_vec(), checker: None };
+            drop(log);
+            fork.push(&self.checks, line)?;
+            self.log = SharedLog(Arc::new(Mutex::new(fork)));
         }
-        if lines.len() > 2 * MAX_OPERATIONS {
-            abandon(format!("a history has more than {MAX_OPERATIONS} operations; {SHORTEN}"));
-        }
-        let text = lines.join("\n");
-        let result =
-            match Check::new(&self.checks).ok().flatten().expect("the file has a valid check") {
-                Check::Linearizable(object, initial) => linearize(&text, object, initial),
-                Check::Isolation(level, initial) => check_isolation(&text, level, initial),
-            };
-        result.unwrap_or_else(|error| {
-            let line = error.position().map_or(lines.len(), |position| position.line);
-            abandon(format!("`{}` cannot be checked: {}", lines[line - 1], error.message()))
-        })
+        self.length += 1;
+        Ok(())
     }
 }
 
-fn may_continue(searched: u64) -> bool {
-    poll();
-    searched < MAX_SEARCH
-}
+impl Log {
+    fn push(&mut self, checks: &Checks, line: Arc<str>) -> InvariantResult {
+        let mut checker = self.checker.take().unwrap_or_else(|| self.rebuild_checker(checks));
+        checker.push(&line).or_else(|rejection| self.report(rejection, &line))?;
+        self.lines.push(line);
+        self.checker = Some(checker);
+        Ok(())
+    }
 
-fn undecided() -> ! {
-    abandon(format!("a history is undecided after {MAX_SEARCH} steps of the search; {SHORTEN}"))
-}
-
-fn linearize(
-    text: &str,
-    object: Object,
-    initial: Option<Datum>,
-) -> Result<InvariantResult, ParseError> {
-    let mut options = Options::default();
-    options.object = Some(object);
-    options.initial = initial;
-    let checked = objects::check(text, &options, &mut |states| states.is_none_or(may_continue))?;
-    let Some(Checked { looked: report, cause, .. }) = checked else { undecided() };
-    Ok(match report.told {
-        // The scenario's goals make the verdict vacuous if no answer ever follows.
-        HistoryVerdict::Holds | HistoryVerdict::Vacuous { .. } => Ok(()),
-        HistoryVerdict::Inconclusive { .. } => undecided(),
-        HistoryVerdict::Violated { operation, key, situations, .. } => {
-            let objects::Operation { process, asked, answered, .. } = &report.operations[operation];
-            let key = key.map(|key| format!(" of key {key}")).unwrap_or_default();
-            let answer = answered.as_deref().unwrap_or_default();
-            let valid: BTreeSet<&str> = situations.iter().map(|state| &*state.answer).collect();
-            let valid: Vec<&str> = valid.into_iter().take(MAX_SHOWN).collect();
-            let valid = if valid.is_empty() { "no answer".to_string() } else { valid.join(" or ") };
-            let cause = cause.unwrap_or_else(|| format!("{valid} would be valid"));
-            // Shrinking may change only what is in brackets.
-            violated(format!(
-                "an answer cannot be linearized ({process}: {asked}{key} → {answer}; {cause})"
-            ))
+    fn rebuild_checker(&self, checks: &Checks) -> Checker {
+        let mut checker = match Check::new(checks).ok().flatten().expect("the file has a check") {
+            Check::Linearizable(object, initial) => Checker::linearizable(object, initial),
+            Check::Isolation(level, initial) => Checker::isolation(level.into(), initial),
+        };
+        for line in &self.lines {
+            poll();
+            checker.push(line).expect("the line has passed before");
         }
-    })
+        checker
+    }
+
+    /// Returns the violation that the line `last` has revealed, or abandons the check.
+    fn report(&self, rejection: Rejection, last: &Arc<str>) -> InvariantResult {
+        let (text, signature) = match rejection {
+            Rejection::Invalid(error) => {
+                let line = error.position().and_then(|position| self.lines.get(position.line - 1));
+                let (line, message) = (line.unwrap_or(last), error.message());
+                abandon(escape_controls(&format!("`{line}` cannot be checked: {message}")))
+            }
+            Rejection::Undecided(why) => {
+                abandon(escape_controls(&format!("a history is undecided: {why}")))
+            }
+            Rejection::NotLinearizable { operation, key, explanation } => {
+                let objects::Operation { process, asked, answered, .. } = *operation;
+                let key = key.map(|key| format!(" of key {key}")).unwrap_or_default();
+                let answer = answered.as_deref().unwrap_or("fail");
+                let details = format!("{process}: {asked}{key} → {answer}; {explanation}");
+                (format!("an answer cannot be linearized ({details})"), Signature::NotLinearizable)
+            }
+            Rejection::NotIsolated(history, anomaly) => {
+                let describe = |index: &usize| {
+                    let listing = &history.listings()[*index];
+                    let operations = history.operations(*index).join(", ");
+                    format!("; {} of {} is {operations}", listing.name, listing.process)
+                };
+                let involved: String =
+                    anomaly.transactions.iter().take(MAX_SHOWN).map(describe).collect();
+                let text = format!("{} ({}{involved})", anomaly.phenomenon.words(), anomaly.reason);
+                (text, Signature::Anomaly(anomaly.phenomenon))
+            }
+        };
+        violated(signed_reason(&text, &signature))
+    }
 }
 
-fn check_isolation(
-    text: &str,
-    level: Level,
-    initial: Option<Datum>,
-) -> Result<InvariantResult, ParseError> {
-    let history = Transactions::of(Records::read_transactions(text)?, initial.as_ref())?;
-    Ok(match history.check_level(level.into(), &mut may_continue)? {
-        Serialization::Holds { .. } => Ok(()),
-        Serialization::Open { .. } => undecided(),
-        Serialization::Violated(anomaly) => {
-            let describe = |index: &usize| {
-                let listing = &history.listings()[*index];
-                let operations = history.operations(*index).join(", ");
-                format!("; {} of {} is {operations}", listing.name, listing.process)
-            };
-            let involved: String =
-                anomaly.transactions.iter().take(MAX_SHOWN).map(describe).collect();
-            violated(format!("{} ({}{involved})", anomaly.phenomenon.words(), anomaly.reason))
+impl PartialEq for SharedLog {
+    fn eq(&self, _: &SharedLog) -> bool {
+        true
+    }
+}
+
+impl Eq for SharedLog {}
+
+impl PartialOrd for SharedLog {
+    fn partial_cmp(&self, other: &SharedLog) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for SharedLog {
+    fn cmp(&self, _: &SharedLog) -> Ordering {
+        Ordering::Equal
+    }
+}
+
+impl Hash for SharedLog {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
+impl fmt::Debug for SharedLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SharedLog").finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn perform(history: &mut History, f: &str, value: u32) -> InvariantResult {
+        ["invoke", "ok"].into_iter().try_for_each(|kind| {
+            let line = format!(r#"{{"type": "{kind}", "f": "{f}", "value": {value}}}"#);
+            history.record(&Operation::parse("c1", line.as_bytes()).unwrap())
+        })
+    }
+
+    #[test]
+    fn clones_continue_independently() {
+        let mut first = History::new(toml::from_str("linearizable = 'counter'").unwrap());
+        perform(&mut first, "add", 1).unwrap();
+        let (mut same, mut other) = (first.clone(), first.clone());
+        for (history, amount) in [(&mut first, 2), (&mut same, 2), (&mut other, 4)] {
+            perform(history, "add", amount).unwrap();
         }
-    })
+        assert_eq!(first, same);
+        assert_ne!(first, other);
+        for (mut history, wrong, right) in [(first, 5, 3), (same, 5, 3), (other, 3, 5)] {
+            assert!(perform(&mut history.clone(), "read", wrong).is_err());
+            assert!(perform(&mut history.clone(), "read", wrong).is_err());
+            perform(&mut history, "read", right).unwrap();
+        }
+    }
 }
