@@ -6,6 +6,7 @@ mod checks;
 mod file;
 #[path = "../../../tests/golden.rs"]
 mod golden;
+mod histories;
 mod saved;
 
 use std::fs;
