@@ -8,6 +8,7 @@ mod failures;
 mod file;
 #[path = "../../../tests/golden.rs"]
 mod golden;
+mod histories;
 mod kernel;
 mod layout;
 mod saved;
