@@ -405,9 +405,9 @@ impl Amount {
         match self {
             Amount::Runs(runs) => format!("of {} (--runs)", quantity(runs, "run")),
             Amount::VirtualMicros(micros) => {
-                format!("of {} s in virtual time (--virtual-time)", micros / 1_000_000)
+                format!("of {} s in virtual time (--virtual-time)", micros as f64 / 1e6)
             }
-            Amount::ForMillis(millis) => format!("of {} s (--for)", millis / 1_000),
+            Amount::ForMillis(millis) => format!("of {} s (--for)", millis as f64 / 1e3),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use splitbrain::Span;
 use splitbrain::explore::Fingerprint;
 use splitbrain::simulate::{Preset, RunId};
 
@@ -18,22 +19,13 @@ pub(crate) fn run_argument(number: u64) -> String {
     }
 }
 
-/// Parses a wall-clock duration: `500ms`, `60s`, `5m`, `2h`. A bare number means seconds.
+/// Parses a positive duration, spelled as a [`Span`]. A bare number means seconds.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
-    const UNITS: &[(&str, u64)] =
-        &[("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("", 1_000)];
-    let millis = with_unit(text, UNITS)
-        .ok_or("write a whole number and a unit, such as 500ms, 60s, 5m or 2h")?;
-    Ok(Duration::from_millis(millis))
-}
-
-/// Parses a long duration: `90s`, `10m`, `2h`, `30d`.
-pub(crate) fn long_duration(text: &str) -> Result<Duration, String> {
-    const UNITS: &[(&str, u64)] = &[("s", 1), ("m", 60), ("h", 3_600), ("d", 86_400)];
-    let seconds = with_unit(text, UNITS)
-        .filter(|seconds| seconds.checked_mul(1_000_000).is_some())
-        .ok_or("write a whole number and a unit, such as 90s, 10m, 2h or 30d")?;
-    Ok(Duration::from_secs(seconds))
+    let unit = if text.parse::<f64>().is_ok() { "s" } else { "" };
+    match format!("{text}{unit}").parse()? {
+        Span::ZERO => Err("it must be longer than zero".into()),
+        span => Ok(Duration::from_micros(span.as_micros())),
+    }
 }
 
 /// Parses a size: `512M`, `8G`. A bare number means bytes, and K is 1,024.
@@ -84,21 +76,11 @@ mod tests {
 
     #[test]
     fn spans_have_a_unit_or_count_seconds() {
-        for (text, millis) in [("500ms", 500), ("60s", 60_000), ("5m", 300_000), ("7", 7_000)] {
+        for (text, millis) in [("500ms", 500), ("1.5s", 1_500), ("1d", 86_400_000), ("7", 7_000)] {
             assert_eq!(duration(text), Ok(Duration::from_millis(millis)), "{text}");
         }
-        for text in ["", "s", "0s", "-1s", "1.5s", "1d", "99999999999999999h"] {
-            assert!(duration(text).is_err(), "{text}");
-        }
-    }
-
-    #[test]
-    fn long_spans_have_a_unit_of_seconds_or_more() {
-        for (text, seconds) in [("90s", 90), ("10m", 600), ("2h", 7_200), ("30d", 2_592_000)] {
-            assert_eq!(long_duration(text), Ok(Duration::from_secs(seconds)), "{text}");
-        }
-        for text in ["", "10", "0s", "500ms", "1.5h", "d", "-1d", "99999999999999d"] {
-            pin_case(text, &long_duration(text).unwrap_err());
+        for text in ["", "s", "0", "0s", "-1s", "1h30", "1ns", "99999999999999d"] {
+            pin_case(text, &duration(text).unwrap_err());
         }
     }
 

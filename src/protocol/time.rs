@@ -5,6 +5,7 @@
 
 use std::fmt;
 use std::ops::{Add, Div, Mul, Range};
+use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
@@ -75,6 +76,29 @@ impl fmt::Display for Span {
         match rest.trim_end_matches('0') {
             "" => write!(f, "{name}"),
             rest => write!(f, ".{rest}{name}"),
+        }
+    }
+}
+
+/// Parses a duration as flags and files spell it: `150ms`, `1.5s`, `1h30m` or `2 days`. Fractions of
+/// a microsecond are dropped.
+impl FromStr for Span {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Span, String> {
+        // humantime refuses a fraction of an hour or a day that is not a whole number of seconds.
+        let scaled = |unit: char, seconds: u32| {
+            let number = text.strip_suffix(unit).filter(|it| !it.contains(char::is_alphabetic))?;
+            humantime::parse_duration(&format!("{number}s")).ok()?.checked_mul(seconds)
+        };
+        let time = scaled('h', 3_600)
+            .or_else(|| scaled('d', 86_400))
+            .or_else(|| humantime::parse_duration(text).ok())
+            .ok_or("write a number and a unit (us, ms, s, m, h or d), such as 150ms or 1.5s")?;
+        match u64::try_from(time.as_micros()) {
+            Ok(0) if !time.is_zero() => Err("it is shorter than a microsecond".into()),
+            Ok(micros) => Ok(Span(micros)),
+            Err(_) => Err("it is too long".into()),
         }
     }
 }

@@ -21,7 +21,7 @@ pub(crate) struct CampaignFlags {
     #[arg(
         long = "for",
         value_name = "TIME",
-        value_parser = values::long_duration,
+        value_parser = values::duration,
         conflicts_with_all = ["runs", "virtual_time", "time"]
     )]
     pub(crate) for_time: Option<Duration>,
@@ -30,7 +30,7 @@ pub(crate) struct CampaignFlags {
         long,
         alias = "virtual",
         value_name = "TIME",
-        value_parser = values::long_duration,
+        value_parser = values::duration,
         conflicts_with = "runs"
     )]
     pub(crate) virtual_time: Option<Duration>,

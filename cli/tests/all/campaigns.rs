@@ -45,7 +45,7 @@ fn a_campaign_ends_by_the_clock_or_by_virtual_time_and_holds() {
 #[test]
 fn invalid_and_conflicting_flags_are_rejected() {
     for arguments in [
-        "--for 10",
+        "--for 10x",
         "--for 0s",
         "--virtual-time soon",
         "--virtual-time 99999999999999d",

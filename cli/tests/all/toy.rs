@@ -349,7 +349,7 @@ fn invalid_flags_are_rejected() {
         "check",
         "check toy --all",
         "explore toy --depth deep",
-        "explore toy --time 1d",
+        "explore toy --time 1x",
         "explore toy --memory lots",
         "explore toy --clients two",
         "simulate toy --runs 0",

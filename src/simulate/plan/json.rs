@@ -7,6 +7,29 @@ use serde_json::Number;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, Error};
 
+use crate::protocol::NodeId;
+
+/// The keys whose values are nodes, or lists of nodes.
+const NODE_KEYS: &[&str] = &[
+    "bridge",
+    "crash",
+    "from",
+    "isolate",
+    "kill",
+    "node",
+    "nodes",
+    "partition",
+    "pause",
+    "power-failure",
+    "power_cut",
+    "side",
+    "split",
+    "star",
+    "stuck",
+    "to",
+    "wipe",
+];
+
 /// The unit variants. In TOML, they may have an empty table or list as their value.
 const UNIT_VARIANTS: [&str; 4] = ["mesh", "ring", "one", "never"];
 
@@ -19,15 +42,28 @@ pub(super) struct Json {
     ends: Vec<usize>,
     /// The line of each top-level key or, for an array, of each element.
     key_lines: BTreeMap<String, Vec<usize>>,
+    /// The names of the nodes, which are converted to ids.
+    names: Vec<&'static str>,
+    /// The first word that should be a node but is none, with its line.
+    pub(super) unknown_node: Option<(usize, String)>,
 }
 
 impl Json {
     /// Converts `toml`, or returns its syntax error with the line.
     #[inline]
-    pub(super) fn from_toml(toml: &str) -> Result<Json, (Option<usize>, Error)> {
+    pub(super) fn from_toml(
+        toml: &str,
+        names: &[&'static str],
+    ) -> Result<Json, (Option<usize>, Error)> {
         let ends = toml.match_indices('\n').map(|(at, _)| at).collect();
-        let mut json =
-            Json { text: String::new(), source_map: Vec::new(), ends, key_lines: BTreeMap::new() };
+        let mut json = Json {
+            text: String::new(),
+            source_map: Vec::new(),
+            ends,
+            key_lines: BTreeMap::new(),
+            names: names.to_vec(),
+            unknown_node: None,
+        };
         let table = DeTable::parse(toml)
             .map_err(|error| (error.span().map(|span| json.line(span.start)), error))?;
         for (name, value) in table.get_ref() {
@@ -82,13 +118,24 @@ impl Json {
             if is_empty && UNIT_VARIANTS.contains(&name.get_ref().as_ref()) {
                 self.text.push_str("null")
             } else {
-                self.put_value(value)
+                self.put_value(name.get_ref(), value)
             }
         }
         self.put(line, "}");
     }
 
-    fn put_value(&mut self, value: &Spanned<DeValue<'_>>) {
+    fn put_node(&mut self, line: usize, word: &str) {
+        // An id takes precedence over a name, because saved plans have ids.
+        if word.parse::<NodeId>().is_ok() || self.names.is_empty() {
+            self.put(line, &quoted(word));
+        } else if let Some(index) = self.names.iter().position(|name| *name == word) {
+            self.put(line, &quoted(&NodeId::at(index).to_string()));
+        } else if self.unknown_node.is_none() {
+            self.unknown_node = Some((line, word.to_string()));
+        }
+    }
+
+    fn put_value(&mut self, key: &str, value: &Spanned<DeValue<'_>>) {
         let line = self.line(value.span().start);
         match value.get_ref() {
             DeValue::Table(table) => self.put_table(line, table),
@@ -96,7 +143,7 @@ impl Json {
                 self.put(line, "[");
                 for (number, value) in array.iter().enumerate() {
                     self.text.push_str(if number > 0 { "," } else { "" });
-                    self.put_value(value);
+                    self.put_value(key, value);
                 }
                 self.put(line, "]");
             }
@@ -116,6 +163,7 @@ impl Json {
                 );
             }
             DeValue::Datetime(date) => self.put(line, &quoted(&date.to_string())),
+            DeValue::String(word) if NODE_KEYS.contains(&key) => self.put_node(line, word),
             DeValue::String(text) => self.put(line, &quoted(text)),
         }
     }

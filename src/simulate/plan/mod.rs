@@ -114,6 +114,7 @@ pub enum Fault {
     /// One node is cut off from all others.
     Isolate(NodeId),
     /// These nodes are cut off from the others.
+    #[serde(alias = "partition")]
     Split(Vec<NodeId>),
     /// A split, except that one node still reaches all others.
     Bridge {
@@ -139,6 +140,7 @@ pub enum Fault {
     },
     /// Messages to and from a node are slowed, to at most five seconds per link. The factors of
     /// overlapping faults multiply.
+    #[serde(alias = "slow")]
     SlowNode {
         /// The node.
         node: NodeId,
@@ -158,11 +160,13 @@ pub enum Fault {
     /// A node is paused. Its messages and timeouts are held until the fault ends.
     Pause(NodeId),
     /// A node crashes, and restarts with its durable state when the fault ends.
+    #[serde(alias = "kill")]
     Crash(NodeId),
     /// A node crashes, and restarts with an empty disk when the fault ends.
     Wipe(NodeId),
     /// A node loses power, and restarts when the fault ends. Unsynced writes may be lost, and the
     /// last of them torn ([`Disk`](crate::Disk)).
+    #[serde(alias = "power-failure")]
     PowerCut(NodeId),
     /// A clock jumps, and jumps back when the fault ends. Readings never decrease: a clock that is
     /// set back stalls until it catches up.

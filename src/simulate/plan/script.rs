@@ -21,12 +21,12 @@ use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault, spans};
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Script {
-    #[serde(with = "spans")]
-    stormy: Span,
+    #[serde(with = "spans", alias = "stormy")]
+    duration: Span,
     latency: Option<Latency>,
     #[serde(default, deserialize_with = "millionths")]
     loss: u32,
-    #[serde(default, deserialize_with = "millionths")]
+    #[serde(default, deserialize_with = "millionths", alias = "duplicate")]
     duplication: u32,
     #[serde(default, deserialize_with = "network")]
     network: Option<Network>,
@@ -44,7 +44,7 @@ struct Script {
 struct Repeated {
     #[serde(with = "spans")]
     at: Span,
-    #[serde(with = "spans::or_forever")]
+    #[serde(with = "spans::or_forever", alias = "duration")]
     lasts: Span,
     fault: Fault,
     repeat: Option<Repeat>,
@@ -137,7 +137,7 @@ struct ParsedPlan {
 
 impl ParsedPlan {
     #[inline]
-    fn parse(text: &str) -> Result<ParsedPlan, PlanError> {
+    fn parse(text: &str, names: &[&'static str]) -> Result<ParsedPlan, PlanError> {
         let invalid = |line: Option<usize>, why: &str| PlanError {
             line,
             why: format!(
@@ -146,7 +146,11 @@ impl ParsedPlan {
             ),
         };
         let mut json =
-            Json::from_toml(text).map_err(|(line, error)| invalid(line, error.message()))?;
+            Json::from_toml(text, names).map_err(|(line, error)| invalid(line, error.message()))?;
+        if let Some((line, name)) = json.unknown_node.take() {
+            let why = format!("there is no node `{name}`; choose one of: {}", names.join(", "));
+            return Err(PlanError { line: Some(line), why });
+        }
         let script: Script = serde_json::from_str(&json.text).map_err(|error| {
             let why = error.to_string();
             // Remove the position, which refers to the JSON.
@@ -159,7 +163,7 @@ impl ParsedPlan {
             invalid(Some(line), why)
         })?;
         let Script {
-            stormy: fault_phase,
+            duration: fault_phase,
             latency,
             loss,
             duplication,
@@ -226,7 +230,7 @@ impl Plan {
     ///
     /// let plan = Plan::from_toml(
     ///     r#"
-    ///     stormy = "20s"
+    ///     duration = "20s"
     ///     latency = { uniform = { least = "1ms", most = "5ms" } }
     ///     network = "internet"
     ///
@@ -246,11 +250,13 @@ impl Plan {
     /// value.
     #[inline]
     pub fn from_toml(text: &str) -> Result<Plan, PlanError> {
-        ParsedPlan::parse(text).map(|parsed| parsed.plan)
+        ParsedPlan::parse(text, &[]).map(|parsed| parsed.plan)
     }
 
     /// Parses a plan and validates it for `scenario`. The default number of clients is capped at
     /// the scenario's.
+    ///
+    /// A node is given by its id or its [name](Scenario::names). A word such as `n1` is always an id.
     ///
     /// # Errors
     ///
@@ -259,7 +265,7 @@ impl Plan {
         text: &str,
         scenario: &Scenario<P>,
     ) -> Result<Plan, PlanError> {
-        let mut parsed = ParsedPlan::parse(text)?;
+        let mut parsed = ParsedPlan::parse(text, &scenario.names)?;
         if let Some(max) = max_clients(scenario).filter(|_| !parsed.sets_clients) {
             parsed.plan.workload.clients = parsed.plan.workload.clients.min(max);
         }
@@ -399,6 +405,39 @@ mod tests {
     }
 
     #[test]
+    fn the_words_of_cluster_files_give_the_same_plan() {
+        let plan = full(Latency::Constant(1.ms()), Topology::Star(B));
+        let mut text = plan.to_toml();
+        for (word, other) in [
+            ("stormy", "duration"),
+            ("lasts", "duration"),
+            ("\nduplication", "\nduplicate"),
+            ("split", "partition"),
+            ("slow_node", "slow"),
+            ("n0", "primary"),
+            ("n1", "backup"),
+            ("crash", "kill"),
+            ("power_cut", "power-failure"),
+        ] {
+            assert!(text.contains(word), "{word}");
+            text = text.replace(word, other);
+            let parsed = ParsedPlan::parse(&text, &["primary", "backup"]);
+            assert_eq!(parsed.map(|parsed| parsed.plan).as_ref(), Ok(&plan), "{text}");
+        }
+        pin_case(
+            "a typo",
+            &ParsedPlan::parse(&text, &["primary", "spare"]).err().expect("no node"),
+        );
+    }
+
+    #[test]
+    fn names_do_not_change_the_meaning_of_ids_or_other_words() {
+        let plan = full(Latency::Constant(1.ms()), Topology::Ring);
+        let parsed = ParsedPlan::parse(&plan.to_toml(), &["n1", "ring"]).expect("a plan");
+        assert_eq!(parsed.plan, plan);
+    }
+
+    #[test]
     fn output_is_idiomatic_toml() {
         let plan = Plan::fault_free(20.s()).fault(1_500.ms(), 2.s(), Fault::Isolate(A)).clock_step(
             3.s(),
@@ -473,7 +512,7 @@ mod tests {
         let table: [(String, Option<usize>); 33] = [
             ("".into(), Some(1)),
             ("stormy = ".into(), Some(1)),
-            ("stormy = \"9 s\"".into(), Some(1)),
+            ("stormy = \"9x\"".into(), Some(1)),
             ("stormy = true".into(), Some(1)),
             ("stormy = -5".into(), Some(1)),
             ("stormy = 20".into(), Some(1)),
@@ -511,7 +550,7 @@ mod tests {
             (fault("{ jump = { node = \"n0\", by = \"soon\" } }"), Some(6)),
             (fault("{ jump = { node = \"n0\", by = \"-90m\" } }"), Some(3)),
             ("stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\ndrift = -1000000".into(), Some(2)),
-            ("stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\noffset = \"2w\"".into(), Some(4)),
+            ("stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\noffset = \"2x\"".into(), Some(4)),
             (fault("{ pause = \"n0\" }\nrepeat = 3"), Some(7)),
             (fault("{ pause = \"n0\" }").replace("at = \"1s", "at = \"9s"), Some(3)),
             (fault("{ pause = \"n0\" }").replace("lasts = \"1", "lasts = \"0"), Some(3)),

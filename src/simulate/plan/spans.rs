@@ -30,9 +30,7 @@ impl Visitor<'_> for SpanVisitor {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Span, E> {
-        parse(text).ok_or_else(|| {
-            E::custom(format!("`{text}` is not a duration: write \"150ms\" or \"1.5s\", with one of the units us, ms, s, m, h and d"))
-        })
+        text.parse().map_err(|why| E::custom(format!("`{text}` is not a duration: {why}")))
     }
 
     fn visit_u64<E: Error>(self, number: u64) -> Result<Span, E> {
@@ -74,7 +72,8 @@ pub(crate) mod signed {
 
         fn visit_str<E: Error>(self, text: &str) -> Result<i64, E> {
             let (sign, span) = text.strip_prefix('-').map_or((1, text), |span| (-1, span));
-            let micros = parse(span).and_then(|span| i64::try_from(span.as_micros()).ok());
+            let micros =
+                span.parse().ok().and_then(|span: Span| i64::try_from(span.as_micros()).ok());
             micros.map(|micros| sign * micros).ok_or_else(|| {
                 E::custom(format!("`{text}` is not a duration: write \"3ms\" or \"-3ms\""))
             })
@@ -179,35 +178,6 @@ pub(crate) mod rows {
     }
 }
 
-/// Parses a duration as [`Span`] prints it, or in minutes, hours or days. Returns `None` if it is
-/// malformed or overflows.
-fn parse(text: &str) -> Option<Span> {
-    let digits = text.find(|ch: char| ch.is_ascii_alphabetic())?;
-    let (number, unit) = text.split_at(digits);
-    let (unit, decimals) = match unit {
-        "s" => (1_000_000, 6),
-        "ms" => (1_000, 3),
-        "us" => (1, 0),
-        "m" => (60_000_000, 6),
-        "h" => (3_600_000_000, 6),
-        "d" => (86_400_000_000, 6),
-        _ => return None,
-    };
-    let (whole, rest) = match number.split_once('.') {
-        Some((whole, rest)) if !rest.is_empty() => (whole, rest),
-        Some(_) => return None,
-        None => (number, ""),
-    };
-    let is_digits = |text: &str| text.bytes().all(|ch| ch.is_ascii_digit());
-    if whole.is_empty() || rest.len() > decimals || !is_digits(whole) || !is_digits(rest) {
-        return None;
-    }
-    let whole: u64 = whole.parse().ok()?;
-    let rest: u64 = format!("{rest:0<decimals$}0").parse().ok()?;
-    let rest = rest / 10 * (unit / 10_u64.pow(decimals as u32));
-    Some(Span::micros(whole.checked_mul(unit)?.checked_add(rest)?))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -216,10 +186,23 @@ mod tests {
     #[test]
     fn a_span_round_trips() {
         for span in [Span::ZERO, 7.us(), 1_002.us(), 150.ms(), 1_500.ms(), 2.s(), 86_400.s()] {
-            assert_eq!(parse(&span.to_string()), Some(span));
+            assert_eq!(span.to_string().parse(), Ok(span));
         }
-        for (text, seconds) in [("2m", 120), ("1.5m", 90), ("1h", 3_600), ("0.25d", 21_600)] {
-            assert_eq!(parse(text), Some(Span::micros(seconds * 1_000_000)), "{text}");
+    }
+
+    #[test]
+    fn a_span_has_fractions_and_several_units() {
+        for (text, span) in [
+            ("1.5m", 90.s()),
+            ("1h30m", 5_400.s()),
+            ("1d2h", 93_600.s()),
+            ("2 days", 172_800.s()),
+            ("0.25d", 21_600.s()),
+            ("0.001h", 3_600.ms()),
+            ("0.000001d", 86_400.us()),
+            ("1.0005ms", 1.ms()),
+        ] {
+            assert_eq!(text.parse(), Ok(span), "{text}");
         }
     }
 
@@ -234,15 +217,11 @@ mod tests {
             "1,5s",
             "1.s",
             ".5s",
-            "1.0005ms",
             "0.5us",
-            "1y",
-            "1 s",
-            "1h30m",
             "99999999999999999999s",
             "18446744073709551615s",
         ] {
-            assert_eq!(parse(text), None, "{text}");
+            assert!(text.parse::<Span>().is_err(), "{text}");
         }
     }
 }

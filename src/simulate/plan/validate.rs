@@ -173,7 +173,7 @@ impl TimedFault {
         if *at >= fault_phase {
             return Some(format!(
                 "{fault}, from {at} on, but the fault phase is over at {fault_phase}; begin earlier, \
-                 or increase `stormy`"
+                 or make the fault phase longer"
             ));
         }
         if *duration == TimedFault::FOREVER && !fault.is_crash() {
