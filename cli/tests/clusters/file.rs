@@ -21,7 +21,7 @@ fn an_invalid_file_is_an_error() {
         ("command", "cmd"),
         ("kinds", "kind"),
         ("linearizable", "linearisable"),
-        ("kill", "crash"),
+        ("kill", "crush"),
         (r#""1s""#, "1"),
         ("1s", "0s"),
         (r#""register""#, "'map'"),

@@ -54,17 +54,29 @@ pub(crate) enum CommandLine {
     Words(Vec<String>),
 }
 
+/// The aliases are the names in plans.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum FaultKind {
+    #[serde(
+        alias = "isolate",
+        alias = "split",
+        alias = "bridge",
+        alias = "one_way",
+        alias = "circle"
+    )]
     Partition,
     Pause,
+    #[serde(alias = "crash")]
     Kill,
+    #[serde(alias = "power_cut")]
     PowerFailure,
     Wipe,
     Sigterm,
     Loss,
+    #[serde(alias = "duplication")]
     Duplicate,
+    #[serde(alias = "slow_node", alias = "slow_link")]
     Slow,
 }
 
@@ -158,8 +170,7 @@ impl TryFrom<toml::Value> for Duration {
     type Error = &'static str;
 
     fn try_from(value: toml::Value) -> Result<Duration, Self::Error> {
-        let parsed = value.as_str().and_then(|text| humantime::parse_duration(text).ok());
-        let span = parsed.and_then(|time| time.as_micros().try_into().ok()).map(Span::micros);
+        let span: Option<Span> = value.as_str().and_then(|text| text.parse().ok());
         span.filter(|span| (MIN_DURATION..=MAX_DURATION).contains(span))
             .map(Duration)
             .ok_or(r#"expected a duration from "1ms" to "7d", such as "1.5s""#)
@@ -243,4 +254,20 @@ pub(crate) fn variant<T: ValueEnum>(key: &str, name: &str) -> Result<T, String> 
         let names: Vec<String> = values.map(|value| value.get_name().to_string()).collect();
         format!("`{key}` is `{name}`; expected one of {}", names.join(", "))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn faults_and_durations_may_be_spelled_as_in_plans() {
+        let parse = |kinds: [&str; 5], duration: &str| -> Faults {
+            toml::from_str(&format!("kinds = {kinds:?}\nduration = {duration:?}")).unwrap()
+        };
+        assert_eq!(
+            parse(["split", "crash", "power_cut", "duplication", "slow_link"], "0.001h"),
+            parse(["partition", "kill", "power-failure", "duplicate", "slow"], "3s 600ms"),
+        );
+    }
 }
