@@ -71,8 +71,8 @@ pub struct Options {
     #[arg(long, value_name = "N", default_value = "1n")]
     concurrency: String,
     /// The mean latency among nodes and services
-    #[arg(long, value_name = "MILLIS", default_value_t = 0)]
-    latency: u32,
+    #[arg(long, value_name = "MILLIS", default_value = "0", value_parser = millis)]
+    latency: Span,
     /// The distribution of latencies
     #[arg(long, value_name = "NAME", default_value = "constant")]
     latency_dist: Distribution,
@@ -159,9 +159,15 @@ fn millionths(text: &str) -> Option<u64> {
 }
 
 fn seconds(text: &str) -> Result<Span, String> {
-    let span = millionths(text).map(Span::micros);
+    let span = millionths(text).map(Span::micros).or_else(|| text.parse().ok());
     let span = span.filter(|span| Span::ZERO < *span && *span <= MAX_DURATION);
-    span.ok_or_else(|| "expected a positive number of seconds, up to a day".to_string())
+    span.ok_or_else(|| {
+        "expected a positive number of seconds or a duration such as 500ms, up to a day".to_string()
+    })
+}
+
+fn millis(text: &str) -> Result<Span, String> {
+    millionths(text).map_or_else(|| text.parse(), |nanos| Ok(Span::micros(nanos / 1_000)))
 }
 
 fn rate(text: &str) -> Result<f64, String> {
@@ -305,7 +311,7 @@ impl Options {
             nodes,
             topology: self.topology,
             network: Network {
-                latency: Span::millis(self.latency.into()),
+                latency: self.latency,
                 distribution: self.latency_dist,
                 loss: fault_rate(Nemesis::Loss),
                 duplication: fault_rate(Nemesis::Duplicate),

@@ -19,7 +19,7 @@ fn run(flags: &str, bug: &str) -> Statistics {
     let shorter = match workload {
         _ if is_thorough() => "",
         "broadcast" => "--time-limit 1",
-        _ => "--time-limit 0.2",
+        _ => "--time-limit 200ms",
     };
     let mut report = test(NODE, &format!("{flags} {shorter} {workload} {bug}"));
     assert_holds(&report);

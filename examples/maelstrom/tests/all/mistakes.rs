@@ -39,7 +39,7 @@ fn a_second_reply_must_be_valid_too() {
 
 #[test]
 fn final_reads_wait_for_a_slow_network() {
-    assert_holds(&test_node("broadcast", "--latency 12000 --rate 5"));
+    assert_holds(&test_node("broadcast", "--latency 12s --rate 5"));
 }
 
 #[test]
