@@ -149,6 +149,10 @@ pub use prefix_order::{common_prefix, compatible, is_prefix, prefix_order};
 pub use result::{InvariantError, InvariantResult, Value, violated};
 pub use validity::Validity;
 
+/// Whether this crate was compiled with optimisation.
+#[doc(hidden)]
+pub const IS_OPTIMISED: bool = option_env!("SPLITBRAIN_INVARIANTS_UNOPTIMISED").is_none();
+
 // Former names.
 #[doc(hidden)]
 pub use self::{

@@ -16,6 +16,7 @@ mod known;
 #[doc(hidden)]
 pub mod memory;
 mod options;
+mod profile;
 mod progress;
 mod real_system;
 mod regression;
@@ -23,6 +24,8 @@ mod watch;
 
 pub use checked::{CheckSize, Checked};
 pub use options::SimulationOptions;
+#[doc(hidden)]
+pub use profile::profile_advice;
 pub use regression::{assert_fixed, assert_fixed_with, assert_reproduces};
 #[doc(hidden)]
 pub use watch::{LimitReached, LimitWatcher};

@@ -8,6 +8,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, Progress};
 use crate::testing::memory::{self, cores};
+use crate::testing::profile::profile_advice;
 use crate::testing::watch::{LimitReached, LimitWatcher};
 use crate::words::pluralize;
 
@@ -103,6 +104,9 @@ struct StatusLine {
 impl StatusLine {
     /// Prints `text` if an update is due.
     fn show(&mut self, now: Duration, text: &str) {
+        if let Some(advice) = profile_advice(now) {
+            let _ = writeln!(std::io::stderr(), "\n{advice}");
+        }
         let line = format!("{}: {text}, {} s", self.name, now.as_secs());
         if self.is_terminal && now >= STATUS_DELAY {
             self.last_print = Some(now);
