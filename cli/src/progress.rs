@@ -138,6 +138,11 @@ impl Display {
     }
 
     fn show(&mut self, elapsed: Duration, text: impl FnOnce() -> String) {
+        if !matches!(self, Display::Hidden)
+            && let Some(advice) = splitbrain::testing::profile_advice(elapsed)
+        {
+            to_stderr(&format!("\n{advice}"));
+        }
         match self {
             #[cfg(feature = "progress-bar")]
             Display::Spinner(line) => line.set_message(text()),
