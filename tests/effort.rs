@@ -9,7 +9,7 @@ pub fn deep() -> bool {
     std::env::var_os("DEEP").is_some()
 }
 
-/// Returns whether `THOROUGH` or `DEEP` was set for the build. See `build.rs`.
+/// Returns whether `THOROUGH` or `DEEP` was set for the build. See `cli/build.rs`.
 pub fn thorough() -> bool {
     cfg!(thorough)
 }

@@ -391,25 +391,30 @@ fn workers_with_different_searches_are_refused() {
     pin(error.split(':').next().expect("a message"));
 }
 
-/// The test runs itself in a child process, under the limit.
 #[cfg(target_os = "linux")]
 #[cfg(thorough)]
 #[test]
 fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
-    if std::env::var_os("UNDER_ULIMIT").is_some() {
-        use splitbrain::report::StopReason;
-        let checked = counting(20).explore();
-        assert_eq!(checked.verdict.exit_code(), 3, "{}", checked.verdict);
-        let stop = &checked.facts().stop;
-        // `Other` comes from the observer, whose only limit here is the size of the process.
-        return assert!(matches!(stop, Some(StopReason::MemoryLimit(_) | StopReason::Other(_))));
-    }
-    let name = "large::a_check_in_a_test_is_inconclusive_under_a_resource_limit";
+    let name = "large::a_large_check_runs_out_of_memory";
     let mut command = std::process::Command::new("sh");
     // The limit is far above the program's own size, so the search's byte count is what ends it.
-    command.args(["-c", &format!(r#"ulimit -d 400000; exec "$0" --exact {name}"#)]);
+    command.args(["-c", &format!(r#"ulimit -d 400000; exec "$0" --ignored --exact {name}"#)]);
     command.arg(std::env::current_exe().expect("this program")).env("UNDER_ULIMIT", "1");
     let output = command.output().expect("it runs");
     let [out, err] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     assert!(output.status.success() && out.contains("1 passed"), "{out}{err}");
+}
+
+#[cfg(target_os = "linux")]
+#[cfg(thorough)]
+#[test]
+#[ignore = "run by `a_check_in_a_test_is_inconclusive_under_a_resource_limit`"]
+fn a_large_check_runs_out_of_memory() {
+    std::env::var_os("UNDER_ULIMIT").expect("without a limit, this would fill the memory");
+    use splitbrain::report::StopReason;
+    let checked = counting(20).explore();
+    assert_eq!(checked.verdict.exit_code(), 3, "{}", checked.verdict);
+    let stop = &checked.facts().stop;
+    // `Other` comes from the observer, whose only limit here is the size of the process.
+    assert!(matches!(stop, Some(StopReason::MemoryLimit(_) | StopReason::Other(_))));
 }

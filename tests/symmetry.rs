@@ -154,10 +154,8 @@ const SYMMETRIC_CASES: &[SymmetricCase] = &[
 ];
 
 #[test]
+#[ignore = "slow; `.ci/programs deep-tests` runs it"]
 fn bugs_have_equally_short_traces_if_any_server_may_act() {
-    if !deep() {
-        return;
-    }
     let catalog = splitbrain_models::catalog();
     with_each(SYMMETRIC_CASES, |(model, scenario, settings, bugs)| {
         let model = catalog.model(model).expect("it is listed");

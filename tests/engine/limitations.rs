@@ -290,16 +290,19 @@ fn a_log_with_a_nested_option_conforms_and_says_what_was_not_compared() {
 
 #[test]
 fn generated_tests_print_what_was_not_compared() {
-    const INNER: &str = "SPLITBRAIN_TEST_INNER";
-    if std::env::var_os(INNER).is_some() {
-        return sender().generate_tests().suite.assert_passes(|_| {
-            let mut nodes = Handlers::new(Sender { echoes: false }, 2);
-            move |step: &TestStep| Ok(Response { state: None, events: None, ..nodes.step(step)? })
-        });
-    }
     let mut test = std::process::Command::new(std::env::current_exe().expect("this program"));
-    let output = test.args(["generated_tests_print_what", "--nocapture"]).env(INNER, "1").output();
+    let output =
+        test.args(["generated_tests_pass_without_states", "--ignored", "--nocapture"]).output();
     let printed = String::from_utf8(output.expect("it runs").stderr).expect("text");
     pin(line_with(&printed, ": state"));
     assert_contains(&printed, "`Some(None)`");
+}
+
+#[test]
+#[ignore = "run by `generated_tests_print_what_was_not_compared`"]
+fn generated_tests_pass_without_states() {
+    sender().generate_tests().suite.assert_passes(|_| {
+        let mut nodes = Handlers::new(Sender { echoes: false }, 2);
+        move |step: &TestStep| Ok(Response { state: None, events: None, ..nodes.step(step)? })
+    });
 }

@@ -102,7 +102,7 @@ fn correct_protocols_hold_in_the_explored_scenarios_of_their_bugs() {
 #[test]
 fn correct_protocols_hold_in_the_simulated_scenarios_of_their_bugs() {
     with_each(catalog().models(), |model| {
-        let Some(runs) = expected(model).bug_runs else { return };
+        let runs = expected(model).bug_runs.unwrap_or(5);
         let scenarios: BTreeSet<_> = model.bugs().iter().map(|bug| bug.simulated).collect();
         for (scenario, settings) in scenarios {
             simulate(model, &request(scenario, settings), runs);

@@ -220,21 +220,18 @@ fn an_endless_timeout_does_not_hide_a_deadlock() {
 #[test]
 #[ignore = "it exits the program; the watchdog's test runs it"]
 fn never_awaits() {
-    // `cargo test -- --ignored` must survive it.
-    if std::env::var_os("SPLITBRAIN_POLL_SECONDS").is_some() {
-        scenario(Worker::NeverAwaits).explore().assert_holds();
-    }
+    // The other tests of `cargo test -- --ignored` must survive it.
+    std::env::var_os("SPLITBRAIN_POLL_SECONDS").expect("the watchdog's test sets the limit");
+    scenario(Worker::NeverAwaits).explore().assert_holds();
 }
 
 #[test]
 #[ignore = "it takes as long as the watchdog's limit; the watchdog's test runs it"]
 fn never_returns() {
-    if std::env::var_os("SPLITBRAIN_POLL_SECONDS").is_some() {
-        let mut scenario = scenario(Worker::NeverReturns);
-        scenario.protocol.delays = 0;
-        let explored = scenario.explore();
-        pin(&explored.assert_violates(NO_PANIC).reason);
-    }
+    let mut scenario = scenario(Worker::NeverReturns);
+    scenario.protocol.delays = 0;
+    let explored = scenario.explore();
+    pin(&explored.assert_violates(NO_PANIC).reason);
 }
 
 #[test]

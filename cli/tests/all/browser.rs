@@ -1,5 +1,4 @@
-//! Tests the `play` page in a browser. Without Chromium, they are skipped with a message.
-//! `CHROMIUM` names a browser that must exist.
+//! Tests the `play` page in a browser. They fail without Chromium, whose path `CHROMIUM` may give.
 
 mod layout;
 mod programs;
@@ -34,8 +33,8 @@ struct Browser {
     _guard: MutexGuard<'static, ()>,
 }
 
-/// The browser to use, if there is one.
-fn chromium() -> Option<String> {
+/// Returns the browser to use.
+fn chromium() -> String {
     let is_installed = |name: &&str| {
         let mut version = Command::new(name);
         version.arg("--version").stdout(Stdio::null()).stderr(Stdio::null());
@@ -43,22 +42,18 @@ fn chromium() -> Option<String> {
     };
     if let Ok(configured) = std::env::var("CHROMIUM") {
         assert!(is_installed(&configured.as_str()), "CHROMIUM names no browser: {configured}");
-        return Some(configured);
+        return configured;
     }
     ["chromium", "chromium-browser", "google-chrome"]
         .iter()
         .find(|name| is_installed(name))
-        .map(|name| name.to_string())
+        .expect("install Chromium, set CHROMIUM, or pass `-- --skip browser::`")
+        .to_string()
 }
 
 impl Browser {
-    /// Starts a browser, or reports that `test` is skipped.
-    fn start(test: &str) -> Option<Browser> {
-        let Some(chromium) = chromium() else {
-            // Bypass the test harness, which hides the output of passing tests.
-            let _ = writeln!(std::io::stderr(), "skipped, because there is no Chromium: {test}");
-            return None;
-        };
+    fn start() -> Browser {
+        let chromium = chromium();
         let guard = BROWSER_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
         let dir = tempfile::tempdir().expect("a folder");
         // It reads from file 3 and writes to file 4.
@@ -90,7 +85,7 @@ impl Browser {
             browser.call(domain, json!({}));
         }
         browser.resize(1366, 768);
-        Some(browser)
+        browser
     }
 
     /// Calls a method of the protocol, and collects script errors meanwhile.
@@ -236,8 +231,9 @@ const FILE: &str = "counterexamples/raft-forgot-vote.json";
 const IS_VIOLATED: &str = "view.steps.at(-1)?.broken[0]?.[0] === 'election-safety'";
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1 and Chromium")]
 fn keyboard_navigation_works() {
-    let Some(mut browser) = Browser::start("a run by keyboard alone") else { return };
+    let mut browser = Browser::start();
     let server = Server::start("raft --scenario election");
     browser.open(&server.1);
     let key_for = |browser: &mut Browser, label: &str| {
@@ -273,11 +269,9 @@ fn keyboard_navigation_works() {
 }
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1 and Chromium")]
 fn links_files_and_recordings_round_trip() {
-    if !super::thorough() {
-        return;
-    }
-    let Some(mut browser) = Browser::start("link, file and recording") else { return };
+    let mut browser = Browser::start();
     let server = Server::start(FILE);
     browser.open(&server.1);
     browser.wait_until("run.length === 8 && at === 0");
@@ -317,11 +311,9 @@ fn links_files_and_recordings_round_trip() {
 }
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1 and Chromium")]
 fn recovery_violation_shows_its_cycle() {
-    if !super::thorough() {
-        return;
-    }
-    let Some(mut browser) = Browser::start("a run that does not recover") else { return };
+    let mut browser = Browser::start();
     let server = Server::start("counterexamples/primary_backup-transfer-once.json");
     browser.open(&server.1);
     browser.wait_until("run.length === 9 && at === 0");
@@ -360,11 +352,9 @@ fn recovery_violation_shows_its_cycle() {
 }
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1 and Chromium")]
 fn stale_link_replays_its_valid_prefix() {
-    if !super::thorough() {
-        return;
-    }
-    let Some(mut browser) = Browser::start("a stale link") else { return };
+    let mut browser = Browser::start();
     let server = Server::start("raft --scenario election");
     browser.open(&server.1);
     let first = browser.eval("options[0].code");

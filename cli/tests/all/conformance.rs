@@ -94,10 +94,8 @@ fn python(dir: &Path, source: &str, arguments: &[&str]) -> std::io::Result<Outpu
 }
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
 fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
-    if !super::thorough() {
-        return;
-    }
     let page = include_str!("../../../docs/conformance.md");
     let (_, block) = page.split_once("```python\n").expect("an example");
     let (block, _) = block.split_once("```").expect("its end");
@@ -105,9 +103,7 @@ fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
     let dir = tempfile::tempdir().expect("a folder");
     let dir = dir.path();
     let is_new = python(dir, "import sys; sys.exit(sys.version_info < (3, 10))", &[]);
-    if !is_new.is_ok_and(|output| output.status.success()) {
-        return eprintln!("left out: there is no python3 of version 3.10 or later");
-    }
+    assert!(is_new.is_ok_and(|output| output.status.success()), "this needs Python 3.10 or later");
     let run = |line: &str| splitbrain_in(dir, &format!("{line} --no-progress"));
     assert_eq!(run("gen-tests raft_textbook --out DIR").0, 0);
     let run_checks = |source: &str| {

@@ -266,10 +266,8 @@ fn the_readme_counts_the_bundled_models() {
 }
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
 fn the_commands_of_earlier_readmes_still_work() {
-    if !thorough() {
-        return;
-    }
     let save_dir = tempfile::tempdir().expect("a folder");
     for (arguments, expected) in [
         ("check raft", 0),

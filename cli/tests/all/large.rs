@@ -34,10 +34,8 @@ fn wait_for_bytes(process: &mut Child, dir: &Path, bytes: u64) {
 }
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
 fn a_search_that_is_killed_ten_times_has_the_same_totals() {
-    if !super::thorough() {
-        return;
-    }
     let dir = tempfile::tempdir().expect("a folder");
     let path = dir.path().display();
     let search = format!("{SEARCH} --no-symmetry");
@@ -61,10 +59,8 @@ fn a_search_that_is_killed_ten_times_has_the_same_totals() {
 
 #[cfg(unix)]
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
 fn a_search_resumes_after_its_disk_was_full() {
-    if !super::thorough() {
-        return;
-    }
     let dir = tempfile::tempdir().expect("a folder");
     let search = format!("{SEARCH} --checkpoint {} --checkpoint-every 1ms", dir.path().display());
     let limited = format!("trap '' XFSZ; ulimit -f 400; exec \"$0\" {search}");
@@ -194,10 +190,8 @@ fn another_build_refuses_a_checkpoint_and_leaves_it_intact() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
 fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
-    if !super::thorough() {
-        return;
-    }
     for limit in ["-v 150000", "-d 40000"] {
         let limited =
             format!(r#"ulimit {limit}; exec "$0" explore raft --elections 4 --crashes 2"#);
@@ -208,10 +202,8 @@ fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
 fn a_resumed_search_stops_before_its_tables_outgrow_the_memory_limit() {
-    if !super::thorough() {
-        return;
-    }
     let dir = tempfile::tempdir().expect("a folder");
     let search = format!("{SEARCH} --no-symmetry --checkpoint {}", dir.path().display());
     assert_eq!(splitbrain(&search).0, 0);

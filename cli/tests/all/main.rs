@@ -51,7 +51,7 @@ const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Returns whether to run the expensive cases too.
 fn thorough() -> bool {
-    ["THOROUGH", "DEEP"].iter().any(|name| std::env::var_os(name).is_some())
+    cfg!(thorough)
 }
 
 /// The exit code, standard output and standard error of a command.

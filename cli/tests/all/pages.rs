@@ -6,10 +6,8 @@ use super::files::{file_names, read_text};
 use super::{REPOSITORY, splitbrain};
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
 fn the_generated_model_pages_are_current() {
-    if !super::thorough() {
-        return;
-    }
     let docs = Path::new(REPOSITORY).join("docs");
     let docs_dir = docs.join("models");
     let dir = tempfile::tempdir().expect("a folder");

@@ -62,16 +62,20 @@ fn no_check_starts_after_the_pipe_is_closed() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_failure_to_write_progress_is_ignored() {
-    let full = || std::fs::File::create("/dev/full").expect("a full disk");
-    let out = binary("explore lock --verbose").stderr(full()).output().expect("it runs");
+fn a_failure_to_write_the_log_is_ignored() {
+    let full = std::fs::File::create("/dev/full").expect("a full disk");
+    let out = binary("explore lock --verbose").stderr(full).output().expect("it runs");
     assert_eq!(out.status.code(), Some(0), "{}", String::from_utf8_lossy(&out.stdout));
-    if !super::thorough() {
-        return;
-    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
+fn a_failure_to_write_progress_is_ignored() {
+    let full = std::fs::File::create("/dev/full").expect("a full disk");
     // Progress lines are five seconds apart.
     let long = || binary("simulate lock --for 6s --threads 1");
-    let onto_full = long().stderr(full()).spawn().expect("it runs");
+    let onto_full = long().stderr(full).spawn().expect("it runs");
     let mut unread = long().spawn().expect("it runs");
     drop(unread.stderr.take());
     for child in [onto_full, unread] {
@@ -329,10 +333,8 @@ fn commands_that_are_printed_can_be_pasted() {
 }
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
 fn a_killed_campaign_resumes_with_the_same_result() {
-    if !super::thorough() {
-        return;
-    }
     let dir = tempfile::tempdir().expect("a folder");
     let campaign_file = dir.path().join("campaign.json");
     let lock = "simulate lock --runs 2000 --threads 1 --json --no-progress";

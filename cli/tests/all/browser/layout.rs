@@ -36,11 +36,9 @@ fn open_at_end(browser: &mut Browser, name: &str) -> Server {
 }
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1 and Chromium")]
 fn saved_traces_show_their_logs_messages_and_loops() {
-    if !crate::thorough() {
-        return;
-    }
-    let Some(mut browser) = Browser::start("saved traces") else { return };
+    let mut browser = Browser::start();
     let _server = open_at_end(&mut browser, "raft-commit-old-term");
     browser.wait_until("at === 20 && $('menu').hidden && !$('past').scrollTop");
     let logs = json!([[["1", "1", true]], [["1", "2", false]], [["1", "1", false]]]);
@@ -123,11 +121,9 @@ const LOW_CONTRAST: &str = "(() => {
 })()";
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1 and Chromium")]
 fn large_trace_has_no_overflow_or_low_contrast() {
-    if !crate::thorough() {
-        return;
-    }
-    let Some(mut browser) = Browser::start("sizes and colours") else { return };
+    let mut browser = Browser::start();
     let server = Server::start("raft --scenario election --nodes 5");
     browser.open(&server.1);
     browser.eval(THIRTY_STEPS);

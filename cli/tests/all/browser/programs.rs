@@ -51,11 +51,9 @@ impl RuntimeHooks<Exchange> for Exchange {
 }
 
 #[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1 and Chromium")]
 fn programs_open_as_a_timeline() {
-    if !crate::thorough() {
-        return;
-    }
-    let Some(mut browser) = Browser::start("a timeline") else { return };
+    let mut browser = Browser::start();
     let scenario = Scenario::new("exchange", Exchange, 3).names(&["n1", "n2", "unused"]);
     let steps = (1..=LAST_PACKET).map(|packet| Step {
         node: NodeId(packet % 2),

@@ -101,18 +101,11 @@ fn a_file_in_plain_json_opens_and_one_of_an_older_type_suggests_an_attribute() {
     assert!(error.to_string().contains("#[serde(default)]"), "{error}");
 }
 
-/// The test runs itself in a child process, in which the disk fails.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[test]
 fn the_state_and_the_log_survive_every_error() {
     use disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
 
-    if let Ok(file) = std::env::var("FAILING_FILE") {
-        let driver = if file == "log" { single_node().log(file) } else { single_node().file(file) };
-        let (node, _events) = start(driver.expect("its file"));
-        node.input(Some(Some(200)));
-        return assert!(node.stop().is_err());
-    }
     let disk = FailingDisk::compile();
     let dir = tempfile::tempdir().expect("a folder");
     // Other files would be overwritten in place after these.
@@ -124,10 +117,21 @@ fn the_state_and_the_log_survive_every_error() {
         let old = "[[\"n0\",1],{\"vote\":7}]\n";
         fs::write(&path, old).expect("written");
         let mut child = disk.command(std::env::current_exe().expect("this program"), errors);
-        child.args(["--exact", "saved::the_state_and_the_log_survive_every_error"]);
+        child.args(["--ignored", "--exact", "saved::a_node_stops_on_a_failing_disk"]);
         let output = child.env("FAILING_FILE", file).current_dir(dir.path()).output();
         let out = String::from_utf8(output.expect("it runs").stdout).expect("text");
         assert_eq!(fs::read_to_string(&path).expect("text"), old, "{file}, {errors:?}");
         assert!(out.contains("ok. 1 passed"), "{file}, {errors:?}: {out}");
     }
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
+#[ignore = "run by `the_state_and_the_log_survive_every_error`"]
+fn a_node_stops_on_a_failing_disk() {
+    let file = std::env::var("FAILING_FILE").expect("FAILING_FILE is set");
+    let driver = if file == "log" { single_node().log(file) } else { single_node().file(file) };
+    let (node, _events) = start(driver.expect("its file"));
+    node.input(Some(Some(200)));
+    assert!(node.stop().is_err());
 }

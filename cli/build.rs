@@ -1,5 +1,5 @@
-//! Selects the suite at compile time, because compiling the thorough one takes longer than building
-//! and running the quick one.
+//! Selects the test suite, here and in `tests/`. That happens at compile time, so that the quick suite
+//! can leave modules out and report slow tests as ignored.
 
 fn main() {
     let switches = ["THOROUGH", "DEEP"];
