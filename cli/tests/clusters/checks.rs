@@ -137,9 +137,7 @@ fn reads_alone_are_no_progress() {
 
 #[test]
 fn a_run_that_does_not_repeat_is_never_a_violation() {
-    if !is_x86_feature_detected!("rdrand") {
-        return;
-    }
+    assert!(is_x86_feature_detected!("rdrand"), "this test needs a processor with `rdrand`");
     let project = Project::new(&[("CLIENT_BUG", "RDRAND"), ("SERVER_BUG", "FORGET")]);
     for flags in ["--runs 100", "--check-determinism", "--shard 1/2 --campaign 1.json"] {
         let report = project.expect(exit::INCONCLUSIVE, &format!("run cluster.toml {flags}"));

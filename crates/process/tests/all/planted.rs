@@ -138,7 +138,5 @@ fn a_fix_is_proved_in_a_small_scenario_and_a_large_one_gives_up_early() {
 #[test]
 #[ignore = "run by `each_bug_is_found_shrunk_and_replayed_in_a_fresh_process`"]
 fn replays() {
-    if let Some(dir) = std::env::var_os("FOLDER") {
-        assert_reproduces(dir, &[tickets(None)]);
-    }
+    assert_reproduces(std::env::var_os("FOLDER").expect("FOLDER is set"), &[tickets(None)]);
 }
