@@ -30,5 +30,5 @@ fn with_databases(catalog: Catalog) -> Catalog {
         "paxos_commit",
         "byzantine_broadcast",
     ];
-    catalog.without(&names, "cargo install --path cli --features databases")
+    catalog.without(&names, "cargo install --locked --path cli --features full")
 }

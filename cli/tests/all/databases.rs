@@ -5,7 +5,7 @@ use super::{REPOSITORY, splitbrain};
 
 #[test]
 fn each_model_is_available_or_names_its_feature() {
-    let install_command = "`cargo install --path cli --features databases`";
+    let install_command = "`cargo install --locked --path cli --features full`";
     assert!(include_str!("../../../README.md").contains(install_command));
     let pages = file_names(format!("{REPOSITORY}/docs/models"));
     let models = pages.iter().filter_map(|page| page.strip_suffix(".md"));
