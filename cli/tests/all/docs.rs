@@ -261,7 +261,8 @@ fn every_lesson_asks_for_a_prediction() {
 
 #[test]
 fn the_readme_counts_the_bundled_models() {
-    let models = splitbrain_models::catalog().models().count();
+    // Unlike the catalog, the pages include the database models in every build.
+    let models = pages(&Path::new(REPOSITORY).join("docs/models")).len();
     assert!(README.contains(&format!("{models} models")), "there are {models} models");
 }
 
