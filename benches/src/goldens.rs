@@ -87,6 +87,10 @@ const GOLDENS: &[Golden] = &[
             "cargo test",
             "cargo test -p splitbrain-async -p splitbrain-process",
             "cargo test -p splitbrain-hosts -p splitbrain-workshop",
+            "cargo test --features databases --test databases",
+            "cargo test --features hosts --test all large::hosts",
+            "cargo test -p splitbrain-cli -p splitbrain-cluster -p splitbrain-maelstrom -p \
+             maelstrom-node --no-default-features --features splitbrain-cli/programs --tests",
         ],
     },
     Golden {

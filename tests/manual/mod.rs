@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use crate::REPOSITORY;
 use crate::files::file_names;
 
-/// The files that the manual quotes. `.ci/run` compiles each, with its doctests.
+/// The files that the manual quotes. `.ci/run` or `.ci/programs` compiles each, with its doctests.
 const SOURCES: &[&str] = &[
     "async/examples/tickets.rs",
     "async/src/real.rs",

@@ -1,5 +1,5 @@
 //! The same service on four simulators: how many messages each delivers, and how soon each finds a
-//! bug.
+//! bug. `--short` takes each measurement once.
 
 #![allow(clippy::duplicate_mod, reason = "the service is compiled for each simulator")]
 
@@ -87,6 +87,7 @@ fn medians<T: Copy, M: Copy + PartialOrd>(
     rounds: u64,
     measure: impl Fn(T, u64) -> M,
 ) -> Vec<M> {
+    let rounds = if std::env::args().any(|flag| flag == "--short") { 1 } else { rounds };
     let mut measured = vec![Vec::new(); simulators.len()];
     for round in 0..rounds {
         for ((_, one), measured) in simulators.iter().zip(&mut measured) {

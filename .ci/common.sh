@@ -1,0 +1,106 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2034 # The scripts that source this file use its variables.
+# What the scripts in this folder share. They source it from the root of the repository.
+
+export CARGO_TERM_COLOR=never
+# Nothing is edited between builds, so incremental compilation would only cost time.
+export CARGO_INCREMENTAL=0
+
+# The versions that must keep working.
+versions=(012b93b 20bfb1f addace3 fd69410d 47712c29)
+latest=${versions[-1]}
+
+target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+
+# For builds that ask for other features of the engine's dependencies, and so compile it again. Their
+# tests spend little time in it.
+unoptimised=(--config profile.dev.package.splitbrain.opt-level=0)
+# One such build of all packages that run services and programs.
+runtimes=(
+    "${unoptimised[@]}" --locked --no-default-features --features splitbrain-cli/programs
+    --package={splitbrain-{async,cli,cluster,maelstrom,process},maelstrom-node}
+)
+unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node})
+
+fail() {
+    printf '%s\n' "$@" >&2
+    exit 1
+}
+
+# Runs a command in the scratch folder, and fails unless its exit code matches the pattern. Leaves
+# its output in `output`.
+expect() { # exit codes, command...
+    local code=0
+    output=$(cd "$scratch" && "${@:2}" 2>&1 < /dev/null) || code=$?
+    [[ $code =~ ^($1)$ ]] || fail "$output" "\`${*:2}\` exits with $code instead of $1"
+}
+
+extract() { # version, folder, destination
+    mkdir -p "$3"
+    git archive "$1:$2" | tar -xm -C "$3"
+}
+
+# Some toolchains come without these two.
+need_rustfmt_and_clippy() {
+    cargo fmt --version > /dev/null 2>&1 || rustup component add rustfmt
+    cargo clippy --version > /dev/null 2>&1 || rustup component add clippy
+}
+
+# Installs packages of conda-forge below the target folder, and puts them on the path.
+need_conda() { # name, packages...
+    local prefix=$target/tools/$1
+    if ! grep -qsxF "$*" "$prefix/installed"; then
+        command -v micromamba > /dev/null || fail "micromamba is needed to install ${*:2}"
+        rm -rf "$prefix"
+        micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "${@:2}"
+        echo "$*" > "$prefix/installed"
+    fi
+    PATH=$prefix/bin:$PATH
+}
+
+# A stage is a function `stage_NAME() { # description` of the calling script.
+script=.ci/$(basename "$0")
+
+list_stages() {
+    sed -nE 's/^stage_([a-z-]+)\(\) \{ # /\1\t/p' "$script"
+}
+
+# Runs each stage in a process of its own, and continues after a failure.
+run_stages() { # stages...
+    local stage start result
+    for stage; do
+        printf '\n== %s %s (after %s s)\n' "$script" "$stage" "$SECONDS"
+        start=$SECONDS
+        result=passed
+        bash "$script" "$stage" || result=FAILED
+        printf '%s %5d s  %s %s\n' "$result" $((SECONDS - start)) "$script" "$stage" | tee -a "$scratch/results"
+    done
+}
+
+# The calling script may replace this with a faster schedule.
+run_all_stages() { # stages...
+    run_stages "$@"
+}
+
+main() { # --list, or stages...
+    local stage stages
+    if [ "$*" = --list ]; then
+        list_stages | expand -t 14
+        return
+    fi
+    for stage; do
+        declare -F "stage_$stage" > /dev/null ||
+            fail "usage: $script [--list | STAGE...]" "" "$(main --list)"
+    done
+    stages=("$@")
+    case $# in
+        0) mapfile -t stages < <(list_stages | cut -f 1); run_all_stages "${stages[@]}" ;;
+        1) "stage_$1"; return ;;
+        *) run_stages "$@" ;;
+    esac
+    printf '\n== results (after %s s)\n' "$SECONDS"
+    cat "$scratch/results"
+    [ "$(grep -c ^passed "$scratch/results")" -eq ${#stages[@]} ]
+}

@@ -1,0 +1,64 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "0 3 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+env:
+  RUSTUP_TOOLCHAIN: "1.95.0"
+
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        # The stages of one job share a build.
+        stages:
+          - format scripts lints docs packages schema
+          - quick workshop thorough features
+          - runtimes promise
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - run: .ci/run ${{ matrix.stages }}
+
+  programs:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    container:
+      # The example servers come from Debian 12.
+      image: rust:1.95.0-bookworm
+      # Nodes install their own seccomp filter, and turn off address randomisation.
+      options: --init --security-opt seccomp=unconfined
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        stages:
+          - msrv platforms semver
+          - install wheel full servers deep
+          - deep-tests benchmarks
+          - runtimes workloads languages
+          - projects adapters
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+      - run: |
+          git config --global --add safe.directory "$PWD"
+          apt-get update
+          apt-get install -y --no-install-recommends default-jdk-headless nodejs python3-venv
+      - run: .ci/programs ${{ matrix.stages }}
