@@ -20,7 +20,7 @@ unoptimised=(--config profile.dev.package.splitbrain.opt-level=0)
 # One such build of all packages that run services and programs.
 runtimes=(
     "${unoptimised[@]}" --locked --no-default-features --features splitbrain-cli/programs
-    --package={splitbrain-{async,cli,cluster,maelstrom,process},maelstrom-node}
+    --package={splitbrain-{async,cli,cluster,histories,maelstrom,process},maelstrom-node}
 )
 unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node})
 
