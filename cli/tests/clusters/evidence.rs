@@ -40,7 +40,8 @@ fn a_fault_must_come_between_an_update_and_a_read() {
     assert_eq!(missing(&project), json!(["read-after-fault", "read-after-crash"]));
     Project::new(&[]).expect(exit::HOLDS, "run cluster.toml --runs 2 --preset calm");
     assert_eq!(missing(&Project::new(&[slow, ("kill", "pause")])), json!(["read-after-fault"]));
-    Project::new(&[slow, (r#""1s""#, "'5s'")]).run(exit::VIOLATED);
+    // After each restart, it first applies the writes that have timed out, which hide the loss.
+    Project::new(&[slow, (r#""1s""#, "'5s'")]).expect(exit::VACUOUS, "run cluster.toml --runs 30");
 }
 
 #[test]

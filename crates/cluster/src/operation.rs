@@ -44,6 +44,7 @@ pub(crate) enum Access {
 pub(crate) struct Part {
     f: String,
     pub key: Option<String>,
+    value: Option<Value>,
 }
 
 impl Part {
@@ -53,6 +54,11 @@ impl Part {
 
     pub fn is_update(&self) -> bool {
         !is_read(&self.f)
+    }
+
+    /// Returns the value of a plain read or write.
+    pub fn plain_value(&self) -> Option<&Value> {
+        self.value.as_ref().filter(|_| self.has_answer() != self.is_update() && !self.appends())
     }
 
     pub fn appends(&self) -> bool {
@@ -139,11 +145,18 @@ impl Operation {
     /// Returns the reads and writes of a transaction, or else the operation as one part.
     pub(crate) fn parts(&self) -> Vec<Part> {
         let value = self.value.as_deref().filter(|_| !is_read(&self.f)).unwrap_or_default();
-        let part =
-            |(f, key, _): (String, Value, IgnoredAny)| Part { f, key: Some(key.to_string()) };
+        let part = |(f, key, value): (String, Value, Value)| Part {
+            f,
+            key: Some(key.to_string()),
+            value: Some(value),
+        };
         match serde_json::from_str::<Vec<_>>(value) {
             Ok(parts) if !parts.is_empty() => parts.into_iter().map(part).collect(),
-            _ => vec![Part { f: self.f.clone(), key: self.key.clone() }],
+            _ => vec![Part {
+                f: self.f.clone(),
+                key: self.key.clone(),
+                value: self.value.as_ref().and_then(|json| serde_json::from_str(json).ok()),
+            }],
         }
     }
 

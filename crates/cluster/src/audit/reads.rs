@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::Value;
 use splitbrain::engine::AuditedStep;
 use splitbrain_histories::objects::Object;
 
@@ -31,6 +32,8 @@ struct Host {
 pub(super) struct Reads {
     /// Whether an update stays visible after later ones, as in a counter.
     accumulates: bool,
+    /// Whether a read returns the value of one write.
+    is_register: bool,
     /// Whether a graceful restart counts as a crash, because no other is requested.
     counts_restarts: bool,
     hosts: Vec<Host>,
@@ -41,8 +44,10 @@ pub(super) struct Reads {
     restarted: u64,
     /// When the oldest update of each key that is still visible was acknowledged.
     updates: BTreeMap<Option<String>, Moment>,
-    /// The start of each process's open operation.
-    open: BTreeMap<String, Moment>,
+    /// The value of that update, if it is a plain write to a register.
+    values: BTreeMap<Option<String>, Option<Value>>,
+    /// The start of each process's open operation, and what it has asked for.
+    open: BTreeMap<String, (Moment, Vec<Part>)>,
     pub after_update: bool,
     pub after_fault: bool,
     pub after_crash: bool,
@@ -53,6 +58,7 @@ impl Reads {
         let object = cluster.checks.linearizable.as_ref().map(|name| variant("", name));
         Reads {
             accumulates: matches!(object, Some(Ok(Object::Counter | Object::Set | Object::Bank))),
+            is_register: matches!(object, None | Some(Ok(Object::Register | Object::KeyValue))),
             counts_restarts: !cluster.faults.has_crashes(),
             hosts: cluster
                 .nodes
@@ -71,11 +77,14 @@ impl Reads {
         let now = Moment { faults: step.run.faults + self.host_faults, crashes: self.crashes };
         for operation in step.events.iter().filter_map(operation) {
             if operation.kind == Type::Invoke {
-                self.open.insert(operation.process.clone(), now);
-            } else if let Some(start) = self.open.remove(&operation.process)
+                self.open.insert(operation.process.clone(), (now, operation.parts()));
+            } else if let Some((start, asked)) = self.open.remove(&operation.process)
                 && operation.kind == Type::Ok
             {
                 self.complete(&operation.parts(), start, now);
+                for part in asked.iter().filter(|part| part.is_update() && self.is_register) {
+                    self.values.insert(part.key.clone(), part.plain_value().cloned());
+                }
             }
         }
     }
@@ -104,6 +113,11 @@ impl Reads {
         for part in parts.iter().filter(|part| part.has_answer()) {
             let Some(update) = self.updates.get(&part.key) else { continue };
             self.after_update = true;
+            // A write that has timed out may have replaced the update, and hidden its loss.
+            let written = self.values.get(&part.key).and_then(Option::as_ref);
+            if written.zip(part.plain_value()).is_some_and(|(written, read)| written != read) {
+                continue;
+            }
             self.after_fault |= now.faults > update.faults;
             // The answer to a read that began before a crash may have been sent before it, too.
             self.after_crash |= start.crashes.max(self.restarted) > update.crashes;

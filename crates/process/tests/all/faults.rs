@@ -125,7 +125,8 @@ fn planted(bug: Bug, is_repaired: bool, setting: Setting) -> Scenario<Process<Pl
 #[track_caller]
 fn assert_search_needs(setting: Setting, bug: Bug, faults: Faults) {
     let others: Setting = match bug {
-        Bug::MeasuresWallTime => |process| DISK_ERRORS(OFFSET(DRIFT(process))),
+        // It writes no file, so a check with disk errors would be vacuous.
+        Bug::MeasuresWallTime => |process| OFFSET(DRIFT(process)),
         _ => |process| JUMPS(OFFSET(DRIFT(process))),
     };
     planted(bug, false, others).faults(faults).explore().assert_holds();

@@ -1,5 +1,7 @@
 //! What survives a crash on ext4, XFS and btrfs, and how a trace marks what they rule out.
 
+#![allow(clippy::disallowed_types, reason = "clocks are virtual in a node")]
+
 use std::fs::{self, File, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;

@@ -1,5 +1,7 @@
 //! Keepalive and `TCP_USER_TIMEOUT` end a connection to a silent peer, and no other.
 
+#![allow(clippy::disallowed_types, reason = "clocks are virtual in a node")]
+
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::thread::sleep;
