@@ -3,6 +3,8 @@
 
 use std::fmt;
 
+use serde::Serialize;
+
 use crate::protocol::Span;
 use crate::scenario::bounds::Assumption;
 use crate::verdict::Omission;
@@ -28,6 +30,49 @@ pub struct Facts {
     pub stop: Option<StopReason>,
     /// Advice on how to make the state space of that search smaller.
     pub growth_hint: Option<String>,
+    /// What became of the reductions of a search, if they were requested.
+    pub reduction: Option<Reduction>,
+}
+
+impl Facts {
+    /// Returns whether the counts and traces are those of a reduced search.
+    pub fn is_reduced(&self) -> bool {
+        matches!(self.reduction, Some(Reduction::Applied { .. }))
+    }
+}
+
+/// Whether a search was [reduced](crate::explore#reduced-search). `{:#}` also names the rules.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Reduction {
+    /// It was. `without_lazy` names what ruled out lazy steps, and `as_set_links` is whether set
+    /// links stood in for unordered ones.
+    #[non_exhaustive]
+    Applied { without_lazy: Option<String>, as_set_links: bool },
+    /// The full search ran, for this reason.
+    NotApplied(String),
+}
+
+impl fmt::Display for Reduction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotApplied(reason) => write!(f, "not reduced, because {reason}"),
+            Self::Applied { .. } if !f.alternate() => {
+                f.write_str("counts are of the reduced search")
+            }
+            Self::Applied { without_lazy, as_set_links } => {
+                let links = if *as_set_links { ", on set links" } else { "" };
+                match without_lazy {
+                    None => write!(f, "eager replies and lazy steps{links}"),
+                    Some(reader) => write!(
+                        f,
+                        "eager replies{links}; no lazy steps, because {reader} reads several nodes"
+                    ),
+                }
+            }
+        }
+    }
 }
 
 /// Why a search ended before it had expanded every state.
@@ -42,6 +87,8 @@ pub enum StopReason {
     TooManyStates,
     /// The reason given by the observer or by another process, or an error message.
     Other(String),
+    /// It discarded a message that was not obsolete.
+    UnsoundReduction,
 }
 
 impl fmt::Display for StopReason {
@@ -54,6 +101,7 @@ impl fmt::Display for StopReason {
                 write!(f, "out of memory: the search may take {} MiB", max >> 20)
             }
             Self::TooManyStates => f.write_str("too many states for 32-bit state numbers"),
+            Self::UnsoundReduction => f.write_str("Protocol::ignores is wrong"),
             Self::Other(reason) => f.write_str(reason),
         }
     }

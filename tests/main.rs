@@ -40,6 +40,8 @@ mod protocols;
 mod random_protocols;
 #[cfg(thorough)]
 mod recovery;
+#[cfg(thorough)]
+mod reductions;
 mod refinement;
 mod support;
 #[cfg(thorough)]

@@ -120,6 +120,9 @@ pub(crate) struct Watcher {
     pub(crate) threads: usize,
     /// Whether a violation gets a line at once, because shrinking is slow.
     pub(crate) announces: bool,
+    /// Whether the command has `--reduce`, and whether to suggest it once the search is slow.
+    has_reduce_flag: bool,
+    suggests_reduce: bool,
 }
 
 /// The campaign file, the time of its last write, and the error if that failed.
@@ -140,6 +143,9 @@ enum Display {
     },
 }
 
+/// The time after which a search suggests `--reduce`.
+const SLOW_SEARCH: Duration = Duration::from_secs(3);
+
 impl Display {
     fn new(title: &str) -> Display {
         #[cfg(feature = "progress-bar")]
@@ -147,6 +153,16 @@ impl Display {
             return Display::Spinner(spinner(title));
         }
         Display::Lines { title: title.to_string(), last: Duration::ZERO }
+    }
+
+    /// Prints a line that stays.
+    fn say(&self, message: &str) {
+        match self {
+            Display::Hidden => {}
+            #[cfg(feature = "progress-bar")]
+            Display::Spinner(line) => line.println(format!("{}: {message}", line.prefix())),
+            Display::Lines { title, .. } => to_stderr(&format!("{title}: {message}")),
+        }
     }
 
     fn show(&mut self, elapsed: Duration, text: impl FnOnce() -> String) {
@@ -204,6 +220,8 @@ impl Watcher {
             resumed: 0,
             threads: cores(),
             announces: false,
+            has_reduce_flag: false,
+            suggests_reduce: false,
         })
     }
 
@@ -219,6 +237,11 @@ impl Watcher {
     pub(crate) fn run_for(&mut self, time: Option<Duration>, prior_elapsed: Duration) {
         self.target_duration = time;
         self.prior_elapsed = prior_elapsed;
+    }
+
+    /// Lets a slow search suggest `--reduce`.
+    pub(crate) fn offer_reduce_flag(&mut self) {
+        self.has_reduce_flag = true;
     }
 
     /// Requests a checkpoint at least every `span`.
@@ -281,6 +304,7 @@ impl Observer for Watcher {
 
     /// Shows a violation at once, because shrinking it may take a while.
     fn found(&mut self, violation: &str) {
+        self.suggests_reduce = false;
         match &mut self.display {
             Display::Hidden => {}
             #[cfg(feature = "progress-bar")]
@@ -302,6 +326,9 @@ impl Observer for Watcher {
             return Some("the campaign file cannot be written (--campaign)".to_string());
         }
         self.limits.poll(|elapsed, recovery| {
+            if elapsed >= SLOW_SEARCH && std::mem::take(&mut self.suggests_reduce) {
+                self.display.say("--reduce gives the same verdict, and may be much faster");
+            }
             let total = self.prior_elapsed + elapsed;
             self.display.show(elapsed, || match recovery {
                 Some((invariant, states)) => format_recovery(invariant, states, total),
@@ -336,12 +363,11 @@ impl Observer for Watcher {
             }
             DiskUse::Saved => return self.last_checkpoint = Clock::now(),
         };
-        match &self.display {
-            Display::Hidden => {}
-            #[cfg(feature = "progress-bar")]
-            Display::Spinner(line) => line.println(format!("{}: {message}", line.prefix())),
-            Display::Lines { title, .. } => to_stderr(&format!("{title}: {message}")),
-        }
+        self.display.say(&message);
+    }
+
+    fn could_reduce(&mut self) {
+        self.suggests_reduce = self.has_reduce_flag;
     }
 
     fn deadlines(&self) -> [Interrupt; 2] {

@@ -8,7 +8,7 @@ use crate::catalog::{
 };
 use crate::counterexample::{FileError, Header};
 use crate::explain::{RenderedTrace, Timeline};
-use crate::explore::Limits;
+use crate::explore::{ExploreOptions, Limits};
 use crate::observer::Observer;
 use crate::play::Highlights;
 use crate::report::{
@@ -83,6 +83,11 @@ pub trait AnyModel: Send + Sync {
     }
     /// Returns the scenarios.
     fn scenarios(&self) -> &'static [ScenarioInfo];
+    /// Returns the names of the scenarios that get a [reduced search](crate::explore#reduced-search)
+    /// by default.
+    fn reduced_scenarios(&self) -> &'static [&'static str] {
+        &[]
+    }
     /// Returns the known bugs that can be enabled.
     fn bugs(&self) -> &'static [BugInfo];
     /// Returns the bugs that simulation does not find in reasonable time, each with the reason.
@@ -114,7 +119,7 @@ pub trait AnyModel: Send + Sync {
     }
 
     /// Explores a scenario. Counterexamples are shortest as found, unless the search started after
-    /// a prefix or waypoints; then they are shrunk.
+    /// a prefix or waypoints, or the model asks for a reduced one; then they are shrunk.
     ///
     /// # Errors
     /// The request does not match the model, or the scenario is invalid.
@@ -124,7 +129,22 @@ pub trait AnyModel: Send + Sync {
         limits: &Limits,
         observer: &mut dyn Observer,
     ) -> Result<ExploreReport, Error> {
-        operations::explore(self.itself(), request, limits, observer)
+        let reduce = self.reduced_scenarios().contains(&request.scenario.as_str());
+        let options = ExploreOptions::from(limits.clone()).reduce(reduce);
+        operations::explore(self.itself(), request, &options, observer)
+    }
+
+    /// Like [`explore`](AnyModel::explore), but the options decide whether the search is reduced.
+    ///
+    /// # Errors
+    /// The same as [`explore`](AnyModel::explore). The default implementation calls that.
+    fn explore_using(
+        &self,
+        request: &Request,
+        options: &ExploreOptions,
+        observer: &mut dyn Observer,
+    ) -> Result<ExploreReport, Error> {
+        self.explore(request, options.limits(), observer)
     }
 
     /// Simulates a scenario, and shrinks the first failed run if an effort is given.
@@ -331,6 +351,17 @@ pub trait AnyModel: Send + Sync {
 }
 
 impl<M: Model> AnyModel for M {
+    fn explore_using(
+        &self,
+        request: &Request,
+        options: &ExploreOptions,
+        observer: &mut dyn Observer,
+    ) -> Result<ExploreReport, Error> {
+        operations::explore(self, request, options, observer)
+    }
+    fn reduced_scenarios(&self) -> &'static [&'static str] {
+        Model::reduced_scenarios(self)
+    }
     fn omitted_fault(&self, request: &Request, plans: &Plans) -> Option<Omission> {
         let scenario = operations::build_requested(self, request).ok()?;
         scenario.validate().ok()?;

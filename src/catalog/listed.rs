@@ -21,6 +21,9 @@ pub trait Listed: Send + Sync + 'static {
     #[doc(hidden)]
     const LIST_PARAMETERS: &'static [ListParameter] = &[];
 
+    /// See [`Model::reduced_scenarios`].
+    const REDUCED_SCENARIOS: &'static [&'static str] = &[];
+
     /// Returns the code through which the engines call the protocol. Overriding it changes only
     /// which crate compiles that code; see [`Adapter`].
     fn adapter() -> Adapter<Self::Protocol> {
@@ -116,6 +119,9 @@ impl<M: Listed> Model for M {
     }
     fn scenarios(&self) -> &'static [ScenarioInfo] {
         M::INFO.scenarios
+    }
+    fn reduced_scenarios(&self) -> &'static [&'static str] {
+        M::REDUCED_SCENARIOS
     }
     fn bugs(&self) -> &'static [BugInfo] {
         M::INFO.bugs

@@ -68,6 +68,11 @@ pub trait Model: Send + Sync + 'static {
     }
     /// Returns the scenarios, in the order in which `check` runs them.
     fn scenarios(&self) -> &'static [ScenarioInfo];
+    /// Returns the names of the scenarios that get a [reduced search](crate::explore#reduced-search)
+    /// by default.
+    fn reduced_scenarios(&self) -> &'static [&'static str] {
+        &[]
+    }
     /// Returns the known bugs that can be enabled.
     fn bugs(&self) -> &'static [BugInfo];
     /// Returns the bugs that simulation does not find in reasonable time, each with the reason.

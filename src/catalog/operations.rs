@@ -14,7 +14,7 @@ use crate::conformance::{
 use crate::counterexample::minimize::{Minimized, minimize_run, minimize_trace};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
 use crate::explain::{RenderedTrace, Timeline, render};
-use crate::explore::Limits;
+use crate::explore::{ExploreOptions, Limits};
 use crate::facts::Facts;
 use crate::observer::{NoObserver, Observer};
 use crate::play::Play;
@@ -245,11 +245,12 @@ pub(super) fn describe(model: &dyn AnyModel, request: &Request) -> Result<System
 pub(super) fn explore(
     model: &dyn AnyModel,
     request: &Request,
-    limits: &Limits,
+    options: &ExploreOptions,
     observer: &mut dyn Observer,
 ) -> Result<ExploreReport, Error> {
     let scenario = build_requested(model, request)?;
-    let mut explored = explore::explore(&scenario, limits, observer).map_err(Error::Scenario)?;
+    let limits = options.limits();
+    let mut explored = options.explore(&scenario, observer).map_err(Error::Scenario)?;
     if limits.ways > 1 {
         explore::add_counterexamples(&scenario, &mut explored, limits, observer)
             .map_err(Error::Scenario)?;

@@ -22,13 +22,14 @@ pub struct Scenarios<P: Protocol> {
     name: &'static str,
     about: &'static str,
     entries: &'static [ScenarioInfo],
+    reduced: &'static [&'static str],
     scenarios: Vec<Scenario<P>>,
 }
 
 impl<P: Protocol> Scenarios<P> {
     /// Returns a model without scenarios. `name` is its name on the command line.
     pub fn new(name: &'static str) -> Self {
-        Scenarios { name, about: "", entries: &[], scenarios: Vec::new() }
+        Scenarios { name, about: "", entries: &[], reduced: &[], scenarios: Vec::new() }
     }
 
     /// Sets the one-sentence description that `list` and `show` print.
@@ -54,6 +55,14 @@ impl<P: Protocol> Scenarios<P> {
     #[track_caller]
     pub fn explore(self, scenario: Scenario<P>) -> Self {
         self.with(scenario, &[Engine::Explore])
+    }
+
+    /// Adds a scenario that `check` explores with a [reduced search](crate::explore#reduced-search).
+    #[track_caller]
+    pub fn explore_reduced(mut self, scenario: Scenario<P>) -> Self {
+        let name: &'static str = scenario.name.clone().leak();
+        self.reduced = [self.reduced, &[name]].concat().leak();
+        self.explore(scenario)
     }
 
     /// Adds a scenario that only `check --deep` explores.
@@ -104,6 +113,9 @@ impl<P: Saved> Model for Scenarios<P> {
     }
     fn scenarios(&self) -> &'static [ScenarioInfo] {
         self.entries
+    }
+    fn reduced_scenarios(&self) -> &'static [&'static str] {
+        self.reduced
     }
     fn bugs(&self) -> &'static [BugInfo] {
         &[]

@@ -35,6 +35,7 @@ macro_rules! __model {
                 ..$crate::catalog::ModelInfo::new(build)
             };
 
+            const REDUCED_SCENARIOS: &'static [&'static str] = REDUCED_SCENARIOS;
             $(const LIST_PARAMETERS: &'static [$crate::catalog::ListParameter] = $lists;)?
 
             #[inline(never)]
@@ -69,7 +70,8 @@ macro_rules! __parameters {
 }
 
 /// Declares `SCENARIOS` and `is_simulation(request)`. A row is `explore`, `deep` or `simulate`, the
-/// scenario's name, and the parameters that differ from their defaults.
+/// scenario's name, and the parameters that differ from their defaults. `wide` and `deep_wide` are
+/// like the first two, with a reduced search.
 ///
 /// If scenarios differ in more than parameters, the table starts with a struct whose fields have
 /// defaults. A row overrides them after `=>`, and `Setup::new(request)` returns the row's value.
@@ -113,6 +115,8 @@ macro_rules! __scenarios {
             engine: $crate::__cell!(engine $engine),
             settings: $crate::__cell!(settings $($($settings)+)?),
         }),+];
+
+        const REDUCED_SCENARIOS: &[&str] = $crate::__cell!(reduced [] $($engine $name)+);
 
         #[allow(dead_code, reason = "some models build the same scenario for every engine")]
         fn is_simulation(request: &$crate::catalog::ScenarioRequest<'_>) -> bool {
@@ -162,7 +166,16 @@ macro_rules! __cell {
     (value $number:expr) => { $number };
     (engine explore) => { $crate::catalog::Engine::Explore };
     (engine deep) => { $crate::catalog::Engine::ExploreDeep };
+    (engine wide) => { $crate::catalog::Engine::Explore };
+    (engine deep_wide) => { $crate::catalog::Engine::ExploreDeep };
     (engine simulate) => { $crate::catalog::Engine::Simulate };
+    (reduced [$($found:tt)*]) => { &[$($found),*] };
+    (reduced [$($found:tt)*] $(wide)? $(deep_wide)? $name:literal $($rows:tt)*) => {
+        $crate::__cell!(reduced [$($found)* $name] $($rows)*)
+    };
+    (reduced $found:tt $engine:ident $name:literal $($rows:tt)*) => {
+        $crate::__cell!(reduced $found $($rows)*)
+    };
     (settings $($($name:ident)-+: $value:tt),* $(,)?) => {
         &[$(($crate::__cell!(name $($name)+), $crate::__cell!(value $value))),*]
     };

@@ -11,7 +11,7 @@ use crate::system::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Returns the counterexample of a violation found by exploration. A breadth-first search from the
-/// initial state finds a shortest one; after a prefix or waypoints it has to be shrunk.
+/// initial state finds a shortest one; after a prefix, waypoints or reductions it has to be shrunk.
 pub(crate) fn from_violation(
     scenario: &AnyScenario,
     explored: &Exploration,
@@ -20,7 +20,7 @@ pub(crate) fn from_violation(
 ) -> (AnyScenario, Counterexample) {
     let violation = Violation { invariant: found.invariant.clone(), reason: found.reason.clone() };
     let trace = found.trace.clone();
-    if explored.begun_at == 0 {
+    if explored.begun_at == 0 && !explored.searched.facts.is_reduced() {
         // Other counterexamples of the same invariant may be longer.
         let same_invariant = explored.found.iter().filter(|one| one.invariant == found.invariant);
         let shortest = same_invariant.map(|one| one.trace.len()).min();

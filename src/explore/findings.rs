@@ -322,13 +322,26 @@ pub(super) fn explore_via_waypoints<'a, S: Search<'a>>(
     limits: &'a Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
+    explore_with_search(scenario, limits, observer, &|path| S::begin(scenario, limits, path))
+}
+
+/// Creates the search that begins after these steps.
+type Begin<'b, S> = dyn Fn(&[AnyStep]) -> Result<S, String> + 'b;
+
+/// Like [`explore_via_waypoints`], but `begin` creates the search after the last waypoint.
+pub(super) fn explore_with_search<'a, S: Search<'a>>(
+    scenario: &'a AnyScenario,
+    limits: &'a Limits,
+    observer: &mut dyn Observer,
+    begin: &Begin<'_, S>,
+) -> Result<Exploration, String> {
     let WaypointProgress { path, waypoints, missed } =
         visit_waypoints::<S>(scenario, limits, observer)?;
     if let Some((search, ended)) = missed {
         let recovered = RecoveryResults::default();
         return Ok(report(scenario, limits, search, recovered, &ended, path, waypoints));
     }
-    let mut search = S::begin(scenario, limits, &path)?;
+    let mut search = begin(&path)?;
     let ended = search.run(observer, None)?;
     let recovered = check_recovery(scenario, limits, &search, &path, &ended, observer)?;
     Ok(report(scenario, limits, search, recovered, &ended, path, waypoints))

@@ -1,4 +1,4 @@
-//! Ending a search that does not return to its observer in time.
+//! Ending a search early: for another search, or if it does not return to its observer in time.
 //!
 //! A search consults its observer between batches of states, where it can stop with all its
 //! findings. If slow handlers or monitors hold up a batch for the whole grace period, the search is
@@ -83,5 +83,34 @@ impl Observer for LastProgress<'_> {
 
     fn stored(&mut self, how: DiskUse, states: usize) {
         self.observer.stored(how, states);
+    }
+}
+
+/// Forwards to an observer, until `stops` is true for the number of states.
+pub(super) struct StopWhen<'a> {
+    pub(super) observer: &'a mut dyn Observer,
+    pub(super) stops: &'a mut dyn FnMut(usize, &mut dyn Observer) -> bool,
+}
+
+impl Observer for StopWhen<'_> {
+    fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
+        match *progress {
+            Progress::Exploring { states, .. } if (self.stops)(states, self.observer) => {
+                Some("another search takes over".to_string())
+            }
+            _ => self.observer.look(progress),
+        }
+    }
+
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        self.observer.recovering(invariant, states);
+    }
+
+    fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
+        self.observer.wants_checkpoint(level_ended)
+    }
+
+    fn stored(&mut self, disk_use: DiskUse, states: usize) {
+        self.observer.stored(disk_use, states);
     }
 }

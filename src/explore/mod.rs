@@ -1,6 +1,7 @@
 //! Exhaustive model checking: a breadth-first search of every schedule of a small cluster.
 //!
 //! - [`explore`] checks a scenario with the fastest search that suits it, within [`Limits`].
+//!   [`ExploreOptions`] does so with the reductions of `--reduce`.
 //! - [`reach`](fn@reach) finds a shortest run to a goal, and [`path_to`] one through waypoints.
 //! - [`distinct_counterexamples`] finds distinct counterexamples to one invariant.
 //! - [`reference`](mod@reference) is the simple search over [`World`](crate::World), with which
@@ -18,6 +19,7 @@ mod findings;
 mod interrupted;
 mod liveness;
 mod mapped_steps;
+mod options;
 #[cfg(feature = "stateright")]
 pub mod oracle;
 pub(crate) mod order;
@@ -25,6 +27,7 @@ mod packed;
 mod peers;
 mod reach;
 mod recovery;
+mod reduction;
 pub mod reference;
 mod threads;
 mod transition_batch;
@@ -41,7 +44,7 @@ use crate::explore::coverage::Coverage;
 use crate::explore::findings::explore_via_waypoints;
 use crate::explore::liveness::separate_search::add_liveness;
 use crate::explore::transition_search::TransitionSearch;
-use crate::facts::{Facts, Note, StopReason};
+use crate::facts::{Facts, Note, Reduction, StopReason};
 use crate::observer::Observer;
 use crate::protocol::{Protocol, Step};
 use crate::scenario::{Bound, Scenario};
@@ -51,6 +54,7 @@ use crate::verdict::{Evidence, Omission, Verdict};
 pub(crate) use distinct::add_counterexamples;
 
 pub use estimate::estimate;
+pub use options::ExploreOptions;
 pub use packed::large::identity::has_checkpoint;
 pub use peers::Peers;
 
@@ -75,34 +79,48 @@ pub fn explore<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration<P>, String> {
-    limits.only.as_deref().map_or(Ok(()), |only| scenario.require_property(only))?;
-    scenario.nodes_named(&limits.alike)?;
-    let system = scenario.erased();
-    let limits = &limits.for_protocol(&scenario.protocol);
-    let search = |observer: &mut dyn Observer| run_best_search(&system, limits, observer);
+    ExploreOptions::from(limits.clone()).explore(scenario, observer)
+}
+
+fn explore_erased(
+    system: &AnyScenario,
+    limits: &Limits,
+    reduce: bool,
+    observer: &mut dyn Observer,
+) -> Result<Exploration, String> {
+    limits.only.as_deref().map_or(Ok(()), |only| system.require_property(only))?;
+    system.nodes_named(&limits.alike)?;
+    let limits = &limits.for_protocol(&system.protocol);
+    if !reduce && reduction::qualify(system, limits).is_ok() {
+        observer.could_reduce();
+    }
+    let search = |observer: &mut dyn Observer| run_best_search(system, limits, reduce, observer);
     // A checkpoint, or another worker, needs the search to end between two batches.
-    let explored = if limits.needs_packed_search() {
+    if limits.needs_packed_search() {
         search(observer)
     } else {
         interrupted::or_interrupted(observer, search)
-    };
-    Ok(explored?.map_steps(typed_steps))
+    }
 }
 
 /// Runs the fastest search that suits the scenario and the limits.
 fn run_best_search(
     system: &AnyScenario,
     limits: &Limits,
+    reduce: bool,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
     if transition_search::is_used(system, limits)
-        && let Ok(explored) =
+        && let Ok(mut explored) =
             explore_via_waypoints::<TransitionSearch<'_>>(system, limits, observer)
     {
+        if reduce && let Err(reason) = reduction::qualify(system, limits) {
+            explored.set_reduction(Reduction::NotApplied(reason));
+        }
         return Ok(explored);
     }
     let search = if limits.needs_packed_search() { packed::large::explore } else { packed_search };
-    let mut explored = search(system, limits, observer)?;
+    let mut explored = search(system, limits, reduce, observer)?;
     add_liveness(system, limits, &mut explored, observer);
     Ok(explored)
 }
@@ -111,9 +129,11 @@ fn run_best_search(
 fn packed_search(
     system: &AnyScenario,
     limits: &Limits,
+    reduce: bool,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    let mut explored = packed::explore(system, limits, observer)?;
+    let search = if reduce { reduction::explore } else { packed::explore };
+    let mut explored = search(system, limits, observer)?;
     if !limits.alike.is_empty()
         && explored.verdict.holds()
         && !matches!(explored.searched.symmetry, Symmetry::Found { .. })
@@ -162,12 +182,9 @@ pub fn reach<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<Step<P>>, String> {
-    Ok(typed_steps(&reach::reach(
-        &scenario.erased(),
-        goal,
-        &limits.for_auxiliary_search(),
-        observer,
-    )?))
+    let limits = limits.for_auxiliary_search();
+    let mut search = |derived| explore_erased(&derived, &limits, false, observer);
+    Ok(typed_steps(&reach::reach(&scenario.erased(), goal, &mut search)?))
 }
 
 /// Returns up to `max` distinct counterexamples to an invariant, each with a shortest trace.
@@ -200,6 +217,7 @@ pub fn distinct_counterexamples<P: Protocol>(
 }
 
 /// The options and resource limits of an exploration, in addition to the scenario's own bounds.
+/// [`ExploreOptions`] builds them under the names of the command line's flags.
 #[derive(Clone, Debug, Default)]
 pub struct Limits {
     /// The maximum number of states to store. `None` means no limit.
@@ -517,6 +535,17 @@ impl<P: Protocol> Exploration<P> {
     fn amend(&mut self, change: impl FnOnce(&mut Evidence)) {
         change(&mut self.evidence);
         self.verdict = self.evidence.verdict();
+    }
+
+    /// Records what became of the requested reductions, also in the verdict's text.
+    fn set_reduction(&mut self, reduction: Reduction) {
+        self.amend(|evidence| evidence.covered += &format!("; {reduction}"));
+        self.searched.facts.reduction = Some(reduction);
+    }
+
+    /// Returns what became of the reductions of [`ExploreOptions::reduce`], if they were requested.
+    pub fn reduction(&self) -> Option<&Reduction> {
+        self.searched.facts.reduction.as_ref()
     }
 
     fn add_note(&mut self, note: String) {

@@ -6,22 +6,20 @@ use std::fmt::{self, Debug};
 use std::hash::Hasher;
 use std::sync::Arc;
 
-use crate::explore::{Limits, explore};
+use crate::explore::Exploration;
 use crate::invariants::{InvariantResult, violated};
 use crate::names::choose_among;
-use crate::observer::Observer;
 use crate::scenario::Scope;
 use crate::scenario::invariant::{Goal, GoalCondition, Monitor, Observed, ObservedFn};
 use crate::system::Replay;
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyInvariant, AnyProtocol, AnyScenario, AnyStep};
 
-/// Returns a shortest run that reaches a goal; see [`reach`](fn@super::reach).
+/// Returns the run to a goal that `search` finds; see [`reach`](fn@super::reach).
 pub(super) fn reach(
     scenario: &AnyScenario,
     goal: &str,
-    limits: &Limits,
-    observer: &mut dyn Observer,
+    search: &mut dyn FnMut(AnyScenario) -> Result<Exploration, String>,
 ) -> Result<Vec<AnyStep>, String> {
     let Some(goal) = scenario.goals.iter().find(|one| one.name == goal) else {
         let names: Vec<&str> = scenario.goals.iter().map(|one| one.name).collect();
@@ -37,7 +35,7 @@ pub(super) fn reach(
     {
         return Ok(prefix[..steps].to_vec());
     }
-    let explored = explore(&derived, limits, observer)?;
+    let explored = search(derived)?;
     let run = explored.found.into_iter().find(|found| found.invariant == goal.name);
     run.filter(|found| found.reason == goal.sentence)
         .map(|found| found.trace)

@@ -143,6 +143,9 @@ pub trait Observer {
     fn stored(&mut self, operation: DiskUse, states: usize) {
         let _ = (operation, states);
     }
+
+    /// Is told that the search which starts now is not reduced, but would qualify.
+    fn could_reduce(&mut self) {}
 }
 
 /// Forwards progress to another observer, but saves no campaign file. For work that is part of a

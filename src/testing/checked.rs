@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::counterexample::Counterexample;
 use crate::counterexample::minimize::{from_failure, from_violation};
 use crate::explain::RenderedTrace;
-use crate::explore::{Limits, explore};
+use crate::explore::ExploreOptions;
 use crate::facts::{Facts, Note};
 use crate::protocol::{Protocol, Saved};
 use crate::report::limitations::{blocked_timers, explored_facts, simulated_facts, stall_note};
@@ -120,7 +120,17 @@ impl<P: Saved> Scenario<P> {
     /// When the scenario is invalid.
     #[track_caller]
     pub fn explore_within(&self, time: Duration) -> Checked<P> {
-        run_exploration(&self.erased_saved(), time)
+        self.explore_using(&ExploreOptions::new().reduce(false).time(time))
+    }
+
+    /// Like [`explore`](Scenario::explore), with options. By default they reduce the search, which
+    /// gives the same verdict from fewer states.
+    ///
+    /// # Panics
+    /// If the scenario is invalid, or does not match the options.
+    #[track_caller]
+    pub fn explore_using(&self, options: &ExploreOptions) -> Checked<P> {
+        run_exploration(&self.erased_saved(), options.clone())
             .unwrap_or_else(|why| panic!("{why}"))
             .typed(self)
     }
@@ -174,13 +184,18 @@ impl<P: Saved> Scenario<P> {
     }
 }
 
-fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, String> {
-    let mut observer = TestObserver::with_time_limit(&scenario.name, time);
-    let bytes = TestObserver::memory_limit().map(|bytes| bytes as usize);
-    let limits = Limits { bytes, threads: cores(), ..Limits::default() };
+fn run_exploration(scenario: &AnyScenario, mut options: ExploreOptions) -> Result<Checked, String> {
+    let mut observer = TestObserver::with_time_limit(&scenario.name, options.time);
+    let limits = &mut options.limits;
+    limits.bytes = limits.bytes.or(TestObserver::memory_limit().map(|bytes| bytes as usize));
+    if limits.threads == 0 {
+        limits.threads = cores();
+    }
     let explored =
-        explore(scenario, &limits, &mut observer).map_err(|why| scenario.invalid(&why))?;
-    let found = explored.found.first();
+        options.explore(scenario, &mut observer).map_err(|why| scenario.invalid(&why))?;
+    let only = options.limits.only.as_deref();
+    let found = explored.found.iter().find(|found| Some(found.invariant.as_str()) == only);
+    let found = found.or(explored.found.first());
     let counterexample =
         found.map(|found| from_violation(scenario, &explored, found, &mut observer));
     let covered = CheckSize {
@@ -193,7 +208,7 @@ fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, St
     caveats.extend(blocked_timers(scenario));
     if explored.cuts_behaviours() {
         let bounded = |name| format!("`{name}` holds only for the behaviours within the bounds");
-        caveats.extend(scenario.temporal_names(None).into_iter().map(bounded));
+        caveats.extend(scenario.temporal_names(only).into_iter().map(bounded));
     }
     let verdict = explored_verdict(scenario, &explored);
     let facts = explored_facts(scenario, &explored);

@@ -28,6 +28,8 @@ pub(super) struct TestObserver {
     shrink_deadline: Option<Duration>,
     /// Whether shrinking reached its time limit.
     pub(super) shrink_timed_out: bool,
+    /// Whether to suggest a reduced search once this one is slow.
+    suggests_reduce: bool,
 }
 
 impl TestObserver {
@@ -51,6 +53,7 @@ impl TestObserver {
             shrink_limit: SHRINK_LIMIT,
             shrink_deadline: None,
             shrink_timed_out: false,
+            suggests_reduce: false,
         }
     }
 
@@ -68,13 +71,22 @@ impl TestObserver {
 }
 
 impl Observer for TestObserver {
+    fn could_reduce(&mut self) {
+        self.suggests_reduce = self.shrink_deadline.is_none();
+    }
+
     fn found(&mut self, violation: &str) {
+        self.suggests_reduce = false;
         self.status.name = format!("{}: {violation}; shrinking", self.status.name);
         self.shrink_deadline = self.limits.elapsed().checked_add(self.shrink_limit);
     }
 
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         let stop = self.limits.poll(|now, recovery| {
+            if now >= LINE_INTERVAL && std::mem::take(&mut self.suggests_reduce) {
+                let advice = "`explore_using(&ExploreOptions::new())` may be much faster";
+                let _ = writeln!(std::io::stderr(), "\n{}: {advice}", self.status.name);
+            }
             self.status.show(now, &describe_progress(progress, recovery));
             self.shrink_timed_out |= self.shrink_deadline.is_some_and(|deadline| now >= deadline);
         });

@@ -215,6 +215,9 @@ pub(crate) struct Check {
     /// Also explore the large scenarios, which takes minutes
     #[arg(long)]
     pub(crate) deep: bool,
+    /// Reduce every exploration that qualifies, as `explore --reduce` does
+    #[arg(long)]
+    pub(crate) reduce: bool,
     /// The number of runs for each simulated scenario [default: 1000, or up to 10000 with --bug]
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: Option<u64>,
@@ -264,6 +267,13 @@ pub(crate) struct Explore {
     /// The number of threads, which does not affect the result [default: all cores]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) threads: Option<u16>,
+    /// Leave out states that cannot change the verdict, which is often much faster. Counts are then
+    /// lower, and a counterexample is shrunk but need not be a shortest one
+    #[arg(long, conflicts_with = "web")]
+    pub(crate) reduce: bool,
+    /// Run the full search, even if the model asks for --reduce in this scenario
+    #[arg(long, conflicts_with = "reduce")]
+    pub(crate) no_reduce: bool,
     /// Keep messages in flight even when the model says that their receiver will always ignore
     /// them. By default they are discarded, to save states
     #[arg(long, alias = "full")]

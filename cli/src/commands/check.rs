@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use splitbrain::Evidence;
 use splitbrain::catalog::{AnyModel, BugInfo, Engine};
-use splitbrain::explore::Limits;
+use splitbrain::explore::{ExploreOptions, Limits};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::testing::memory::cores;
@@ -127,7 +127,9 @@ fn run_task(
     match task.engine {
         Engine::Explore | Engine::ExploreDeep => {
             let limits = Limits { only, threads, ..Limits::default() };
-            explore::run(session, task.model, &request, &limits, resources, save_flags, None)
+            let reduce = check.reduce || task.model.reduced_scenarios().contains(&task.scenario);
+            let options = ExploreOptions::from(limits).reduce(reduce);
+            explore::run(session, task.model, &request, &options, resources, save_flags, None)
         }
         Engine::Simulate => {
             let default_runs = if task.bug.is_some() { 10_000 } else { 1_000 };

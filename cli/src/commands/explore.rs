@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request, choose_among};
-use splitbrain::explore::{Limits, Peers, has_checkpoint};
+use splitbrain::explore::{ExploreOptions, Limits, Peers, has_checkpoint};
 use splitbrain::report::{ExploreReport, StopReason};
 use splitbrain::testing::memory::cores;
 use splitbrain::testing::memory::resident;
@@ -68,7 +68,10 @@ pub(super) fn explore(
         alike: explore.symmetric.clone(),
         ..Limits::default()
     };
-    run(session, model, &request, &limits, &explore.resources, &explore.saving, Some(large))?
+    let reduce =
+        explore.reduce || !explore.no_reduce && model.reduced_scenarios().contains(&scenario);
+    let options = ExploreOptions::from(limits).reduce(reduce);
+    run(session, model, &request, &options, &explore.resources, &explore.saving, Some(large))?
         .0
         .print(session)
 }
@@ -95,23 +98,26 @@ pub(super) fn run(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
-    limits: &Limits,
+    options: &ExploreOptions,
     resources: &ResourceLimits,
     save_flags: &SaveFlags,
     large: Option<&LargeSearchFlags>,
 ) -> Result<(CheckOutput, Summary), CliError> {
+    let limits = options.limits();
     let title = format!("{} {}", model.name(), request.scenario);
     let mut watcher = Watcher::new(&title, resources, session.progress)?;
+    watcher.offer_reduce_flag();
     if let Some(large) = large {
         watcher.set_checkpoint_interval(large.checkpoint_every);
     }
-    let mut report = model.explore(request, limits, &mut watcher).map_err(|error| match error {
-        // The cause may be the checkpoint or another process, rather than the scenario.
-        Error::Scenario(reason) if limits.checkpoint.is_some() || limits.peers.is_some() => {
-            CliError(reason)
-        }
-        error => CliError::from(error),
-    })?;
+    let mut report =
+        model.explore_using(request, options, &mut watcher).map_err(|error| match error {
+            // The cause may be the checkpoint or another process, rather than the scenario.
+            Error::Scenario(reason) if limits.checkpoint.is_some() || limits.peers.is_some() => {
+                CliError(reason)
+            }
+            error => CliError::from(error),
+        })?;
     let reason = describe_omissions(&report, &watcher, session.json);
     if let Verdict::Inconclusive { why, .. } = &mut report.verdict {
         *why = reason;
@@ -204,6 +210,9 @@ fn to_json(
 ) -> Result<serde_json::Value, CliError> {
     let mut value = serde_json::to_value(report)?;
     value["engine"] = json!("explore");
+    if let Some(reduction) = &report.facts().reduction {
+        value["reduction"] = json!(reduction);
+    }
     value["exit_code"] = json!(code);
     for (index, path) in saved.iter().enumerate() {
         value["counterexamples"][index]["saved"] = json!(path);

@@ -19,6 +19,11 @@ pub(crate) fn print(
     reasons(page, &report.verdict);
     counterexamples(page, report, saved, style);
     page.row("covered", &describe_extent(report));
+    if let Some(reduction) = &report.facts().reduction
+        && (style.details || !report.facts().is_reduced() && report.counterexamples.is_empty())
+    {
+        page.row("reduction", &format!("{reduction:#}"));
+    }
     if style.details {
         page.row("searched", &searched(&report.searched));
     }
@@ -72,8 +77,9 @@ fn counterexamples(
 }
 
 fn describe_extent(report: &ExploreReport) -> String {
+    let reduced = if report.facts().is_reduced() { " (reduced)" } else { "" };
     let sizes = format!(
-        "{}, {}, depth {}",
+        "{}, {}, depth {}{reduced}",
         quantity(report.states as u64, "state"),
         quantity(report.transitions, "transition"),
         report.depth

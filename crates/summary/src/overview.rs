@@ -28,7 +28,12 @@ impl Summary {
     pub fn from_exploration(report: &ExploreReport) -> Summary {
         let mut notes = labelled("after faults", &describe_recovery(report.facts()));
         notes.extend(labelled("note", &exploration_notes(report)));
-        let size = format!("{}, depth {}", quantity(report.states as u64, "state"), report.depth);
+        let mut size =
+            format!("{}, depth {}", quantity(report.states as u64, "state"), report.depth);
+        match &report.facts().reduction {
+            Some(_) if report.facts().is_reduced() => size += " (reduced)",
+            other => notes.extend(other.iter().map(|reason| ("note", reason.to_string()))),
+        }
         let bounds = report.facts().bounds.clone();
         Summary { system: report.system.clone(), simulated: false, bounds, size, notes }
     }

@@ -216,7 +216,9 @@ impl Core<'_> {
         let checks_steps = self.step_check.is_some() && !self.is_max_depth(self.depth);
         // Sleep sets are unsound with a constraint on global states, because the other order of two
         // steps may leave the constraint. A refinement mapping must see both orders.
-        let uses_sleep_sets = !self.scenario.has_global_constraint() && self.step_check.is_none();
+        let uses_sleep_sets = !self.scenario.has_global_constraint()
+            && self.step_check.is_none()
+            && !tables.rules.any();
         if keeps_sleep_sets {
             let bytes = new.fresh.len() * visited.sleep_sets.bytes_per_state();
             new.sleep_sets.reserve_exact(bytes + size_of::<W>());

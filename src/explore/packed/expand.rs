@@ -567,8 +567,7 @@ impl<'a, W: Word> Expansion<'a, W> {
             to => key = key.xor_field(layout.field(actor.node), actor.slot ^ to),
         }
         if outcome.post != 0 {
-            let (first, count) = tables.posts[outcome.post as usize];
-            for &(to, batch) in &tables.batches[first as usize..][..count as usize] {
+            for &(to, batch) in tables.batches_of(outcome.post) {
                 let slot = self.expander.slots[to as usize];
                 let table = &tables.nodes[to as usize];
                 match table.arrivals.get(table.heads[slot as usize].arrivals, batch) {

@@ -17,6 +17,7 @@ use crate::explore::packed::templates::{ActionKind, Template, TemplateRequest, W
 use crate::explore::packed::values::{Calls, Values};
 use crate::explore::threads::Threads;
 use crate::parallel;
+use crate::system::MessageAction;
 use crate::system::search_state::message_actions;
 use crate::system::untyped::AnyScenario;
 
@@ -43,6 +44,7 @@ impl Values<'_> {
             self.make_templates(tables, &needs, threads)?;
             (blocked, needs) = self.fill_nodes(tables, &Vec::from_iter(&blocked), threads);
         }
+        self.join_replies(tables)?;
         self.fill_images(tables, lists, threads)
     }
 
@@ -97,6 +99,7 @@ impl Values<'_> {
             input_ranges,
             next_inputs,
             input_guard: offers,
+            rules,
             ..
         } = tables;
         let shared = SharedTables {
@@ -105,6 +108,7 @@ impl Values<'_> {
             input_ranges,
             next_inputs,
             guards_inputs: offers.is_some(),
+            is_reduced: rules.any(),
         };
         let mut fillers = Vec::new();
         let mut count = 0;
@@ -156,22 +160,23 @@ struct SharedTables<'a> {
     next_inputs: &'a [u32],
     /// Whether a function decides which inputs are offered.
     guards_inputs: bool,
+    is_reduced: bool,
 }
 
 /// Fills the tables of one node. A method that returns `None` has asked for a template, and has
 /// changed no table.
 #[repr(align(128))]
-struct NodeFiller<'a> {
+pub(super) struct NodeFiller<'a> {
     scenario: &'a AnyScenario,
     shared: &'a SharedTables<'a>,
     node: usize,
     nodes: usize,
-    values: &'a mut NodeValues,
-    table: &'a mut NodeTable,
-    calls: &'a Calls,
+    pub(super) values: &'a mut NodeValues,
+    pub(super) table: &'a mut NodeTable,
+    pub(super) calls: &'a Calls,
     /// By list: the misses that wait for templates.
     blocked: Vec<Vec<Miss>>,
-    needs: Interned<TemplateRequest>,
+    pub(super) needs: Interned<TemplateRequest>,
     /// Scratch space for the messages and the actions of a slot.
     envelopes: Vec<u32>,
     listed: Vec<Action>,
@@ -180,21 +185,40 @@ struct NodeFiller<'a> {
 impl NodeFiller<'_> {
     #[inline]
     fn fill(&mut self, miss: Miss) -> Option<()> {
+        let first_lazy = self.values.first_lazy_slot;
         match miss {
             Miss::Target { slot, action, nth, .. } => self.find_target(slot, action, nth),
             Miss::Arrival { slot, batch, .. } => self.find_arrival(slot, batch),
-            Miss::Actions { slot, usage, .. } => self.list_actions(slot, usage)?,
+            Miss::Replies { slot, .. } => self.find_replies(slot)?,
+            Miss::Actions { slot, usage, .. } => {
+                if self.shared.is_reduced {
+                    // Successors need not send these again.
+                    self.find_replies(slot)?;
+                }
+                if slot < first_lazy {
+                    self.list_actions(slot, usage)?
+                } else {
+                    self.list_lazy_actions(slot)?
+                }
+            }
             Miss::Input { slot, input, .. } => {
                 let head = &self.table.heads[slot as usize];
                 if self.table.inputs.get(head.inputs, input).is_none() {
                     let code = ActionKind::Input(input).code();
-                    let action = self.action(head.local, code, WantsOutcomes::No)?;
+                    let action = if slot < first_lazy {
+                        self.action(head.local, code, WantsOutcomes::No)?
+                    } else {
+                        self.lazy_action(slot, code, WantsOutcomes::No)?
+                    };
                     self.add_input(slot, input, action);
                 }
             }
             Miss::Outcomes { slot, action, .. } => {
                 let Action { code: what, count, .. } = self.table.actions[action as usize];
-                if count == 0 {
+                if count == 0 && slot >= first_lazy {
+                    self.table.actions[action as usize] =
+                        self.lazy_action(slot, what, WantsOutcomes::Yes)??;
+                } else if count == 0 {
                     let local = self.table.heads[slot as usize].local;
                     let complete = self.action(local, what, WantsOutcomes::Yes)?;
                     self.table.actions[action as usize] = self.copy_outcomes(complete?);
@@ -260,7 +284,11 @@ impl NodeFiller<'_> {
             None => complete = false,
         };
         self.listed.clear();
-        self.values.deliverable(self.scenario.links, mailbox, &mut self.envelopes);
+        if self.shared.is_reduced && slot >= self.table.initial_slots {
+            self.list_non_replies(local, mailbox);
+        } else {
+            self.values.deliverable(self.scenario.links, mailbox, &mut self.envelopes);
+        }
         for fate in message_actions(self.scenario, up) {
             for nth in 0..self.envelopes.len() {
                 list(self, ActionKind::Message(fate, self.envelopes[nth]).code());
@@ -282,6 +310,17 @@ impl NodeFiller<'_> {
             self.add_input(slot, input, action.expect("its template was just found"));
         }
         Some(())
+    }
+
+    /// Writes the messages of a mailbox whose delivery is not a reply to `self.envelopes`.
+    fn list_non_replies(&mut self, local: u32, mailbox: u32) {
+        self.envelopes.clear();
+        for envelope in self.values.mailbox(mailbox).envelopes() {
+            let code = ActionKind::Message(MessageAction::Deliver, envelope.message).code();
+            if self.calls.templates.get(local, code).is_none_or(|template| !template.is_reply) {
+                self.envelopes.push(envelope.message);
+            }
+        }
     }
 
     /// Adds the listed actions to a slot. The last `late` of them come after its inputs.
@@ -328,24 +367,30 @@ impl NodeFiller<'_> {
         if self.table.outcomes_of(&action)[nth as usize].to != UNKNOWN {
             return;
         }
-        let (mut local, mut mailbox) = self.values.parts(slot);
+        let (local, mut mailbox) = self.values.parts(slot);
         let kind = ActionKind::from_code(action.code);
         if let ActionKind::Message(fate, envelope) = kind {
             mailbox = self.values.apply_fate(self.scenario, mailbox, envelope, fate);
         }
-        if !kind.is_link_fault() {
+        let to = if kind.is_link_fault() {
+            self.values.intern_slot(self.scenario, self.table, local, mailbox)
+        } else {
             let template = self.calls.templates.get(local, action.code).expect("it has outcomes");
-            let result = &self.calls.results[(template.first_result + nth) as usize];
-            local = result.local;
-            if result.self_batch != 0 {
-                mailbox = self.values.with_batch(self.scenario, mailbox, result.self_batch - 1);
-            }
-        }
-        let to = self.values.intern_slot(self.scenario, self.table, local, mailbox);
+            self.slot_after(mailbox, template.first_result + nth)
+        };
         match action.count {
             1 => self.table.actions[id as usize].outcome.to = to,
             _ => self.table.outcomes[(action.outcome.to + nth) as usize].to = to,
         }
+    }
+
+    /// Returns the slot of a handler's result and a mailbox, with the messages to the node itself.
+    pub(super) fn slot_after(&mut self, mut mailbox: u32, result: u32) -> u32 {
+        let result = &self.calls.results[result as usize];
+        if result.self_batch != 0 {
+            mailbox = self.values.with_batch(self.scenario, mailbox, result.self_batch - 1);
+        }
+        self.values.intern_slot(self.scenario, self.table, result.local, mailbox)
     }
 
     /// Finds the slot after a batch of messages arrives.

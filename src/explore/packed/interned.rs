@@ -99,6 +99,7 @@ impl<T: Hash + Eq> Interned<T> {
 
 impl<T> Interned<T> {
     /// Returns the number of values.
+    #[inline]
     pub(super) fn len(&self) -> usize {
         self.values.len()
     }
@@ -123,6 +124,7 @@ impl<T> Interned<T> {
 impl<T> std::ops::Index<u32> for Interned<T> {
     type Output = T;
 
+    #[inline]
     fn index(&self, id: u32) -> &T {
         &self.values[id as usize]
     }

@@ -5,7 +5,8 @@
 //!
 //! 1. Expand each state to the keys of its successors, [fill](super::fill) in the table entries
 //!    that were missing, and repeat until none are.
-//! 2. With symmetry reduction, make the keys canonical in the same way.
+//! 2. In the same way, add the [replies](super::reduced::eager) of a reduced search, and make the
+//!    keys canonical for symmetry reduction.
 //! 3. Look up the keys, and [commit](super::merge) the new ones as the next states.
 //!
 //! Each phase runs in parallel. No id, and so no result, depends on the number of threads.
@@ -22,6 +23,7 @@ use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::archive::Archive;
 use crate::explore::packed::large::lockstep::gather_misses;
 use crate::explore::packed::large::window::OpenWindow;
+use crate::explore::packed::obsolete_messages::ObsoleteProof;
 use crate::explore::packed::parents::Parents;
 use crate::explore::packed::step_check::StepCheck;
 use crate::explore::packed::tables::Tables;
@@ -59,6 +61,7 @@ pub(super) struct Core<'a> {
     /// The initial states, each with the index of its start and its ids.
     pub(super) initial: Vec<(usize, Vec<u32>)>,
     pub(super) checked_parts: CheckedParts,
+    pub(super) obsolete_proof: ObsoleteProof,
     /// The check of the refinement mappings, if there are any.
     pub(super) step_check: Option<Box<StepCheck>>,
     /// The goals on the nodes that were not reached yet.
@@ -161,6 +164,7 @@ impl<'a> Core<'a> {
             parents: Parents::new(initial.len()),
             initial,
             checked_parts: CheckedParts::new(scenario),
+            obsolete_proof: ObsoleteProof::default(),
             step_check: StepCheck::new(scenario),
             open_goals: node_goals(scenario),
             findings,
@@ -418,11 +422,17 @@ impl Core<'_> {
         }
         let expand =
             |tables: &Tables, worker: &mut Worker<W>| worker.expand(tables, visited, at_max_depth);
-        let fits = self.until_complete("expand", layout, values, scratch, threads, &expand)?;
+        let mut fits = self.until_complete("expand", layout, values, scratch, threads, &expand)?;
+        if fits && self.tables.rules.any() {
+            scratch.workers.iter_mut().for_each(Worker::revisit_successors);
+            let saturate =
+                |tables: &Tables, worker: &mut Worker<W>| worker.saturate(tables, visited);
+            fits = self.until_complete("replies", layout, values, scratch, threads, &saturate)?;
+        }
         if !fits || self.tables.symmetry.is_none() {
             return Ok(fits);
         }
-        scratch.workers.iter_mut().for_each(Worker::begin_renaming);
+        scratch.workers.iter_mut().for_each(Worker::revisit_successors);
         self.until_complete("rename", layout, values, scratch, threads, &|tables, worker| {
             worker.rename(tables, layout)
         })
@@ -498,6 +508,9 @@ impl Core<'_> {
         let error = self.trace_error.clone().map(StopReason::Other);
         if let Some(reason) = error.or(self.limits.out_of_states(states)) {
             return Some(reason);
+        }
+        if self.obsolete_proof.fails_early(values, states) {
+            return Some(StopReason::UnsoundReduction);
         }
         if visited.id_count() >= MAX_IN_MEMORY {
             return Some(StopReason::TooManyStates);

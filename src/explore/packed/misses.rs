@@ -14,6 +14,8 @@ pub(super) enum Miss {
     Target { node: u8, slot: u32, action: u32, nth: u32 },
     /// The slot after a batch of messages arrives.
     Arrival { node: u8, slot: u32, batch: u32 },
+    /// The replies of a slot.
+    Replies { node: u8, slot: u32 },
     /// The image of a slot under a renaming.
     Renamed { node: u8, slot: u32, renaming: u16 },
     /// The budget usage after a cost.
@@ -48,6 +50,7 @@ impl Misses {
             | Miss::Outcomes { node, .. }
             | Miss::Target { node, .. }
             | Miss::Arrival { node, .. }
+            | Miss::Replies { node, .. }
             | Miss::Renamed { node, .. } => self.of_node_mut(node.into()).push(miss),
             Miss::Cost { .. }
             | Miss::Observed { .. }

@@ -22,11 +22,13 @@
 //! - [`trace`]: rebuilding a trace.
 //! - [`symmetry`]: symmetry reduction and its proof.
 //! - [`obsolete_messages`]: discarding obsolete messages, and its proof.
+//! - [`reduced`]: the optional rules that leave out states.
 //! - [`mod@coverage`]: the coverage report.
 //! - [`large`]: checkpoints, spilling to disk, and distributed search.
 //! - [`rows`]: the underlying memo tables.
 //!
-//! It finds the same states in the same order as the reference search, and so the same traces.
+//! Without those rules, it finds the same states in the same order as the reference search, and so
+//! the same traces.
 
 mod calls;
 mod candidates;
@@ -46,6 +48,7 @@ mod misses;
 mod node_values;
 mod obsolete_messages;
 mod parents;
+pub(super) mod reduced;
 mod rows;
 mod search;
 mod sleep;
@@ -61,6 +64,7 @@ mod wide;
 mod worker;
 
 use crate::explore::{Exploration, Limits, ObsoleteMessages, findings, reference};
+use crate::facts::StopReason;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::{DETERMINISTIC, RefinementKind};
@@ -68,6 +72,7 @@ use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::{Omission, Verdict};
 use crate::words::pluralize;
+use reduced::Rules;
 use search::Packed;
 
 /// Explores a scenario; see [`explore`](super::explore). Starts again if the protocol learns that
@@ -110,13 +115,12 @@ fn explore_once(
     if limits.plain {
         return reference::explore(scenario, limits, observer);
     }
-    let is_declared = !limits.alike.is_empty();
-    let search = if is_declared {
-        symmetry::explore_declared_symmetry
+    let explored = if limits.alike.is_empty() {
+        symmetry::explore_detected_symmetry(scenario, limits, Rules::None, observer)
     } else {
-        symmetry::explore_detected_symmetry
+        symmetry::explore_declared_symmetry(scenario, limits, observer)
     };
-    let mut explored = match search(scenario, limits, observer) {
+    let explored = match explored {
         Ok(explored) => explored,
         Err(reason) if limits.needs_packed_search() => {
             return Err(large::unsupported_error(&reason));
@@ -135,17 +139,45 @@ fn explore_once(
             return Ok(explored);
         }
     };
-    let ObsoleteMessages::Refuted { why: reason } = &explored.searched.dead_mail else {
+    check_claims(scenario, limits, explored, &mut |full| explore_once(scenario, full, observer))
+}
+
+/// Explores a scenario on set links with the rules of a reduced search.
+///
+/// # Errors
+/// Returns the reason why a full search must be used.
+pub(super) fn explore_reduced(
+    scenario: &AnyScenario,
+    limits: &Limits,
+    rules: Rules,
+    observer: &mut dyn Observer,
+) -> Result<Exploration, String> {
+    let mut search =
+        |limits: &Limits| symmetry::explore_detected_symmetry(scenario, limits, rules, observer);
+    check_claims(scenario, limits, search(limits)?, &mut search)
+}
+
+/// Corrects the result of a search if it has discarded messages that were not obsolete.
+fn check_claims(
+    scenario: &AnyScenario,
+    limits: &Limits,
+    mut explored: Exploration,
+    search: &mut dyn FnMut(&Limits) -> Result<Exploration, String>,
+) -> Result<Exploration, String> {
+    let ObsoleteMessages::Refuted { why: reason } = explored.searched.dead_mail.clone() else {
         return Ok(explored);
     };
-    let reason = reason.clone();
-    let violated = matches!(explored.verdict, Verdict::Violated { .. });
-    if scenario.bug.is_some() || violated {
-        // Either the bug may be what makes the claim false, or the trace may not be the shortest.
-        let full = Limits { full: true, ..limits.clone() };
-        explored = explore_once(scenario, &full, observer)?;
-        explored.searched.dead_mail = ObsoleteMessages::Refuted { why: reason };
-        return Ok(explored);
+    // Either the bug may be what makes the claim false, or the trace may not be the shortest.
+    let has_bug = |explored: &Exploration| {
+        scenario.bug.is_some() || matches!(explored.verdict, Verdict::Violated { .. })
+    };
+    if has_bug(&explored) || explored.searched.facts.stop == Some(StopReason::UnsoundReduction) {
+        let mut full = search(&Limits { full: true, ..limits.clone() })?;
+        full.searched.dead_mail = explored.searched.dead_mail.clone();
+        if has_bug(&explored) || has_bug(&full) {
+            return Ok(full);
+        }
+        explored = full;
     }
     let covered = format!(
         "{}, {}; a search that keeps all messages (--keep-obsolete) needs no such claim",

@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use crate::explore::packed::interned::Interned;
+use crate::explore::packed::reduced::eager::Reply;
 use crate::explore::packed::rows::{Cells, RowSpan, Rows};
 use crate::explore::packed::tables::{NodeTable, SlotHead};
 use crate::explore::packed::templates::id;
@@ -43,6 +44,10 @@ pub(super) struct NodeValues {
     puts: Cells,
     /// Whether obsolete messages are discarded.
     discards: bool,
+    /// The lists of replies of its slots, in a reduced search.
+    pub(super) replies: Interned<Vec<Reply>>,
+    /// The slots from this one on have lazy steps.
+    pub(super) first_lazy_slot: u32,
 }
 
 /// Cached data about a mailbox.
@@ -72,6 +77,8 @@ impl NodeValues {
             takes: Cells::default(),
             puts: Cells::default(),
             discards,
+            replies: Interned::default(),
+            first_lazy_slot: u32::MAX,
         }
     }
 
@@ -312,7 +319,8 @@ impl NodeValues {
             + queued * size_of::<Envelope<u32>>();
         let pairs = self.slots.capacity() * size_of::<Pair>() + self.slot_ids.bytes();
         let memos = self.takes.bytes() + self.copies.bytes() + self.puts.bytes();
-        locals + envelopes + mailboxes + pairs + memos
+        let replies = self.replies.iter().map(|list| list.capacity() * size_of::<Reply>() + 48);
+        locals + envelopes + mailboxes + pairs + memos + replies.sum::<usize>()
     }
 }
 

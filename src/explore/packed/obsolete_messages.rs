@@ -6,13 +6,14 @@
 //! claim.
 //!
 //! Both conditions concern one node and no schedule. The proof therefore visits each local state
-//! and each cached handler call once, for all messages that were ever discarded at that node.
+//! and each cached handler call once, for all messages that were ever discarded at that node. It
+//! keeps up with a large search, because a false claim may hide a shallow violation.
 
 use crate::explore::ObsoleteMessages;
 use crate::explore::packed::values::Values;
-use crate::protocol::{Chooser, Links, NodeId, Protocol, Shared};
+use crate::protocol::{Chooser, Envelope, Links, NodeId, Protocol, Shared};
 use crate::scenario::{InvariantKind, RefinementKind};
-use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario};
+use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, Value};
 
 /// Returns why obsolete messages must be kept in this scenario, if something other than their
 /// receiver depends on them.
@@ -30,28 +31,58 @@ pub(super) fn reason_to_keep(scenario: &AnyScenario) -> Option<&'static str> {
     reasons.into_iter().find_map(|(applies, reason)| applies.then_some(reason))
 }
 
-/// Proves that the discarded messages were obsolete, or reports where the claim fails.
-pub(super) fn prove_obsolete(values: &Values<'_>) -> ObsoleteMessages {
-    let envelopes = values.nodes.iter().map(|node_data| node_data.discarded.len()).sum::<usize>();
-    if envelopes == 0 {
-        return ObsoleteMessages::None;
-    }
-    let mut checks = 0;
-    for index in 0..values.nodes.len() {
-        match prove_node(values, index) {
-            Ok(additional) => checks += additional,
-            Err(reason) => return ObsoleteMessages::Refuted { why: reason },
+/// The number of states from which claims are checked during the search.
+const EARLY_STATES: usize = 8_192;
+
+/// The part of the proof that is done.
+#[derive(Default)]
+pub(super) struct ObsoleteProof {
+    /// By node and local state.
+    claims: Vec<Vec<Claims>>,
+    /// The number of states at the last check.
+    states: usize,
+}
+
+/// The claims of one local state.
+#[derive(Default)]
+struct Claims {
+    /// The number of discarded messages that were checked.
+    checked: usize,
+    /// A bit for each of them, set if it is claimed obsolete.
+    bits: Vec<u64>,
+}
+
+impl ObsoleteProof {
+    /// Continues the proof whenever the search has grown fourfold, and returns whether it fails.
+    pub(super) fn fails_early(&mut self, values: &Values<'_>, states: usize) -> bool {
+        if states < EARLY_STATES.max(4 * self.states) {
+            return false;
         }
+        self.states = states;
+        matches!(self.prove(values), ObsoleteMessages::Refuted { .. })
     }
-    if checks == 0 {
-        let reason = "nothing could be checked".to_string();
-        return ObsoleteMessages::Refuted { why: reason };
+
+    /// Proves that the discarded messages were obsolete, or reports where the claim fails.
+    pub(super) fn prove(&mut self, values: &Values<'_>) -> ObsoleteMessages {
+        let envelopes =
+            values.nodes.iter().map(|node_data| node_data.discarded.len()).sum::<usize>();
+        if envelopes == 0 {
+            return ObsoleteMessages::None;
+        }
+        self.claims.resize_with(values.nodes.len(), Vec::new);
+        let mut checks = 0;
+        for (index, claims) in self.claims.iter_mut().enumerate() {
+            match prove_node(values, index, claims) {
+                Ok(additional) => checks += additional,
+                Err(reason) => return ObsoleteMessages::Refuted { why: reason },
+            }
+        }
+        ObsoleteMessages::Forgotten { letters: envelopes, checks }
     }
-    ObsoleteMessages::Forgotten { letters: envelopes, checks }
 }
 
 /// Proves the claims of one node. Returns the number of checks, or the claim that fails.
-fn prove_node(values: &Values<'_>, index: usize) -> Result<u64, String> {
+fn prove_node(values: &Values<'_>, index: usize, claims: &mut Vec<Claims>) -> Result<u64, String> {
     let node_data = &values.nodes[index];
     let me = NodeId::at(index);
     if node_data.discarded.is_empty() {
@@ -59,25 +90,21 @@ fn prove_node(values: &Values<'_>, index: usize) -> Result<u64, String> {
     }
     let protocol = &values.scenario.protocol;
     let mut out = values.scenario.outbox();
-    let mut checks = 0;
-    // By local state: a bit for each discarded message, set if it is claimed obsolete there.
-    let mut claims: Vec<Vec<u64>> = Vec::with_capacity(node_data.locals.len());
-    for node in node_data.locals.iter() {
-        let mut claimed = vec![0; node_data.discarded.len().div_ceil(64)];
-        for (bit, &envelope) in node_data.discarded.iter().enumerate() {
-            let envelope = node_data.envelope(envelope);
-            checks += 1;
+    let discarded = node_data.discarded.len();
+    let mut checks = (node_data.locals.len() * discarded) as u64;
+    claims.resize_with(node_data.locals.len(), Claims::default);
+    for (node, claimed) in node_data.locals.iter().zip(claims.iter_mut()) {
+        claimed.bits.resize(discarded.div_ceil(64), 0);
+        for bit in claimed.checked..discarded {
+            let envelope = node_data.envelope(node_data.discarded[bit as u32]);
             if protocol.ignores(me, &node.state, envelope.from, &envelope.message) {
-                claimed[bit / 64] |= 1_u64 << (bit % 64);
+                claimed.bits[bit / 64] |= 1_u64 << (bit % 64);
                 if node.can_receive(protocol, me, envelope.from, &envelope.message) {
-                    let from = envelope.from;
-                    let message = envelope.message.clone();
-                    let cause = AnyOccurrence::Message { from, message };
-                    check_no_effect(protocol, me, node, cause, &mut out)?;
+                    check_no_effect(protocol, me, node, envelope, &mut out)?;
                 }
             }
         }
-        claims.push(claimed);
+        claimed.checked = discarded;
     }
     let calls = &values.calls[index];
     for (before, claimed) in claims.iter().enumerate() {
@@ -85,9 +112,9 @@ fn prove_node(values: &Values<'_>, index: usize) -> Result<u64, String> {
             let (first, count) = calls.ranges[range as usize];
             for result in &calls.results[first as usize..(first + count) as usize] {
                 checks += 1;
-                let kept = &claims[result.local as usize];
+                let kept = &claims[result.local as usize].bits;
                 let lost = |(old, new): (&u64, &u64)| old & !new != 0;
-                if !result.panicked() && claimed.iter().zip(kept).any(lost) {
+                if !result.panicked() && claimed.bits.iter().zip(kept).any(lost) {
                     let step = values.step_for(me, cause);
                     let old = node_data.local(before as u32);
                     let new = node_data.local(result.local);
@@ -108,13 +135,10 @@ fn check_no_effect(
     protocol: &AnyProtocol,
     me: NodeId,
     node: &Shared<AnyNode>,
-    cause: AnyOccurrence,
+    Envelope { from, message }: &Envelope<Value>,
     out: &mut AnyOutbox,
 ) -> Result<(), String> {
-    let AnyOccurrence::Message { from, message } = &cause else {
-        unreachable!("only messages are discarded");
-    };
-    let description = format!("{message:?} from {from}");
+    let cause = AnyOccurrence::Message { from: *from, message: message.clone() };
     out.choices.chooser = Chooser::Script(Vec::new());
     let mut after = AnyNode::clone(node);
     let result = after.try_handle(protocol, me, cause, out);
@@ -123,7 +147,7 @@ fn check_no_effect(
         return Ok(());
     }
     Err(format!(
-        "{me} does not ignore {description} in {:?}, although Protocol::ignores says so",
+        "{me} does not ignore {message:?} from {from} in {:?}, although Protocol::ignores says so",
         node.state
     ))
 }

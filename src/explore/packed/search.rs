@@ -7,7 +7,9 @@ use crate::explore::findings::{Findings, Search, SearchEnd};
 use crate::explore::packed::check::node_goals;
 use crate::explore::packed::coverage::report;
 use crate::explore::packed::level::{Core, Halt};
-use crate::explore::packed::obsolete_messages::{prove_obsolete, reason_to_keep};
+use crate::explore::packed::obsolete_messages::reason_to_keep;
+use crate::explore::packed::reduced::Rules;
+use crate::explore::packed::reduced::trace::with_replies;
 use crate::explore::packed::symmetry;
 use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
@@ -36,10 +38,12 @@ pub(super) struct Packed<'a> {
     refused: Option<String>,
 }
 
-impl<'a> Search<'a> for Packed<'a> {
-    fn begin(
+impl<'a> Packed<'a> {
+    /// Like [`Search::begin`], with the rules of a reduced search.
+    pub(super) fn new(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
+        rules: Rules,
         prefix: &[AnyStep],
     ) -> Result<Self, String> {
         if scenario.timers.len() > 240 {
@@ -94,6 +98,13 @@ impl<'a> Search<'a> for Packed<'a> {
                 initial.push((starts.len() - 1, ids));
             }
         }
+        tables.rules = rules;
+        for (table, node) in tables.nodes.iter_mut().zip(&mut values.nodes) {
+            table.initial_slots = node.slots.len() as u32;
+            if rules == Rules::EagerAndLazy {
+                node.first_lazy_slot = table.initial_slots;
+            }
+        }
         if let ([(_, ids)], Some(group)) =
             (&initial[..], symmetry::configured_group(scenario, limits))
         {
@@ -110,6 +121,31 @@ impl<'a> Search<'a> for Packed<'a> {
             prefix: prefix.to_vec(),
             refused: None,
         })
+    }
+
+    /// Converts a path from ids to values.
+    fn steps_of(&self, path: &[PackedStep]) -> Vec<AnyStep> {
+        let [first, moves @ ..] = path else { return Vec::new() };
+        let mut steps =
+            self.starts[first.as_start().expect("a path begins with its start")].clone();
+        let moves: Vec<_> = moves.iter().map(|step| self.values.renamed_steps(*step)).collect();
+        if self.core.tables.rules.any() {
+            let start = [&self.prefix[..], &steps].concat();
+            steps.extend(with_replies(self.scenario, &start, &moves));
+        } else {
+            steps.extend(moves.concat());
+        }
+        steps
+    }
+}
+
+impl<'a> Search<'a> for Packed<'a> {
+    fn begin(
+        scenario: &'a AnyScenario,
+        limits: &'a Limits,
+        prefix: &[AnyStep],
+    ) -> Result<Self, String> {
+        Packed::new(scenario, limits, Rules::None, prefix)
     }
 
     fn run(
@@ -133,7 +169,7 @@ impl<'a> Search<'a> for Packed<'a> {
             }
             Err(Halt::Refused(reason)) => {
                 // The tables are partly filled, so start again.
-                *self = Packed::begin(self.scenario, self.limits, &self.prefix)?;
+                *self = Packed::new(self.scenario, self.limits, core.tables.rules, &self.prefix)?;
                 self.refused = Some(reason.clone());
                 SearchEnd::Stopped(StopReason::Other(reason), 0)
             }
@@ -160,7 +196,7 @@ impl<'a> Search<'a> for Packed<'a> {
     fn trace_to(&self, state: usize) -> Vec<AnyStep> {
         let path = self.core.trace_to(state);
         let path = path.expect("a waypoint without a trace ends the search");
-        steps_of(&self.values, &self.starts, path)
+        self.steps_of(&path)
     }
 
     fn states(&self) -> usize {
@@ -189,7 +225,7 @@ impl<'a> Search<'a> for Packed<'a> {
         unchanged.remove(self.core.step_check.as_ref().map_or(&[], |check| &check.changed));
         self.core.findings.unchanged_monitors = unchanged.indices;
         self.core.findings.became_quiescent = self.core.checked_parts.became_quiescent;
-        if wants_coverage {
+        if wants_coverage && !self.core.tables.rules.any() {
             let goals = &self.core.findings.goals;
             self.core.findings.coverage = Some(report(values, &self.core.tables, goals));
         }
@@ -198,7 +234,7 @@ impl<'a> Search<'a> for Packed<'a> {
             packed: true,
             fallback: None,
             on_disk: self.core.on_disk && self.limits.peers.is_none(),
-            refused: self.refused,
+            refused: self.refused.take(),
             facts: Facts::default(),
             key_bits: stored.key_bits,
             fingerprint: stored.fingerprint_bits,
@@ -224,11 +260,11 @@ impl<'a> Search<'a> for Packed<'a> {
             dead_mail: match reason_to_keep(self.scenario) {
                 _ if self.limits.full => ObsoleteMessages::Kept { why: "as requested".to_string() },
                 Some(reason) => ObsoleteMessages::Kept { why: reason.to_string() },
-                None => prove_obsolete(values),
+                None => self.core.obsolete_proof.prove(values),
             },
         };
-        let findings = self.core.findings;
-        let mut findings = findings.map_steps(|steps| steps_of(values, &self.starts, steps));
+        let findings = std::mem::replace(&mut self.core.findings, Findings::new(self.scenario));
+        let mut findings = findings.map_steps(|steps| self.steps_of(&steps));
         if values.images.is_some() {
             // The reason describes the stored state, whose nodes may have other names in the trace.
             for (violation, trace) in &mut findings.found {
@@ -241,15 +277,6 @@ impl<'a> Search<'a> for Packed<'a> {
         }
         (findings, stats)
     }
-}
-
-/// Converts steps from ids to values.
-fn steps_of(values: &Values<'_>, starts: &[Vec<AnyStep>], steps: Vec<PackedStep>) -> Vec<AnyStep> {
-    let steps_of = |step: PackedStep| match step.as_start() {
-        Some(start) => starts[start].clone(),
-        None => vec![values.renamed_step(step)],
-    };
-    steps.into_iter().flat_map(steps_of).collect()
 }
 
 /// Returns those of `goals` that the nodes of a state reach, and the panics of goals.
@@ -283,8 +310,9 @@ impl Values<'_> {
         node: usize,
         goals: &[usize],
     ) -> Result<(Vec<Violation>, Vec<usize>), String> {
-        let result = self.evaluate(&self.unpack(ids, self.reads_messages), node, goals);
-        self.check_invariants_symmetric(ids, node, goals, &result)?;
+        let state = self.unpack(ids, self.reads_messages);
+        let result = self.evaluate(&state, node, goals);
+        self.check_invariants_symmetric(state, ids, node, goals, &result)?;
         Ok(result)
     }
 
@@ -328,8 +356,9 @@ impl Values<'_> {
 
     /// Returns the violation for a nondeterministic handler.
     pub(super) fn impurity(&self, step: PackedStep) -> Violation {
-        let mismatch = self.mismatch(step);
-        let step = self.step(step);
+        let (local, step) = self.unfold(step).pop().expect("a move has a step");
+        let mismatch = self.mismatch(local, step);
+        let step = self.step(local, step);
         Violation::nondeterminism(&AnyStep { choices: Vec::new(), ..step }, mismatch)
     }
 }

@@ -10,6 +10,7 @@
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::misses::{Miss, Misses};
+use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::rows::{Cells, DenseRows, RowSpan, Rows};
 use crate::explore::packed::symmetry::canonical::CanonicalForms;
 
@@ -56,6 +57,7 @@ pub(super) struct Tables {
     pub(super) input_guard: Option<InputGuardCache>,
     /// The tables of symmetry reduction, if it is in use.
     pub(super) symmetry: Option<CanonicalForms>,
+    pub(super) rules: Rules,
 }
 
 /// The cached results of a scenario's `offered`: 1 for no, and 2 for yes. The key is
@@ -96,17 +98,25 @@ pub(super) struct NodeTable {
     pub(super) blocked_timers: Vec<u64>,
     /// By slot: the node's clock, `u64::MAX` if it has none. Empty where there are no clocks.
     pub(super) clocks: Vec<u64>,
+    /// The number of slots that the initial states have. They come first.
+    pub(super) initial_slots: u32,
+    /// By slot, in a reduced search: the id of its list of replies, or [`UNKNOWN`].
+    pub(super) replies: Vec<u32>,
+    /// By list of replies: the post of all their messages, also of those to the node itself.
+    pub(super) reply_posts: Vec<u32>,
 }
 
 impl NodeTable {
+    /// Returns the post of a slot's replies, if it is known.
+    #[inline]
+    pub(super) fn replies_of(&self, slot: u32) -> Option<u32> {
+        self.reply_posts.get(*self.replies.get(slot as usize)? as usize).copied()
+    }
+
     /// Returns the outcomes of an action, or none if they are not known yet.
     #[inline]
     pub(super) fn outcomes_of<'a>(&'a self, action: &'a Action) -> &'a [ActionOutcome] {
-        match action.count {
-            0 => &[],
-            1 => std::slice::from_ref(&action.outcome),
-            count => &self.outcomes[action.outcome.to as usize..][..count as usize],
-        }
+        action.outcomes(&self.outcomes)
     }
 }
 
@@ -176,6 +186,16 @@ pub(super) struct Action {
 }
 
 impl Action {
+    /// Returns its outcomes. If it has several, they are in `all`.
+    #[inline]
+    pub(super) fn outcomes<'a>(&'a self, all: &'a [ActionOutcome]) -> &'a [ActionOutcome] {
+        match self.count {
+            0 => &[],
+            1 => std::slice::from_ref(&self.outcome),
+            count => &all[self.outcome.to as usize..][..count as usize],
+        }
+    }
+
     /// Creates an action whose handler was not called yet. `conditions` is the id of the extra with
     /// its cost and its guard.
     pub(super) fn without_outcomes(code: u32, conditions: u32) -> Action {
@@ -196,6 +216,14 @@ pub(super) struct ActionOutcome {
     pub(super) post: u32,
     /// The id of its extra, or 0.
     pub(super) extra: u32,
+}
+
+impl ActionOutcome {
+    /// Returns whether it involves only slots: no cost, guard, observation, note or flag.
+    #[inline]
+    pub(super) fn is_plain(self) -> bool {
+        matches!(self.extra, 0 | LOOP)
+    }
 }
 
 /// The conditions and effects of an action or an outcome that involve more than slots.
@@ -283,6 +311,13 @@ impl Extra {
 pub(super) const FORBIDDEN: u32 = u32::MAX - 0xFF;
 
 impl Tables {
+    /// Returns the receivers of a post, each with its batch.
+    #[inline(always)]
+    pub(super) fn batches_of(&self, post: u32) -> &[(u32, u32)] {
+        let (first, count) = self.posts[post as usize];
+        &self.batches[first as usize..][..count as usize]
+    }
+
     /// Returns the field of a key that depends on an entry that was missing, and the bits that
     /// change in it.
     #[inline]
@@ -327,7 +362,7 @@ impl Tables {
             table.heads.capacity() * size_of::<SlotHead>()
                 + table.actions.capacity() * size_of::<Action>()
                 + table.outcomes.capacity() * size_of::<ActionOutcome>()
-                + table.specials.capacity() * 4
+                + (table.specials.capacity() + table.replies.capacity()) * 4
                 + table.arrivals.bytes()
                 + table.inputs.bytes()
                 + (table.blocked_timers.capacity() + table.clocks.capacity()) * 8

@@ -6,6 +6,7 @@
 //! on its own thread.
 
 use crate::explore::packed::node_values::timer_bit;
+use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::rows::{DenseRows, Rows};
 use crate::explore::packed::sleep::bits;
 use crate::explore::packed::tables::{
@@ -91,6 +92,10 @@ pub(super) struct OwnActions {
 pub(super) struct Template {
     /// Whether the node accepts the message or the input.
     pub(super) enabled: bool,
+    /// Whether it has neither a cost nor a guard.
+    pub(super) is_free: bool,
+    /// Whether each outcome is a [reply](super::reduced::eager).
+    pub(super) is_reply: bool,
     /// The id of the extra that has only its cost and its guard.
     pub(super) conditions: u32,
     /// The action, without target slots. Several outcomes are in [`Templates::outcomes`].
@@ -109,6 +114,11 @@ impl Templates {
     /// Returns the actions of a local state that need no message or input, if they are known.
     pub(super) fn own(&self, local: u32) -> Option<&OwnActions> {
         self.own.get(local as usize)?.as_ref()
+    }
+
+    /// Returns the outcomes of a template, or none if they are not known yet.
+    pub(super) fn outcomes_of<'a>(&'a self, template: &'a Template) -> &'a [ActionOutcome] {
+        template.action.outcomes(&self.outcomes)
     }
 
     /// Returns the approximate size in bytes.
@@ -135,6 +145,8 @@ pub(super) struct TemplateRequest {
 pub(super) enum WantsOutcomes {
     No,
     Yes,
+    /// If it has neither a cost nor a guard.
+    IfFree,
     /// If it has no guard, and this ledger is known to allow its cost.
     IfAllowed(u32),
 }
@@ -147,6 +159,7 @@ impl WantsOutcomes {
         match self {
             WantsOutcomes::No => false,
             WantsOutcomes::Yes => true,
+            WantsOutcomes::IfFree => guard == 0 && cost == 0,
             WantsOutcomes::IfAllowed(usage) => {
                 guard == 0
                     && (cost == 0 || costs.get(usage, cost).is_some_and(|next| next < FORBIDDEN))
@@ -190,6 +203,9 @@ impl Values<'_> {
             if self.calls[node].templates.all[index].action.count == 0 {
                 self.add_outcomes(tables, node, local, index, cause);
             }
+        }
+        if tables.rules == Rules::EagerAndLazy {
+            self.check_new_locals();
         }
         Ok(())
     }
@@ -277,7 +293,14 @@ impl Values<'_> {
         let action = Action::without_outcomes(code, conditions);
         let templates = &mut self.calls[node_index].templates;
         templates.index.put(local, code, id(templates.all.len()));
-        templates.all.push(Template { enabled, conditions, action, first_result: UNKNOWN });
+        templates.all.push(Template {
+            enabled,
+            is_free: cost == 0 && guard == 0,
+            is_reply: false,
+            conditions,
+            action,
+            first_result: UNKNOWN,
+        });
         Ok(templates.all.len() - 1)
     }
 
@@ -331,7 +354,11 @@ impl Values<'_> {
                 }
             };
         template.action = Action { count, outcome: only, ..template.action };
-        self.calls[node].templates.all[index] = template;
+        let calls = &mut self.calls[node];
+        template.is_reply = tables.rules.any()
+            && calls.templates.outcomes_of(&template).iter().all(|outcome| outcome.is_plain())
+            && calls.results_of(&template).iter().all(|result| result.local == local);
+        calls.templates.all[index] = template;
     }
 
     /// Returns the extra of one result of a handler call. `before` is that of the action.
@@ -414,7 +441,7 @@ impl Values<'_> {
 
     /// Returns whether a step into this local state cannot violate an invariant, provided that no
     /// monitor observes it.
-    fn can_skip_check(&self, node_index: usize, local: u32) -> bool {
+    pub(super) fn can_skip_check(&self, node_index: usize, local: u32) -> bool {
         let node = self.nodes[node_index].local(local);
         self.scenario.invariants.iter().all(|invariant| match &invariant.scope {
             Scope::Node(check) => {

@@ -14,6 +14,7 @@ use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::window::UntracedViolation;
 use crate::explore::packed::level::Core;
 use crate::explore::packed::misses::Misses;
+use crate::explore::packed::reduced::eager::Saturator;
 use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::{IMPURE, UNKNOWN};
@@ -195,8 +196,19 @@ impl Core<'_> {
         let state = (from, SleepSet::none());
         Expander::default().expand(&self.tables, layout, state, false, &mut successors);
         let Candidates { keys, steps, holes, .. } = successors;
-        for (index, (key, step @ [node, action, nth])) in (0..).zip(keys.into_iter().zip(steps?)) {
-            if holes.iter().all(|(hole, _)| *hole != index) && wanted(key, step) {
+        for (index, (mut key, step @ [node, action, nth])) in
+            (0..).zip(keys.into_iter().zip(steps?))
+        {
+            if holes.iter().any(|(hole, _)| *hole == index) {
+                continue;
+            }
+            if self.tables.rules.any() {
+                let misses = &mut Misses::default();
+                let saturated =
+                    Saturator::default().saturate(&self.tables, layout, from, key, misses);
+                key = saturated.unwrap_or(key);
+            }
+            if wanted(key, step) {
                 let node = node as usize;
                 let action = self.tables.nodes[node].actions[action as usize].code;
                 let slot = from.field(layout.field(node));

@@ -15,7 +15,7 @@ use crate::explore::packed::tables::{
     Class, Extra, FORBIDDEN, IMPURE, InputGuardCache, NodeTable, OUTSIDE, Tables, UNCHECKED,
     UNKNOWN,
 };
-use crate::explore::packed::templates::{ActionKind, Templates};
+use crate::explore::packed::templates::{ActionKind, Template, Templates};
 use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::protocol::{ClientId, NodeId, Panicked};
 use crate::scenario::budget::Charge;
@@ -68,6 +68,8 @@ pub(super) struct Calls {
     pub(super) ranges: Vec<(u32, u32)>,
     pub(super) results: Vec<HandlerResult>,
     pub(super) templates: Templates,
+    /// By local state, with lazy steps: whether it satisfies the invariants of single nodes.
+    pub(super) is_safe: Vec<bool>,
 }
 
 /// The cause of a handler call.
@@ -273,16 +275,15 @@ impl<'a> Values<'a> {
     }
 
     /// Returns the difference between the two calls of a step's nondeterministic handler.
-    pub(super) fn mismatch(&self, step: PackedStep) -> &str {
-        let (local, _) = self.nodes[step.node].parts(step.slot);
-        let target = self.step(PackedStep { nth: NO_OUTCOME, ..step });
+    pub(super) fn mismatch(&self, local: u32, step: PackedStep) -> &str {
+        let target = self.step(local, PackedStep { nth: NO_OUTCOME, ..step });
         let known = self.impure.iter().find(|(from, call, _)| (*from, call) == (local, &target));
         known.map_or("", |(_, _, mismatch)| mismatch)
     }
 
-    /// Converts a step from ids to values.
-    pub(super) fn step(&self, step: PackedStep) -> AnyStep {
-        let PackedStep { node, slot, action, nth, .. } = step;
+    /// Converts a step in a local state from ids to values.
+    pub(super) fn step(&self, local: u32, step: PackedStep) -> AnyStep {
+        let PackedStep { node, action, nth, .. } = step;
         let me = NodeId::at(node);
         let calls = &self.calls[node];
         let kind = ActionKind::from_code(action);
@@ -297,7 +298,6 @@ impl<'a> Values<'a> {
         if nth == NO_OUTCOME {
             return self.step_for(me, code);
         }
-        let (local, _) = self.nodes[node].parts(slot);
         let (first, _) = calls.result_range(local, code);
         let choices = calls.results[(first + nth) as usize].choices.to_vec();
         AnyStep { choices, ..self.step_for(me, code) }
@@ -506,7 +506,13 @@ impl Calls {
             ranges: Vec::new(),
             results: Vec::new(),
             templates: Templates::default(),
+            is_safe: Vec::new(),
         }
+    }
+
+    /// Returns the handler's results for a template that has outcomes.
+    pub(super) fn results_of(&self, template: &Template) -> &[HandlerResult] {
+        &self.results[template.first_result as usize..][..template.action.count as usize]
     }
 
     /// Returns the start and the length of the range in `results` of a call that was made.

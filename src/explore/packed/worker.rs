@@ -12,6 +12,7 @@ use crate::explore::packed::candidates::{Candidates, SuccessorOrigin};
 use crate::explore::packed::commit::NewStates;
 use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::{Layout, Word};
+use crate::explore::packed::reduced::eager::Saturator;
 use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::Tables;
@@ -27,7 +28,7 @@ pub(super) struct Worker<W> {
     pub(super) candidates: Candidates<W>,
     /// By state: the range of its successors.
     pub(super) spans: Vec<(u32, u32)>,
-    /// The states that wait for table entries, or later the successors that wait for their images.
+    /// The states that wait for table entries, or later the successors that do.
     pending: Vec<u32>,
     /// Whether a state was expanded after a later one.
     unordered: bool,
@@ -150,9 +151,27 @@ impl<W: Word> Worker<W> {
         std::mem::swap(&mut candidates.origins, &mut ordered.origins);
     }
 
-    /// Starts to replace the successors with their canonical forms.
-    pub(super) fn begin_renaming(&mut self) {
+    /// Starts a phase that replaces each successor.
+    pub(super) fn revisit_successors(&mut self) {
         self.pending.extend(0..self.candidates.keys.len() as u32);
+    }
+
+    /// Saturates as many successors as the tables allow, and records the entries that are missing.
+    pub(super) fn saturate(&mut self, tables: &Tables, visited: &Visited<W>) {
+        let misses = &mut self.expander.misses;
+        misses.clear();
+        let mut saturator = Saturator::default();
+        let mut state = 0;
+        self.pending.retain(|&index| {
+            while self.spans[state].1 <= index {
+                state += 1;
+            }
+            let parent = visited.keys.get(self.states.start + state);
+            let key = &mut self.candidates.keys[index as usize];
+            let saturated = saturator.saturate(tables, &visited.layout, parent, *key, misses);
+            *key = saturated.unwrap_or(*key);
+            saturated.is_none()
+        });
     }
 
     /// Renames as many successors as the tables allow, and records the entries that are missing.

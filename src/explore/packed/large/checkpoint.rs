@@ -249,9 +249,9 @@ impl Core<'_> {
             self.findings.found.iter().filter_map(|(_, steps)| steps.first()?.as_start());
         let starts: Vec<usize> =
             self.initial.iter().map(|(start, _)| *start).chain(violating).collect();
-        let is_known = |step: &PackedStep| match step.as_start() {
-            Some(start) => starts.contains(&start),
-            None => node::try_user_code(|| values.renamed_step(*step)).is_ok(),
+        let is_known = |(index, step): (usize, &PackedStep)| match step.as_start() {
+            Some(start) => index == 0 && starts.contains(&start),
+            None => index > 0 && node::try_user_code(|| values.renamed_steps(*step)).is_ok(),
         };
         let ids: Vec<usize> = values.counts().collect();
         in_any_width!(&self.states, visited => blocks.fits(visited, &ids))
@@ -262,7 +262,7 @@ impl Core<'_> {
             && counts.notes.iter().skip(values.notes.len()).all(|count| *count == 0)
             && cut.iter().all(|bound| (*bound as usize) < bounds)
             && !(bounds..counts.cut.len() * 64).any(is_cut)
-            && last.found.iter().flat_map(|(.., steps)| steps).all(is_known)
+            && last.found.iter().flat_map(|(.., steps)| steps.iter().enumerate()).all(is_known)
     }
 
     /// Returns whether the sleep sets of the states from `index` on refer only to slots that exist.
@@ -292,7 +292,8 @@ impl Core<'_> {
     /// Returns the name of this search's archive. One exploration may run several searches, with
     /// and without each reduction, and each has its own archive.
     fn archive_name(&self) -> String {
-        let prefix = if self.limits.full { "full-" } else { "" };
+        let reduced = if self.tables.rules.any() { "reduced-" } else { "" };
+        let prefix = format!("{reduced}{}", if self.limits.full { "full-" } else { "" });
         match &self.limits.interchangeable[..] {
             [] => format!("{prefix}by-name"),
             names => format!("{prefix}symmetric-{:016x}", checksum(&value_part(&names))),

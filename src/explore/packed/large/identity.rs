@@ -40,7 +40,11 @@ impl Drop for DirLock {
 pub(super) struct Identity(String);
 
 impl Identity {
-    pub(super) fn new(scenario: &AnyScenario, limits: &Limits) -> Result<Identity, String> {
+    pub(super) fn new(
+        scenario: &AnyScenario,
+        limits: &Limits,
+        reduce: bool,
+    ) -> Result<Identity, String> {
         if let Some(capture) = Capture::find(&scenario.invariants, &scenario.goals) {
             return Err(capture.refusal("checkpoints or several machines"));
         }
@@ -56,6 +60,7 @@ impl Identity {
             format!("--depth: {}", or_none(scenario.depth.map(|depth| depth.to_string()))),
             format!("--only: {}", or_none(limits.only.clone())),
             format!("--all-invariants: {}", limits.all_invariants),
+            format!("--reduce: {reduce}"),
             format!("--keep-obsolete: {}", limits.full),
             format!("--no-symmetry, --states or --coverage: {}", no_symmetry || limits.coverage),
             format!("--symmetric: {:?}", limits.alike),

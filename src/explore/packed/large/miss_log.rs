@@ -38,6 +38,7 @@ pub(crate) fn log_misses(lists: &[&Misses], nodes: usize, out: &mut Vec<u8>) {
                 Miss::Observed { monitors, observed } => &[8, monitors, observed],
                 Miss::Usage { usage } => &[9, usage],
                 Miss::Order { pattern } => &[10, pattern],
+                Miss::Replies { node, slot } => &[11, node.into(), slot],
             };
             for &number in numbers.iter().chain(state_slots) {
                 put_varint(number as usize, &mut part);
@@ -54,9 +55,12 @@ pub(super) fn try_misses(log: &mut &[u8], nodes: usize) -> Option<Misses> {
     while !bytes.is_empty() {
         let mut next = || u32::try_from(try_varint(&mut bytes)?).ok();
         let kind = next()?;
-        // The kinds up to `Renamed` start with their node.
-        let node =
-            if kind <= 6 { next().filter(|node| (*node as usize) < nodes)? as u8 } else { 0 };
+        // These kinds start with their node.
+        let node = if matches!(kind, 0..=6 | 11) {
+            next().filter(|node| (*node as usize) < nodes)? as u8
+        } else {
+            0
+        };
         let miss = match kind {
             0 => {
                 let input = next()?;
@@ -74,6 +78,7 @@ pub(super) fn try_misses(log: &mut &[u8], nodes: usize) -> Option<Misses> {
             8 => Miss::Observed { monitors: next()?, observed: next()? },
             9 => Miss::Usage { usage: next()? },
             10 => Miss::Order { pattern: next()? },
+            11 => Miss::Replies { node, slot: next()? },
             _ => return None,
         };
         misses.push(miss);

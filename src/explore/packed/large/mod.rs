@@ -45,6 +45,7 @@ const OVERHEAD: usize = 10;
 pub(crate) fn explore(
     scenario: &AnyScenario,
     limits: &Limits,
+    reduce: bool,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
     scenario.validate()?;
@@ -60,7 +61,7 @@ pub(crate) fn explore(
     if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {
         return Err(unsupported_error(reason));
     }
-    let identity = Identity::new(scenario, limits)?;
+    let identity = Identity::new(scenario, limits, reduce)?;
     if let Some(peers) = limits.peers.as_deref() {
         identity.check_peers(peers)?;
         if peers.me() > 0 {
@@ -69,7 +70,7 @@ pub(crate) fn explore(
     }
     let claimed = limits.checkpoint.as_deref().map(|dir| identity.claim(dir)).transpose();
     let explored = claimed.and_then(|_lock| {
-        let mut explored = packed_search(scenario, limits, observer)?;
+        let mut explored = packed_search(scenario, limits, reduce, observer)?;
         explored.searched.refused.take().map_or(Ok(explored), Err)
     });
     if let Some(peers) = limits.peers.as_deref() {

@@ -14,6 +14,7 @@ use crate::explore::packed::symmetry::MAX_NODES;
 use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::UNKNOWN;
+use crate::lists::SharedSort;
 
 /// The ids of a state: a slot for each node, the budget usage and the monitors.
 type Ids = [u32; MAX_NODES + 2];
@@ -28,6 +29,11 @@ pub(crate) struct CanonicalForms {
     /// `(0, ordering of the nodes' kinds) → index in orders`, which has the renamings that sort it.
     patterns: Rows,
     orders: Vec<Box<[u16]>>,
+    /// The sets of symmetric nodes. A pattern has a digit for each: its rank within its set.
+    sets: Vec<Vec<usize>>,
+    /// The renamings that exchange just two nodes, each after those nodes. Only a reduced search
+    /// lists them, because they change which of several equal traces is reported.
+    exchanges: Vec<(usize, usize, u16)>,
 }
 
 /// The kinds and the images of one node's slots.
@@ -66,9 +72,46 @@ pub(crate) struct CanonicalState<W> {
     pub(crate) orbit_size: u64,
 }
 
+/// Nodes whose exchange leaves a state as it is. All their orders give the same image, so only one
+/// needs to be tried.
+#[derive(Default)]
+struct Twins {
+    /// Each node that has an earlier twin, after the nearest one.
+    pairs: [(u8, u8); MAX_NODES],
+    len: usize,
+}
+
+impl Twins {
+    #[inline]
+    fn keep_order(&self, names: &[u8]) -> bool {
+        let name = |node: u8| names[usize::from(node)];
+        self.pairs[..self.len].iter().all(|&(one, other)| name(one) < name(other))
+    }
+
+    /// Returns the number of their orders.
+    #[inline]
+    fn orders(&self) -> usize {
+        let pairs = &self.pairs[..self.len];
+        let earlier = |node: &u8| pairs.iter().find(|pair| pair.1 == *node).map(|pair| pair.0);
+        pairs.iter().map(|pair| std::iter::successors(Some(pair.1), earlier).count()).product()
+    }
+}
+
 impl CanonicalForms {
-    pub(crate) fn new(group: Arc<Group>, nodes: usize) -> CanonicalForms {
+    pub(crate) fn new(group: Arc<Group>, nodes: usize, is_reduced: bool) -> CanonicalForms {
+        let mut exchanges = Vec::new();
+        for renaming in (1..group.len() as u16).filter(|_| is_reduced) {
+            let moved =
+                Vec::from_iter((0..nodes).filter(|&node| group.node(renaming, node) != node));
+            if let [one, other] = moved[..] {
+                exchanges.push((one, other, renaming));
+            }
+        }
+        // The nearest earlier twin of a node is then found first.
+        exchanges.shared_sort_by_key(|&(one, other, _)| other - one);
         CanonicalForms {
+            exchanges,
+            sets: group.symmetric_nodes(),
             group,
             nodes: (0..nodes).map(|_| SlotImages::default()).collect(),
             usages: Orbits::global(),
@@ -84,10 +127,17 @@ impl CanonicalForms {
             return;
         }
         let nodes = self.nodes.len();
-        let rank = |node: usize| pattern as usize / nodes.pow(node as u32) % nodes;
+        let mut rank = vec![0; nodes];
+        let mut digits = pattern as usize;
+        for set in self.sets.iter().rev() {
+            for &node in set.iter().rev() {
+                rank[node] = digits % set.len();
+                digits /= set.len();
+            }
+        }
         let arranged = self.group.renamings().map(|renaming| {
             let mut ranks = vec![0; nodes];
-            (0..nodes).for_each(|node| ranks[usize::from(renaming.nodes[node])] = rank(node));
+            (0..nodes).for_each(|node| ranks[usize::from(renaming.nodes[node])] = rank[node]);
             ranks
         });
         let arranged: Vec<Vec<usize>> = arranged.collect();
@@ -110,16 +160,17 @@ impl CanonicalForms {
         key: W,
         misses: &mut Misses,
     ) -> Option<(u16, usize)> {
-        let nodes = self.nodes.len();
         let mut kinds = [0; MAX_NODES];
         for (node, images) in self.nodes.iter().enumerate() {
             kinds[node] = images.kinds[key.field(layout.field(node)) as usize];
         }
         let mut pattern = 0;
-        for node in (0..nodes).rev() {
-            pattern *= nodes as u32;
-            for other in 0..nodes {
-                pattern += u32::from(kinds[other] < kinds[node]);
+        for set in &self.sets {
+            for &node in set {
+                pattern *= set.len() as u32;
+                for &other in set {
+                    pattern += u32::from(kinds[other] < kinds[node]);
+                }
             }
         }
         let Some(known) = self.patterns.get(0, pattern) else {
@@ -134,7 +185,15 @@ impl CanonicalForms {
         let mut best = 0;
         let mut ties = 0;
         let mut complete = true;
+        let twins = if order.len() > 4 && !self.exchanges.is_empty() {
+            self.twins(layout, key, &kinds, misses)?
+        } else {
+            Twins::default()
+        };
         for &renaming in order {
+            if !twins.keep_order(&self.group.renaming(renaming).nodes) {
+                continue;
+            }
             let Some(ids) = self.ids(layout, key, renaming, misses) else {
                 complete = false;
                 continue;
@@ -146,7 +205,31 @@ impl CanonicalForms {
             }
             ties += usize::from(ids == min);
         }
-        complete.then_some((best, ties))
+        complete.then_some((best, ties * twins.orders()))
+    }
+
+    /// Finds the nodes whose exchange leaves a state as it is.
+    fn twins<W: Word>(
+        &self,
+        layout: &Layout,
+        key: W,
+        kinds: &[u64],
+        misses: &mut Misses,
+    ) -> Option<Twins> {
+        let mut twins = Twins::default();
+        let mut has_twin = [false; MAX_NODES];
+        let own = self.ids(layout, key, 0, misses)?;
+        for &(one, other, exchange) in &self.exchanges {
+            if kinds[one] == kinds[other]
+                && !has_twin[other]
+                && self.ids(layout, key, exchange, misses)? == own
+            {
+                has_twin[other] = true;
+                twins.pairs[twins.len] = (one as u8, other as u8);
+                twins.len += 1;
+            }
+        }
+        Some(twins)
     }
 
     /// Returns the ids of a state's image under a renaming.

@@ -35,6 +35,8 @@ pub(crate) struct Group {
     /// The composition table.
     products: Vec<u16>,
     inverses: Vec<u16>,
+    /// This many renamings after the identity generate the group.
+    pub(crate) generators: usize,
 }
 
 impl Group {
@@ -64,7 +66,7 @@ impl Group {
         let inverse = |row: &[u16]| row.iter().position(|&product| product == 0);
         let inverses =
             rows.map(|row| inverse(row).expect("every renaming has an inverse") as u16).collect();
-        Some(Group { renamings, products, inverses })
+        Some(Group { renamings, products, inverses, generators: swaps.len() })
     }
 
     /// Returns whether the group contains a renaming.
@@ -72,10 +74,12 @@ impl Group {
         self.renamings.find(renaming).is_some()
     }
 
+    #[inline]
     pub(crate) fn len(&self) -> usize {
         self.renamings.len()
     }
 
+    #[inline]
     pub(crate) fn renaming(&self, id: u16) -> &Renaming {
         &self.renamings[u32::from(id)]
     }

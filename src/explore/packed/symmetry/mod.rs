@@ -18,23 +18,26 @@ pub(super) mod orbits;
 pub(super) mod proof;
 mod recovery_proof;
 
-use crate::explore::findings::explore_via_waypoints;
+use crate::explore::findings::explore_with_search;
+use crate::explore::interrupted::StopWhen;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::level::Core;
 use crate::explore::packed::misses::Misses;
+use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::search::Packed;
 use crate::explore::packed::symmetry::asymmetry::Asymmetry;
 use crate::explore::packed::symmetry::group::{Group, Renaming, swaps};
 use crate::explore::packed::values::Values;
 use crate::explore::threads::Threads;
 use crate::explore::{Exploration, Limits, Symmetry};
-use crate::observer::{DiskUse, NoObserver, Observer, Progress};
+use crate::observer::{NoObserver, Observer};
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::{InvariantKind, Violation};
 use crate::system::untyped::AnyScenario;
 
-/// The largest cluster for which symmetry reduction is used.
-pub(super) const MAX_NODES: usize = 8;
+/// The largest cluster for which symmetry reduction is used, in a reduced search and in others.
+pub(super) const MAX_NODES: usize = 10;
+const MAX_UNREDUCED_NODES: usize = 8;
 
 /// The largest symmetry group: twice that of five nodes. The size must fit in a byte.
 pub(super) const MAX_RENAMINGS: usize = 240;
@@ -52,20 +55,35 @@ const MAX_RERUN_STATES: usize = 10_000_000;
 /// proof has failed.
 const PROBE_STATES: [usize; 2] = [2_000, 50_000];
 
+/// A state of a reduced search stands for many, so those numbers of states are divided by this.
+const REDUCED_DIVISOR: usize = 20;
+
+fn search(
+    scenario: &AnyScenario,
+    limits: &Limits,
+    rules: Rules,
+    observer: &mut dyn Observer,
+) -> Result<Exploration, String> {
+    explore_with_search(scenario, limits, observer, &|path| {
+        Packed::new(scenario, limits, rules, path)
+    })
+}
+
 /// Explores a scenario, and uses its symmetry if it is large and has one.
 pub(super) fn explore_detected_symmetry(
     scenario: &AnyScenario,
     limits: &Limits,
+    rules: Rules,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    let unreduced = |observer: &mut dyn Observer| {
-        explore_via_waypoints::<Packed<'_>>(scenario, limits, observer)
-    };
-    let threshold = limits.by_name.unwrap_or(MIN_STATES);
+    let unreduced = |observer: &mut dyn Observer| search(scenario, limits, rules, observer);
+    let scaled = |states| if rules.any() { states / REDUCED_DIVISOR } else { states };
+    let detect = |states| detect_symmetries(scenario, limits, rules, scaled(states));
+    let threshold = limits.by_name.unwrap_or(scaled(MIN_STATES));
     if limits.states.is_some() || threshold == usize::MAX {
         return unreduced(observer);
     }
-    if let Some(reason) = symmetry_obstacle(scenario, limits) {
+    if let Some(reason) = symmetry_obstacle(scenario, limits, rules) {
         let explored = unreduced(observer)?;
         return Ok(if explored.states < threshold {
             explored
@@ -73,28 +91,42 @@ pub(super) fn explore_detected_symmetry(
             without_symmetry(explored, reason)
         });
     }
-    let mut probe = SymmetryProbe { scenario, limits, threshold, observer, found: None };
-    let explored = unreduced(&mut probe)?;
-    let swaps = match probe.found {
+    // Once the search is large, test for symmetric nodes, and stop it if there are any.
+    let mut detected = None;
+    let mut probe_at = threshold;
+    let mut probe = |states, _: &mut dyn Observer| {
+        if states >= probe_at && detected.is_none() {
+            let for_pair = scaled(MIN_STATES_FOR_PAIR);
+            match detect(PROBE_STATES[0]) {
+                Ok(swaps) if swaps.len() == 1 && (1..for_pair).contains(&probe_at) => {
+                    probe_at = for_pair
+                }
+                found => detected = Some(found),
+            }
+        }
+        matches!(detected, Some(Ok(_)))
+    };
+    let explored = unreduced(&mut StopWhen { observer, stops: &mut probe })?;
+    let swaps = match detected {
         None => return Ok(explored),
         Some(Err(reason)) => return Ok(without_symmetry(explored, &reason)),
         Some(Ok(swaps)) => swaps,
     };
-    let found =
-        explore_with(scenario, limits, observer, &swaps).or_else(|reason| match detect_symmetries(
-            scenario,
-            limits,
-            PROBE_STATES[1],
-        ) {
-            Ok(fewer) if fewer != swaps => explore_with(scenario, limits, observer, &fewer),
+    let found = explore_with(scenario, limits, rules, observer, &swaps).or_else(|reason| {
+        match detect(PROBE_STATES[1]) {
+            Ok(fewer) if fewer != swaps => explore_with(scenario, limits, rules, observer, &fewer),
             Ok(_) | Err(_) => Err(reason),
-        });
+        }
+    });
     match found {
         Err(reason) => Ok(without_symmetry(unreduced(observer)?, &reason)),
         // Prefer the trace and the counts of the unreduced search, if it finds a violation within
         // the limits.
         Ok(found)
-            if threshold > 0 && !found.found.is_empty() && found.states < MAX_RERUN_STATES =>
+            if threshold > 0
+                && !rules.any()
+                && !found.found.is_empty()
+                && found.states < MAX_RERUN_STATES =>
         {
             let rerun = unreduced(observer).ok().filter(|rerun| !rerun.found.is_empty());
             Ok(rerun.unwrap_or(found))
@@ -118,7 +150,7 @@ pub(super) fn explore_declared_symmetry(
     let is_declared =
         |renaming: &Renaming| named.iter().filter(|node| !is_fixed(renaming, **node)).count() == 2;
     let exchanges: Vec<Renaming> = swaps(scenario).into_iter().filter(is_declared).collect();
-    let why = match symmetry_obstacle(scenario, limits) {
+    let why = match symmetry_obstacle(scenario, limits, Rules::None) {
         Some(why) => Some(why),
         None if exchanges.len() < named.len() * (named.len() - 1) / 2 => {
             Some("the scenario does not treat these nodes symmetrically")
@@ -129,13 +161,10 @@ pub(super) fn explore_declared_symmetry(
         None => None,
     };
     if let Some(why) = why {
-        return Ok(without_symmetry(
-            explore_via_waypoints::<Packed<'_>>(scenario, limits, observer)?,
-            why,
-        ));
+        return Ok(without_symmetry(search(scenario, limits, Rules::None, observer)?, why));
     }
-    explore_with(scenario, limits, observer, &exchanges).or_else(|reason| {
-        let explored = explore_via_waypoints::<Packed<'_>>(scenario, limits, observer)?;
+    explore_with(scenario, limits, Rules::None, observer, &exchanges).or_else(|reason| {
+        let explored = search(scenario, limits, Rules::None, observer)?;
         let mut explored = without_symmetry(explored, &reason);
         if explored.found.is_empty()
             && let Asymmetry::Differs(evidence) = Asymmetry::find(scenario, &exchanges)
@@ -154,58 +183,16 @@ fn without_symmetry(mut explored: Exploration, reason: &str) -> Exploration {
     explored
 }
 
-/// Wraps an observer. Once the search is large, it tests for symmetric nodes, and stops the search
-/// if there are any.
-struct SymmetryProbe<'a> {
-    scenario: &'a AnyScenario,
-    limits: &'a Limits,
-    /// The number of states at which to test.
-    threshold: usize,
-    observer: &'a mut dyn Observer,
-    /// After the test: the exchanges that passed, or why there are none.
-    found: Option<Result<Vec<Renaming>, String>>,
-}
-
-impl Observer for SymmetryProbe<'_> {
-    fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        if let Progress::Exploring { states, .. } = progress
-            && *states >= self.threshold
-            && self.found.is_none()
-        {
-            let found = detect_symmetries(self.scenario, self.limits, PROBE_STATES[0]);
-            match &found {
-                Ok(swaps)
-                    if swaps.len() == 1 && (1..MIN_STATES_FOR_PAIR).contains(&self.threshold) =>
-                {
-                    self.threshold = MIN_STATES_FOR_PAIR;
-                }
-                _ => self.found = Some(found),
-            }
-        }
-        match &self.found {
-            Some(Ok(_)) => Some("some nodes are symmetric".to_string()),
-            _ => self.observer.look(progress),
-        }
-    }
-
-    fn recovering(&mut self, invariant: &str, states: usize) {
-        self.observer.recovering(invariant, states);
-    }
-
-    fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
-        self.observer.wants_checkpoint(level_ended)
-    }
-
-    fn stored(&mut self, disk_use: DiskUse, states: usize) {
-        self.observer.stored(disk_use, states);
-    }
-}
-
 /// Returns why symmetry reduction cannot be used for this scenario, whatever the protocol does.
-fn symmetry_obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<&'static str> {
+fn symmetry_obstacle(
+    scenario: &AnyScenario,
+    limits: &Limits,
+    rules: Rules,
+) -> Option<&'static str> {
     let has_guards = scenario.offered.is_some() || !scenario.patience.is_empty();
     let reasons = [
-        (scenario.nodes > MAX_NODES, "there are more than 8 nodes"),
+        (scenario.nodes > MAX_UNREDUCED_NODES && !rules.any(), "there are more than 8 nodes"),
+        (scenario.nodes > MAX_NODES, "there are more than 10 nodes"),
         (!scenario.waypoints.is_empty(), "the search uses waypoints"),
         (
             has_guards && scenario.has_invariant(InvariantKind::Recovers),
@@ -227,6 +214,7 @@ fn symmetry_obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<&'static
 fn detect_symmetries(
     scenario: &AnyScenario,
     limits: &Limits,
+    rules: Rules,
     probe: usize,
 ) -> Result<Vec<Renaming>, String> {
     let mut reason = match scenario.nodes {
@@ -242,7 +230,7 @@ fn detect_symmetries(
         }
         let extended = [&found[..], std::slice::from_ref(&swap)].concat();
         let Some(larger) = Group::generate(&extended, scenario) else { continue };
-        match explore_with(scenario, &probe_limits, &mut NoObserver, &[swap]) {
+        match explore_with(scenario, &probe_limits, rules, &mut NoObserver, &[swap]) {
             Ok(_) => {
                 found = extended;
                 known = Some(larger);
@@ -260,13 +248,13 @@ fn detect_symmetries(
 fn explore_with(
     scenario: &AnyScenario,
     limits: &Limits,
+    rules: Rules,
     observer: &mut dyn Observer,
     swaps: &[Renaming],
 ) -> Result<Exploration, String> {
     let swaps = swaps.iter().map(|swap| [swap.nodes.clone(), swap.clients.clone()]).collect();
     let limits = Limits { interchangeable: swaps, ..limits.clone() };
-    explore_via_waypoints::<Packed<'_>>(scenario, &limits, observer)
-        .map_err(|reason| scenario.with_node_names(&reason))
+    search(scenario, &limits, rules, observer).map_err(|reason| scenario.with_node_names(&reason))
 }
 
 /// Returns the group that [`Limits::interchangeable`] generates, unless it is trivial.

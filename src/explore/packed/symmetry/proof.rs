@@ -49,7 +49,11 @@ impl Values<'_> {
 
     /// Returns the image of a node and its local state under each renaming but the identity, with
     /// that renaming.
-    fn renamed(&self, node: usize, local: u32) -> impl Iterator<Item = (usize, u32, u16)> {
+    pub(crate) fn renamed(
+        &self,
+        node: usize,
+        local: u32,
+    ) -> impl Iterator<Item = (usize, u32, u16)> {
         let ValueImages { group, locals, .. } = self.value_images();
         let renaming = 1..group.len() as u16;
         renaming.map(move |renaming| {
@@ -67,7 +71,7 @@ impl Values<'_> {
     ) -> Result<(), String> {
         let group = Arc::new(group);
         let nodes = self.nodes.len();
-        let mut forms = CanonicalForms::new(Arc::clone(&group), nodes);
+        let mut forms = CanonicalForms::new(Arc::clone(&group), nodes, tables.rules.any());
         let mut value_images = ValueImages {
             group: Arc::clone(&group),
             locals: Orbits::per_node(nodes),
@@ -455,6 +459,18 @@ impl Values<'_> {
     /// node.
     pub(crate) fn check_ignores_symmetric(&mut self) -> Result<(), String> {
         let Some(ValueImages { group, envelopes, .. }) = &self.images else { return Ok(()) };
+        for node in 0..self.nodes.len() {
+            for index in 0..self.nodes[node].discarded.len() as u32 {
+                let envelope = self.nodes[node].discarded[index];
+                // A message that was already obsolete in the initial state has no images.
+                for renaming in
+                    (1..group.len() as u16).filter(|_| envelopes.contains(node, envelope))
+                {
+                    let image = envelopes.image(group, node, envelope, renaming);
+                    self.nodes[group.node(renaming, node)].discarded.intern(image);
+                }
+            }
+        }
         let ignores = |node: usize, local: u32, envelope: u32| {
             let node_data = &self.nodes[node];
             let protocol = &self.scenario.protocol;
@@ -462,15 +478,14 @@ impl Values<'_> {
             let state = &node_data.local(local).state;
             protocol.ignores(NodeId::at(node), state, envelope.from, &envelope.message)
         };
-        let mut discarded = Vec::new();
         for (node, node_data) in self.nodes.iter().enumerate() {
-            // A message that was already obsolete in the initial state has no images.
             for &envelope in node_data.discarded.iter().filter(|id| envelopes.contains(node, **id))
             {
                 let image = |renaming: u16| envelopes.image(group, node, envelope, renaming);
                 for local in 0..node_data.locals.len() as u32 {
                     let original = ignores(node, local, envelope);
-                    let mut others = self.renamed(node, local);
+                    // All images are checked too, so the generators imply the other renamings.
+                    let mut others = self.renamed(node, local).take(group.generators);
                     if let Some((to, ..)) = others.find(|&(to, local, renaming)| {
                         ignores(to, local, image(renaming)) != original
                     }) {
@@ -481,14 +496,7 @@ impl Values<'_> {
                         ));
                     }
                 }
-                discarded.extend(
-                    (1..group.len() as u16)
-                        .map(|renaming| (group.node(renaming, node), image(renaming))),
-                );
             }
-        }
-        for (to, envelope) in discarded {
-            self.nodes[to].discarded.intern(envelope);
         }
         Ok(())
     }
@@ -497,15 +505,33 @@ impl Values<'_> {
     /// renaming.
     pub(crate) fn check_invariants_symmetric(
         &self,
+        mut image: SearchState,
         ids: &[u32],
         node: usize,
         goals: &[usize],
         (violated, reached): &(Vec<Violation>, Vec<usize>),
     ) -> Result<(), String> {
-        let Some(ValueImages { group, .. }) = &self.images else { return Ok(()) };
+        let Some(ValueImages { group, locals, .. }) = &self.images else { return Ok(()) };
+        let slots = &ids[..self.nodes.len()];
+        let own: Vec<u32> =
+            self.nodes.iter().zip(slots).map(|(node, slot)| node.parts(*slot).0).collect();
+        let mut current = own.clone();
         for renaming in 1..group.len() as u16 {
-            let image = self.renamed_state(ids, renaming);
+            if self.reads_messages {
+                image.world = self.renamed_world(slots, renaming, true);
+            } else {
+                for (from, &local) in own.iter().enumerate() {
+                    let to = group.node(renaming, from);
+                    let local = locals.image(group, from, local, renaming);
+                    if std::mem::replace(&mut current[to], local) != local {
+                        image.world.nodes[to] = self.nodes[to].local(local).clone();
+                    }
+                }
+            }
             let (others, other_reached) = self.evaluate(&image, group.node(renaming, node), goals);
+            if violated.is_empty() && others.is_empty() && other_reached == *reached {
+                continue;
+            }
             let names = |found: &[Violation]| {
                 collect_by_insert(found.iter().map(|violation| violation.invariant.clone()))
             };
@@ -522,12 +548,6 @@ impl Values<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Returns a state with its nodes and messages renamed. The monitors are unchanged.
-    fn renamed_state(&self, ids: &[u32], renaming: u16) -> SearchState {
-        let world = self.renamed_world(&ids[..self.nodes.len()], renaming, self.reads_messages);
-        SearchState { world, ..self.unpack(ids, false) }
     }
 
     /// Returns the renamed nodes of these slots, and their messages in flight if `with_messages` is
@@ -579,9 +599,13 @@ impl Values<'_> {
         Ok(original)
     }
 
-    /// Converts a step from ids to values, with the node names that it has in the trace.
-    pub(crate) fn renamed_step(&self, step: PackedStep) -> AnyStep {
-        let original = self.step(step);
+    /// Converts a move from ids to values, with the node names that it has in the trace.
+    pub(crate) fn renamed_steps(&self, step: PackedStep) -> Vec<AnyStep> {
+        self.unfold(step).into_iter().map(|(local, step)| self.renamed_step(local, step)).collect()
+    }
+
+    fn renamed_step(&self, local: u32, step: PackedStep) -> AnyStep {
+        let original = self.step(local, step);
         let Some(ValueImages { group, envelopes, .. }) =
             self.images.as_ref().filter(|_| step.by > 0)
         else {
@@ -600,7 +624,6 @@ impl Values<'_> {
             );
         }
         let cause = self.cause_of(node, kind).expect("it calls a handler");
-        let (local, _) = self.nodes[node].parts(step.slot);
         let renamed = self.renamed_cause(node, local, &cause, step.by);
         let id = self.calls[to].causes.find(&renamed).expect("it was called under every renaming");
         let mut there = self.step_for(NodeId::at(to), id);

@@ -1,0 +1,167 @@
+//! The options of an exploration, under the names of the command line's flags.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use crate::explore::{Exploration, Fingerprint, Limits, explore_erased};
+use crate::observer::Observer;
+use crate::protocol::Protocol;
+use crate::scenario::Scenario;
+use crate::system::untyped::typed_steps;
+
+/// The options of [`Scenario::explore_using`]. Each is named like a flag of `splitbrain explore`.
+///
+/// ```
+/// # use splitbrain::{Saved, Scenario};
+/// use splitbrain::explore::ExploreOptions;
+///
+/// fn check<P: Saved>(scenario: &Scenario<P>) {
+///     scenario.explore_using(&ExploreOptions::new().only("mutex").threads(1)).assert_holds();
+/// }
+/// ```
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct ExploreOptions {
+    pub(crate) limits: Limits,
+    pub(crate) time: Duration,
+    reduce: bool,
+}
+
+impl Default for ExploreOptions {
+    fn default() -> Self {
+        ExploreOptions::new()
+    }
+}
+
+/// The options of [`explore`](fn@super::explore) with these limits, which does not reduce.
+impl From<Limits> for ExploreOptions {
+    fn from(limits: Limits) -> Self {
+        ExploreOptions { limits, time: Duration::MAX, reduce: false }
+    }
+}
+
+impl ExploreOptions {
+    /// Returns the default options, with [`reduce`](Self::reduce) on.
+    pub fn new() -> Self {
+        ExploreOptions::from(Limits::default()).reduce(true)
+    }
+
+    /// Sets whether to run a [reduced search](super#reduced-search) where it gives the same verdict.
+    /// Its counts are lower, and its traces need not be shortest ones.
+    pub fn reduce(mut self, reduce: bool) -> Self {
+        self.reduce = reduce;
+        self
+    }
+
+    /// Checks this invariant, and continues past violations of others. A reduced search leaves out
+    /// the others that need the full search.
+    pub fn only(mut self, invariant: &str) -> Self {
+        self.limits.only = Some(invariant.to_string());
+        self
+    }
+
+    /// Continues after a violation, to find one of every invariant that has one.
+    pub fn all_invariants(mut self) -> Self {
+        self.limits.all_invariants = true;
+        self
+    }
+
+    /// Puts up to `max` [distinct counterexamples](super::distinct_counterexamples) of each
+    /// invariant in the [report of a model](crate::catalog::AnyModel::explore_using).
+    pub fn distinct(mut self, max: usize) -> Self {
+        self.limits.ways = max;
+        self
+    }
+
+    /// Stops, as inconclusive, after storing `max` states.
+    pub fn states(mut self, max: usize) -> Self {
+        self.limits.states = Some(max);
+        self
+    }
+
+    /// Stops [`Scenario::explore_using`], as inconclusive, after `time` on the wall clock. Functions
+    /// that take an [`Observer`] leave the time to it.
+    pub fn time(mut self, time: Duration) -> Self {
+        self.time = time;
+        self
+    }
+
+    /// Limits the memory for states and tables.
+    pub fn memory(mut self, bytes: usize) -> Self {
+        self.limits.bytes = Some(bytes);
+        self
+    }
+
+    /// Moves states to this directory at the memory limit, instead of stopping.
+    pub fn spill(mut self, directory: impl Into<PathBuf>) -> Self {
+        self.limits.spill = Some(directory.into());
+        self
+    }
+
+    /// Writes checkpoints to this directory, and resumes from the last one in it.
+    pub fn checkpoint(mut self, directory: impl Into<PathBuf>) -> Self {
+        self.limits.checkpoint = Some(directory.into());
+        self
+    }
+
+    /// Sets the number of threads. The default is all cores in [`Scenario::explore_using`], and one
+    /// elsewhere.
+    pub fn threads(mut self, threads: usize) -> Self {
+        self.limits.threads = threads;
+        self
+    }
+
+    /// Keeps the messages that [`Protocol::ignores`] declares obsolete.
+    pub fn keep_obsolete(mut self) -> Self {
+        self.limits.full = true;
+        self
+    }
+
+    /// Turns symmetry reduction off.
+    pub fn no_symmetry(mut self) -> Self {
+        self.limits.by_name = Some(usize::MAX);
+        self
+    }
+
+    /// Checks that the protocol treats the nodes with these names the same.
+    pub fn symmetric(mut self, nodes: &[&str]) -> Self {
+        self.limits.alike = nodes.iter().map(ToString::to_string).collect();
+        self
+    }
+
+    /// Stores a hash of each state, which saves memory but may miss states.
+    pub fn fingerprint(mut self, width: Fingerprint) -> Self {
+        self.limits.fingerprint = Some(width);
+        self
+    }
+
+    /// Fills in [`Exploration::coverage`].
+    pub fn coverage(mut self) -> Self {
+        self.limits.coverage = true;
+        self
+    }
+
+    /// Uses the slow [`reference`](mod@super::reference) search.
+    pub fn reference(mut self) -> Self {
+        self.limits.plain = true;
+        self
+    }
+
+    /// Returns the options as [`Limits`], which have no time and no reductions.
+    pub fn limits(&self) -> &Limits {
+        &self.limits
+    }
+
+    /// Like [`explore`](fn@super::explore), with these options. Traces are not shrunk.
+    ///
+    /// # Errors
+    /// The same as [`explore`](fn@super::explore).
+    pub fn explore<P: Protocol>(
+        &self,
+        scenario: &Scenario<P>,
+        observer: &mut dyn Observer,
+    ) -> Result<Exploration<P>, String> {
+        let explored = explore_erased(&scenario.erased(), &self.limits, self.reduce, observer)?;
+        Ok(explored.map_steps(typed_steps))
+    }
+}

@@ -1,0 +1,137 @@
+//! Decides whether a search can be reduced, and runs the full one otherwise. The rules themselves
+//! are in [`packed::reduced`].
+
+mod unordered;
+
+use crate::explore::packed::reduced::Rules;
+use crate::explore::{Exploration, Limits, packed};
+use crate::facts::Reduction;
+use crate::observer::Observer;
+use crate::protocol::{Links, Protocol};
+use crate::scenario::InvariantKind;
+use crate::scenario::invariant::GoalCondition;
+use crate::system::untyped::{AnyInvariant, AnyScenario};
+
+/// The full search first tries this many states. So no rule delays a shallow violation, and its
+/// trace is a shortest one.
+const SHALLOW_STATES: usize = 2_000;
+
+/// Explores a scenario with the reductions that apply to it.
+pub(super) fn explore(
+    scenario: &AnyScenario,
+    limits: &Limits,
+    observer: &mut dyn Observer,
+) -> Result<Exploration, String> {
+    let reduced = qualify(scenario, limits).and_then(|()| try_reduced(scenario, limits, observer));
+    reduced.or_else(|reason| {
+        let mut explored = packed::explore(scenario, limits, observer)?;
+        explored.set_reduction(Reduction::NotApplied(scenario.with_node_names(&reason)));
+        Ok(explored)
+    })
+}
+
+/// Explores a scenario that qualifies. The error says why the full search is needed after all.
+fn try_reduced(
+    scenario: &AnyScenario,
+    limits: &Limits,
+    observer: &mut dyn Observer,
+) -> Result<Exploration, String> {
+    scenario.validate()?;
+    // Only invariants that `Limits::only` leaves out can need the full search.
+    let mut selected = scenario.clone();
+    selected.invariants.retain(|invariant| needs_full_search(scenario, invariant).is_none());
+    // A search for all violations only needs to learn whether any step is possible.
+    let shallow_states = if limits.all_invariants { 2 } else { SHALLOW_STATES };
+    let states = Some(limits.states.unwrap_or(usize::MAX).min(shallow_states));
+    let shallow_limits = Limits { states, ..limits.for_auxiliary_search() };
+    let shallow = packed::explore(&selected, &shallow_limits, observer)?;
+    if has_target(&shallow, limits) || shallow.exhausted && shallow.transitions == 0 {
+        return Ok(ended_first(shallow));
+    }
+    let without_lazy = reads_several_nodes(&selected);
+    let rules = if without_lazy.is_some() { Rules::Eager } else { Rules::EagerAndLazy };
+    let as_set_links = scenario.links != Links::Set;
+    let search = if as_set_links { unordered::explore } else { packed::explore_reduced };
+    let mut explored = search(&selected, limits, rules, observer)?;
+    if explored.reduction().is_none() {
+        explored.set_reduction(Reduction::Applied { without_lazy, as_set_links });
+    }
+    Ok(explored)
+}
+
+/// Returns whether a search has found the violation that ends it.
+fn has_target(explored: &Exploration, limits: &Limits) -> bool {
+    explored.found.iter().any(|found| match &limits.only {
+        Some(only) => found.invariant == *only,
+        None => !limits.all_invariants,
+    })
+}
+
+fn ended_first(mut full: Exploration) -> Exploration {
+    full.set_reduction(Reduction::NotApplied("the full search ended first".to_string()));
+    full
+}
+
+/// Checks the conditions that are known before the search. The error names one that fails.
+pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), String> {
+    let protocol = &scenario.protocol;
+    let runtime = protocol.runtime();
+    let obstacles = [
+        (protocol.as_transitions().is_some(), "a transition system has no messages"),
+        (
+            runtime.needs_one_thread() || runtime.learns().is_some(),
+            "the nodes run services or programs",
+        ),
+        (scenario.links == Links::Fifo, "the links are FIFO"),
+        (scenario.depth.is_some(), "a depth bound counts every step"),
+        (!scenario.waypoints.is_empty(), "the search uses waypoints"),
+        (!scenario.patience.is_empty(), "timers wait for messages in flight"),
+        (scenario.has_global_constraint(), "the state constraint reads messages in flight"),
+        (scenario.guard_reads_messages(), "clients depend on messages in flight"),
+        (limits.plain, "the reference search takes every step"),
+        (limits.coverage, "coverage counts every step"),
+        (limits.fingerprint.is_some(), "only fingerprints are kept"),
+        (!limits.alike.is_empty(), "symmetry is checked at every step"),
+        (limits.peers.is_some(), "the search runs on several machines"),
+    ];
+    if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {
+        return Err((*reason).to_string());
+    }
+    for invariant in &scenario.invariants {
+        if limits.only.as_ref().is_none_or(|only| only == invariant.name)
+            && let Some(reason) = needs_full_search(scenario, invariant)
+        {
+            return Err(format!("`{}` {reason}", invariant.name));
+        }
+    }
+    Ok(())
+}
+
+fn needs_full_search(scenario: &AnyScenario, invariant: &AnyInvariant) -> Option<&'static str> {
+    let is_set = scenario.links == Links::Set;
+    match invariant.kind() {
+        InvariantKind::Node | InvariantKind::Nodes => None,
+        // It loses the messages in flight, and so reads only the nodes.
+        InvariantKind::Converges if is_set && scenario.allows_implicit_loss() => None,
+        InvariantKind::Converges | InvariantKind::Recovers => Some("checks recovery"),
+        InvariantKind::World => Some("reads messages in flight"),
+        InvariantKind::Quiescent => Some("applies to quiescent states"),
+        InvariantKind::Temporal => Some("checks liveness"),
+        // A refinement is vacuous unless it observes an action, which set links could add.
+        InvariantKind::History => {
+            let refinement = invariant.refinement()?;
+            (refinement.maps_states() || !is_set).then_some("checks a refinement")
+        }
+    }
+}
+
+/// Returns what reads several nodes at once, or another node than the one that takes a step.
+fn reads_several_nodes(scenario: &AnyScenario) -> Option<String> {
+    let invariant = scenario.invariants.iter().find(|invariant| {
+        !matches!(invariant.kind(), InvariantKind::Node | InvariantKind::History)
+    });
+    let goal = scenario.goals.iter().find(|goal| matches!(goal.condition, GoalCondition::Nodes(_)));
+    let name = invariant.map(|invariant| invariant.name).or(goal.map(|goal| goal.name));
+    let guard = scenario.offered.as_ref().map(|_| "the input guard".to_string());
+    name.map(|name| format!("`{name}`")).or(guard)
+}
