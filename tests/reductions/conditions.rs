@@ -5,10 +5,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::explore::{ExploreOptions, Fingerprint, Limits};
 use splitbrain::report::Reduction;
+use splitbrain::settings::TimerBound;
 use splitbrain::shrink::Minimality;
 use splitbrain::{
-    Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, To, Units,
-    data,
+    Act, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, Step,
+    To, Units, data,
 };
 
 use super::{Seen, compare, limits, search};
@@ -23,6 +24,8 @@ enum Ring {
     Echo(u32),
     /// Counts to three, and then is nondeterministic.
     Impure,
+    /// Counts to one, and panics if this is set. Then it sends itself numbers forever.
+    Runaway(bool),
 }
 
 impl Protocol for Ring {
@@ -51,6 +54,11 @@ impl Protocol for Ring {
             Ring::Count(max) => *state += u32::from(*state < max),
             Ring::Echo(last) if number == last => *state = last,
             Ring::Echo(_) => out.send(from, number + 1),
+            Ring::Runaway(panics) if *state == 0 => {
+                *state = 1;
+                assert!(!panics, "it was told to");
+            }
+            Ring::Runaway(_) => out.send(out.me(), number + 1),
             Ring::Impure if *state < 3 => *state += 1,
             Ring::Impure => *state = 3 + CALLS.fetch_add(1, Ordering::Relaxed) % 2,
         }
@@ -86,8 +94,29 @@ fn a_trace_has_the_replies_that_it_needs() {
 
 #[test]
 fn a_long_chain_of_replies_gets_the_full_search() {
-    let scenario = ring(Ring::Echo(270), Links::Unordered).invariant(below(270));
+    let scenario = ring(Ring::Echo(270), Links::Set)
+        .timer("starts", |()| true, TimerBound::Times(1))
+        .invariant(below(270));
     assert_eq!(check(&scenario), (1, false));
+}
+
+#[test]
+fn messages_of_the_initial_state_get_their_replies() {
+    let timeouts = [0, 1].map(|node| Step::new(NodeId(node), Act::Timeout(())));
+    let both = Goal::<Ring>::nodes("both", "Both get an answer.", |_, nodes| {
+        nodes.iter().all(|node| node.state == 1)
+    });
+    let scenario = ring(Ring::Echo(1), Links::Set).after("both ask", timeouts.to_vec());
+    assert_eq!(check(&scenario.goal(both)), (0, true));
+}
+
+#[test]
+fn no_reply_follows_a_panic_or_leaves_the_constraint() {
+    assert_eq!(check(&ring(Ring::Runaway(true), Links::Set)), (1, true));
+    let scenario = ring(Ring::Runaway(false), Links::Set)
+        .node_constraint("zero", |_, _, node| node.state == 0)
+        .invariant(Invariant::nodes("any", "Any.", |_, _| Ok(())));
+    assert_eq!(check(&scenario), (0, true));
 }
 
 #[test]
@@ -162,7 +191,10 @@ fn whatever_reads_messages_or_counts_steps_gets_the_full_search() {
         base().invariant(Invariant::converges("any", "Any.", 5.s(), |_, _| Ok(()))),
         base().invariant(recovers.clone()),
     ] {
-        assert!(!search(&scenario, &Limits::default(), true).searched.facts.is_reduced(), "{scenario:?}");
+        assert!(
+            !search(&scenario, &Limits::default(), true).searched.facts.is_reduced(),
+            "{scenario:?}"
+        );
     }
     let is_reduced = |options: ExploreOptions, scenario: Scenario<Ring>| {
         let explored = options.explore(&scenario, &mut NoObserver).unwrap();

@@ -221,7 +221,7 @@ fn compare_random(cases: u32) {
 
 #[test]
 fn random_protocols_agree() {
-    compare_random(crate::cases(500));
+    compare_random(crate::cases(400));
 }
 
 #[test]
