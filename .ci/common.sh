@@ -5,12 +5,16 @@
 export CARGO_TERM_COLOR=never
 # Nothing is edited between builds, so incremental compilation would only cost time.
 export CARGO_INCREMENTAL=0
+# These would let tests pass without checking.
+unset GOLDENS PROPTEST_CASES
 
 # The versions that must keep working.
 versions=(012b93b 20bfb1f addace3 fd69410d 47712c29)
 latest=${versions[-1]}
 
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+# For builds that share nothing with those of the tests.
+side_target=$target/side
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 

@@ -23,8 +23,8 @@ jobs:
       matrix:
         # The stages of one job share a build.
         stages:
-          - format scripts lints docs packages schema
-          - quick workshop thorough features
+          - format scripts lints docs
+          - quick thorough
           - runtimes promise
     steps:
       - uses: actions/checkout@v4
@@ -47,6 +47,7 @@ jobs:
       fail-fast: false
       matrix:
         stages:
+          - packages schema workshop features
           - msrv platforms semver
           - install wheel full servers deep
           - deep-tests benchmarks
