@@ -9,6 +9,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::protocol::node::try_user_code;
+
 /// A duration of virtual time, in whole microseconds. [`Units`] lets you write `150.ms()`.
 #[doc(alias = "Duration")]
 #[derive(
@@ -86,14 +88,16 @@ impl FromStr for Span {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Span, String> {
+        // humantime panics if the nanoseconds carry into the largest number of seconds.
+        let parse = |text: &str| try_user_code(|| humantime::parse_duration(text)).ok()?.ok();
         // humantime refuses a fraction of an hour or a day that is not a whole number of seconds.
         let scaled = |unit: char, seconds: u32| {
             let number = text.strip_suffix(unit).filter(|it| !it.contains(char::is_alphabetic))?;
-            humantime::parse_duration(&format!("{number}s")).ok()?.checked_mul(seconds)
+            parse(&format!("{number}s"))?.checked_mul(seconds)
         };
         let time = scaled('h', 3_600)
             .or_else(|| scaled('d', 86_400))
-            .or_else(|| humantime::parse_duration(text).ok())
+            .or_else(|| parse(text))
             .ok_or("write a number and a unit (us, ms, s, m, h or d), such as 150ms or 1.5s")?;
         match u64::try_from(time.as_micros()) {
             Ok(0) if !time.is_zero() => Err("it is shorter than a microsecond".into()),
@@ -168,6 +172,11 @@ mod tests {
         ] {
             assert_eq!(span.to_string(), text);
         }
+    }
+
+    #[test]
+    fn an_overflowing_span_is_an_error() {
+        assert!(format!("{}s 1000000000ns", u64::MAX).parse::<Span>().is_err());
     }
 
     #[test]
