@@ -8,8 +8,8 @@ use splitbrain::report::Reduction;
 use splitbrain::settings::TimerBound;
 use splitbrain::shrink::Minimality;
 use splitbrain::{
-    Act, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, Step,
-    To, Units, data,
+    Act, ClientId, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig,
+    Scenario, Step, To, Units, data,
 };
 
 use super::{Seen, compare, limits, search};
@@ -24,6 +24,8 @@ enum Ring {
     Echo(u32),
     /// Counts to three, and then is nondeterministic.
     Impure,
+    /// Counts each 0 that follows a 1, and the reverse. It sends itself the 1.
+    Alternate,
     /// Counts to one, and panics if this is set. Then it sends itself numbers forever.
     Runaway(bool),
 }
@@ -59,6 +61,13 @@ impl Protocol for Ring {
                 assert!(!panics, "it was told to");
             }
             Ring::Runaway(_) => out.send(out.me(), number + 1),
+            Ring::Alternate if *state % 2 != number => {}
+            Ring::Alternate => {
+                *state += 1;
+                if number == 0 {
+                    out.send(out.me(), 1);
+                }
+            }
             Ring::Impure if *state < 3 => *state += 1,
             Ring::Impure => *state = 3 + CALLS.fetch_add(1, Ordering::Relaxed) % 2,
         }
@@ -171,7 +180,24 @@ fn what_needs_a_duplicate_does_not_count_on_unordered_links() {
     let twice = Goal::<Ring>::node("twice", "A node counts twice.", |node| node.state == 2);
     assert_eq!(check(&counting(3).goal(twice)), (4, false));
     // Set links would never end.
-    assert_eq!(check(&counting(u32::MAX).goal(once)), (0, false));
+    assert_eq!(check(&ring(Ring::Alternate, Links::Unordered).goal(once)), (0, false));
+    let seen = Seen::default();
+    search(&counting(u32::MAX).invariant(seen.invariant(false)), &Limits::default(), true);
+    assert!(seen.take().len() < 10, "set links were tried");
+}
+
+#[test]
+fn a_goal_inside_the_prefix_is_not_confirmed() {
+    let prefix = vec![
+        Step::new(NodeId(0), Act::Timeout(())),
+        Step::new(NodeId(1), Act::Deliver { from: NodeId(0), message: 0 }),
+        Step::new(NodeId(1), Act::Input { client: ClientId(0), input: 0 }),
+    ];
+    let scenario = ring(Ring::Count(1), Links::Unordered)
+        .client([(To::Any, 0)])
+        .after("n1 counts and is reset", prefix)
+        .goal(Goal::nodes("one", "n1 has counted.", |_, nodes| nodes[1].state == 1));
+    assert_eq!(check(&scenario), (4, false));
 }
 
 #[test]
@@ -197,7 +223,7 @@ fn whatever_reads_messages_or_counts_steps_gets_the_full_search() {
         );
     }
     let is_reduced = |options: ExploreOptions, scenario: Scenario<Ring>| {
-        let explored = options.explore(&scenario, &mut NoObserver).unwrap();
+        let explored = options.all_invariants().explore(&scenario, &mut NoObserver).unwrap();
         matches!(explored.reduction().unwrap(), Reduction::Applied { .. })
     };
     let new = ExploreOptions::new;

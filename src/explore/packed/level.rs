@@ -509,7 +509,7 @@ impl Core<'_> {
         if let Some(reason) = error.or(self.limits.out_of_states(states)) {
             return Some(reason);
         }
-        if self.obsolete_proof.fails_early(values, states) {
+        if self.obsolete_proof.fails_early(values, self.tables.rules, states) {
             return Some(StopReason::UnsoundReduction);
         }
         if visited.id_count() >= MAX_IN_MEMORY {

@@ -10,6 +10,7 @@
 //! keeps up with a large search, because a false claim may hide a shallow violation.
 
 use crate::explore::ObsoleteMessages;
+use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::values::Values;
 use crate::protocol::{Chooser, Envelope, Links, NodeId, Protocol, Shared};
 use crate::scenario::{InvariantKind, RefinementKind};
@@ -54,8 +55,8 @@ struct Claims {
 
 impl ObsoleteProof {
     /// Continues the proof whenever the search has grown fourfold, and returns whether it fails.
-    pub(super) fn fails_early(&mut self, values: &Values<'_>, states: usize) -> bool {
-        if states < EARLY_STATES.max(4 * self.states) {
+    pub(super) fn fails_early(&mut self, values: &Values<'_>, rules: Rules, states: usize) -> bool {
+        if states < rules.scale(EARLY_STATES).max(4 * self.states) {
             return false;
         }
         self.states = states;

@@ -22,7 +22,19 @@ pub(super) fn explore(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    let reduced = qualify(scenario, limits).and_then(|()| try_reduced(scenario, limits, observer));
+    let reduced = qualify(scenario, limits).and_then(|()| {
+        scenario.validate()?;
+        // Only invariants that `Limits::only` leaves out can need the full search.
+        let all = scenario.invariants.iter().cloned();
+        let (invariants, left_out): (_, Vec<_>) =
+            all.partition(|invariant| needs_full_search(scenario, invariant).is_none());
+        let mut explored =
+            try_reduced(&AnyScenario { invariants, ..scenario.clone() }, limits, observer)?;
+        for AnyInvariant { name, .. } in left_out {
+            explored.amend(|evidence| evidence.covered += &format!("; `{name}` was not checked"));
+        }
+        Ok(explored)
+    });
     reduced.or_else(|reason| {
         let mut explored = packed::explore(scenario, limits, observer)?;
         explored.set_reduction(Reduction::NotApplied(scenario.with_node_names(&reason)));
@@ -36,23 +48,19 @@ fn try_reduced(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    scenario.validate()?;
-    // Only invariants that `Limits::only` leaves out can need the full search.
-    let mut selected = scenario.clone();
-    selected.invariants.retain(|invariant| needs_full_search(scenario, invariant).is_none());
     // A search for all violations only needs to learn whether any step is possible.
     let shallow_states = if limits.all_invariants { 2 } else { SHALLOW_STATES };
     let states = Some(limits.states.unwrap_or(usize::MAX).min(shallow_states));
     let shallow_limits = Limits { states, ..limits.for_auxiliary_search() };
-    let shallow = packed::explore(&selected, &shallow_limits, observer)?;
-    if has_target(&shallow, limits) || shallow.exhausted && shallow.transitions == 0 {
+    let shallow = packed::explore(scenario, &shallow_limits, observer)?;
+    let as_set_links = scenario.links != Links::Set;
+    if has_target(&shallow, limits) || shallow.exhausted && as_set_links {
         return Ok(ended_first(shallow));
     }
-    let without_lazy = reads_several_nodes(&selected);
+    let without_lazy = reads_several_nodes(scenario);
     let rules = if without_lazy.is_some() { Rules::Eager } else { Rules::EagerAndLazy };
-    let as_set_links = scenario.links != Links::Set;
     let search = if as_set_links { unordered::explore } else { packed::explore_reduced };
-    let mut explored = search(&selected, limits, rules, observer)?;
+    let mut explored = search(scenario, limits, rules, observer)?;
     if explored.reduction().is_none() {
         explored.set_reduction(Reduction::Applied { without_lazy, as_set_links });
     }

@@ -11,14 +11,21 @@ use crate::explore::{Exploration, Limits, ObsoleteMessages, packed};
 use crate::facts::StopReason;
 use crate::observer::Observer;
 use crate::protocol::Links;
-use crate::system::Replay;
-use crate::system::replay::replay;
-use crate::system::untyped::AnyScenario;
+use crate::system::replay::{replay, walk};
+use crate::system::starts::initial_step_count;
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::{Replay, SearchState};
 
 /// Duplicates can make a finite state space infinite. So from this many states on, the full search
 /// gets a turn whenever the reduced one has grown by [`GROWTH`], with that many times its states.
-const FIRST_TURN: usize = 2_000;
+const FIRST_TURN: usize = 500;
 const GROWTH: usize = 4;
+
+/// The number and the length of the random runs in which deliveries are repeated, and the number of
+/// copies.
+const WALKS: u64 = 16;
+const WALK_STEPS: usize = 24;
+const COPIES: usize = 8;
 
 /// Explores a scenario on set links. The error says why its own links are needed.
 pub(super) fn explore(
@@ -27,6 +34,9 @@ pub(super) fn explore(
     rules: Rules,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
+    if (0..WALKS).any(|run| counts_copies(scenario, &walk(scenario, (0, run), WALK_STEPS))) {
+        return Err("each copy of a duplicated message would change its receiver".to_string());
+    }
     let mut full = None;
     let mut next_turn = FIRST_TURN;
     let mut full_search_ends = |states, observer: &mut dyn Observer| {
@@ -46,6 +56,35 @@ pub(super) fn explore(
         Some(full) => Ok(ended_first(full)),
         None => confirm(scenario, limits, explored?, observer),
     }
+}
+
+/// Returns whether a trace has a delivery whose copies keep leading to new states. Set links would
+/// then only cost time and memory.
+fn counts_copies(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    let (start, steps) = trace.split_at(initial_step_count(trace));
+    let on_sets = &AnyScenario { links: Links::Set, ..scenario.clone() };
+    let (mut state, _) = SearchState::after_trace(scenario, start);
+    let mut out = scenario.outbox();
+    for step in steps {
+        if state.panicked.is_some() || state.world.possible(scenario, step).is_err() {
+            break;
+        }
+        let mut copy = state.clone();
+        let mut seen = Vec::new();
+        while matches!(step.act, AnyAct::Deliver { .. })
+            && copy.panicked.is_none()
+            && copy.world.possible(on_sets, step).is_ok()
+            && !seen.contains(&copy.world.nodes)
+        {
+            if seen.len() == COPIES {
+                return true;
+            }
+            seen.push(copy.world.nodes.clone());
+            copy.take(on_sets, step, &mut out);
+        }
+        state.take(scenario, step, &mut out);
+    }
+    false
 }
 
 /// Confirms the result of set links on the scenario's own links.
@@ -73,7 +112,8 @@ fn confirm(
             return Err(format!("`{name}` is violated if messages are duplicated"));
         }
     }
-    for (goal, depth) in explored.goals.iter_mut().filter(|(_, depth)| depth.is_some()) {
+    // The initial state has the same nodes on both kinds of link.
+    for (goal, depth) in explored.goals.iter_mut().filter(|(_, depth)| *depth > Some(0)) {
         // The goals of an unfinished search decide nothing, and stay unconfirmed.
         if !explored.exhausted {
             *depth = None;
@@ -84,7 +124,10 @@ fn confirm(
             derived.invariants[0].only_within_constraint = true;
             reduction::explore(&derived, &limits, observer)
         });
-        run.map_err(|_| format!("the goal `{goal}` was reached only with duplicated messages"))?;
+        // A state inside the prefix reaches no goal.
+        if !run.is_ok_and(|run| run.len() > explored.begun_at) {
+            return Err(format!("the goal `{goal}` was not confirmed without duplicated messages"));
+        }
     }
     Ok(explored)
 }

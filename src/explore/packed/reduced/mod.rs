@@ -26,4 +26,9 @@ impl Rules {
     pub(crate) fn any(self) -> bool {
         self != Rules::None
     }
+
+    /// Lowers a threshold on states for a reduced search, in which each stands for many.
+    pub(crate) fn scale(self, states: usize) -> usize {
+        if self.any() { states / 20 } else { states }
+    }
 }

@@ -55,9 +55,6 @@ const MAX_RERUN_STATES: usize = 10_000_000;
 /// proof has failed.
 const PROBE_STATES: [usize; 2] = [2_000, 50_000];
 
-/// A state of a reduced search stands for many, so those numbers of states are divided by this.
-const REDUCED_DIVISOR: usize = 20;
-
 fn search(
     scenario: &AnyScenario,
     limits: &Limits,
@@ -77,9 +74,8 @@ pub(super) fn explore_detected_symmetry(
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
     let unreduced = |observer: &mut dyn Observer| search(scenario, limits, rules, observer);
-    let scaled = |states| if rules.any() { states / REDUCED_DIVISOR } else { states };
-    let detect = |states| detect_symmetries(scenario, limits, rules, scaled(states));
-    let threshold = limits.by_name.unwrap_or(scaled(MIN_STATES));
+    let detect = |states| detect_symmetries(scenario, limits, rules, rules.scale(states));
+    let threshold = limits.by_name.unwrap_or(rules.scale(MIN_STATES));
     if limits.states.is_some() || threshold == usize::MAX {
         return unreduced(observer);
     }
@@ -96,7 +92,7 @@ pub(super) fn explore_detected_symmetry(
     let mut probe_at = threshold;
     let mut probe = |states, _: &mut dyn Observer| {
         if states >= probe_at && detected.is_none() {
-            let for_pair = scaled(MIN_STATES_FOR_PAIR);
+            let for_pair = rules.scale(MIN_STATES_FOR_PAIR);
             match detect(PROBE_STATES[0]) {
                 Ok(swaps) if swaps.len() == 1 && (1..for_pair).contains(&probe_at) => {
                     probe_at = for_pair
