@@ -20,7 +20,8 @@ pub(crate) fn from_violation(
 ) -> (AnyScenario, Counterexample) {
     let violation = Violation { invariant: found.invariant.clone(), reason: found.reason.clone() };
     let trace = found.trace.clone();
-    if explored.begun_at == 0 && !explored.searched.facts.is_reduced() {
+    let is_reduced = explored.searched.facts.is_reduced();
+    if explored.begun_at == 0 && !is_reduced {
         // Other counterexamples of the same invariant may be longer.
         let same_invariant = explored.found.iter().filter(|one| one.invariant == found.invariant);
         let shortest = same_invariant.map(|one| one.trace.len()).min();
@@ -40,7 +41,13 @@ pub(crate) fn from_violation(
     let found_by = FoundBy::Explore;
     let effort = Effort::default();
     match minimize_trace(scenario, &trace, target, None, found_by.clone(), effort, observer) {
-        Ok(shrunk) => (shrunk.scenario, shrunk.file),
+        Ok(Minimized { scenario, mut file, .. }) => {
+            // Shrinking has searched only the trace's own budget, and not the scenario's bounds.
+            if is_reduced && matches!(file.minimality, Minimality::Shortest { .. }) {
+                file.minimality = Minimality::LocallyMinimal;
+            }
+            (scenario, file)
+        }
         Err(_) => {
             let file =
                 Counterexample::new(scenario, trace, violation, found_by, Minimality::AsFound);

@@ -77,7 +77,7 @@ fn counterexamples(
 }
 
 fn describe_extent(report: &ExploreReport) -> String {
-    let reduced = if report.facts().is_reduced() { " (reduced)" } else { "" };
+    let reduced = if report.facts().is_reduced() { " of the reduced search" } else { "" };
     let sizes = format!(
         "{}, {}, depth {}{reduced}",
         quantity(report.states as u64, "state"),

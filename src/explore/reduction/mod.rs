@@ -98,7 +98,7 @@ pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), Str
         (scenario.guard_reads_messages(), "clients depend on messages in flight"),
         (limits.plain, "the reference search takes every step"),
         (limits.coverage, "coverage counts every step"),
-        (limits.fingerprint.is_some(), "only fingerprints are kept"),
+        (limits.fingerprint.is_some(), "fingerprints were requested"),
         (!limits.alike.is_empty(), "symmetry is checked at every step"),
         (limits.peers.is_some(), "the search runs on several machines"),
     ];
@@ -109,7 +109,10 @@ pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), Str
         if limits.only.as_ref().is_none_or(|only| only == invariant.name)
             && let Some(reason) = needs_full_search(scenario, invariant)
         {
-            return Err(format!("`{}` {reason}", invariant.name));
+            return Err(format!(
+                "`{}` {reason} (--only can select another invariant)",
+                invariant.name
+            ));
         }
     }
     Ok(())
