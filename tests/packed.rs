@@ -16,7 +16,7 @@ use super::each::with_each;
 use super::max_states;
 use super::threads::explore_on_any_threads;
 use crate::golden::pin;
-use crate::support::{explore_model, request, require, run_search};
+use crate::support::{explore_model, narrow_scenarios, request, require, run_search};
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
     let report = explore_model(model, request, limits);
@@ -34,7 +34,7 @@ fn summary(report: &ExploreReport) -> String {
 #[test]
 fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
     with_each(splitbrain_models::catalog().models(), |model| {
-        let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
+        let explored = narrow_scenarios(model, Engine::Explore);
         let mut compared = 0;
         for info in explored {
             let request = Request { scenario: info.name.to_string(), ..Request::default() };
@@ -371,7 +371,7 @@ fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
 #[test]
 fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
     with_each(splitbrain_models::catalog().models(), |model| {
-        let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
+        let explored = narrow_scenarios(model, Engine::Explore);
         for info in explored {
             let request = Request { scenario: info.name.to_string(), ..Request::default() };
             let name = format!("{} {}", model.name(), info.name);

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use splitbrain::catalog::{AnyModel, Request};
+use splitbrain::catalog::{AnyModel, Engine, Request, ScenarioInfo};
 use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::explore::{Exploration, Found, Limits, explore};
 use splitbrain::report::ExploreReport;
@@ -64,6 +64,20 @@ pub fn assert_verdict(verdict: &Verdict, kind: &str) {
 /// Requests a scenario of a model, with its default parameters.
 pub fn request(scenario: &str, bug: Option<&str>) -> Request {
     Request { scenario: scenario.to_string(), bug: bug.map(str::to_string), ..Request::default() }
+}
+
+/// Returns whether a scenario is a wide one. These take seconds, so `protocols/wide.rs` explores
+/// them once, and the tests that compare searches leave them out.
+pub fn is_wide(info: &ScenarioInfo) -> bool {
+    info.name.starts_with("wide")
+}
+
+/// Returns a model's scenarios for `engine`, except the wide ones.
+pub fn narrow_scenarios(
+    model: &dyn AnyModel,
+    engine: Engine,
+) -> impl Iterator<Item = &'static ScenarioInfo> {
+    model.scenarios().iter().filter(move |info| info.engine == engine && !is_wide(info))
 }
 
 /// Explores a scenario of a model.

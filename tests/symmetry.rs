@@ -17,7 +17,7 @@ use splitbrain::{
 use super::deep;
 use super::each::with_each;
 use crate::golden::{pin, pin_case};
-use crate::support::{StateLimit, explore_model, require, run_search};
+use crate::support::{StateLimit, explore_model, is_wide, require, run_search};
 
 /// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
 fn max_states() -> usize {
@@ -65,7 +65,8 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
     let symmetric = std::sync::Mutex::new(Vec::new());
     let is_tried = |engine| engine == Engine::Explore || engine == Engine::ExploreDeep && deep();
     with_each(splitbrain_models::catalog().models(), |model| {
-        for info in model.scenarios().iter().filter(|info| is_tried(info.engine)) {
+        for info in model.scenarios().iter().filter(|info| is_tried(info.engine) && !is_wide(info))
+        {
             for full in [false, true] {
                 let request = Request { scenario: info.name.to_string(), ..Request::default() };
                 let name = format!("{} {}, full: {full}", model.name(), info.name);

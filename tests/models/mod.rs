@@ -15,10 +15,10 @@ use splitbrain::simulate::Campaign;
 use super::each::with_each;
 use super::threads::on_any_threads;
 use super::{catalog, max_states, thorough};
-use crate::support::explore_model;
+use crate::support::{explore_model, narrow_scenarios};
 
 fn requests(model: &dyn AnyModel, engine: Engine) -> Vec<Request> {
-    let scenarios = model.scenarios().iter().filter(|info| info.engine == engine);
+    let scenarios = narrow_scenarios(model, engine);
     let request = |name: &str| Request { scenario: name.to_string(), ..Request::default() };
     scenarios.map(|info| request(info.name)).collect()
 }

@@ -7,6 +7,7 @@ mod crdt;
 mod crdt_laws;
 mod crdt_store;
 mod election;
+mod invariants;
 mod lock;
 mod multi_leader;
 mod multi_paxos;
@@ -22,6 +23,7 @@ mod raft_textbook;
 mod replicated_lock;
 mod swim;
 mod two_phase_commit;
+mod wide;
 mod write_ahead_log;
 
 /// `bugs.rs` compares them with the protocol.

@@ -271,7 +271,7 @@ fn the_readme_counts_the_bundled_models() {
 fn the_commands_of_earlier_readmes_still_work() {
     let save_dir = tempfile::tempdir().expect("a folder");
     for (arguments, expected) in [
-        ("check raft", 0),
+        // `summaries.rs` and `.ci/run` run `check raft`.
         ("explore raft --scenario deep-crash --nodes 5 --depth 10", 0),
         ("explore raft --bug commit-old-term", 1),
     ] {

@@ -99,6 +99,11 @@ scenarios! {
     /// servers are enough.
     explore "retry" { nodes: 2, turns: [1], commands: 2, retries: 1 }
         => { goals: &[command_committed, command_twice_in_log] },
+    /// Three elections at any servers and a command at any leader.
+    wide "wide" { elections: 3, commands: 1 } => { goals: &[second_leader, command_committed] },
+    /// Five servers: two elections, a command and a crash, at any of them.
+    wide "wide-5" { nodes: 5, elections: 2, commands: 1, crashes: 1 }
+        => { goals: &[second_leader, command_committed] },
     // Nothing is committed, because there is no entry of the leader's term.
     /// Figure 8 on three servers, starting at (c): n0 leads again and replicates an entry of an
     /// older term, which is never committed.
@@ -117,6 +122,15 @@ scenarios! {
         => { goals: &[command_committed, command_twice_in_log] },
     /// Five servers, as in the paper: any of them leads and accepts a command, and any may crash.
     deep "five" { nodes: 5, elections: 1, commands: 1, crashes: 1 },
+    /// Two elections, two commands, a heartbeat and a crash, at any servers.
+    deep_wide "wide-crash" { elections: 2, commands: 2, heartbeats: 1, crashes: 1 }
+        => { goals: &[second_leader, command_committed, suffix_replaced] },
+    /// Three elections and three commands, at any servers.
+    deep_wide "wide-log" { elections: 3, commands: 3 }
+        => { goals: &[second_leader, command_committed, suffix_replaced] },
+    /// Four elections and two commands, at any servers. This includes Figure 8.
+    deep_wide "wide-terms" { elections: 4, commands: 2 }
+        => { goals: &[second_leader, command_committed, suffix_replaced] },
     /// Three servers and up to three clients under every kind of fault.
     simulate "storm" => { recovery: true },
     /// Five servers and up to three clients under every kind of fault.

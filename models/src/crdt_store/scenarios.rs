@@ -68,6 +68,9 @@ scenarios! {
     explore "removes" { keys: 1, first: 1 } => { gossip: Gossip::Push },
     /// A replica crashes, restarts empty under a new id, and pulls all updates again.
     explore "amnesia" { disk: 0, crashes: 1, keys: 1, gossips: 2 } => { gossip: Gossip::Pull },
+    /// Two replicas each update a counter, a set and both kinds of register, and send each other
+    /// their whole stores.
+    explore "wide" { keys: 4, updates: 4 } => { gossip: Gossip::Push },
     /// Three replicas of a counter synchronize by push-pull.
     deep "three-push-pull" { replicas: 3, keys: 1, updates: 1 },
     /// Two replicas of two keys send updates by lossy direct mail, and run push-pull.

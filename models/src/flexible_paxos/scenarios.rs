@@ -100,6 +100,10 @@ scenarios! {
     /// replicas that have not promised.
     explore "half-heard" { system: GRID, prepare: 2, accept: 1, turns: [1], commands: 1, at: [1] }
         => { recovery: true, goals: &[] },
+    /// All three replicas must promise and one accepts. Two candidates and two commands, at any
+    /// replicas.
+    wide "wide" { nodes: 3, prepare: 3, accept: 1, elections: 2, commands: 2 }
+        => { goals: &[taken_over] },
     /// Three of four promise, two accept: n0 leads, then n2, each with a command.
     deep "deep-counts" { turns: [1, 3], commands: 2, at: [1, 3] },
     /// A column of a 2x2 grid promises, a row accepts: n0 leads, then n2, each with a command.

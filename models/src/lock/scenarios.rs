@@ -83,6 +83,8 @@ scenarios! {
     explore "reads" { reads: 1 },
     /// Three clients compete for the lock, with clocks that may be two ticks apart.
     explore "three" { clients: 3, lease: 3, skew: 2, ticks: 3 },
+    /// Holders renew, write twice and release, while leases expire and a message arrives twice.
+    explore "wide" { renews: 1, writes: 2, releases: 1, duplicates: 1 },
     /// Holders write, release and ask again, under leases that may expire.
     deep "rounds" { acquires: 2, releases: 1, ticks: 3 },
     /// Holders renew, write and release while a message arrives twice.

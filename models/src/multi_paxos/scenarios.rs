@@ -108,6 +108,8 @@ scenarios! {
     /// n1. Each message arrives at most once.
     explore "crash" { turns: [1, 2], commands: 1, at: [1], crashes: 1, set-links: 0 }
         => { recovery: true, goals: &[answered, taken_over, restarted] },
+    /// Two candidates and two commands, at any replicas: `deep` with a reduced search.
+    wide "wide" { elections: 2, commands: 2 } => { goals: &[answered, second_leader, taken_over] },
     /// Two candidates at any replicas and two commands.
     deep "deep" { elections: 2, commands: 2 } => { goals: &[answered, second_leader, taken_over] },
     /// n0 leads and then n1, each with a command, and a replica crashes and restarts.

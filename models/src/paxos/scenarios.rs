@@ -77,6 +77,10 @@ scenarios! {
     explore "flexible" { prepare: 3, accept: 1 },
     /// A proposer crashes, restarts, and receives a different value.
     explore "reborn" { proposers: 1, asks: 2, crashes: 1 } => { may_crash: MayCrash::Proposer },
+    /// Two of four acceptors must promise and three accept. They send nacks, and any node crashes
+    /// and restarts.
+    wide "wide" { acceptors: 4, prepare: 2, accept: 3, nacks: 1, crashes: 1 }
+        => { may_crash: MayCrash::Any },
     /// Three ballots: the first proposer retries, with or without overtaking the second.
     deep "retry" { turns: [1] },
     /// Three of four must promise, so two are enough to accept.

@@ -47,8 +47,8 @@
 //! the store holds   0                                1    1, after two increments
 //! ```
 //!
-//! **Every client is eventually answered**, whichever server leads. This is checked where all
-//! servers have clocks (`retry` and the simulation), on one fault-free run, because checking all
+//! **Every client is eventually answered**, whichever server leads. This is checked in `retry` and
+//! the simulation, where all servers have clocks, on one fault-free run, because checking all
 //! runs would need unbounded clocks.
 //!
 //! Not modelled:

@@ -81,6 +81,8 @@ scenarios! {
         may_crash: Option<NodeId> = None,
         /// Whether a timely renewal is a goal.
         renews_in_time: bool = false,
+        /// Whether any server may take each turn. Progress is then not checked, which saves time.
+        any_leader: bool = false,
     }
 
     /// Two clients take turns with the lock, and write under it. Two servers are enough.
@@ -100,6 +102,13 @@ scenarios! {
     /// n1 crashes and restarts with its persistent state.
     explore "restart" { clients: 1, from: 2, crashes: 1, restarts: 1 }
         => { may_crash: Some(FOLLOWER) },
+    /// Two elections at any of three servers, while two clients ask for the lock and one retries.
+    /// Only the length of `turns` matters.
+    wide "wide" { from: 0, retries: 1 } => { any_leader: true },
+    /// Two servers hold an election, and a lease is granted, renewed and expires at any time. Only
+    /// the length of `turns` matters.
+    wide "wide-lease" { servers: 2, turns: [1], from: 0, lease: 5, renews: 1, ticks: 5 }
+        => { any_leader: true, renews_in_time: true },
     /// n0 grants the lock and crashes; n1 restarts the lease's full duration, lets it expire, and
     /// grants the lock to another client.
     deep "takeover" { from: 5, crashes: 1, heartbeats: 1, retries: 1, writes: 1, ticks: 3 }
@@ -136,16 +145,18 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
     let protocol = ReplicatedLock { bug, ..ReplicatedLock::new(servers, lease, skew) };
     let nodes = usize::from(servers + clients) + 1;
     let turns = nodes_named(request, "turns", 0..servers, "set `servers` higher")?;
+    let any_leader = Setup::new(request).any_leader;
+    let (elections, candidates) = if any_leader {
+        (TimerBound::Times(turns.len() as u16), (0..servers).map(NodeId).collect())
+    } else {
+        (TimerBound::Turns(turns.clone()), turns)
+    };
     let mut scenario = Scenario::new("replicated_lock", protocol, nodes)
         .names(&names(usize::from(servers), usize::from(clients)))
         .links(Links::Set)
-        .clocks(clocks(request, &turns, nodes))
+        .clocks(clocks(request, &candidates, nodes))
         .faults(request.faults())
-        .timer(
-            "elections",
-            |timer| *timer == Timer::Raft(raft::Timer::Election),
-            TimerBound::Turns(turns),
-        )
+        .timer("elections", |timer| *timer == Timer::Raft(raft::Timer::Election), elections)
         .timer(
             "heartbeats",
             |timer| *timer == Timer::Raft(raft::Timer::Heartbeat),
@@ -170,7 +181,9 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
     let have_clocks = (0..servers).all(|server| scenario.clocks.of.contains(&NodeId(server)));
     Ok(scenario
         .invariant_if(
-            have_clocks && (request.get("crashes") == 0 || request.get("restarts") > 0),
+            have_clocks
+                && !any_leader
+                && (request.get("crashes") == 0 || request.get("restarts") > 0),
             invariants::eventually_answered(),
         )
         .with_goals(goals(request)))
@@ -237,8 +250,8 @@ fn names(servers: usize, clients: usize) -> Vec<&'static str> {
 }
 
 /// The clients have clocks, and so do the servers that may lead.
-fn clocks(request: &ScenarioRequest<'_>, turns: &[NodeId], nodes: usize) -> Clocks {
-    let leaders: BTreeSet<NodeId> = turns.iter().copied().collect();
+fn clocks(request: &ScenarioRequest<'_>, candidates: &[NodeId], nodes: usize) -> Clocks {
+    let leaders: BTreeSet<NodeId> = candidates.iter().copied().collect();
     let clients = (request.get("servers") as usize..nodes - 1).map(NodeId::at);
     Clocks {
         of: leaders.into_iter().chain(clients).collect(),

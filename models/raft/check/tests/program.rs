@@ -23,7 +23,7 @@ fn the_report_is_that_of_the_command_line_and_fits_on_a_screen() {
     let (code, out, _) = run(&["--runs", "20"]);
     assert_eq!(code, 0, "{out}");
     let fits = |line: &str| line.chars().count() <= 100;
-    assert!(out.lines().count() <= 34 && out.lines().all(fits), "{out}");
+    assert!(out.lines().count() <= 40 && out.lines().all(fits), "{out}");
 
     // Each program ends with its own hint.
     let report = |text: &str| text.trim_end().rsplit_once('\n').unwrap().0.to_string();

@@ -130,6 +130,13 @@ scenarios! {
     /// n0 leads, accepts two commands and compacts its log; snapshots arrive late and duplicated.
     explore "snapshot" { turns: [1], commands: 2, at: [1, 1], compact: 1, noop: 0, heartbeats: 1 }
         => { goals: &[command_committed, snapshot_installed, suffix_kept] },
+    /// Three timeouts at any servers, with PreVote, and a command at any leader.
+    wide "wide" { pre-vote: 1, elections: 3, noop: 0, commands: 1 }
+        => { goals: &[second_leader, command_committed, pre_vote_refused] },
+    /// Two servers with PreVote recover after three timeouts, a command and a crash, at either.
+    explore "wide-recovery" {
+        nodes: 2, pre-vote: 1, elections: 3, noop: 0, commands: 1, crashes: 1,
+    } => { recovery: true, goals: &[leader_elected, command_committed] },
     /// Like `lease`, with a crash.
     deep "deep-lease" {
         turns: [1, 2], commands: 1, at: [2], reads: [1, 1], by: 2, ticks: 3, crashes: 1,
