@@ -293,7 +293,9 @@ pub mod engine {
     #[doc(hidden)]
     pub use crate::reason_format::{escape_controls, signed_reason};
     #[doc(hidden)]
-    pub use crate::scenario::audit::{AuditedStep, Required, RunAudit, RunStatus};
+    pub use crate::scenario::audit::{
+        AuditedStep, FailurePolicy, KnownViolation, Required, RunAudit, RunStatus,
+    };
     pub use crate::scenario::budget::BudgetUsage;
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;

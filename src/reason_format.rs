@@ -13,6 +13,7 @@ pub(crate) const FAIRNESS: &str = "the specification's";
 pub(crate) const DEADLOCK: &str = "no action is enabled in ";
 pub(crate) const GOAL_PANIC: &str = "the goal `";
 pub(crate) const NONDETERMINISM: &str = "the handler of `";
+pub(crate) const HANDLER_PANIC: &str = "'s handler panicked: ";
 const NOT_LINEARIZABLE: &str = " cannot be placed: ";
 const SIGNATURE: &str = " [signature ";
 
@@ -106,6 +107,11 @@ pub(crate) fn recovery_prefix(lost: Option<&str>) -> String {
 /// Removes a [`recovery_prefix`], if there is one.
 pub(crate) fn without_recovery_prefix(reason: &str) -> &str {
     after(reason, LOSSY_RECOVERY, ", ").or(reason.strip_prefix(RECOVERY)).unwrap_or(reason)
+}
+
+/// Splits the reason for a handler's panic after the node's id.
+pub(crate) fn split_handler_panic(reason: &str) -> Option<(&str, &str)> {
+    reason.find(HANDLER_PANIC).map(|end| reason.split_at(end))
 }
 
 /// Returns whether a panic message is marked as that of a goal.

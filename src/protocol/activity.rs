@@ -22,6 +22,8 @@ pub enum Activity {
     Detail(String),
     /// A detail that is shown only if the step has an output, such as a timer.
     Trigger(String),
+    /// A remark on the whole trace, which is shown however many rows are left out.
+    Note(String),
     /// A whole message is sent. One without a text, such as a handshake, has no row.
     Send { to: NodeId, transfer: Transfer, text: Option<String> },
     /// A message, or a part of a stream, reaches the program.

@@ -38,6 +38,8 @@ pub struct Choices {
     pub(crate) read_clock: bool,
     /// The virtual time of a simulated run, in microseconds.
     pub(crate) now: Option<u64>,
+    /// A number that is the same for all nodes of a simulated run.
+    pub(crate) common: u64,
     /// The handler's descriptions of its choices. It is `None` unless a trace is being rendered.
     pub(crate) descriptions: Option<Vec<String>>,
     /// What the handler has done. It is `None` unless a timeline is being built.
@@ -64,6 +66,7 @@ impl Choices {
             clock,
             read_clock: false,
             now,
+            common: 0,
             descriptions,
             activities: None,
         }
@@ -128,6 +131,17 @@ impl Choices {
         }
         self.recorded.push(Choice { taken: 1, of: 0 });
         true
+    }
+
+    /// Like [`sample`](Choices::sample), but all nodes of a simulated run get the same result.
+    #[doc(hidden)]
+    pub fn sample_common(&mut self, n: u32) -> u32 {
+        if let Chooser::Script(_) = self.chooser {
+            return self.sample(n);
+        }
+        let taken = (self.common % u64::from(n)) as u32;
+        self.recorded.push(Choice { taken, of: 0 });
+        taken
     }
 
     /// Describes a choice for traces, as words after "choosing". Once a handler has called this, a

@@ -66,7 +66,7 @@ impl Panicked {
     pub(crate) fn reason(&self, node: NodeId) -> String {
         let Panicked(message) = self;
         if self.is_from_handler() {
-            format!("{node}'s handler panicked: {message}")
+            format!("{node}{}{message}", crate::reason_format::HANDLER_PANIC)
         } else {
             message.clone()
         }

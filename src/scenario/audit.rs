@@ -3,7 +3,7 @@
 
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
-use crate::scenario::{Goal, Scenario};
+use crate::scenario::{Goal, Scenario, Violation};
 
 /// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.
 pub trait RunAudit<P: Protocol> {
@@ -13,6 +13,41 @@ pub trait RunAudit<P: Protocol> {
     fn stall(&self) -> Option<String>;
     /// Returns whether the run has reached an audited goal.
     fn has_reached(&self, goal: &str) -> bool;
+    /// Returns the goals that the programs themselves have declared, and whether each is reached.
+    fn declared_goals(&self) -> Vec<(String, bool)>;
+    /// Returns the inputs to give now. It is called after each event once faults have stopped, and
+    /// when time is up. An input restarts the progress timeout.
+    fn inputs(&mut self, run: RunStatus, is_time_up: bool) -> Vec<(NodeId, P::Input)>;
+}
+
+/// How the failures of audited runs are treated.
+#[derive(Clone, Debug, Default)]
+pub struct FailurePolicy {
+    /// The violations that end only their own run.
+    pub known: Vec<KnownViolation>,
+    /// The invariants that a mere delay could violate. Their traces are shrunk only by simulating
+    /// simpler plans, as are all traces with inputs of the audit.
+    pub timing_dependent: Vec<&'static str>,
+}
+
+/// A violation that a simulation continues past.
+#[derive(Clone, Debug)]
+pub struct KnownViolation {
+    /// The name of the property.
+    pub invariant: String,
+    /// A part of the reason, as it is printed.
+    pub text: String,
+}
+
+impl KnownViolation {
+    pub(crate) fn matches<P: Protocol>(&self, scenario: &Scenario<P>, found: &Violation) -> bool {
+        found.invariant == self.invariant
+            && scenario.with_node_names(&found.reason).contains(&self.text)
+    }
+
+    pub(crate) fn name(&self) -> String {
+        format!("the known violation of `{}` ({:?})", self.invariant, self.text)
+    }
 }
 
 /// Creates the audit of a run.
@@ -66,8 +101,8 @@ pub enum Required {
 #[doc(hidden)]
 impl<P: Protocol> Goal<P> {
     /// Lets an audit decide this progress goal.
-    pub fn with_audit(self, start: StartAudit<P>) -> Goal<P> {
-        Goal { audit: Some(start), ..self }
+    pub fn with_audit(self, start: StartAudit<P>, policy: FailurePolicy) -> Goal<P> {
+        Goal { audit: Some(start), policy: Some(policy), ..self }
     }
 
     /// Lets the audit of the progress goal decide this goal in simulations.
@@ -86,6 +121,19 @@ impl<P: Protocol> Scenario<P> {
     /// Returns whether the nodes are real programs, which run on a simulated kernel.
     pub(crate) fn runs_programs(&self) -> bool {
         self.protocol.runtime().affordable_states().is_some()
+    }
+
+    /// Returns the policy of the audit, if runs have one.
+    pub(crate) fn failure_policy(&self) -> Option<&FailurePolicy> {
+        self.storm.progress.as_ref()?.policy.as_ref()
+    }
+
+    pub(crate) fn known_violations(&self) -> &[KnownViolation] {
+        self.failure_policy().map_or(&[], |policy| &policy.known)
+    }
+
+    pub(crate) fn find_known(&self, found: &Violation) -> Option<&KnownViolation> {
+        self.known_violations().iter().find(|known| known.matches(self, found))
     }
 
     /// Adds a goal for each fault that the runtime is set to inject, so that a check in which it

@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::protocol::{Embeds, Node, Nodes, Protocol};
-use crate::scenario::audit::{PassNote, Required, StartAudit};
+use crate::scenario::audit::{FailurePolicy, PassNote, Required, StartAudit};
 use crate::scenario::invariant::{ObservedFn, nodes_in};
 use crate::scenario::monitor::{Observed, observed_in};
 use crate::scenario::text::intern;
@@ -26,6 +26,7 @@ pub struct Goal<P: Protocol> {
     pub(crate) predicate: FunctionId,
     /// Replaces the condition of a progress goal.
     pub(crate) audit: Option<StartAudit<P>>,
+    pub(crate) policy: Option<FailurePolicy>,
     /// Set if that audit decides this goal.
     pub(crate) required: Option<Required>,
     pub(crate) notes: Vec<PassNote>,
@@ -68,6 +69,7 @@ impl<P: Protocol> Goal<P> {
             condition,
             predicate,
             audit: None,
+            policy: None,
             required: None,
             notes: Vec::new(),
         }
@@ -118,7 +120,7 @@ impl<P: Protocol> Goal<P> {
                 }))
             }
         };
-        let Goal { name, sentence, predicate, required, notes, .. } = self;
-        Goal { name, sentence, condition, predicate, audit: None, required, notes }
+        let Goal { name, sentence, predicate, policy, required, notes, .. } = self;
+        Goal { name, sentence, condition, predicate, audit: None, policy, required, notes }
     }
 }

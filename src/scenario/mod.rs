@@ -435,10 +435,14 @@ impl<P: Protocol> Scenario<P> {
 
     /// Replaces the node ids in `text` with their names, which invariants do not know.
     pub(crate) fn with_node_names(&self, text: &str) -> String {
-        match crate::reason_format::split_signature(text) {
-            Some((as_written, _)) => as_written.to_string(),
-            None => NodeId::replace_ids(text, &|node| self.node_name(node)),
+        if let Some((as_written, _)) = crate::reason_format::split_signature(text) {
+            return as_written.to_string();
         }
+        // A process knows only host names, so its panic has no ids.
+        let panic = crate::reason_format::split_handler_panic(text)
+            .filter(|_| self.protocol.runtime().timeline_rows().is_some());
+        let (ours, as_written) = panic.unwrap_or((text, ""));
+        NodeId::replace_ids(ours, &|node| self.node_name(node)) + as_written
     }
 
     /// Looks up nodes by name.

@@ -177,7 +177,9 @@ pub(super) fn same_kind(scenario: &AnyScenario, one: &Violation, other: &Violati
         )
     };
     // A nondeterministic handler gives a different reason each time.
-    one.invariant == other.invariant && (one.invariant == DETERMINISTIC || kind(one) == kind(other))
+    one.invariant == other.invariant
+        && (one.invariant == DETERMINISTIC || kind(one) == kind(other))
+        && scenario.find_known(one).is_some() == scenario.find_known(other).is_some()
 }
 
 /// Returns the step if it is enabled, or else a step with the same kind of message on the same

@@ -379,7 +379,7 @@ impl TraceShrinker<'_> {
             Replay::Breaks { steps, violation } => {
                 steps == trace.len()
                     && lenient::same_kind(&self.scenario, &violation, &self.violation)
-                    && self.accepts_times(&self.scenario, trace, &violation)
+                    && self.is_realistic(&self.scenario, trace, &violation)
             }
             Replay::RanToEnd | Replay::WentAnotherWay(_) => false,
         }
@@ -416,7 +416,7 @@ impl TraceShrinker<'_> {
             was_ambiguous = replayer.was_ambiguous;
             if let Some((trace, violation)) = failed
                 && trace.len() < self.failing.len()
-                && self.accepts_times(scenario, &trace, &violation)
+                && self.is_realistic(scenario, &trace, &violation)
             {
                 self.accept(trace, violation);
                 return true;

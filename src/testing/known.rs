@@ -1,28 +1,16 @@
 //! Violations that a test knows of, and continues past.
 
 use crate::report::simulated_verdict;
-use crate::scenario::Violation;
+use crate::scenario::audit::KnownViolation;
 use crate::simulate::{RunId, Sampler, Simulation};
 use crate::system::untyped::AnyScenario;
 use crate::verdict::{Omission, Verdict};
 use crate::words::pluralize;
 
-#[derive(Clone, Debug)]
-pub(super) struct KnownViolation {
-    pub(super) invariant: String,
-    /// A part of the reason, as it is printed.
-    pub(super) text: String,
-}
-
 impl KnownViolation {
-    pub(super) fn matches(&self, scenario: &AnyScenario, violation: &Violation) -> bool {
-        violation.invariant == self.invariant
-            && scenario.with_node_names(&violation.reason).contains(&self.text)
-    }
-
     /// Reports how often the violation occurred.
     pub(super) fn describe(&self, scenario: &AnyScenario, simulated: &Simulation) -> String {
-        let name = format!("the known violation of `{}` ({:?})", self.invariant, self.text);
+        let name = self.name();
         let mut runs = simulated.known.iter().filter(|(_, found)| self.matches(scenario, found));
         let Some((first, _)) = runs.next() else { return format!("{name} did not occur") };
         format!(

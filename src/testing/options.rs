@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use crate::scenario::audit::KnownViolation;
 use crate::simulate::{Plan, Plans, Sampler};
-use crate::testing::known::KnownViolation;
 
 /// The settings of [`Scenario::simulate_using`](crate::Scenario::simulate_using).
 #[derive(Clone, Debug)]

@@ -1,24 +1,29 @@
 //! `run`: simulates the executables of a cluster file.
 
 use std::path::Path;
+use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::Value;
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::counterexample::FoundBy;
+use splitbrain::engine::{Observer, escape_controls};
 use splitbrain::invariants::interrupt::abandon;
-use splitbrain_cluster::Cluster;
+use splitbrain::simulate::{Plans, Preset, record};
+use splitbrain_cluster::{Cluster, LogLine, collect_logs};
 
 use super::simulate::simulate_scenario;
 use crate::arguments::{Run, SimulationFlags};
 use crate::files::read_input;
 use crate::print::command::Command;
 use crate::programs::{Programs, plan_path};
+use crate::progress::Watcher;
 use crate::session::{CliError, Session};
 
 /// Simulates a cluster.
 pub(super) fn run(session: &mut Session<'_>, run: &Run) -> Result<u8, CliError> {
-    let cluster = Cluster::load(&run.file)?;
+    let cluster =
+        if run.logs { Cluster::load_without_faults(&run.file) } else { Cluster::load(&run.file) }?;
     let cluster =
         register(session, if run.retry.is_some() { cluster.for_retry() } else { cluster });
     let request = Request { scenario: cluster.scenario().name.clone(), ..Request::default() };
@@ -26,7 +31,46 @@ pub(super) fn run(session: &mut Session<'_>, run: &Run) -> Result<u8, CliError> 
     if let Some(path) = &run.retry {
         select_saved_run(session, cluster, path, &mut flags)?;
     }
+    if run.logs {
+        // A saved failure would not belong to the file, which has faults.
+        (flags.preset, flags.no_shrink, flags.saving.no_save) = (Some(Preset::Calm), true, true);
+        print_logs(session, cluster, &request, &flags)?;
+    }
     simulate_scenario(session, &*cluster.model(), request, &flags)
+}
+
+/// Executes the first run without faults, and prints the lines of each host.
+fn print_logs(
+    session: &mut Session<'_>,
+    cluster: &Cluster,
+    request: &Request,
+    flags: &SimulationFlags,
+) -> Result<(), CliError> {
+    let (seed, run) = (flags.seed, flags.first_run);
+    let plan = cluster.model().plan(request, &Plans::Preset(Preset::Calm), seed, run)?;
+    let watcher = Watcher::new(&cluster.label(), &flags.resources, false)?;
+    let execute = || record(cluster.scenario(), &plan, (seed, run), flags.only.as_deref());
+    // The simulation that follows reports how the run ends.
+    let lines = collect_logs(|| drop(watcher.interrupt(Duration::ZERO).run(execute)));
+    let mut sources = cluster.scenario().names.clone();
+    for line in &lines {
+        if !sources.contains(&line.source.as_str()) {
+            sources.push(&line.source);
+        }
+    }
+    for source in sources {
+        let own: String =
+            lines.iter().filter(|line| line.source == source).map(format_line).collect();
+        let remark = if own.is_empty() { " (no output)" } else { "" };
+        session.print(&format!("── {source}{remark}\n{own}\n"))?;
+    }
+    Ok(())
+}
+
+fn format_line(LogLine { time, text, .. }: &LogLine) -> String {
+    let seconds = time.map(|time| Duration::from_micros(time.as_micros()).as_secs_f64());
+    let time = seconds.map_or("setup".to_string(), |seconds| format!("{seconds:.3}s"));
+    format!("{time:>9}  {}\n", escape_controls(text))
 }
 
 /// Sets `flags` to the seed, the number and the faults of the run in which a failure was found.
@@ -89,7 +133,8 @@ impl From<splitbrain_cluster::Error> for CliError {
 
 impl Programs for Cluster {
     fn command(&self, program: &str) -> Command {
-        Command::new(program, "run").file(self.path().display())
+        let command = Command::new(program, "run").file(self.path().display());
+        if self.has_faults() { command } else { command.flag("logs") }
     }
 
     /// Most files are called `cluster.toml`, so one in another folder is named with that folder.

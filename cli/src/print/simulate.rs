@@ -3,7 +3,7 @@
 use splitbrain::Verdict;
 use splitbrain::catalog::Engine;
 use splitbrain::report::{Facts, FailureReport, SimulateReport, SystemReport};
-use splitbrain::simulate::{Guided, RunId, Tally};
+use splitbrain::simulate::{Guided, RunId};
 use splitbrain_summary::{RunCounts, describe_notes, fault_kinds};
 
 use super::command::Command;
@@ -65,7 +65,7 @@ pub(crate) fn print(
     page.list("warning", context.ignored, " · ");
     page.row("progress", &progress_goal(&report.system).unwrap_or_default());
     super::bounds(page, &context.facts.bounds);
-    page.row("faults", &faults(&report.tally));
+    page.row("faults", &faults(report));
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals, report.runs), ", ");
     }
@@ -183,13 +183,20 @@ pub(crate) fn virtual_time(seconds: u64) -> String {
     }
 }
 
-fn faults(tally: &Tally) -> String {
-    let kinds = fault_kinds(tally);
+fn faults(report: &SimulateReport) -> String {
+    let kinds = fault_kinds(&report.tally);
     let injected = kinds.iter().filter(|(times, ..)| *times > 0);
     let parts = injected.map(|(times, singular, plural_name)| {
         format!("{} {}", count(*times), if *times == 1 { singular } else { plural_name })
     });
-    let parts: Vec<String> = parts.collect();
+    // A kernel injects these by itself, so only their goals count them.
+    let own = [("sigterm", "SIGTERM"), ("disk-error", "disk errors")].into_iter().filter_map(
+        |(goal, fault)| {
+            let (_, runs) = report.goals.iter().find(|(name, runs)| name == goal && *runs > 0)?;
+            Some(format!("{fault} in {}", quantity(*runs, "run")))
+        },
+    );
+    let parts: Vec<String> = parts.chain(own).collect();
     if parts.is_empty() { "none".to_string() } else { parts.join(", ") }
 }
 

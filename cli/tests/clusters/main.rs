@@ -2,6 +2,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
+mod applications;
 mod checks;
 mod evidence;
 mod failures;
@@ -12,6 +13,7 @@ mod histories;
 mod kernel;
 mod layout;
 mod saved;
+mod setup;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -56,6 +56,7 @@ static void serve(int udp) {
 }
 
 static void record(const char *type, const char *f, int value) {
+    if (getenv("NO_HISTORY")) return;
     printf("{\"type\": \"%s\", \"f\": \"%s\", \"value\": %d}\n", type, f, value);
     if (!getenv("BUFFER")) fflush(stdout);
 }
@@ -87,6 +88,16 @@ static void request(int udp) {
     }
 }
 
+// Sends one request, and prints the register's value.
+static int call(int udp, int value) {
+    struct timeval timeout = {.tv_usec = 100000};
+    struct message message = {1, value};
+    setsockopt(udp, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    send(udp, &message, sizeof message, 0);
+    if (recv(udp, &message, sizeof message, 0) < 0) die("no answer\n", 0);
+    return printf("%d\n", message.value) < 0;
+}
+
 int main(int count, char **arguments) {
     if (!strcmp(arguments[1], "log")) return fprintf(stderr, "%s\n", arguments[2]) < 0;
     if (!strcmp(arguments[1], "print")) {
@@ -103,5 +114,6 @@ int main(int count, char **arguments) {
         serve(udp);
     }
     connect(udp, server->ai_addr, server->ai_addrlen);
+    if (!strcmp(arguments[1], "call")) return call(udp, atoi(arguments[3]));
     request(udp);
 }

@@ -108,3 +108,16 @@ fn the_page_shows_the_files_of_its_example() {
     assert!(page.contains(include_str!("../../../examples/clusters/retry/client.py")));
     assert!(page.contains(include_str!("../../../examples/clusters/retry/cluster.toml")));
 }
+
+#[test]
+fn a_shrunk_trace_has_only_the_allowed_crashes() {
+    for kinds in ["'kill'", "'kill', 'wipe'"] {
+        let project = Project::new(&[("SERVER_BUG", "FORGET"), (r#""kill""#, kinds)]);
+        let report = project.expect(exit::VIOLATED, "run cluster.toml");
+        let saved = report["saved"].as_str().unwrap();
+        let explained =
+            project.expect(exit::HOLDS, &format!("explain {saved} --cluster cluster.toml"));
+        let text = explained["told"].to_string();
+        assert!(text.contains("wipe") || !text.contains("power failure"), "{text}");
+    }
+}

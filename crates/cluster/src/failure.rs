@@ -1,4 +1,4 @@
-//! The checks of a host's exit and log. A failure is data, from which its text and the signature that
+//! The checks of a host's exit, log and assertions. A failure is data, from which its text and the signature that
 //! distinguishes it from other failures are derived.
 
 use std::cell::RefCell;
@@ -7,13 +7,14 @@ use std::collections::BTreeMap;
 use regex_lite::Regex;
 use splitbrain::engine::signed_reason;
 use splitbrain::invariants::InvariantResult;
-use splitbrain::{Node, NodeId, Observed, data, violated};
+use splitbrain::{Node, NodeId, Observed, Span, data, violated};
 use splitbrain_process::executable::{Failure, LogTail};
+use splitbrain_process::supervision::Restart;
 use splitbrain_process::{Machine, Output, Timer};
 
-use crate::nodes::Event;
+use crate::nodes::{Event, Nodes, Role};
 use crate::operation::Type;
-use crate::scenario::Cluster;
+use crate::scenario::{Cluster, assertion};
 
 const SIGABRT: i32 = 6;
 
@@ -30,15 +31,18 @@ pub(crate) struct Crashes {
 struct Host {
     log: LogTail,
     has_operated: bool,
+    has_restart_policy: bool,
+    is_tester: bool,
 }
 
 impl Crashes {
-    pub fn new(names: &[&'static str]) -> Crashes {
-        Crashes {
-            names: names.to_vec(),
-            hosts: vec![Host::default(); names.len()],
-            has_begun: false,
-        }
+    pub fn new(names: &[&'static str], cluster: &Nodes) -> Crashes {
+        let hosts = cluster.nodes.iter().map(|node| Host {
+            has_restart_policy: node.lifecycle.restart != Restart::No,
+            is_tester: node.role == Role::Tester,
+            ..Host::default()
+        });
+        Crashes { names: names.to_vec(), hosts: hosts.collect(), has_begun: false }
     }
 
     pub fn observe(&mut self, observed: &Observed<'_, Cluster>) -> InvariantResult {
@@ -53,9 +57,11 @@ impl Crashes {
                 host.has_operated = true;
                 self.has_begun |= operation.kind == Type::Ok;
             }
-            Output::Event(Event::Failed(_)) => {
+            Output::Event(Event::Failed(_)) if !host.is_tester => {
                 let failure = state.failure().expect("the event reports a failure");
-                if !(state.may_stop() && is_deliberate(failure)) {
+                let is_allowed = state.may_stop() && is_deliberate(failure)
+                    || host.has_restart_policy && matches!(failure, Failure::Code(_));
+                if !is_allowed {
                     return violated(self.reason(node, failure, state));
                 }
             }
@@ -65,7 +71,7 @@ impl Crashes {
     }
 
     fn reason(&self, node: NodeId, failure: Failure, machine: &Machine) -> String {
-        let (name, Host { log, has_operated }) =
+        let (name, Host { log, has_operated, .. }) =
             (self.names[node.index()], &self.hosts[node.index()]);
         let mut text = if machine.is_starting() && !has_operated && !self.has_begun {
             let log = log.quote().map(|lines| format!("its log ends with {lines}"));
@@ -89,6 +95,51 @@ impl Crashes {
 /// Returns whether a program ends in this way when it has noticed an error.
 fn is_deliberate(failure: Failure) -> bool {
     matches!(failure, Failure::Code(_) | Failure::Signal(SIGABRT))
+}
+
+/// The monitor of `final-check`.
+#[data]
+pub(crate) struct FinalExit {
+    names: Vec<&'static str>,
+    host: NodeId,
+    log: LogTail,
+}
+
+impl FinalExit {
+    pub fn new(names: &[&'static str], host: NodeId) -> FinalExit {
+        FinalExit { names: names.to_vec(), host, log: LogTail::default() }
+    }
+
+    pub fn observe(&mut self, observed: &Observed<'_, Cluster>) -> InvariantResult {
+        let Observed::Event { node, event, state } = *observed else { return Ok(()) };
+        match event {
+            // The output of a stopped host is that of the setup command.
+            _ if node != self.host || state.is_stopped() => {}
+            Output::Log(line) => self.log.push(Span::ZERO, line),
+            Output::Event(Event::Failed(failure)) => {
+                let cause = self.log.cause(Span::ZERO).map(|line| format!(" ({line})"));
+                let text = format!("the final check {failure}{}", cause.unwrap_or_default());
+                let signature = (state.failure(), self.log.signature(Span::ZERO, &self.names));
+                return violated(signed_reason(&text, &signature));
+            }
+            Output::Event(_) => {}
+        }
+        Ok(())
+    }
+}
+
+/// Checks the assertions whose failure contains none of the `ignored` texts.
+pub(crate) fn check_assertion(
+    ignored: &[String],
+    observed: &Observed<'_, Cluster>,
+) -> InvariantResult {
+    let Observed::Event { event, .. } = observed else { return Ok(()) };
+    let Some(failed) = assertion(event).filter(|it| it.is_violated()) else { return Ok(()) };
+    let text = failed.describe();
+    if ignored.iter().any(|part| text.contains(part)) {
+        return Ok(());
+    }
+    violated(signed_reason(&text, &failed.name))
 }
 
 pub(crate) fn check_server(cluster: &Cluster, id: NodeId, node: &Node<Cluster>) -> InvariantResult {

@@ -6,7 +6,9 @@ use std::num::NonZeroU32;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use splitbrain::{Span, data};
+use splitbrain_histories::objects::Object;
 use splitbrain_process::FileSystem;
+use splitbrain_process::supervision::Restart;
 
 use crate::history::Check;
 
@@ -23,6 +25,9 @@ pub(crate) struct ClusterFile {
     pub nodes: Vec<Group>,
     #[serde(default)]
     pub clients: Vec<Group>,
+    pub setup: Option<Script>,
+    #[serde(rename = "final")]
+    pub final_check: Option<Script>,
     #[serde(default)]
     pub faults: Faults,
     #[serde(default)]
@@ -48,6 +53,23 @@ pub(crate) struct Group {
     pub may_exit: bool,
     #[serde(default)]
     pub may_be_silent: bool,
+    pub prepare: Option<CommandLine>,
+    #[serde(default)]
+    pub depends_on: Vec<String>,
+    pub healthcheck: Option<CommandLine>,
+    #[serde(default)]
+    pub restart: Restart,
+}
+
+/// The setup command or the final check.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Script {
+    pub command: CommandLine,
+    #[serde(default)]
+    pub env: BTreeMap<String, String>,
+    #[serde(default)]
+    pub readable: Vec<String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -100,6 +122,18 @@ pub(crate) struct Faults {
 }
 
 impl Faults {
+    /// Returns only the duration and the latencies.
+    pub fn disabled(&self) -> Faults {
+        let Faults { duration, network_latency, disk_latency, .. } = *self;
+        Faults {
+            kinds: BTreeSet::new(),
+            duration,
+            network_latency,
+            disk_latency,
+            ..Faults::default()
+        }
+    }
+
     pub fn has_crashes(&self) -> bool {
         [FaultKind::Kill, FaultKind::PowerFailure, FaultKind::Wipe]
             .iter()
@@ -131,13 +165,35 @@ pub(crate) struct Checks {
     pub isolation: Option<String>,
     pub initial: Option<String>,
     pub forbidden_logs: Vec<String>,
-    pub progress: Progress,
+    /// `None` if the final check takes its place.
+    pub progress: Option<Progress>,
     pub settle: Duration,
     pub recovery: Duration,
     pub local_operations: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub required_assertions: Vec<String>,
+    /// They are taken out before the checks are saved, so that listing one keeps its file valid.
+    #[serde(skip_serializing)]
+    pub known_violations: Vec<Known>,
+}
+
+/// An entry of `known_violations`.
+#[data(Saved)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Known {
+    pub invariant: String,
+    pub text: String,
 }
 
 impl Checks {
+    pub fn object(&self) -> Option<Object> {
+        variant("linearizable", self.linearizable.as_ref()?).ok()
+    }
+
+    pub fn is_queue(&self) -> bool {
+        matches!(self.object(), Some(Object::Queue | Object::UnorderedQueue))
+    }
+
     pub fn checks_answers(&self) -> bool {
         self.linearizable.is_some() || self.isolation.is_some()
     }
@@ -150,10 +206,12 @@ impl Default for Checks {
             isolation: None,
             initial: None,
             forbidden_logs: Vec::new(),
-            progress: Progress::Operations,
+            progress: None,
             settle: Duration(Span::millis(5_000)),
             recovery: Duration(Span::millis(20_000)),
             local_operations: false,
+            required_assertions: Vec::new(),
+            known_violations: Vec::new(),
         }
     }
 }
@@ -173,11 +231,16 @@ pub(crate) enum Progress {
 pub(crate) struct Simulation {
     pub snapshots: u8,
     pub cpu_seconds: Option<NonZeroU32>,
+    pub setup_timeout: Duration,
 }
 
 impl Default for Simulation {
     fn default() -> Simulation {
-        Simulation { snapshots: 4, cpu_seconds: None }
+        Simulation {
+            snapshots: 4,
+            cpu_seconds: None,
+            setup_timeout: Duration(Span::millis(60_000)),
+        }
     }
 }
 
@@ -206,9 +269,13 @@ impl From<Duration> for String {
 impl ClusterFile {
     pub fn parse(text: &str) -> Result<ClusterFile, String> {
         // Multi-line strings become commands and configuration files.
-        let file: ClusterFile = toml::from_str(&text.replace("\r\n", "\n"))
+        let mut file: ClusterFile = toml::from_str(&text.replace("\r\n", "\n"))
             .map_err(|error| error.to_string().trim_end().to_string())?;
         file.validate_hosts()?;
+        file.validate_services()?;
+        if file.final_check.is_none() {
+            file.checks.progress.get_or_insert(Progress::Operations);
+        }
         file.validate_faults()?;
         Check::new(&file.checks)?;
         for pattern in &file.checks.forbidden_logs {
@@ -217,6 +284,13 @@ impl ClusterFile {
             })?;
         }
         Ok(file)
+    }
+
+    /// Returns the name of the host for healthchecks, setup and the final check, if there are any.
+    pub fn tester(&self) -> Option<&'static str> {
+        let has_setup =
+            self.setup.is_some() || self.nodes.iter().any(|it| it.healthcheck.is_some());
+        if self.final_check.is_some() { Some("final") } else { has_setup.then_some("setup") }
     }
 
     fn validate_hosts(&self) -> Result<(), String> {
@@ -237,12 +311,54 @@ impl ClusterFile {
                      and `.`, and avoid `localhost`"
                 ));
             }
-            if !names.insert(name) {
+            if !names.insert(name.as_str()) {
                 return Err(format!("two hosts are called `{name}`"));
             }
         }
+        if let Some(name) = self.tester().filter(|name| !names.insert(*name)) {
+            return Err(format!(
+                "`{name}` is the host of healthchecks, [setup] and [final]; rename yours"
+            ));
+        }
         if names.len() > MAX_HOSTS {
             return Err(format!("a cluster has at most {MAX_HOSTS} hosts, not {}", names.len()));
+        }
+        Ok(())
+    }
+
+    fn validate_services(&self) -> Result<(), String> {
+        let is_service =
+            |group: &&Group| group.healthcheck.is_some() || group.restart != Restart::No;
+        if let Some(Group { names, .. }) = self.clients.iter().find(is_service) {
+            return Err(format!("{}: only nodes can have `healthcheck` and `restart`", names[0]));
+        }
+        let mut checked = BTreeSet::new();
+        self.nodes.iter().chain(&self.clients).try_for_each(|group| {
+            self.validate_dependencies(group, &[&group.names[0]], &mut checked)
+        })
+    }
+
+    /// Follows the dependencies of `group`, to which the hosts of `path` have led.
+    fn validate_dependencies<'a>(
+        &'a self,
+        group: &'a Group,
+        path: &[&str],
+        checked: &mut BTreeSet<&'a str>,
+    ) -> Result<(), String> {
+        for name in &group.depends_on {
+            let longer = [path, &[name]].concat();
+            if let Some(start) = path.iter().position(|host| host == name) {
+                return Err(format!("`depends_on` has a cycle: {}", longer[start..].join(" → ")));
+            }
+            let Some(other) = self.nodes.iter().find(|other| other.names.contains(name)) else {
+                return Err(format!(
+                    "{} depends on `{name}`, which is not in [[nodes]]",
+                    group.names[0]
+                ));
+            };
+            if checked.insert(name) {
+                self.validate_dependencies(other, &longer, checked)?;
+            }
         }
         Ok(())
     }

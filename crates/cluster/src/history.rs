@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use splitbrain::engine::{escape_controls, signed_reason};
 use splitbrain::invariants::interrupt::{abandon, poll};
 use splitbrain::invariants::{InvariantResult, Phenomenon};
-use splitbrain::{data, violated};
+use splitbrain::violated;
 use splitbrain_histories::Datum;
 use splitbrain_histories::objects::{self, Object};
 use splitbrain_histories::online::{Checker, Rejection};
@@ -54,14 +54,14 @@ enum Signature {
     Anomaly(Phenomenon),
 }
 
-/// The monitor. Cloning, comparing and hashing it take constant time: its events are a prefix of a
-/// log that its clones share, and a digest stands for them.
-#[data]
+/// The monitor. Cloning and hashing it take constant time: its events are a prefix of a log that
+/// its clones share. A digest of them speeds up comparisons.
+#[derive(Clone)]
 pub(crate) struct History {
     length: usize,
     digest: u64,
     checks: Arc<Checks>,
-    log: SharedLog,
+    log: Arc<Mutex<Log>>,
 }
 
 /// Events that have passed the check, in JSON.
@@ -72,13 +72,13 @@ struct Log {
     checker: Option<Checker>,
 }
 
-/// A log that takes no part in comparisons.
-#[derive(Clone, Default)]
-struct SharedLog(Arc<Mutex<Log>>);
-
 impl History {
     pub fn new(checks: Checks) -> History {
-        History { length: 0, digest: 0, checks: Arc::new(checks), log: SharedLog::default() }
+        History { length: 0, digest: 0, checks: Arc::new(checks), log: Arc::default() }
+    }
+
+    fn lines(&self) -> Vec<Arc<str>> {
+        self.log.lock().unwrap_or_else(PoisonError::into_inner).lines[..self.length].to_vec()
     }
 
     pub fn record(&mut self, operation: &Operation) -> InvariantResult {
@@ -88,17 +88,17 @@ impl History {
         self.digest = hasher.finish();
         if self.length == 0 {
             // All runs start from clones of one monitor, and must not wait for each other.
-            self.log = SharedLog::default();
+            self.log = Arc::default();
         }
         let shared = self.log.clone();
-        let mut log = shared.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut log = shared.lock().unwrap_or_else(PoisonError::into_inner);
         if log.lines.len() == self.length {
             log.push(&self.checks, line)?;
         } else if log.lines[self.length] != line {
             let mut fork = Log { lines: log.lines[..self.length].to_vec(), checker: None };
             drop(log);
             fork.push(&self.checks, line)?;
-            self.log = SharedLog(Arc::new(Mutex::new(fork)));
+            self.log = Arc::new(Mutex::new(fork));
         }
         self.length += 1;
         Ok(())
@@ -160,33 +160,44 @@ impl Log {
     }
 }
 
-impl PartialEq for SharedLog {
-    fn eq(&self, _: &SharedLog) -> bool {
-        true
+impl PartialEq for History {
+    fn eq(&self, other: &History) -> bool {
+        self.cmp(other).is_eq()
     }
 }
 
-impl Eq for SharedLog {}
+impl Eq for History {}
 
-impl PartialOrd for SharedLog {
-    fn partial_cmp(&self, other: &SharedLog) -> Option<Ordering> {
+impl PartialOrd for History {
+    fn partial_cmp(&self, other: &History) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for SharedLog {
-    fn cmp(&self, _: &SharedLog) -> Ordering {
-        Ordering::Equal
+impl Ord for History {
+    fn cmp(&self, other: &History) -> Ordering {
+        let order = (self.length, self.digest, &self.checks).cmp(&(
+            other.length,
+            other.digest,
+            &other.checks,
+        ));
+        if Arc::ptr_eq(&self.log, &other.log) {
+            order
+        } else {
+            order.then_with(|| self.lines().cmp(&other.lines()))
+        }
     }
 }
 
-impl Hash for SharedLog {
-    fn hash<H: Hasher>(&self, _: &mut H) {}
+impl Hash for History {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.digest.hash(hasher);
+    }
 }
 
-impl fmt::Debug for SharedLog {
+impl fmt::Debug for History {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SharedLog").finish_non_exhaustive()
+        f.debug_struct("History").field("length", &self.length).finish_non_exhaustive()
     }
 }
 
@@ -194,11 +205,20 @@ impl fmt::Debug for SharedLog {
 mod tests {
     use super::*;
 
-    fn perform(history: &mut History, f: &str, value: u32) -> InvariantResult {
+    fn perform(history: &mut History, f: &str, value: impl fmt::Display) -> InvariantResult {
         ["invoke", "ok"].into_iter().try_for_each(|kind| {
             let line = format!(r#"{{"type": "{kind}", "f": "{f}", "value": {value}}}"#);
             history.record(&Operation::parse("c1", line.as_bytes()).unwrap())
         })
+    }
+
+    #[test]
+    fn a_list_may_be_read_as_empty_only_until_its_first_append() {
+        let mut history = History::new(toml::from_str("linearizable = 'register'").unwrap());
+        perform(&mut history, "read", "[]").unwrap();
+        perform(&mut history, "append", 1).unwrap();
+        perform(&mut history, "read", "[1]").unwrap();
+        assert!(perform(&mut history, "read", "[]").is_err());
     }
 
     #[test]
@@ -211,6 +231,7 @@ mod tests {
         }
         assert_eq!(first, same);
         assert_ne!(first, other);
+        assert_ne!(first, History { digest: first.digest, ..other.clone() });
         for (mut history, wrong, right) in [(first, 5, 3), (same, 5, 3), (other, 3, 5)] {
             assert!(perform(&mut history.clone(), "read", wrong).is_err());
             assert!(perform(&mut history.clone(), "read", wrong).is_err());

@@ -9,6 +9,7 @@
 
 #![warn(missing_docs)]
 
+mod assertion;
 mod audit;
 mod failure;
 mod file;
@@ -26,8 +27,11 @@ use splitbrain::{Protocol, Scenario};
 use splitbrain_process::Process;
 use splitbrain_process::executable::Difference;
 
+pub use assertion::Assertion;
 pub use nodes::{Event, Nodes};
 pub use operation::Operation;
+#[doc(hidden)]
+pub use splitbrain_process::supervision::{LogLine, collect_logs};
 
 /// The name of every cluster's model in reports and saved files.
 const MODEL: &str = "run";
@@ -56,6 +60,7 @@ pub enum Error {
 pub struct Cluster {
     path: PathBuf,
     scenario: Scenario<Process<Nodes>>,
+    has_faults: bool,
 }
 
 impl Cluster {
@@ -64,14 +69,42 @@ impl Cluster {
     /// # Errors
     /// The file cannot be read or is invalid, or one of its programs cannot be executed.
     pub fn load(path: &Path) -> Result<Cluster, Error> {
+        Cluster::load_with(path, true)
+    }
+
+    /// Like [`load`](Self::load), but leaves out all faults.
+    ///
+    /// # Errors
+    /// As `load`.
+    pub fn load_without_faults(path: &Path) -> Result<Cluster, Error> {
+        Cluster::load_with(path, false)
+    }
+
+    fn load_with(path: &Path, has_faults: bool) -> Result<Cluster, Error> {
         let invalid = |reason| Error::Invalid { path: path.to_path_buf(), reason };
-        let file = file::ClusterFile::parse(&read(path)?).map_err(invalid)?;
+        let mut file = file::ClusterFile::parse(&read(path)?).map_err(invalid)?;
+        if !has_faults {
+            file.faults = file.faults.disabled();
+        }
         let folder = Path::new(".").join(path.parent().unwrap_or(path));
         let nodes = resolve::resolve(&file, &folder).map_err(invalid)?;
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let mut scenario = scenario::build(&name, nodes, &file.simulation);
         scenario.model = MODEL.to_string();
-        Ok(Cluster { path: path.to_path_buf(), scenario })
+        let names = scenario.property_names();
+        let mut known = file.checks.known_violations.iter().map(|known| known.invariant.as_str());
+        if let Some(name) = known.find(|name| !names.contains(name)) {
+            let names = names.join(", ");
+            return Err(invalid(format!(
+                "`known_violations` names the invariant `{name}`; expected one of {names}"
+            )));
+        }
+        Ok(Cluster { path: path.to_path_buf(), scenario, has_faults })
+    }
+
+    /// Returns whether the cluster was loaded with the faults of its file.
+    pub fn has_faults(&self) -> bool {
+        self.has_faults
     }
 
     /// Prepares the cluster for trying the faults of a saved failure on changed programs. Those faults

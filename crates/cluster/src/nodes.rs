@@ -4,20 +4,24 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use splitbrain::{Nothing, Span, data};
+use splitbrain::{NodeId, Span, data};
 use splitbrain_process::executable::Streams;
-use splitbrain_process::{Executable, Host, Program};
+use splitbrain_process::supervision::{Control, Restart, Service, Start, Supervision, Task};
+use splitbrain_process::{Executable, Host, Output, Program};
 
+use crate::assertion::{self, Assertion};
 use crate::file::{Checks, FaultKind, Faults};
 use crate::operation::{Operation, Type};
 
 /// The number of characters of a malformed line that an error quotes.
-const MAX_QUOTED: usize = 200;
+pub(crate) const MAX_QUOTED: usize = 200;
 
 /// The hosts of a cluster, with its faults and checks.
 #[data(Saved)]
 pub struct Nodes {
     pub(crate) nodes: Vec<Node>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) setup: Option<Executable>,
     pub(crate) faults: Faults,
     pub(crate) checks: Checks,
 }
@@ -29,15 +33,38 @@ pub(crate) struct Node {
     pub may_exit: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_be_silent: bool,
-    pub executable: Executable,
+    /// Only a tester without a final check has none.
+    pub executable: Option<Executable>,
     pub files: BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "Lifecycle::is_default")]
+    pub lifecycle: Lifecycle,
+}
+
+/// How a host starts and restarts.
+#[data(Saved)]
+#[derive(Default)]
+pub(crate) struct Lifecycle {
+    pub depends_on: Vec<NodeId>,
+    pub prepare: Option<Executable>,
+    pub healthcheck: Option<Executable>,
+    pub restart: Restart,
+}
+
+impl Lifecycle {
+    fn is_default(&self) -> bool {
+        *self == Lifecycle::default()
+    }
 }
 
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Role {
-    Server { may_crash: bool },
+    Server {
+        may_crash: bool,
+    },
     Client,
+    /// Runs healthchecks, the setup command and the final check.
+    Tester,
 }
 
 /// What the checks observe of a host, besides its log.
@@ -46,16 +73,19 @@ pub(crate) enum Role {
 pub enum Event {
     /// A client printed the start or the end of an operation.
     Operation(Operation),
-    /// A client printed something else. Holds an error message.
+    /// A client printed something else, or a host wrote an invalid assertion. Holds an error message.
     Malformed(String),
     /// The process failed. Holds a description of its exit code or signal.
     Failed(String),
+    /// A host declared or evaluated an assertion.
+    Assertion(Assertion),
 }
 
 impl fmt::Debug for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Event::Operation(operation) => operation.fmt(f),
+            Event::Assertion(assertion) => assertion.fmt(f),
             Event::Malformed(text) | Event::Failed(text) => f.write_str(text),
         }
     }
@@ -65,9 +95,41 @@ impl Nodes {
     /// Returns the time from which operations count as progress. Progress ends a run, so the last
     /// faults must have had time to show their effects.
     pub(crate) fn settled(&self) -> Span {
-        let Faults { kinds, duration, grace_period, .. } = &self.faults;
+        self.faults.duration.0 + self.time_to_settle()
+    }
+
+    /// Returns the time that nodes get after the last fault has begun.
+    pub(crate) fn time_to_settle(&self) -> Span {
+        let Faults { kinds, grace_period, .. } = &self.faults;
         let grace = if kinds.contains(&FaultKind::Sigterm) { grace_period.0 } else { Span::ZERO };
-        duration.0 + grace + self.checks.settle.0
+        grace + self.checks.settle.0
+    }
+
+    /// Returns the host of the final check, if there is one.
+    pub(crate) fn final_host(&self) -> Option<NodeId> {
+        let has_check = |node: &Node| node.role == Role::Tester && node.executable.is_some();
+        self.nodes.iter().position(has_check).map(NodeId::at)
+    }
+
+    /// Returns how the hosts start, unless they all start at once and never restart.
+    pub(crate) fn supervision(&self, setup_timeout: Span) -> Option<Supervision> {
+        let service = |Node { role, lifecycle, .. }: &Node| Service {
+            start: match role {
+                Role::Server { .. } => Start::InSetup,
+                Role::Client => Start::AfterSetup,
+                Role::Tester => Start::OnRequest,
+            },
+            depends_on: lifecycle.depends_on.clone(),
+            prepares: lifecycle.prepare.is_some(),
+            has_healthcheck: lifecycle.healthcheck.is_some(),
+            restart: lifecycle.restart,
+        };
+        let is_supervised = |node: &Node| node.role == Role::Tester || !node.lifecycle.is_default();
+        self.nodes.iter().any(is_supervised).then(|| Supervision {
+            services: self.nodes.iter().map(service).collect(),
+            has_setup_command: self.setup.is_some(),
+            setup_timeout,
+        })
     }
 
     /// Names the first part of the cluster file that differs from `saved`.
@@ -75,6 +137,7 @@ impl Nodes {
         match self.nodes.iter().zip(&saved.nodes).find(|(node, other)| node != other) {
             _ if self.nodes.len() != saved.nodes.len() => "its number of hosts".to_string(),
             Some((node, _)) => format!("the settings or the program of {}", node.name),
+            None if self.setup != saved.setup => "[setup]".to_string(),
             None if self.faults != saved.faults => "[faults]".to_string(),
             None if self.checks != saved.checks => "[checks]".to_string(),
             None => "[simulation]".to_string(),
@@ -83,17 +146,41 @@ impl Nodes {
 }
 
 impl Program for Nodes {
-    type Input = Nothing;
+    type Input = Control;
     type Event = Event;
+
+    const CPU_LIMIT: &str = "cpu_seconds";
 
     fn run(self, host: Host<Self>) {
         let node = &self.nodes[host.id().index()];
-        let mut streams = Streams::new().failure(|failure| Event::Failed(failure.to_string()));
-        if node.role == Role::Client {
+        let task = host.task();
+        let executable = match task {
+            Task::Main => &node.executable,
+            Task::Prepare => &node.lifecycle.prepare,
+            Task::Healthcheck(target) => &self.nodes[target.index()].lifecycle.healthcheck,
+            Task::Setup => &self.setup,
+        };
+        let mut assertions = assertion::Reader::new(task.label(host.id(), host.names()));
+        let mut streams = Streams::new()
+            .failure(|failure| Event::Failed(failure.to_string()))
+            .file(assertion::PATH, &assertion::ENVIRONMENT, move |bytes| assertions.read(bytes));
+        if node.role == Role::Client && task == Task::Main {
             let mut client = Client { name: node.name.clone(), pending: BTreeMap::new() };
             streams = streams.stdout(move |line: &[u8]| client.read(line));
         }
-        host.exec_with(&node.executable, streams)
+        host.exec_with(executable.as_ref().expect("a task has a command"), streams)
+    }
+
+    fn control(input: &Control) -> Option<&Control> {
+        Some(input)
+    }
+
+    fn is_routine(output: &Output<Event>) -> bool {
+        match output {
+            Output::Event(Event::Assertion(assertion)) => !assertion.is_violated(),
+            Output::Event(_) => false,
+            Output::Log(line) => line.is_empty() || line.as_bytes().starts_with(assertion::BANNER),
+        }
     }
 
     fn files(&self, host: &str) -> Vec<(String, Vec<u8>)> {
@@ -111,7 +198,7 @@ struct Client {
 
 impl Client {
     fn read(&mut self, line: &[u8]) -> Option<Event> {
-        if line.trim_ascii().is_empty() {
+        if line.trim_ascii().is_empty() || line.starts_with(assertion::BANNER) {
             return None;
         }
         let parsed = Operation::parse(&self.name, line);

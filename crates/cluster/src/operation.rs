@@ -40,6 +40,15 @@ pub(crate) enum Access {
     Update,
 }
 
+impl Access {
+    pub fn plural(self) -> &'static str {
+        match self {
+            Access::Read => "reads",
+            Access::Update => "updates",
+        }
+    }
+}
+
 /// What an operation does to one key.
 pub(crate) struct Part {
     f: String,
@@ -56,9 +65,24 @@ impl Part {
         !is_read(&self.f)
     }
 
-    /// Returns the value of a plain read or write.
-    pub fn plain_value(&self) -> Option<&Value> {
-        self.value.as_ref().filter(|_| self.has_answer() != self.is_update() && !self.appends())
+    /// Returns what an invocation puts into a register, if it replaces the value.
+    pub fn written(&self) -> Option<&Value> {
+        let value = self.value.as_ref().filter(|_| !self.appends())?;
+        if self.has_answer() { value.get(1) } else { Some(value) }
+    }
+
+    /// Returns what a successful read or cas has found in a register.
+    pub fn found(&self) -> Option<&Value> {
+        if self.is_update() { self.value.as_ref()?.get(0) } else { self.value.as_ref() }
+    }
+
+    /// Returns a part for each value that a queue may have taken or returned, with a key of its own.
+    pub fn by_element(&self) -> Vec<Part> {
+        let drained = self.value.iter().filter_map(Value::as_array).flatten();
+        let f = if self.has_answer() { "read" } else { "write" };
+        let part =
+            |value| Part { f: f.into(), key: Some(format!("{:?} {value}", self.key)), value: None };
+        self.value.iter().chain(drained).map(part).collect()
     }
 
     pub fn appends(&self) -> bool {
@@ -140,6 +164,20 @@ impl Operation {
             json.extend(value.iter().map(|value| format!(r#","{name}":{value}"#)));
         }
         json + "}"
+    }
+
+    /// Returns the end of this invocation if its client is stopped.
+    pub(crate) fn interrupted(&self) -> Operation {
+        Operation { kind: Type::Info, ..self.clone() }
+    }
+
+    /// Returns the line for the final check, which also names the node that was asked.
+    pub(crate) fn to_history_line(&self) -> String {
+        let mut json = self.to_json();
+        if let Some(server) = &self.server {
+            json.insert_str(json.len() - 1, &format!(r#","node":{}"#, Value::from(&**server)));
+        }
+        json + "\n"
     }
 
     /// Returns the reads and writes of a transaction, or else the operation as one part.

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use splitbrain::NodeId;
+use splitbrain_process::Executable;
 use splitbrain_process::executable::{Command, FOLDER};
 
-use crate::file::{ClusterFile, CommandLine, Group};
-use crate::nodes::{Node, Nodes, Role};
+use crate::file::{ClusterFile, CommandLine, Group, Script};
+use crate::nodes::{Lifecycle, Node, Nodes, Role};
 
 /// The first three bytes of each address, as `Host::address` documents them.
 const NETWORK: &str = "192.0.2";
@@ -29,8 +30,28 @@ pub(crate) fn resolve(file: &ClusterFile, folder: &Path) -> Result<Nodes, String
             nodes.push(node.map_err(|reason| format!("{name}: {reason}"))?);
         }
     }
+    let mut setup = None;
+    if let Some(name) = file.tester() {
+        let placeholders = Placeholders { name, number: 1, names: &names };
+        let resolve = |table: &str, script: &Option<Script>| {
+            let resolved = script.as_ref().map(|Script { command, env, readable }| {
+                resolve_command(command, env, readable, &placeholders, folder)
+            });
+            resolved.transpose().map_err(|reason| format!("[{table}]: {reason}"))
+        };
+        setup = resolve("setup", &file.setup)?;
+        nodes.push(Node {
+            name: name.to_string(),
+            role: Role::Tester,
+            may_exit: true,
+            may_be_silent: true,
+            executable: resolve("final", &file.final_check)?,
+            files: BTreeMap::new(),
+            lifecycle: Lifecycle::default(),
+        });
+    }
     nodes.sort_by_key(|node| names.iter().position(|name| *name == node.name));
-    Ok(Nodes { nodes, faults: file.faults.clone(), checks: file.checks.clone() })
+    Ok(Nodes { nodes, setup, faults: file.faults.clone(), checks: file.checks.clone() })
 }
 
 /// Returns the hosts in the order of their ids. Reports replace the id `n1` with the name of that
@@ -38,6 +59,7 @@ pub(crate) fn resolve(file: &ClusterFile, folder: &Path) -> Result<Nodes, String
 fn order_hosts(file: &ClusterFile) -> Vec<&str> {
     let groups = file.nodes.iter().chain(&file.clients);
     let mut names: Vec<&str> = groups.flat_map(|group| &group.names).map(String::as_str).collect();
+    names.extend(file.tester());
     for id in (0..=u8::MAX).map(NodeId).take(names.len()) {
         if let Some(index) = names.iter().position(|name| *name == id.to_string()) {
             names.swap(index, id.index());
@@ -52,7 +74,35 @@ fn resolve_node(
     placeholders: &Placeholders<'_>,
     folder: &Path,
 ) -> Result<Node, String> {
-    let words = split(&group.command)?;
+    let resolve = |line| resolve_command(line, &group.env, &group.readable, placeholders, folder);
+    let optional = |key: &str, line: Option<_>| {
+        line.map(resolve).transpose().map_err(|reason| format!("`{key}`: {reason}"))
+    };
+    let id = |name: &String| placeholders.names.iter().position(|it| it == name).map(NodeId::at);
+    Ok(Node {
+        name: placeholders.name.to_string(),
+        role,
+        may_exit: group.may_exit || role == Role::Client,
+        may_be_silent: group.may_be_silent,
+        executable: Some(resolve(&group.command)?),
+        files: files(group, placeholders)?,
+        lifecycle: Lifecycle {
+            depends_on: group.depends_on.iter().filter_map(id).collect(),
+            prepare: optional("prepare", group.prepare.as_ref())?,
+            healthcheck: optional("healthcheck", group.healthcheck.as_ref())?,
+            restart: group.restart,
+        },
+    })
+}
+
+fn resolve_command(
+    line: &CommandLine,
+    env: &BTreeMap<String, String>,
+    readable: &[String],
+    placeholders: &Placeholders<'_>,
+    folder: &Path,
+) -> Result<Executable, String> {
+    let words = split(line)?;
     let (program, arguments) = words.split_first().ok_or("the command is empty")?;
     let mut command = Command::new(placeholders.expand(program)?)
         .folder(folder)
@@ -64,20 +114,13 @@ fn resolve_node(
     for argument in arguments {
         command = command.arg(placeholders.expand(argument)?);
     }
-    for (name, value) in &group.env {
+    for (name, value) in env {
         command = command.env(name, placeholders.expand(value)?);
     }
-    for path in &group.readable {
+    for path in readable {
         command = command.readable(placeholders.expand(path)?);
     }
-    Ok(Node {
-        name: placeholders.name.to_string(),
-        role,
-        may_exit: group.may_exit || role == Role::Client,
-        may_be_silent: group.may_be_silent,
-        executable: command.resolve().map_err(|error| error.to_string())?,
-        files: files(group, placeholders)?,
-    })
+    command.resolve().map_err(|error| error.to_string())
 }
 
 fn split(command: &CommandLine) -> Result<Vec<String>, String> {

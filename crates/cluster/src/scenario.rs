@@ -4,16 +4,17 @@
 
 use std::collections::BTreeMap;
 
-use splitbrain::engine::escape_controls;
+use splitbrain::engine::{FailurePolicy, KnownViolation, Required, escape_controls};
 use splitbrain::invariants::InvariantResult;
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Goal, Invariant, NodeId, Observed, Scenario, violated};
 use splitbrain_process::{Machine, Output, Process};
 
+use crate::assertion::{Assertion, Outcome};
 use crate::audit;
-use crate::failure::{Crashes, check_log, check_server};
-use crate::file::{Checks, Duration, FaultKind, Progress, Simulation};
+use crate::failure::{Crashes, FinalExit, check_assertion, check_log, check_server};
+use crate::file::{Checks, Duration, FaultKind, Known, Progress, Simulation};
 use crate::history::History;
 use crate::nodes::{Event, Node, Nodes, Role};
 use crate::operation::{Access, Operation, Type};
@@ -22,11 +23,16 @@ pub(crate) type Cluster = Process<Nodes>;
 
 pub(crate) const PROGRESS: &str = "progress";
 pub(crate) const CLIENTS_RUN: &str = "clients-run";
+pub(crate) const SUCCESSFUL_OPERATION: &str = "successful-operation";
+const ASSERTIONS: &str = "assertions";
+const OTHER_ASSERTIONS: &str = "other-assertions";
 
 /// How often each wall clock may jump in a run.
 const CLOCK_JUMPS: u8 = 2;
 
-pub(crate) fn build(name: &str, nodes: Nodes, simulation: &Simulation) -> Scenario<Cluster> {
+pub(crate) fn build(name: &str, mut nodes: Nodes, simulation: &Simulation) -> Scenario<Cluster> {
+    let known = std::mem::take(&mut nodes.checks.known_violations);
+    let policy = failure_policy(&nodes, known);
     let checks = nodes.checks.clone();
     // A scenario's names are static.
     let hosts: Vec<&'static str> =
@@ -36,11 +42,27 @@ pub(crate) fn build(name: &str, nodes: Nodes, simulation: &Simulation) -> Scenar
     if let Some(seconds) = simulation.cpu_seconds {
         scenario.protocol.cpu_seconds(seconds.get());
     }
-    with_checks(with_fault_goals(with_faults(scenario)), checks)
+    if let Some(supervision) = scenario.protocol.program.supervision(simulation.setup_timeout.0) {
+        scenario.protocol.supervise(supervision);
+    }
+    let scenario = with_assertions(scenario, &policy.known);
+    with_checks(with_fault_goals(with_faults(scenario, policy)), checks)
 }
 
-fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
-    let Nodes { nodes, faults, checks } = scenario.protocol.program.clone();
+fn failure_policy(cluster: &Nodes, known: Vec<Known>) -> FailurePolicy {
+    let known =
+        known.into_iter().map(|Known { invariant, text }| KnownViolation { invariant, text });
+    // Unless faults can delay anything, an assertion may rely on timely answers.
+    let has = |kind| cluster.faults.kinds.contains(&kind);
+    let has_delays = has(FaultKind::Partition) && has(FaultKind::Pause);
+    FailurePolicy {
+        known: known.collect(),
+        timing_dependent: if has_delays { Vec::new() } else { vec![ASSERTIONS, OTHER_ASSERTIONS] },
+    }
+}
+
+fn with_faults(mut scenario: Scenario<Cluster>, policy: FailurePolicy) -> Scenario<Cluster> {
+    let Nodes { nodes, faults, checks, .. } = scenario.protocol.program.clone();
     let has = |kind| faults.kinds.contains(&kind);
     let (crashing, crashing_hosts): (Vec<NodeId>, Vec<&str>) = nodes
         .iter()
@@ -88,11 +110,15 @@ fn with_faults(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
     let simulation = SimulationConfig::default()
         .lasts(faults.duration.0, process.program.settled() + checks.recovery.0)
         .fault_kinds(kinds)
-        .progress(progress(checks.progress).with_audit(audit::start))
+        .progress(progress(checks.progress).with_audit(audit::start, policy))
         .counts("successful operations", |event| successful(event).is_some())
         .counts("attempted operations", |event| {
             operation(event).is_some_and(|operation| operation.kind == Type::Invoke)
-        });
+        })
+        .counts("assertions", |event| {
+            assertion(event).is_some_and(|it| it.outcome == Outcome::Holds)
+        })
+        .counts("failed processes", |event| matches!(event, Output::Event(Event::Failed(_))));
     let budget = Faults {
         crashes,
         restarts: crashes,
@@ -129,7 +155,9 @@ fn with_fault_goals(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
             |cluster, nodes| is_noticed(cluster, nodes, |node| node.disk_errors() > 0),
         ));
     }
-    if checks.progress == Progress::Exit && (has(FaultKind::Kill) || has(FaultKind::PowerFailure)) {
+    if checks.progress == Some(Progress::Exit)
+        && (has(FaultKind::Kill) || has(FaultKind::PowerFailure))
+    {
         scenario = scenario.goal(Goal::nodes(
             "restart",
             "A node restarts while a client runs.",
@@ -141,24 +169,40 @@ fn with_fault_goals(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
     scenario
 }
 
-fn progress(progress: Progress) -> Goal<Cluster> {
+fn progress(progress: Option<Progress>) -> Goal<Cluster> {
     match progress {
-        Progress::Operations => {
+        // Only the audit can start it.
+        None => Goal::event(PROGRESS, "The final check finishes.", |_| false),
+        Some(Progress::Operations) => {
             let description = "Reads and updates succeed, no client hangs, and each server that is asked answers.";
             Goal::event(PROGRESS, description, |event| successful(event).is_some())
         }
-        Progress::Exit => Goal::nodes(PROGRESS, "All clients exit.", clients_have_exited),
+        Some(Progress::Exit) => Goal::nodes(PROGRESS, "All clients exit.", clients_have_exited),
     }
 }
 
 /// Returns the most basic goal, with the notes on what a pass leaves out.
-fn successful_operation(checks: &Checks) -> Goal<Cluster> {
-    let mut goal = Goal::event("successful-operation", "An operation succeeds.", |event| {
-        successful(event).is_some()
-    });
+fn successful_operation(cluster: &Nodes) -> Goal<Cluster> {
+    let checks = &cluster.checks;
+    let description = "An operation succeeds or, with assertions or a final check, a client that prints none gets an answer.";
+    let mut goal =
+        Goal::event(SUCCESSFUL_OPERATION, description, |event| successful(event).is_some());
     if !checks.checks_answers() {
+        goal = goal.audited(Required::Always);
+    }
+    if !checks.checks_answers() && cluster.final_host().is_none() {
+        goal = goal.with_note(|counts| {
+            let [_, _, 0, _] = *counts else { return None };
+            Some("answers were not checked; set `linearizable` or `isolation` in [checks], or add assertions or [final]".into())
+        });
+    }
+    goal = goal.with_note(|counts| {
+        let [.., failures @ 1..=u64::MAX] = *counts else { return None };
+        Some(format!("processes that exited with an error: {failures}"))
+    });
+    if checks.is_queue() {
         goal = goal.with_note(|_| {
-            Some("answers were not checked; set `linearizable` or `isolation` in [checks]".into())
+            Some("elements that are still queued when a run's time is up are not checked".into())
         });
     }
     if !checks.forbidden_logs.is_empty() {
@@ -166,24 +210,53 @@ fn successful_operation(checks: &Checks) -> Goal<Cluster> {
             .with_note(|_| Some("log lines that a program does not flush are not checked".into()));
     }
     goal.with_note(|counts| {
-        let [successful, attempted] = *counts else { return None };
+        let [successful, attempted, ..] = *counts else { return None };
         (2 * successful < attempted)
             .then(|| format!("only {successful} of {attempted} operations succeeded"))
     })
 }
 
+fn with_assertions(mut scenario: Scenario<Cluster>, known: &[KnownViolation]) -> Scenario<Cluster> {
+    let invariant = |name, description, ignored: Vec<String>| {
+        Invariant::history(name, description, ignored, |ignored, seen| {
+            check_assertion(ignored, seen)
+        })
+    };
+    let description = "No `always` is false, and no `unreachable` is reached.";
+    scenario = scenario.invariant(invariant(ASSERTIONS, description, Vec::new()));
+    // A monitor reports only its first violation, and a final check may have several in one step.
+    let known = known.iter().filter(|known| known.invariant == ASSERTIONS);
+    let texts = Vec::from_iter(known.map(|known| known.text.clone()));
+    let description = "No other assertion fails in the same step as a known one.";
+    scenario
+        .invariants
+        .extend((!texts.is_empty()).then(|| invariant(OTHER_ASSERTIONS, description, texts)));
+    scenario
+}
+
 fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Cluster> {
     let hosts = scenario.names.clone();
     let description = "No process exits with an error or dies of a signal that was not injected.";
+    let cluster = scenario.protocol.program.clone();
     scenario = scenario
         .invariant(Invariant::history(
             "no-crash",
             description,
-            Crashes::new(&hosts),
+            Crashes::new(&hosts, &cluster),
             Crashes::observe,
         ))
-        .goal(successful_operation(&checks));
-    scenario.goals.extend(audit::goals(&scenario.protocol.program));
+        .goal(successful_operation(&cluster));
+    scenario.goals.extend(audit::goals(&cluster));
+    if let Some(host) = cluster.final_host() {
+        let (description, monitor) =
+            ("The final check exits with 0.", FinalExit::new(&hosts, host));
+        scenario = scenario.invariant(Invariant::history(
+            "final-check",
+            description,
+            monitor,
+            FinalExit::observe,
+        ));
+    }
     scenario = scenario.invariant(Invariant::node("servers-run", "No server exits.", check_server));
     if !checks.forbidden_logs.is_empty() {
         let description = "No log line matches a pattern of `forbidden_logs`.";
@@ -195,11 +268,14 @@ fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Clus
             |(hosts, patterns), observed| check_log(hosts, patterns, observed),
         ));
     }
-    if checks.progress == Progress::Operations {
+    if checks.progress == Some(Progress::Operations) {
         let description = "A client is left to observe progress.";
         scenario =
             scenario.invariant(Invariant::nodes(CLIENTS_RUN, description, |cluster, nodes| {
-                if clients_have_exited(cluster, nodes) {
+                let mut hosts = cluster.program.nodes.iter().zip(nodes.iter());
+                let were_stopped =
+                    hosts.any(|(host, node)| host.role == Role::Client && node.state.is_stopped());
+                if clients_have_exited(cluster, nodes) && !were_stopped {
                     let remedy = r#"let them loop forever, or set progress = "exit" in [checks]"#;
                     return violated(format!(
                         "all clients have exited, so none can observe progress; {remedy}"
@@ -233,8 +309,12 @@ pub(crate) fn operation(event: &Output<Event>) -> Option<&Operation> {
     match event {
         Output::Event(Event::Operation(operation)) => Some(operation),
         Output::Event(Event::Malformed(reason)) => abandon(escape_controls(reason)),
-        Output::Event(Event::Failed(_)) | Output::Log(_) => None,
+        Output::Event(Event::Failed(_) | Event::Assertion(_)) | Output::Log(_) => None,
     }
+}
+
+pub(crate) fn assertion(event: &Output<Event>) -> Option<&Assertion> {
+    if let Output::Event(Event::Assertion(assertion)) = event { Some(assertion) } else { None }
 }
 
 pub(crate) fn successful(event: &Output<Event>) -> Option<&Operation> {

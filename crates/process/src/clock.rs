@@ -3,9 +3,11 @@
 use splitbrain::engine::Choices;
 use splitbrain::{Span, data};
 
+use crate::random::Random;
 use crate::settings::Settings;
 
 pub(crate) const MILLION: u32 = 1_000_000;
+const SIGNS: [i64; 3] = [0, 1, -1];
 
 /// How the clocks of a node differ from the time of the run. All times are in microseconds.
 #[data(Copy, Default)]
@@ -15,6 +17,8 @@ pub(crate) struct Clock {
     /// How far its wall clock is ahead.
     pub offset: i64,
     jumps: u8,
+    /// How long the node has run before the time 0, during setup.
+    pub epoch: u64,
 }
 
 impl Clock {
@@ -26,7 +30,13 @@ impl Clock {
         let drift = choose_deviation(settings.clock_drift.into(), choices, |ppm, sign| {
             format!("a clock drift of {sign}{ppm} ppm")
         });
-        Clock { drift, offset, jumps: 0 }
+        Clock { drift, offset, jumps: 0, epoch: 0 }
+    }
+
+    /// Like `new`, with choices that no trace records.
+    pub fn random(settings: &Settings, random: &mut Random) -> Clock {
+        let mut sign = || random.below(SIGNS.len()) as u32;
+        Clock::new(settings, &mut Choices::again(vec![sign(), sign()]))
     }
 
     /// Lists the faults that the clocks have, for traces.
@@ -53,12 +63,13 @@ impl Clock {
 
     /// Converts a time of the run to the node's time.
     pub fn to_local(self, time: u64) -> u64 {
-        (u128::from(time) * self.rate() / u128::from(MILLION)) as u64
+        ((u128::from(time) + u128::from(self.epoch)) * self.rate() / u128::from(MILLION)) as u64
     }
 
     /// Returns the first time of the run at which the node's time has reached `local`.
     pub fn to_global(self, local: u64) -> u64 {
-        (u128::from(local) * u128::from(MILLION)).div_ceil(self.rate()) as u64
+        let time = (u128::from(local) * u128::from(MILLION)).div_ceil(self.rate()) as u64;
+        time.saturating_sub(self.epoch)
     }
 
     fn rate(self) -> u128 {
@@ -68,7 +79,6 @@ impl Clock {
 
 /// Chooses 0, `size` or its negative.
 fn choose_deviation(size: u64, choices: &mut Choices, describe: fn(u64, char) -> String) -> i64 {
-    const SIGNS: [i64; 3] = [0, 1, -1];
     if size == 0 {
         return 0;
     }

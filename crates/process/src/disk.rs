@@ -230,6 +230,12 @@ impl Files {
         }
     }
 
+    /// Makes everything durable. The syncs in progress then have nothing left to cover.
+    pub fn sync_all(&mut self) {
+        let syncs = self.syncs.iter().map(|sync| PendingSync { covered: 0, names: 0, ..*sync });
+        *self = Files { syncs: syncs.collect(), ..Files::new(self.current.clone()) };
+    }
+
     /// Handles the end of the process. Its writes stay, synced or not.
     pub fn cancel_syncs(&mut self) {
         self.syncs.clear();

@@ -25,6 +25,7 @@ pub(crate) fn check(
     effects: &[Effect],
     survived: &BTreeSet<Refused>,
     host: &str,
+    cpu_limit: &str,
 ) {
     match end {
         ExitReason::Exited => {}
@@ -43,24 +44,29 @@ pub(crate) fn check(
         ExitReason::Signal(signal) => panic!("the process was killed by signal {signal}"),
         ExitReason::Spun(seconds) => panic!(
             "the process computed for {seconds} s without waiting, so a task may never yield \
-             (the limit is `Process::cpu_seconds`)"
+             (the limit is `{cpu_limit}`)"
         ),
         ExitReason::Unsupported { what, stack } => unsupported(host, what, stack),
         ExitReason::Reentered(stack) => {
             unsupported(host, "a system call from within the memory allocator", stack)
         }
         ExitReason::BusyWait { stack, .. } if *stack == Stack::default() => abandon(format!(
-            "{host} used up `cpu_seconds` in one step, in a loop that cannot be preempted or in \
+            "{host} used up `{cpu_limit}` in one step, in a loop that cannot be preempted or in \
              the simulated kernel; make the loop sleep or yield, or raise the limit"
         )),
         ExitReason::BusyWait { thread, stack } => abandon(format!(
-            "the thread `{}` of {host} used up `Process::cpu_seconds` in a loop that cannot be \
+            "the thread `{}` of {host} used up `{cpu_limit}` in a loop that cannot be \
              interrupted repeatably; it never yields, or it waits for another thread or the clock, \
              in {}",
             String::from_utf8_lossy(thread).trim_end_matches('\0'),
             callers(stack)
         )),
     }
+}
+
+/// Returns whether an executable has started, and then failed by itself.
+pub(crate) fn is_plain_failure(end: &ExitReason) -> bool {
+    matches!(end, ExitReason::Guest(GuestExit::Failed { failure, .. }) if !CANNOT_START.contains(failure))
 }
 
 fn check_guest(exit: &GuestExit, effects: &[Effect], survived: &BTreeSet<Refused>, host: &str) {

@@ -165,6 +165,11 @@ impl Image {
         Ok(image)
     }
 
+    /// Adds a read-only file to the root directory.
+    pub fn add_input(&mut self, name: &str, bytes: &[u8]) {
+        self.add(ROOT, name, Inode::File { contents: Contents::new(bytes), read_only: true });
+    }
+
     fn add(&mut self, parent: u32, name: &str, content: Inode) -> u32 {
         let inode = self.next_inode();
         self.inodes.insert(inode, Arc::new(content));

@@ -78,6 +78,8 @@ mod program;
 mod random;
 mod refusal;
 mod settings;
+#[doc(hidden)]
+pub mod supervision;
 mod wire;
 pub mod workload;
 

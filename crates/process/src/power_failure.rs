@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use splitbrain::engine::Choices;
+use splitbrain::engine::{Activity, Choices};
 
 use crate::contents::{Contents, blocks};
 use crate::describe;
@@ -101,7 +101,10 @@ impl<'a> PowerFailure<'a> {
     /// Completes the description of the outcome.
     pub fn finish(&mut self) {
         if self.is_posix_only {
-            self.recovery.choices().describe(|| describe::POSIX_ONLY.to_string());
+            let choices = self.recovery.choices();
+            choices.describe_schedule(|| describe::POSIX_ONLY.to_string());
+            choices
+                .record(|| Activity::Note(format!("a power failure has {}", describe::POSIX_ONLY)));
         }
     }
 

@@ -15,6 +15,7 @@ use splitbrain::engine::Data;
 
 use crate::executable::{Executable, Streams};
 use crate::packet::address;
+use crate::supervision::Control;
 use crate::sys;
 use crate::wire::Effect;
 
@@ -28,6 +29,10 @@ pub trait Program: Data + Serialize + DeserializeOwned {
     type Input: Data + Serialize + DeserializeOwned;
     /// What nodes [emit](Host::emit) for invariants and goals.
     type Event: Data + Serialize + DeserializeOwned;
+
+    /// What messages call the limit on CPU time.
+    #[doc(hidden)]
+    const CPU_LIMIT: &str = "Process::cpu_seconds";
 
     /// The `main` function of a node. It is called in a new process at each start and restart. For
     /// async code, write `#[tokio::main] async fn run`.
@@ -58,6 +63,18 @@ pub trait Program: Data + Serialize + DeserializeOwned {
     fn describe(port: u16, payload: &[u8]) -> Option<String> {
         let _ = (port, payload);
         None
+    }
+
+    /// Returns what an input asks of the machine, unless it is for the process.
+    #[doc(hidden)]
+    fn control(_: &Self::Input) -> Option<&Control> {
+        None
+    }
+
+    /// Returns whether timelines leave an event or a log line out.
+    #[doc(hidden)]
+    fn is_routine(_: &Output<Self::Event>) -> bool {
+        false
     }
 }
 

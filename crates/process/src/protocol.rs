@@ -13,7 +13,8 @@ use crate::packet::Packet;
 use crate::power_failure::Recovery;
 use crate::program::{Output, Program, entry_point, from_json};
 use crate::settings::Settings;
-use crate::wire::Stimulus;
+use crate::supervision::{Start, Supervision};
+use crate::wire::{Effect, Stimulus};
 
 /// The default limit of searches for a shorter counterexample, or for a saved violation.
 const DEFAULT_STATE_LIMIT: usize = 20_000;
@@ -72,23 +73,36 @@ impl<P: Program> Process<P> {
         out: &mut Outbox<Self>,
         f: impl FnOnce(&mut Machine, &mut Context<'_>),
     ) {
-        let settings = &self.settings;
-        let me = out.me();
-        let actions = Vec::new();
-        let event = |json: &[u8]| format!("{:?}", from_json::<P::Event>(json));
-        let decoders = Decoders { payload: P::describe, event };
-        let mut context = Context {
-            settings,
-            entry: entry_point::<P>,
-            decoders,
-            me,
-            choices: out.choices(),
-            actions,
-        };
+        let mut context = self.context(out);
         f(machine, &mut context);
-        context.choices.record(|| Activity::Time(machine.clock()));
-        context.choices.record(|| Activity::Running(machine.is_running()));
-        let mut actions = context.actions;
+        let actions = context.actions;
+        Self::finish_step(machine, actions, out);
+    }
+
+    fn context<'a>(&'a self, out: &'a mut Outbox<Self>) -> Context<'a> {
+        Context {
+            settings: &self.settings,
+            entry: entry_point::<P>,
+            decoders: Decoders {
+                payload: P::describe,
+                event: |json| format!("{:?}", from_json::<P::Event>(json)),
+                is_routine: |effect| match effect {
+                    Effect::Event(json) => P::is_routine(&Output::Event(from_json(json))),
+                    Effect::Log(line) => P::is_routine(&Output::Log(line.clone())),
+                    _ => false,
+                },
+                cpu_limit: P::CPU_LIMIT,
+            },
+            me: out.me(),
+            choices: out.choices(),
+            actions: Vec::new(),
+            is_setup: false,
+        }
+    }
+
+    fn finish_step(machine: &mut Machine, mut actions: Vec<Action>, out: &mut Outbox<Self>) {
+        out.choices().record(|| Activity::Time(machine.clock()));
+        out.choices().record(|| Activity::Running(machine.is_running()));
         machine.flush(&mut actions);
         for action in actions {
             match action {
@@ -99,6 +113,21 @@ impl<P: Program> Process<P> {
                 Action::Cancel(timer) => out.cancel_timer(timer),
             }
         }
+    }
+
+    fn image(&self, host: &str) -> Image {
+        Image::new(self.program.files(host)).unwrap_or_else(|error| abandon(error))
+    }
+
+    fn start_after_setup(&self, out: &mut Outbox<Self>) -> Machine {
+        let program = to_exact_json(&self.program);
+        let launches = self.verified_launches().unwrap_or_else(|error| abandon(error));
+        let images = || self.settings.hosts.iter().map(|host| self.image(host)).collect();
+        let mut context = self.context(out);
+        let mut machine = Machine::after_setup(program, launches, &images, &mut context);
+        let actions = context.actions;
+        Self::finish_step(&mut machine, actions, out);
+        machine
     }
 
     fn boot(&self, machine: &mut Machine, out: &mut Outbox<Self>) {
@@ -168,12 +197,13 @@ impl<P: Program> Protocol for Process<P> {
         if hosts.len() != nodes {
             abandon(format!("the cluster has {nodes} nodes, but {} host names", hosts.len()));
         }
-        let image = Image::new(self.program.files(&hosts[out.me().index()]));
-        let mut machine = Machine::new(
-            image.unwrap_or_else(|error| abandon(error)),
-            &self.settings,
-            out.choices(),
-        );
+        if self.settings.supervision.as_ref().is_some_and(Supervision::needs_setup) {
+            return self.start_after_setup(out);
+        }
+        let image = self.image(&hosts[out.me().index()]);
+        let mut machine = Machine::new(image, &self.settings, out.choices());
+        let service = self.settings.service(out.me());
+        machine.is_stopped = service.is_some_and(|service| service.start == Start::OnRequest);
         self.boot(&mut machine, out);
         machine
     }
@@ -226,12 +256,15 @@ impl<P: Program> Protocol for Process<P> {
 
     fn on_input(&self, machine: &mut Machine, input: P::Input, out: &mut Outbox<Self>) {
         machine.read_time(out.choices());
+        if let Some(control) = P::control(&input) {
+            return self.handle(machine, out, |it, context| it.control(control.clone(), context));
+        }
         let input = Stimulus::Input(to_exact_json(&input));
         self.handle(machine, out, |it, context| it.deliver(input, context));
     }
 
-    fn accepts(&self, _: NodeId, machine: &Machine, _: &P::Input) -> bool {
-        machine.accepts_inputs()
+    fn accepts(&self, _: NodeId, machine: &Machine, input: &P::Input) -> bool {
+        machine.accepts_inputs() || P::control(input).is_some()
     }
 
     fn defers(&self, _: NodeId, machine: &Machine, _: NodeId, packet: &Packet<P>) -> bool {

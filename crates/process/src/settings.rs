@@ -7,6 +7,7 @@ use crate::executable::Uncompared;
 use crate::executable::hashes::RealFiles;
 use crate::program::Program;
 use crate::protocol::Process;
+use crate::supervision::{Service, Supervision};
 
 /// The largest offset of a wall clock, and the largest sum of its jumps: ten years.
 const MAX_CLOCK_ERROR: Span = Span::millis(10 * 365 * 24 * 3600 * 1000);
@@ -71,6 +72,11 @@ impl Model {
         self >= Model::V3
     }
 
+    /// Returns whether an executable can emit events through a file.
+    pub fn has_event_files(self) -> bool {
+        self >= Model::V3
+    }
+
     /// Returns whether any refusal can explain a failure, and not only a recently missed path.
     pub fn records_refusals(self) -> bool {
         self >= Model::V3
@@ -126,6 +132,8 @@ pub(crate) struct Settings {
     pub sigterm_until: Span,
     pub grace_period: Span,
     pub snapshots: u8,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub supervision: Option<Supervision>,
     #[serde(skip_serializing_if = "Uncompared::is_none")]
     pub real_files: Uncompared<Option<RealFiles>>,
 }
@@ -168,7 +176,12 @@ impl Settings {
             sigterm_until: Span::ZERO,
             grace_period: Span::ZERO,
             snapshots: 0,
+            supervision: None,
         }
+    }
+
+    pub fn service(&self, node: NodeId) -> Option<&Service> {
+        self.supervision.as_ref()?.services.get(node.index())
     }
 
     /// Returns the node with this name, and panics if there is none.

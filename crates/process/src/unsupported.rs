@@ -4,6 +4,7 @@ use std::io::{self, PipeReader, PipeWriter};
 
 use crate::executable::Executable;
 use crate::executable::streams::Converters;
+use crate::supervision::Task;
 use crate::wire::{Effect, Entry, Stack};
 
 pub(crate) enum Control {}
@@ -45,6 +46,10 @@ pub(crate) fn mark_internal_thread() {}
 pub(crate) fn set_arguments(_: Vec<String>) {}
 
 pub(crate) fn restarts() -> u32 {
+    unreachable!("no node runs on this target")
+}
+
+pub(crate) fn task() -> Task {
     unreachable!("no node runs on this target")
 }
 

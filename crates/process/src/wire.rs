@@ -13,6 +13,7 @@ use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
 use crate::refusal::{Refusal, Refused};
 use crate::settings::Model;
+use crate::supervision::Task;
 
 /// The function that a node runs, given its program as JSON, its id, and the host names.
 pub(crate) type Entry = fn(&[u8], NodeId, &[String]);
@@ -40,6 +41,9 @@ pub(crate) struct Boot {
     pub restarts: u32,
     /// Whether connections can time out. A search has no acknowledgements to wait for.
     pub has_tcp_timeouts: bool,
+    pub task: Task,
+    /// Whether other simulated runs start the same process.
+    pub is_shared: bool,
 }
 
 #[derive(Serialize, Deserialize, Debug)]

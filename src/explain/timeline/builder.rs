@@ -10,12 +10,13 @@ use crate::system::replay::{step_in_place, without_monitors};
 use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
 
-/// Returns the rows of `trace`, and an error message if one of its steps is impossible.
-pub(super) fn rows(scenario: &AnyScenario, trace: &[AnyStep]) -> (Vec<Row>, Option<String>) {
+/// Returns the rows of `trace`, and notes, such as that one of its steps is impossible.
+pub(super) fn rows(scenario: &AnyScenario, trace: &[AnyStep]) -> (Vec<Row>, Vec<String>) {
     let scenario = &without_monitors(scenario);
     let mut builder = Builder {
         scenario,
         rows: Vec::new(),
+        notes: Vec::new(),
         links: Links::default(),
         suspended: vec![None; scenario.nodes],
         is_down: vec![false; scenario.nodes],
@@ -29,11 +30,10 @@ pub(super) fn rows(scenario: &AnyScenario, trace: &[AnyStep]) -> (Vec<Row>, Opti
         builder.add_step(0, node, None, &mut out);
     }
     let mut state = Start::of_trace(scenario, trace).state;
-    let mut divergence = None;
     for (number, step) in (1..).zip(&trace[initial_step_count(trace)..]) {
         out.reset(step.node, None);
         if let Err(why) = step_in_place(scenario, &mut state, step, &mut out) {
-            divergence = Some(format!("the replay diverges at step {number}: {why}"));
+            builder.notes.push(format!("the replay diverges at step {number}: {why}"));
             break;
         }
         builder.add_step(number, step.node, Some(&step.act), &mut out);
@@ -41,12 +41,14 @@ pub(super) fn rows(scenario: &AnyScenario, trace: &[AnyStep]) -> (Vec<Row>, Opti
     for node in scenario.node_ids() {
         builder.discard_suspended(node);
     }
-    (builder.links.finish(builder.rows, scenario), divergence)
+    builder.notes.dedup();
+    (builder.links.finish(builder.rows, scenario), builder.notes)
 }
 
 struct Builder<'a> {
     scenario: &'a AnyScenario,
     rows: Vec<Row>,
+    notes: Vec<String>,
     links: Links,
     /// For each node, the number of a step that has stalled, and the rest of its activities.
     suspended: Vec<Option<(usize, Vec<Activity>)>>,
@@ -70,6 +72,8 @@ impl Builder<'_> {
             Some(act @ (AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped)) => {
                 self.add_crash_or_restart(now, act, &mut activities);
             }
+            // The inputs of an audit come from no client, and their handlers describe them.
+            Some(AnyAct::Input { .. }) if self.scenario.failure_policy().is_some() => {}
             Some(AnyAct::Input { client, input }) => {
                 let text = format!("input {} of {client}", simplified_debug(input));
                 self.rows.push(now.row(RowKind::Event, text));
@@ -153,6 +157,7 @@ impl Builder<'_> {
                     push(RowKind::Detail, text);
                 }
                 Activity::Time(_) | Activity::Trigger(_) | Activity::Truncated { .. } => {}
+                Activity::Note(text) => self.notes.push(text),
                 Activity::Running(is_running) => self.set_running(now.node, is_running),
                 Activity::Send { to, transfer, text } => {
                     let is_down = self.is_down.get(to.index()) == Some(&true);

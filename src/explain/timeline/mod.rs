@@ -166,8 +166,7 @@ impl Timeline {
     }
 
     fn new(scenario: &AnyScenario, trace: &[AnyStep], ending: Ending) -> Timeline {
-        let (rows, divergence) = builder::rows(scenario, trace);
-        let mut notes = Vec::from_iter(divergence);
+        let (rows, mut notes) = builder::rows(scenario, trace);
         if let Ending::WentAnotherWay { at, why, .. } = &ending {
             notes.push(format!("the replay diverges at step {at}: {why}"));
         }

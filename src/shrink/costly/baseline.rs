@@ -9,6 +9,7 @@ use std::rc::Rc;
 
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Violation;
+use crate::shrink::costly::crashes::adds_power_failure;
 use crate::shrink::lenient::same_failure;
 use crate::system::sent_messages::{SendOrigin, SentMessages};
 use crate::system::starts::initial_step_count;
@@ -107,6 +108,10 @@ impl Baseline {
             }
         }
         let steps = replay.records.len() - start;
+        let violation = violation.filter(|_| {
+            let shrunk = Vec::from_iter(replay.records.iter().map(|record| record.step.clone()));
+            !adds_power_failure(scenario, &self.trace(), &shrunk)
+        });
         if violation.is_some() {
             self.replace(replay.records);
         }

@@ -5,15 +5,18 @@
 //! - `cause` simulates again with less time and fewer faults, clients and requests.
 //! - `prune` removes groups of steps, and `baseline` replays what remains.
 //! - The stages for plain state machines follow only if the trace has become short. `timing`
-//!   rejects their results if those depend on impossible times.
+//!   rejects their results if those depend on impossible times, and `crashes` on other faults.
 //!
-//! `stall` shrinks the plan of a run that makes no progress.
+//! `stall` shrinks the plan of a run that makes no progress, and `whole_runs` that of a trace from
+//! which no step may be removed.
 
 mod baseline;
 mod cause;
+mod crashes;
 mod prune;
 pub(super) mod stall;
 mod timing;
+mod whole_runs;
 
 use crate::protocol::Protocol;
 use crate::shrink::{Effort, Minimality, Origin, TraceShrinker, steps};
@@ -53,13 +56,21 @@ pub(super) fn cost(scenario: &AnyScenario, steps: u64) -> u64 {
 }
 
 pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) -> Minimality {
+    if whole_runs::are_needed(shrinker) {
+        return origin.map_or(Minimality::AsFound, |origin| whole_runs::shrink(shrinker, origin));
+    }
+    // The last stages ignore times, on which the nodes of an audited run depend.
+    let is_audited = shrinker.scenario.failure_policy().is_some();
     if let Some(origin) = origin {
         shrinker.with_half_budget(|shrinker| cause::shrink(shrinker, origin));
         shrinker.stage("fault plan");
     }
-    if length(shrinker) > MAX_LEN_FOR_SEARCH {
+    if is_audited || length(shrinker) > MAX_LEN_FOR_SEARCH {
         prune::shrink(shrinker);
         shrinker.stage("groups");
+    }
+    if is_audited {
+        return Minimality::LocallyMinimal;
     }
     // The remaining stages count only attempts.
     let affordable = shrinker.steps_left / cost(&shrinker.scenario, length(shrinker) as u64);

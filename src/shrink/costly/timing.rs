@@ -7,6 +7,7 @@ use crate::protocol::Span;
 use crate::protocol::activity::Activity;
 use crate::scenario::Violation;
 use crate::shrink::TraceShrinker;
+use crate::shrink::costly::crashes::adds_power_failure;
 use crate::shrink::costly::has_costly_steps;
 use crate::shrink::lenient::{self, DebugCache, Replayer, RewriteStrategy};
 use crate::system::Start;
@@ -18,8 +19,9 @@ use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 const MAX_UNTIMED_LEN: usize = 12;
 
 impl TraceShrinker<'_> {
-    /// Returns whether the times of `trace` are possible, or make no difference to the reason.
-    pub(in crate::shrink) fn accepts_times(
+    /// Returns whether the crashes of `trace` are allowed, and its times are possible or make no
+    /// difference to the reason.
+    pub(in crate::shrink) fn is_realistic(
         &self,
         scenario: &AnyScenario,
         trace: &[AnyStep],
@@ -27,6 +29,9 @@ impl TraceShrinker<'_> {
     ) -> bool {
         if !has_costly_steps(scenario) {
             return true;
+        }
+        if adds_power_failure(&self.scenario, &self.failing, trace) {
+            return false;
         }
         let Some(times) = corrected_times(scenario, trace) else { return true };
         let is_short = trace.len() <= MAX_UNTIMED_LEN;

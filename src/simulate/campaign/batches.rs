@@ -114,6 +114,9 @@ impl CampaignTotals {
         let results = &mut self.results;
         let mut notes = untested(scenario, &results.unmoved, results.came_to_rest);
         let mut add_note = |text| notes.push(Note::Other(text));
+        for known in scenario.known_violations() {
+            add_note(results.describe_known(known));
+        }
         for failure in failure.iter().chain(&others) {
             if !failure.replays && !failure.stalls && failure.violation.invariant != DETERMINISTIC {
                 add_note(format!(

@@ -2,7 +2,7 @@
 //!
 //! - `batches` is the main loop, and `runner` executes the runs, which `sampler` numbers.
 //! - `recording` records a failing run, and `confirmation` decides whether it counts.
-//! - `corpus` holds runs to repeat.
+//! - `corpus` holds runs to repeat, and `declared` counts known violations and the goals of programs.
 //! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `shards` divides a campaign among machines.
 //! - `rerun` is a saved run, and `determinism` checks determinism.
@@ -10,6 +10,7 @@
 mod batches;
 mod confirmation;
 pub(crate) mod corpus;
+mod declared;
 mod determinism;
 pub(crate) mod kinds;
 mod recording;
@@ -395,6 +396,8 @@ impl CampaignTotals {
             *runs == 0 && confirmation::is_required(scenario, &campaign.plans, name)
         });
         let mut missing: Vec<String> = missing.map(|(name, _)| name.clone()).collect();
+        let declared = results.declared_goals().into_iter();
+        missing.extend(declared.filter(|(_, runs)| *runs == 0).map(|(name, _)| name.to_string()));
         for invariant in &scenario.invariants {
             let seen = match invariant.kind() {
                 InvariantKind::Quiescent => results.quiet,
@@ -412,6 +415,9 @@ impl CampaignTotals {
         if results.cut_short > 0 {
             let steps = scenario.storm.steps;
             omitted.push(Omission::TruncatedRuns { runs: results.cut_short, steps });
+        }
+        if results.has_only_known(campaign.first) {
+            omitted.push(Omission::Unchecked("every run ended at a known violation".to_string()));
         }
         omitted.extend(not_injected(scenario, &campaign.plans));
         let is_checked = |name: &str| campaign.only.as_ref().is_none_or(|only| only == name);

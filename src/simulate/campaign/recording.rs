@@ -62,7 +62,7 @@ fn record_and_confirm(
     let record =
         |only| runner.prepared.run_recorded(&plan, (seed, run), only, RecordLevel::All, None);
     let (mut outcome, mut journal) = record(runner.campaign.only.as_deref());
-    if outcome.violation.as_ref().is_some_and(runner.is_known) {
+    if outcome.violation.as_ref().is_some_and(|found| runner.continues_past(found)) {
         (outcome, journal) = record(Some(&failed.invariant));
     }
     let name = format!("{} of seed {seed}", RunId::of(run));

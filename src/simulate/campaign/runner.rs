@@ -173,8 +173,16 @@ impl<'a> Runner<'a> {
         round
     }
 
+    /// Returns whether the caller or the scenario knows of a violation.
+    pub(super) fn continues_past(&self, found: &Violation) -> bool {
+        (self.is_known)(found) || self.prepared.scenario.find_known(found).is_some()
+    }
+
     fn take_known(&self, entry: &Entry, outcome: &mut Outcome) -> Option<(u64, Violation)> {
-        let violation = outcome.violation.take_if(|violation| (self.is_known)(violation))?;
+        let violation = outcome.violation.take_if(|violation| self.continues_past(violation))?;
+        if let Some(known) = self.prepared.scenario.find_known(&violation) {
+            outcome.mark_known(known);
+        }
         outcome.violation = self.hidden_by(&violation, entry, outcome.tally.steps);
         // As for any failed run, a check of convergence is not missing.
         outcome.asked_to_settle = 1;
@@ -183,16 +191,16 @@ impl<'a> Runner<'a> {
 
     /// Returns a new violation in the same step as a known one, since a run reports only the first.
     fn hidden_by(&self, known: &Violation, entry: &Entry, steps: u64) -> Option<Violation> {
-        self.prepared.scenario.find_invariant(&known.invariant)?;
         let mut scenario = self.prepared.scenario.clone();
         scenario.storm.steps = steps;
-        let prepared = PreparedScenario::new(&scenario);
-        let others = scenario.invariants.iter().filter(|other| other.name != known.invariant);
-        others
-            .filter_map(|other| {
-                prepared.run(&entry.plan, (entry.seed, entry.run), Some(other.name)).violation
-            })
-            .find(|violation| !(self.is_known)(violation))
+        let mut found = known.clone();
+        while self.continues_past(&found) {
+            scenario.find_invariant(&found.invariant).filter(|_| self.campaign.only.is_none())?;
+            scenario.invariants.retain(|other| other.name != found.invariant);
+            let streams = (entry.seed, entry.run);
+            found = PreparedScenario::new(&scenario).run(&entry.plan, streams, None).violation?;
+        }
+        Some(found)
     }
 
     /// Adds paced runs, at least one, until they have about as many steps as the timed run.

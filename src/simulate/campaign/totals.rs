@@ -115,6 +115,7 @@ impl CampaignState {
 
     /// Checks that the state has the scenario's goals and counts.
     fn check_compatible(&self, scenario: &AnyScenario) -> Result<(), String> {
+        self.check_known(scenario)?;
         let names = |goals: Vec<&str>| goals.join(", ");
         let saved = names(self.goals.iter().map(|(name, _)| name.as_str()).collect());
         let current = names(scenario.goals.iter().map(|goal| goal.name).collect());
@@ -249,6 +250,8 @@ impl CampaignTotals {
         let CampaignTotals { mut results, digest, .. } = self;
         let paced = results.paced().unwrap_or_default();
         results.marks.remove(PACED_RUNS);
+        let declared = results.declared_goals();
+        results.remove_reserved_marks();
         let goals = scenario.goals.iter().zip(&results.goals);
         Simulation {
             verdict: evidence.verdict(),
@@ -262,7 +265,7 @@ impl CampaignTotals {
             at_boundary: results.at_boundary,
             quiet: results.quiet,
             came_to_rest: results.came_to_rest,
-            goals: goals.map(|(goal, (_, runs))| (goal.name, *runs)).collect(),
+            goals: goals.map(|(goal, (_, runs))| (goal.name, *runs)).chain(declared).collect(),
             lasted: results.elapsed(),
             unmoved: results.unmoved,
             untested: to_strings(&notes),

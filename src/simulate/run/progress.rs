@@ -1,10 +1,11 @@
 //! Decides the progress goal of a run, and the goals of its [audit](crate::scenario::audit).
 
-use crate::protocol::{NodeId, Span};
+use crate::protocol::{ClientId, NodeId, Span};
 use crate::scenario::Violation;
 use crate::scenario::audit::RunStatus;
 use crate::simulate::Tally;
 use crate::simulate::run::Run;
+use crate::system::untyped::numbered_cluster::ClusterEvent;
 
 impl Run<'_> {
     /// Whether the progress goal was reached in the healed phase.
@@ -34,14 +35,33 @@ impl Run<'_> {
     /// Shows the step that `me` has just taken to the audit, before its messages are sent.
     #[cold]
     pub(super) fn audit(&mut self, me: NodeId) {
+        self.audited_progress = self.cluster.audit(me, self.status(), &self.output);
+    }
+
+    /// Gives the nodes the inputs that the audit has for them. Returns whether it had any.
+    #[cold]
+    pub(super) fn give_audit_inputs(&mut self, is_time_up: bool) -> bool {
+        let mut has_inputs = false;
+        while !self.is_over()
+            && let Some(node) = self.cluster.audit_input(self.status(), is_time_up)
+        {
+            has_inputs = true;
+            self.warm_up = Span::micros(self.now);
+            if self.nodes[node.index()].up {
+                self.step(node, ClusterEvent::Input(ClientId(0)));
+            }
+        }
+        has_inputs
+    }
+
+    fn status(&self) -> RunStatus {
         let Tally { lost, duplicated, partitions, pauses, crashes, slowed, .. } =
             self.outcome.tally;
-        let status = RunStatus {
+        RunStatus {
             now: Span::micros(self.now),
             healed: (!self.in_fault_phase).then_some(self.fault_phase),
             faults: lost + duplicated + partitions + pauses + crashes + slowed,
-        };
-        self.audited_progress = self.cluster.audit(me, status, &self.output);
+        }
     }
 
     /// Returns whether each goal of the scenario has been reached.

@@ -1,28 +1,40 @@
 //! The evidence that a pass needs: what each run has tested, and that the service recovered in it.
 
+mod backlog;
+mod ending;
+mod keys;
 mod reads;
 mod recovery;
 
-use splitbrain::Goal;
-use splitbrain::engine::{AuditedStep, Required, RunAudit};
+use std::collections::{BTreeMap, BTreeSet};
 
+use splitbrain::engine::{AuditedStep, Required, RunAudit, RunStatus, escape_controls};
+use splitbrain::{Goal, NodeId};
+use splitbrain_process::supervision::Control;
+
+use self::backlog::Backlog;
+use self::ending::Ending;
 use self::reads::Reads;
 use self::recovery::Recovery;
+use crate::assertion::Outcome;
 use crate::file::{FaultKind, Progress};
 use crate::nodes::{Nodes, Role};
 use crate::operation::Operation;
-use crate::scenario::{CLIENTS_RUN, Cluster, PROGRESS, successful};
+use crate::scenario::{
+    CLIENTS_RUN, Cluster, PROGRESS, SUCCESSFUL_OPERATION, assertion, successful,
+};
 
 /// A goal that only a whole run can decide.
 #[derive(Clone, Copy)]
 enum Evidence {
-    /// The client with this index has printed an operation.
+    /// The client with this index has printed an operation, or is known to work without.
     Heard(usize),
     ServerReached,
     ClientRemains,
     CheckedAnswer,
     ReadAfterFault,
     ReadAfterCrash,
+    FinalCheck,
 }
 
 /// The goals that depend on when faults occur.
@@ -31,14 +43,14 @@ pub(crate) const FAULT_TIMING: [&str; 2] = ["read-after-fault", "read-after-cras
 impl Evidence {
     /// Returns what a cluster needs, the most basic first.
     fn needed(cluster: &Nodes) -> Vec<(Evidence, Required)> {
-        let Nodes { nodes, faults, checks } = cluster;
+        let Nodes { nodes, faults, checks, .. } = cluster;
         let has = |kind| faults.kinds.contains(&kind);
         let mut needed = Vec::new();
         let clients = (0..nodes.len()).filter(|index| nodes[*index].role == Role::Client);
         let heard = clients.filter(|index| !nodes[*index].may_be_silent);
         needed.extend(heard.map(|index| (Evidence::Heard(index), Required::For(PROGRESS))));
         needed.push((Evidence::ServerReached, Required::For(PROGRESS)));
-        if checks.progress == Progress::Operations {
+        if checks.progress == Some(Progress::Operations) {
             needed.push((Evidence::ClientRemains, Required::For(CLIENTS_RUN)));
         }
         if checks.checks_answers() {
@@ -52,6 +64,7 @@ impl Evidence {
                 needed.push((Evidence::ReadAfterCrash, Required::Always));
             }
         }
+        needed.extend(cluster.final_host().map(|_| (Evidence::FinalCheck, Required::Always)));
         needed
     }
 
@@ -63,21 +76,26 @@ impl Evidence {
             Evidence::CheckedAnswer => "checked-answer",
             Evidence::ReadAfterFault => FAULT_TIMING[0],
             Evidence::ReadAfterCrash => FAULT_TIMING[1],
+            Evidence::FinalCheck => "final-check-runs",
         };
         name.to_string()
     }
 
     /// Describes the goal, and what to do if it is missed.
     fn description(self) -> String {
-        let between = "comes between a successful update and a read of it. Raise `duration` in \
-            [faults] if the service starts slowly, let clients read earlier updates, or make more runs.";
+        let between = "comes between a successful update and a read of it. If the service starts \
+            slowly, give it a `healthcheck`. Otherwise raise `duration` in [faults], let clients read \
+            earlier updates, or make more runs.";
         match self {
-            Evidence::Heard(_) => "The client prints an operation. Flush each line of stdout, or \
-                set may_be_silent = true if it has none."
-                .to_string(),
+            Evidence::Heard(_) => {
+                "The client prints an operation or evaluates an assertion. Flush \
+                each line, or set may_be_silent = true if it has none."
+                    .to_string()
+            }
             Evidence::ServerReached => {
                 "A server accepts a client's connection or answers it. Check \
-                the host names and ports, and that servers listen on 0.0.0.0."
+                the host names and ports, and that servers listen on 0.0.0.0. One that starts \
+                slowly needs a `healthcheck`, and a longer `recovery` in [checks]."
                     .to_string()
             }
             Evidence::ClientRemains => "A client still runs when progress is checked. Let clients \
@@ -88,6 +106,7 @@ impl Evidence {
                 .to_string(),
             Evidence::ReadAfterFault => format!("A fault {between}"),
             Evidence::ReadAfterCrash => format!("A crash {between}"),
+            Evidence::FinalCheck => "A run gets to the end of its final check.".to_string(),
         }
     }
 }
@@ -110,29 +129,101 @@ pub(crate) fn start(cluster: &Cluster) -> Box<dyn RunAudit<Cluster>> {
     let cluster = &cluster.program;
     let needed = Evidence::needed(cluster).into_iter();
     let goals = needed.map(|(evidence, _)| (evidence.name(cluster), evidence)).collect();
-    Box::new(Audit { goals, reads: Reads::new(cluster), recovery: Recovery::new(cluster) })
+    Box::new(Audit {
+        goals,
+        reads: Reads::new(cluster),
+        backlog: cluster.checks.is_queue().then(Backlog::default),
+        recovery: Recovery::new(cluster),
+        ending: Ending::new(cluster),
+        has_recovered: cluster.checks.progress.is_none(),
+        checks_history: cluster.checks.checks_answers(),
+        assertions: cluster
+            .checks
+            .required_assertions
+            .iter()
+            .map(|name| (name.clone(), false))
+            .collect(),
+        asserting: BTreeSet::new(),
+    })
 }
 
 struct Audit {
     goals: Vec<(String, Evidence)>,
     reads: Reads,
+    backlog: Option<Backlog>,
     recovery: Recovery,
+    ending: Option<Ending>,
+    has_recovered: bool,
+    checks_history: bool,
+    /// Whether each assertion that must hold in some run has held in this one.
+    assertions: BTreeMap<String, bool>,
+    /// The hosts that have evaluated an assertion.
+    asserting: BTreeSet<usize>,
+}
+
+impl Audit {
+    /// Returns whether the user's own checks take the place of a history check.
+    fn has_own_checks(&self) -> bool {
+        !self.checks_history && (self.ending.is_some() || !self.asserting.is_empty())
+    }
 }
 
 impl RunAudit<Cluster> for Audit {
     fn observe(&mut self, step: &AuditedStep<'_, Cluster>) -> bool {
+        for assertion in step.events.iter().filter_map(assertion) {
+            // A violation is reported or known, so the assertion is not also missing.
+            let holds = assertion.outcome == Outcome::Holds || assertion.is_violated();
+            if assertion.is_required || holds {
+                *self.assertions.entry(assertion.name.clone()).or_default() |= holds;
+            }
+            self.asserting
+                .extend((assertion.outcome != Outcome::Declared).then(|| step.me.index()));
+        }
         self.reads.observe(step);
-        self.recovery.observe(step)
+        if self.ending.as_ref().is_none_or(|ending| !ending.has_begun) {
+            self.backlog.iter_mut().for_each(|backlog| backlog.observe(step));
+            self.has_recovered |=
+                self.recovery.observe(step) && self.backlog.as_ref().is_none_or(Backlog::is_empty);
+        }
+        let Some(ending) = &mut self.ending else { return self.has_recovered };
+        ending.observe(step);
+        ending.has_finished
+    }
+
+    fn inputs(&mut self, run: RunStatus, is_time_up: bool) -> Vec<(NodeId, Control)> {
+        self.recovery.now = run.now;
+        let is_due = || self.has_recovered || is_time_up && self.recovery.stall().is_none();
+        let ending = self.ending.as_mut().filter(|ending| !ending.has_begun && is_due());
+        ending.map_or(Vec::new(), Ending::begin)
     }
 
     fn stall(&self) -> Option<String> {
-        self.recovery.stall()
+        match &self.ending {
+            Some(ending) if ending.has_begun => ending.stall(),
+            _ => self.recovery.stall(),
+        }
+    }
+
+    fn declared_goals(&self) -> Vec<(String, bool)> {
+        let goals = self.assertions.iter();
+        goals
+            .map(|(name, holds)| (format!("assertion `{}`", escape_controls(name)), *holds))
+            .collect()
     }
 
     fn has_reached(&self, goal: &str) -> bool {
+        if goal == SUCCESSFUL_OPERATION {
+            return self.recovery.has_ever_succeeded
+                || self.has_own_checks() && self.recovery.serves_without_operations();
+        }
         let goal = self.goals.iter().find(|(name, _)| name == goal);
         goal.is_some_and(|(_, evidence)| match *evidence {
-            Evidence::Heard(client) => self.recovery.was_heard(client),
+            Evidence::Heard(client) => {
+                self.recovery.was_heard(client)
+                    || self.asserting.contains(&client)
+                    || self.has_own_checks() && self.recovery.was_answered(client)
+            }
+            Evidence::FinalCheck => self.ending.as_ref().is_some_and(|ending| ending.has_finished),
             Evidence::ServerReached => self.recovery.was_server_reached,
             Evidence::ClientRemains => self.recovery.has_running_client(),
             Evidence::CheckedAnswer => self.reads.after_update,

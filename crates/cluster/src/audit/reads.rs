@@ -6,7 +6,6 @@ use serde_json::Value;
 use splitbrain::engine::AuditedStep;
 use splitbrain_histories::objects::Object;
 
-use crate::file::variant;
 use crate::nodes::{Nodes, Role};
 use crate::operation::{Part, Type};
 use crate::scenario::{Cluster, operation};
@@ -34,6 +33,8 @@ pub(super) struct Reads {
     accumulates: bool,
     /// Whether a read returns the value of one write.
     is_register: bool,
+    /// Whether only the removal of an element reads the update that added it.
+    is_queue: bool,
     /// Whether a graceful restart counts as a crash, because no other is requested.
     counts_restarts: bool,
     hosts: Vec<Host>,
@@ -44,7 +45,7 @@ pub(super) struct Reads {
     restarted: u64,
     /// When the oldest update of each key that is still visible was acknowledged.
     updates: BTreeMap<Option<String>, Moment>,
-    /// The value of that update, if it is a plain write to a register.
+    /// The value of that update, if it replaces that of a register.
     values: BTreeMap<Option<String>, Option<Value>>,
     /// The start of each process's open operation, and what it has asked for.
     open: BTreeMap<String, (Moment, Vec<Part>)>,
@@ -55,10 +56,11 @@ pub(super) struct Reads {
 
 impl Reads {
     pub fn new(cluster: &Nodes) -> Reads {
-        let object = cluster.checks.linearizable.as_ref().map(|name| variant("", name));
+        let object = cluster.checks.object();
         Reads {
-            accumulates: matches!(object, Some(Ok(Object::Counter | Object::Set | Object::Bank))),
-            is_register: matches!(object, None | Some(Ok(Object::Register | Object::KeyValue))),
+            accumulates: matches!(object, Some(Object::Counter | Object::Set | Object::Bank)),
+            is_register: matches!(object, None | Some(Object::Register | Object::KeyValue)),
+            is_queue: cluster.checks.is_queue(),
             counts_restarts: !cluster.faults.has_crashes(),
             hosts: cluster
                 .nodes
@@ -81,9 +83,14 @@ impl Reads {
             } else if let Some((start, asked)) = self.open.remove(&operation.process)
                 && operation.kind == Type::Ok
             {
-                self.complete(&operation.parts(), start, now);
+                let mut parts = operation.parts();
+                if self.is_queue {
+                    let with_values = if operation.has_answer() { &parts } else { &asked };
+                    parts = with_values.iter().flat_map(Part::by_element).collect();
+                }
+                self.complete(&parts, start, now);
                 for part in asked.iter().filter(|part| part.is_update() && self.is_register) {
-                    self.values.insert(part.key.clone(), part.plain_value().cloned());
+                    self.values.insert(part.key.clone(), part.written().cloned());
                 }
             }
         }
@@ -115,7 +122,7 @@ impl Reads {
             self.after_update = true;
             // A write that has timed out may have replaced the update, and hidden its loss.
             let written = self.values.get(&part.key).and_then(Option::as_ref);
-            if written.zip(part.plain_value()).is_some_and(|(written, read)| written != read) {
+            if written.zip(part.found()).is_some_and(|(written, read)| written != read) {
                 continue;
             }
             self.after_fault |= now.faults > update.faults;

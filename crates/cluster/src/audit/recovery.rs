@@ -1,5 +1,6 @@
 //! Decides whether a service has recovered after faults stop: a client's read and update succeed, no
-//! client hangs, and each server that a client asks sends data back to it.
+//! client hangs, and each server that a client asks sends data back to it. A client that prints no
+//! operations is judged by its packets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,6 +9,7 @@ use splitbrain::engine::{AuditedStep, signed_reason};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain_process::Packet;
 
+use super::keys::Keys;
 use crate::file::Progress;
 use crate::nodes::{Nodes, Role};
 use crate::operation::{Access, Operation, Type};
@@ -20,6 +22,10 @@ struct Host {
     is_running: bool,
     /// When it last printed an operation.
     heard: Option<Span>,
+    /// When a server last sent data to it.
+    answered: Option<Span>,
+    /// Whether it has ended an operation that began after the cluster had settled.
+    has_completed: bool,
     /// The open operation of each process, and its start.
     open: BTreeMap<String, (Span, Operation)>,
     /// The accesses that it has ever begun.
@@ -45,19 +51,23 @@ enum Stall<'a> {
     NoSuccess,
     Hangs { client: usize, since: Span, operation: &'a Operation },
     Silent(usize),
+    Unavailable { key: &'a str, access: Access, failures: i32 },
     Unanswered { client: usize, server: usize, since: Span },
 }
 
 pub(super) struct Recovery {
     cluster: Nodes,
     hosts: Vec<Host>,
+    keys: Keys,
     /// By client and server.
     exchanges: BTreeMap<(usize, usize), Exchange>,
     /// The time from which operations count, once faults have stopped.
     settled: Option<Span>,
     /// When a read and an update had both succeeded.
     recovered: Option<Span>,
-    has_ever_succeeded: bool,
+    /// The time, once faults have stopped.
+    pub now: Span,
+    pub has_ever_succeeded: bool,
     last_failure: Option<Operation>,
     pub was_server_reached: bool,
 }
@@ -67,9 +77,11 @@ impl Recovery {
         Recovery {
             cluster: cluster.clone(),
             hosts: cluster.nodes.iter().map(|_| Host::default()).collect(),
+            keys: Keys::default(),
             exchanges: BTreeMap::new(),
             settled: None,
             recovered: None,
+            now: Span::ZERO,
             has_ever_succeeded: false,
             last_failure: None,
             was_server_reached: false,
@@ -78,6 +90,19 @@ impl Recovery {
 
     pub fn was_heard(&self, client: usize) -> bool {
         self.hosts[client].heard.is_some()
+    }
+
+    pub fn was_answered(&self, client: usize) -> bool {
+        self.hosts[client].answered.is_some()
+    }
+
+    /// Returns whether a client has got an answer, and none prints operations.
+    pub fn serves_without_operations(&self) -> bool {
+        !self.has_operations() && self.hosts.iter().any(|host| host.answered.is_some())
+    }
+
+    fn has_operations(&self) -> bool {
+        self.hosts.iter().any(|host| host.heard.is_some())
     }
 
     pub fn has_running_client(&self) -> bool {
@@ -110,8 +135,18 @@ impl Recovery {
         for (to, packet) in step.sends {
             self.observe_packet(me, to.index(), packet, now);
         }
-        // What starts after the recovery does not delay the end of the run.
-        self.settled.is_some() && self.find_stall(self.recovered, Span::ZERO).is_none()
+        // What starts after the recovery does not delay the end of the run, once each client has
+        // shown that it can still complete an operation.
+        let is_untried = |client: usize| {
+            let host = &self.hosts[client];
+            !(host.has_completed
+                || host.heard.is_none()
+                || self.cluster.nodes[client].may_be_silent)
+        };
+        self.settled.is_some()
+            && self.find_stall(self.recovered, Span::ZERO).is_none()
+            && !self.running_clients().any(is_untried)
+            && !self.recovered.is_some_and(|recovered| self.keys.is_in_doubt(recovered))
     }
 
     fn observe_operation(&mut self, client: usize, operation: &Operation, now: Span) {
@@ -119,7 +154,20 @@ impl Recovery {
         let counts = |start| settled.is_some_and(|settled| start >= settled);
         let host = &mut self.hosts[client];
         host.heard = Some(now);
-        match (operation.kind, host.open.remove(&operation.process)) {
+        let invocation = host.open.remove(&operation.process);
+        host.has_completed |= invocation.as_ref().is_some_and(|(start, _)| counts(*start));
+        if let Some((start, invocation)) = &invocation
+            && self.cluster.checks.checks_answers()
+            && !self.cluster.nodes[client].may_be_silent
+            && self.cluster.checks.progress == Some(Progress::Operations)
+        {
+            self.keys.record(
+                invocation,
+                Some(*start).filter(|start| counts(*start)),
+                operation.kind == Type::Ok,
+            );
+        }
+        match (operation.kind, invocation) {
             (Type::Invoke, _) => {
                 let accesses = operation.accesses();
                 host.used.extend(&accesses);
@@ -144,8 +192,11 @@ impl Recovery {
         let has_both = |accesses: &BTreeSet<Access>| accesses.len() == ACCESSES.len();
         if self.running_clients().any(|client| has_both(&self.hosts[client].used)) {
             self.hosts.iter().any(|host| has_both(&host.recovered))
-        } else {
+        } else if self.cluster.checks.checks_answers() {
             has_both(&self.union(|host| &host.recovered))
+        } else {
+            // An application's operations need not include one that is called a read.
+            self.union(|host| &host.recovered) == self.union(|host| &host.used)
         }
     }
 
@@ -159,6 +210,9 @@ impl Recovery {
         }
         let is_data = !packet.payload().is_empty();
         self.was_server_reached |= self.is_client(to) && (is_data || packet.is_accept());
+        if is_data && self.is_client(to) {
+            self.hosts[to].answered = Some(now);
+        }
         if !self.is_settled(now) {
             return;
         }
@@ -172,13 +226,16 @@ impl Recovery {
             }
         } else if is_data {
             self.exchanges.insert((to, from), Exchange::Answered);
+            if !self.cluster.checks.checks_answers() && !self.has_operations() {
+                self.recovered.get_or_insert(now);
+            }
         }
     }
 
     /// Returns what keeps the run from having shown progress. It considers only operations and
     /// requests that began by the time `begun`, and servers that were last asked from `asked` on.
     fn find_stall(&self, begun: Option<Span>, asked: Span) -> Option<Stall<'_>> {
-        if self.cluster.checks.progress == Progress::Exit {
+        if self.cluster.checks.progress == Some(Progress::Exit) {
             return self.running_clients().next().map(Stall::StillRuns);
         }
         let is_due = |start: Span| begun.is_none_or(|begun| start <= begun);
@@ -187,7 +244,7 @@ impl Recovery {
             let host = &self.hosts[client];
             if let Some((since, operation)) = host.open.values().find(|(start, _)| is_due(*start)) {
                 return Some(Stall::Hangs { client, since: *since, operation });
-            } else if !host.heard.is_some_and(|time| self.is_settled(time)) {
+            } else if !host.heard.or(host.answered).is_some_and(|time| self.is_settled(time)) {
                 return Some(Stall::Silent(client));
             }
         }
@@ -208,23 +265,32 @@ impl Recovery {
 
     /// Returns why the service has not recovered when the run's time is up, if it has not.
     pub fn stall(&self) -> Option<String> {
-        // Only what has had at least half of the time is overdue. A server that nobody has asked since
-        // then may have recovered unnoticed.
+        // Only what has had half of `recovery` is overdue. A server that nobody has asked in the
+        // second half may have recovered unnoticed.
         let settled = self.settled.unwrap_or(self.cluster.settled());
-        let halfway = settled + self.cluster.checks.recovery.0 / 2;
-        let stall = self.find_stall(Some(halfway), halfway)?;
+        let half = self.cluster.checks.recovery.0 / 2;
+        let overdue = Span::micros(self.now.as_micros().saturating_sub(half.as_micros()));
+        let stall =
+            self.find_stall(Some(overdue.max(settled + half)), settled + half).or_else(|| {
+                let (key, access, attempts) = self.keys.find_unavailable(settled + half)?;
+                Some(Stall::Unavailable { key, access, failures: attempts.failures })
+            })?;
         let succeeded = self.union(|host| &host.recovered);
         if matches!(stall, Stall::NoSuccess)
             && succeeded.len() == 1
             && succeeded == self.union(|host| &host.attempted)
         {
-            abandon("to check progress, clients must keep both reading and updating".to_string());
+            let kind = succeeded.first()?.plural();
+            abandon(format!(
+                "clients try only {kind} after {settled}; to check progress, they must keep both reading and updating"
+            ));
         }
         let signature = match stall {
             Stall::StillRuns(_) => "still runs",
             Stall::NoSuccess => "no success",
             Stall::Hangs { .. } | Stall::Silent(_) => "hangs",
             Stall::Unanswered { .. } => "unanswered",
+            Stall::Unavailable { .. } => "unavailable",
         };
         Some(signed_reason(&self.describe(&stall, settled), &signature))
     }
@@ -253,13 +319,17 @@ impl Recovery {
                 "{} hangs: its `{operation:?}` at {since} never ends, although faults have stopped",
                 name(client)
             ),
+            Stall::Unavailable { key, access, failures } => format!(
+                "all {failures} {} of the key {key} fail after {settled}, although faults have stopped and it worked before",
+                access.plural()
+            ),
             Stall::Silent(client) => {
-                let since = self.hosts[client].heard.map(|time| format!(" after {time}"));
-                format!(
-                    "{} hangs: it prints no operation{}; {remedy}",
-                    name(client),
-                    since.unwrap_or_default()
-                )
+                let what = match self.hosts[client] {
+                    Host { heard: Some(time), .. } => format!("prints no operation after {time}"),
+                    Host { answered: Some(time), .. } => format!("gets no answer after {time}"),
+                    _ => "prints no operation and gets no answer".to_string(),
+                };
+                format!("{} hangs: it {what}; {remedy}", name(client))
             }
             Stall::Unanswered { client, server, since } => format!(
                 "{} never answers {}, which keeps asking from {since} on, although faults have \

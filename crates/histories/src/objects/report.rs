@@ -53,8 +53,9 @@ pub struct PossibleState {
 /// every state in which an operation could have taken effect.
 pub fn describe_valid_answers(states: &[PossibleState]) -> String {
     const MAX_SHOWN: usize = 6;
-    let answers = BTreeSet::from_iter(states.iter().map(|state| state.answer.as_str()));
-    match Vec::from_iter(answers.into_iter().take(MAX_SHOWN)).as_slice() {
+    let answers = states.iter().map(|state| (state.answer.parse::<i128>().ok(), &*state.answer));
+    let answers = BTreeSet::from_iter(answers).into_iter().map(|(_, text)| text);
+    match Vec::from_iter(answers.take(MAX_SHOWN)).as_slice() {
         [] => "no order of the operations explains it".to_string(),
         [only] => format!("valid answers include {only}"),
         [first @ .., last] => format!("valid answers include {} and {last}", first.join(", ")),

@@ -29,6 +29,8 @@ impl Program for NodeProgram {
     type Input = String;
     type Event = NodeOutput;
 
+    const CPU_LIMIT: &str = "--cpu-seconds";
+
     fn run(self, host: Host<Self>) {
         let streams = Streams::new()
             .stdin(|line: String| (line + "\n").into_bytes())

@@ -44,6 +44,15 @@ pub(crate) struct Converters {
     pub stdin: Option<Converter<Vec<u8>>>,
     pub stdout: Option<Converter<Option<Vec<u8>>>>,
     pub failure: Option<Box<dyn FnOnce(Failure) -> Vec<u8>>>,
+    pub file: Option<EventFile>,
+}
+
+/// A file whose writes become events, and never reach the disk.
+pub(crate) struct EventFile {
+    pub path: &'static str,
+    /// The variables that lead a program to it.
+    pub environment: &'static [(&'static str, &'static str)],
+    pub decode: Converter<Vec<Vec<u8>>>,
 }
 
 /// What [`Host::exec_with`](crate::Host::exec_with) connects an executable to.
@@ -75,6 +84,20 @@ impl<P: Program> Streams<P> {
     /// A line of more than 16 MiB makes the check inconclusive.
     pub fn stdout(mut self, mut decode: impl FnMut(&[u8]) -> Option<P::Event> + 'static) -> Self {
         self.converters.stdout = Some(Box::new(move |line| decode(line).as_ref().map(to_json)));
+        self
+    }
+
+    /// Turns each write to the file at the absolute `path` into events, so that no fault can lose
+    /// it. `environment` overrides the variables that name the file.
+    #[doc(hidden)]
+    pub fn file(
+        mut self,
+        path: &'static str,
+        environment: &'static [(&'static str, &'static str)],
+        mut decode: impl FnMut(&[u8]) -> Vec<P::Event> + 'static,
+    ) -> Self {
+        let decode = Box::new(move |bytes: &[u8]| decode(bytes).iter().map(to_json).collect());
+        self.converters.file = Some(EventFile { path, environment, decode });
         self
     }
 

@@ -18,7 +18,7 @@ use rustc_hash::FxBuildHasher;
 use splitbrain::invariants::interrupt::{abandon, poll_now};
 
 use crate::machine::Context;
-use crate::wire::{self, Effect, Entry, Reply, Request};
+use crate::wire::{self, Effect, Entry, Reply, Request, Stimulus};
 use breakpoint::BREAKPOINT;
 pub(crate) use breakpoint::with_breakpoint;
 use pool::POOL;
@@ -36,6 +36,8 @@ struct Step {
     is_slow_start: bool,
     /// Whether other simulated runs begin with the same slow start.
     is_shared_start: bool,
+    /// Whether it is the last step of a setup, from which all traces continue.
+    ends_setup: AtomicBool,
 }
 
 impl Drop for Step {
@@ -120,9 +122,15 @@ pub(crate) fn probe(
 ) -> (History, Reply) {
     poll_now();
     let step = Step::new(parent, request, context);
-    let is_simulated = context.choices.moment().is_some();
+    let is_simulated = context.choices.moment().is_some() || context.is_setup;
     POOL.with_borrow_mut(|pool| if is_simulated { pool.simulate(step) } else { pool.replay(step) })
         .unwrap_or_else(|error| abandon(error))
+}
+
+/// Keeps the process that a setup has left, for the runs of all threads to copy.
+pub(crate) fn share(history: &History) {
+    history.0.ends_setup.store(true, Relaxed);
+    POOL.with_borrow_mut(|pool| pool.share(history));
 }
 
 impl Step {
@@ -138,7 +146,8 @@ impl Step {
             reply: Vec::new(),
             is_confirmed: false.into(),
             is_slow_start,
-            is_shared_start: is_slow_start && request.at == 0,
+            is_shared_start: matches!(&request.stimulus, Stimulus::Boot(boot) if boot.is_shared),
+            ends_setup: false.into(),
         }
     }
 
@@ -193,6 +202,7 @@ mod tests {
                     is_confirmed,
                     is_slow_start: false,
                     is_shared_start: false,
+                    ends_setup: false.into(),
                 };
                 Some(History(Arc::new(step)))
             })

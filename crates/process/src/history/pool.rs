@@ -63,6 +63,12 @@ impl Pool {
         Ok((history, reply))
     }
 
+    pub fn share(&mut self, history: &History) {
+        if let Some(process) = self.take_running(Some(history)) {
+            keep(&mut starts(), history, process);
+        }
+    }
+
     /// Takes a step of a replay or a search, unless two processes have already agreed on it.
     pub fn replay(&mut self, step: Step) -> Result<(History, Reply), String> {
         let slot = step.hash as usize % CACHE_SIZE;
@@ -133,10 +139,7 @@ pub(super) fn restore(
     let mut process = copy.map_or_else(|| ChildProcess::spawn(entry), Ok)?;
     missing.reverse();
     let mut rest = &missing[..];
-    while let [first, ..] = rest
-        && (first.0.is_slow_start || rest.len() >= SNAPSHOT_DISTANCE)
-    {
-        let count = if first.0.is_slow_start { 1 } else { SNAPSHOT_DISTANCE.max(rest.len() / 2) };
+    while let Some(count) = steps_to_snapshot(rest) {
         process.replay(&rest[..count])?;
         if let Some(copy) = process.fork() {
             keep(snapshots, rest[count - 1], copy);
@@ -145,6 +148,15 @@ pub(super) fn restore(
     }
     process.replay(rest)?;
     Ok(process)
+}
+
+/// Returns after how many of these steps the next snapshot is taken, if one is.
+fn steps_to_snapshot(steps: &[&History]) -> Option<usize> {
+    match steps.iter().position(|step| step.0.ends_setup.load(Relaxed)) {
+        Some(last) => Some(last + 1),
+        None if steps.first()?.0.is_slow_start => Some(1),
+        None => (steps.len() >= SNAPSHOT_DISTANCE).then(|| SNAPSHOT_DISTANCE.max(steps.len() / 2)),
+    }
 }
 
 fn copy_snapshot(snapshots: &mut Processes, target: &History) -> Option<ChildProcess> {

@@ -10,6 +10,7 @@ use splitbrain::NodeId;
 use super::sockets::{Domain, Socket};
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::packet::node_ip;
+use crate::supervision::Task;
 
 /// An address as the program sees it.
 #[derive(Clone)]
@@ -118,6 +119,11 @@ impl Kernel {
         }
         if to.ip().is_unspecified() {
             to.set_ip(loopback(is_ipv6));
+        }
+        if let Task::Healthcheck(target) = self.task
+            && to.ip().is_loopback()
+        {
+            to.set_ip(node_ip(target, is_ipv6));
         }
         let socket = self.socket(fd)?;
         let bound = socket.local.unwrap_or(socket.unbound_address()).ip();

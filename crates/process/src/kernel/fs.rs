@@ -135,6 +135,13 @@ impl Kernel {
         self.fs.image.entries(inode).is_some()
     }
 
+    fn is_event_file(&self, inode: u32) -> bool {
+        self.event_file().is_some_and(|path| {
+            let mut names = path.split('/').skip(1);
+            names.try_fold(ROOT, |parent, name| self.fs.image.child(parent, name)) == Some(inode)
+        })
+    }
+
     fn is_removed(&self, directory: u32) -> bool {
         let image = &self.fs.image;
         self.model != Model::V1
@@ -244,7 +251,9 @@ impl Kernel {
             Attributes::new(mode & attributes::PERMISSION_BITS & !umask, self.timestamp());
         let (inode, changes) = self.creation(name, content, attributes);
         let changes = self.apply_with_times(changes);
-        self.report(Effect::Changes(changes));
+        // The file for events is as if it had always existed.
+        let effect = if self.is_event_file(inode) { Effect::CopyUp } else { Effect::Changes };
+        self.report(effect(changes));
         Ok(inode)
     }
 
@@ -336,6 +345,10 @@ impl Kernel {
     pub fn write_file(&mut self, fd: i32, mut bytes: &[u8], position: Option<usize>) -> Result {
         let flags = self.table.get(self.accessible(fd, O_RDONLY)?).flags;
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
+        if self.is_event_file(inode) {
+            self.write_events(bytes);
+            return Ok(bytes.len());
+        }
         if self.threads.current().call.sync.is_none() && !bytes.is_empty() {
             // On Linux, `O_APPEND` overrides even the offset of `pwrite`.
             let offset =
@@ -384,7 +397,9 @@ impl Kernel {
                 Some(entry) => self.upper_inode(&entry)?,
                 None => Some(self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode),
             };
-            let Some(inode) = inode else { return Ok(result) };
+            let Some(inode) = inode.filter(|inode| !self.is_event_file(*inode)) else {
+                return Ok(result);
+            };
             self.start_sync(inode, scope, result);
         }
         let result = self.await_sync()?;

@@ -129,6 +129,16 @@ impl Kernel {
         }
     }
 
+    pub(super) fn event_file(&self) -> Option<&'static str> {
+        Some(self.guest.as_ref()?.converters.file.as_ref()?.path)
+    }
+
+    pub(super) fn write_events(&mut self, bytes: &[u8]) {
+        self.output_bytes += bytes.len();
+        let events = self.guest().converters.file.as_mut().map(|file| (file.decode)(bytes));
+        events.into_iter().flatten().for_each(|event| self.report(Effect::Event(event)));
+    }
+
     /// Returns the result of `FIONREAD`.
     pub fn unread(&mut self, fd: i32) -> Result {
         match &self.table.get(self.table.id(fd)?).object {

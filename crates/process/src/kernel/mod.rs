@@ -33,6 +33,7 @@ use crate::files::Change;
 use crate::packet::Connection;
 use crate::random::Random;
 use crate::settings::Model;
+use crate::supervision::Task;
 use crate::wire::{
     Boot, DiskError, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP,
 };
@@ -85,6 +86,7 @@ pub(crate) struct Kernel {
     guest: Option<Box<guest::Guest>>,
     pub model: Model,
     pub restarts: u32,
+    pub task: Task,
     pub refusals: refusals::Refusals,
     has_tcp_timeouts: bool,
     incarnation: u64,
@@ -127,6 +129,7 @@ impl Kernel {
             guest: None,
             model: boot.model,
             restarts: boot.restarts,
+            task: boot.task,
             refusals: Default::default(),
             has_tcp_timeouts: boot.has_tcp_timeouts,
             incarnation: boot.incarnation,

@@ -11,13 +11,17 @@ use crate::packet::{Connection, Datagram, Segment};
 use crate::wire::{Effect, ExitReason, GuestExit, Reply, Stimulus};
 use crate::{compact, crash_points, describe};
 
-/// The functions that know the types of a program.
+/// What depends on the type of a program.
 #[derive(Clone, Copy)]
 pub(crate) struct Decoders {
     /// [`Program::describe`](crate::Program::describe).
     pub payload: fn(u16, &[u8]) -> Option<String>,
     /// Formats an event, given as JSON.
     pub event: fn(&[u8]) -> String,
+    /// Returns whether a timeline leaves an effect out.
+    pub is_routine: fn(&Effect) -> bool,
+    /// The name of the setting that limits CPU time.
+    pub cpu_limit: &'static str,
 }
 
 impl Machine {
@@ -129,6 +133,7 @@ impl Machine {
                     let transfer = datagram_transfer(datagram);
                     activities.push(Activity::Send { to: *to, transfer, text });
                 }
+                _ if (decoders.is_routine)(effect) => {}
                 Effect::Event(json) => activities.push(Activity::Event((decoders.event)(json))),
                 Effect::Log(line) => activities.push(compact::log(line)),
                 Effect::Changes(group) | Effect::Stores(group) => {

@@ -24,7 +24,7 @@ impl Machine {
     /// Returns whether to consider a fault now. A search always does.
     fn considers_fault(&self, choices: &mut Choices) -> bool {
         choices.describe(String::new);
-        !self.is_timed || choices.sample(self.fault_odds) == 1
+        !self.have_faults_ended && (!self.is_timed || choices.sample(self.fault_odds) == 1)
     }
 
     fn may_fail(&self, context: &Context<'_>) -> bool {

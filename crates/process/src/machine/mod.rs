@@ -2,8 +2,11 @@
 //! compiled with this crate's optimisation level and not with the test's.
 
 mod activities;
+mod control;
 mod effects;
 mod faults;
+pub(crate) mod logs;
+mod setup;
 mod shrinking;
 mod shutdown;
 
@@ -28,6 +31,7 @@ use crate::power_failure::{PowerFailure, Recovery};
 use crate::protocol::Timer;
 use crate::refusal::Refused;
 use crate::settings::{Model, Settings};
+use crate::supervision::Task;
 use crate::transport::Transport;
 use crate::wire::{Boot, Entry, ExitReason, GuestExit, Reply, Request, Stimulus};
 use crate::{describe, exit};
@@ -38,6 +42,8 @@ const TCP_TICK: Span = Span::millis(100);
 const MAX_BOOT_DELAY: Span = Span::millis(500);
 /// The shortest time that an `fsync` takes, unless the longest is less.
 const MIN_SYNC_DELAY: Span = Span::micros(100);
+/// The number of seeds that a process can have.
+const SEEDS: u32 = 1 << 16;
 
 /// The state of a node, as invariants and goals see it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -65,7 +71,7 @@ pub struct Machine {
     stall: Option<Arc<effects::Stall>>,
     /// The number of times that this process has stalled in a simulation.
     stalls: u32,
-    /// The time from which the monotonic clock counts.
+    /// The local time from which the monotonic clock counts.
     powered_on: u64,
     restarts: u32,
     clock: Clock,
@@ -84,6 +90,13 @@ pub struct Machine {
     was_terminated: bool,
     /// The seed that the process gets with its next request, after a shared start.
     next_seed: Option<u32>,
+    task: Task,
+    /// Whether the latest process has failed.
+    has_failed: bool,
+    /// Whether no process may start.
+    pub(crate) is_stopped: bool,
+    /// Whether the machine injects no faults of its own.
+    have_faults_ended: bool,
 }
 
 #[data(Copy)]
@@ -93,6 +106,7 @@ pub(crate) enum Crash {
 }
 
 /// An effect of a step, for the outbox.
+#[derive(Clone)]
 pub(crate) enum Action {
     Send(NodeId, Body),
     Emit(Vec<u8>),
@@ -109,6 +123,8 @@ pub(crate) struct Context<'a> {
     pub me: NodeId,
     pub choices: &'a mut Choices,
     pub actions: Vec<Action>,
+    /// Whether the step belongs to the setup before a run.
+    pub is_setup: bool,
 }
 
 impl Machine {
@@ -202,11 +218,15 @@ impl Machine {
             signal: None,
             was_terminated: false,
             next_seed: None,
+            task: Task::Main,
+            has_failed: false,
+            is_stopped: false,
+            have_faults_ended: false,
         };
         machine.read_time(choices);
         // A wiped disk cannot count incarnations.
         machine.incarnation = machine.now;
-        machine.powered_on = machine.now;
+        machine.powered_on = machine.clock.to_local(machine.now);
         machine
     }
 
@@ -227,10 +247,14 @@ impl Machine {
         launches: Vec<Launch>,
         context: &mut Context<'_>,
     ) {
+        if self.is_stopped {
+            return;
+        }
         let Settings { hosts, buffer, cpu_seconds, model, .. } = context.settings;
-        let seed = if self.is_timed { context.choices.sample(1 << 16) } else { 0 };
-        let shared_seed =
-            seed.checked_rem(context.settings.snapshots.into()).filter(|_| self.now == 0);
+        let seed = if self.is_timed { context.choices.sample(SEEDS) } else { 0 };
+        let shared_seed = seed
+            .checked_rem(context.settings.snapshots.into())
+            .filter(|_| self.now == 0 && !context.is_setup);
         self.awaits_data = self.incarnation == 0 && !launches.is_empty();
         let boot = Boot {
             program,
@@ -243,11 +267,13 @@ impl Machine {
             buffer: *buffer,
             cpu_seconds: *cpu_seconds,
             model: *model,
-            powered_on: if *model == Model::V1 { 0 } else { self.clock.to_local(self.powered_on) },
+            powered_on: if *model == Model::V1 { 0 } else { self.powered_on },
             restarts: self.restarts,
             has_tcp_timeouts: self.is_timed && model.has_tcp_timeouts(),
+            task: self.task,
+            is_shared: shared_seed.is_some(),
         };
-        self.may_stop = false;
+        (self.may_stop, self.has_failed) = (false, false);
         self.sample_fault_rate(context);
         self.sample_sigterm(context);
         self.run(Stimulus::Boot(Box::new(boot)), 0, context);
@@ -290,7 +316,7 @@ impl Machine {
     /// Applies a power failure: connections vanish, and unsynced writes may be lost.
     pub(crate) fn lose_power(&mut self, recovery: &mut dyn Recovery, settings: &Settings) {
         self.transport.lose_power(settings.buffer);
-        self.powered_on = self.now;
+        self.powered_on = self.clock.to_local(self.now);
         let mut failure = PowerFailure::new(recovery, settings, self.is_timed);
         Arc::make_mut(&mut self.files).lose_power(&mut failure);
     }
@@ -459,8 +485,9 @@ impl Machine {
         self.next_seed = None;
         self.now = self.now.max(self.clock.to_global(reply.now));
         self.record_failure(&reply, context);
+        self.collect_lines(&reply.effects, context);
         if let Some(ExitReason::Guest(GuestExit::Failed { failure, .. })) = reply.end {
-            self.failure = Some(failure);
+            (self.failure, self.has_failed) = (Some(failure), true);
         }
         self.resets = reply.resets;
         self.transport.user_timeouts = reply.user_timeouts;
@@ -470,26 +497,29 @@ impl Machine {
         if let Some((command, paths)) = reply.reads {
             registry::note_reads(command, paths);
         }
-        if let Some(end) = &reply.end {
-            exit::check(
-                end,
-                &reply.effects,
-                &self.survived,
-                &context.settings.hosts[context.me.index()],
-            );
+        let is_probe = matches!(self.task, Task::Healthcheck(_));
+        if let Some(end) =
+            reply.end.as_ref().filter(|end| !(is_probe && exit::is_plain_failure(end)))
+        {
+            let cpu_limit = context.decoders.cpu_limit;
+            exit::check(end, &reply.effects, &self.survived, &self.label(context), cpu_limit);
         }
         self.apply_or_stall(reply.effects, reply.end.is_some(), context);
-        let signal = self.signal.filter(|_| reply.end.is_none());
-        let signal = signal.map(|signal| signal.time().max(self.now + 1));
-        let deadline =
-            reply.deadline.map(|at| self.clock.to_global(at)).into_iter().chain(signal).min();
+        let deadline = reply.deadline.map(|at| self.clock.to_global(at));
+        self.set_wake(deadline, reply.end.is_none(), context);
+        self.choose_sigterm(context);
+    }
+
+    /// Sets the timer for the process's deadline or, if it `is_alive`, for an earlier signal.
+    fn set_wake(&mut self, deadline: Option<u64>, is_alive: bool, context: &mut Context<'_>) {
+        let signal = self.signal.filter(|_| is_alive).map(|signal| signal.time().max(self.now + 1));
+        let deadline = deadline.into_iter().chain(signal).min();
         if std::mem::replace(&mut self.deadline, deadline) != deadline {
             context.actions.push(match deadline {
                 Some(at) => Action::Set(Timer::Wake, Span::micros(at - self.now).into()),
                 None => Action::Cancel(Timer::Wake),
             });
         }
-        self.choose_sigterm(context);
     }
 }
 

@@ -33,8 +33,8 @@ impl Machine {
     pub(super) fn sample_sigterm(&mut self, context: &mut Context<'_>) {
         let left = context.settings.sigterm_until.as_micros().saturating_sub(self.now);
         let millis = u32::try_from(left / MICROS_PER_MILLI).unwrap_or(u32::MAX);
-        if self.is_timed && context.allows_sigterm() && millis > 0 && context.choices.sample(2) == 1
-        {
+        let is_allowed = context.allows_sigterm() && !self.have_faults_ended;
+        if self.is_timed && is_allowed && millis > 0 && context.choices.sample(2) == 1 {
             let delay = u64::from(context.choices.sample(millis)) + 1;
             self.signal = Some(Signal::Terminate(self.now + delay * MICROS_PER_MILLI));
         }
@@ -72,12 +72,15 @@ impl Machine {
     }
 
     /// Ends the process while the node stays up. After `SIGTERM` or a disk error that it may stop
-    /// for, another one starts.
+    /// for, or under a restart policy, another one starts.
     pub(super) fn exit(&mut self, context: &mut Context<'_>) {
         self.confirm_changes();
         self.end_process();
         context.actions.push(Action::Cancel(Timer::Fsync));
-        if matches!(self.signal.take(), Some(Signal::Kill(_))) || self.may_stop {
+        if matches!(self.signal.take(), Some(Signal::Kill(_)))
+            || self.may_stop
+            || self.is_restarted(context)
+        {
             self.incarnation += 1;
             self.restarts += 1;
             self.schedule_boot(context);

@@ -52,7 +52,7 @@ mod symbols;
 pub(crate) use arguments::set_arguments;
 pub(crate) use control::Control;
 pub(crate) use guest::{exec, processor_name};
-pub(crate) use node::{mark_internal_thread, next_input, report, restarts};
+pub(crate) use node::{mark_internal_thread, next_input, report, restarts, task};
 pub(crate) use origin::spawn;
 pub(crate) use real_files::RealFile;
 

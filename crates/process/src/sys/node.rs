@@ -22,6 +22,7 @@ use super::{allocator, anchor, calls, guest, signals, spin};
 use crate::kernel::threads::{Call, Registers};
 use crate::kernel::{self, Kernel, Stop};
 use crate::settings::Model;
+use crate::supervision::Task;
 use crate::wire::{self, Effect, Entry, ExitReason, Reply, Request, Stack, Stimulus};
 
 /// The pipes to the harness. The buffers have fixed sizes, so that the heap does not depend on how
@@ -68,6 +69,10 @@ pub(super) fn clock_offset() -> i64 {
 
 pub(crate) fn restarts() -> u32 {
     with_kernel(|kernel| kernel.restarts)
+}
+
+pub(crate) fn task() -> Task {
+    with_kernel(|kernel| kernel.task)
 }
 
 pub(super) fn uptime() -> u64 {

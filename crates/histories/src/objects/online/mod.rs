@@ -112,6 +112,8 @@ struct Progress {
     calls: Calls,
     open: Pending,
     has_appends: bool,
+    /// The keys for which anything but a read has been invoked.
+    updated: BTreeSet<Option<Datum>>,
     keys: BTreeMap<Option<Datum>, KeyHistory>,
 }
 
@@ -129,7 +131,9 @@ impl Objects {
             check_calls(self.object, &Calls::default(), initial, false, &mut |_| true)?;
         }
         self.infer_format(&records.records[self.progress.events..])?;
-        let Progress { events, calls, open, has_appends, keys } = &mut self.progress;
+        let may_append =
+            self.initial.is_none() && matches!(self.object, Object::Register | Object::KeyValue);
+        let Progress { events, calls, open, has_appends, updated, keys } = &mut self.progress;
         for record in &records.records[*events..] {
             let number = if record.kind == Type::Invoke {
                 calls.begin(record.clone(), self.format, open)?;
@@ -144,6 +148,11 @@ impl Objects {
             *has_appends |= call.function == Function::Append;
             if *has_appends && reads_empty(call) {
                 history.expect_appends();
+            } else if call.function != Function::Read {
+                updated.insert(call.key.clone());
+            } else if may_append && reads_empty(call) && !updated.contains(&call.key) {
+                // The first append may be yet to come.
+                call.outcome = Completion::Ok(Some(Datum::Nil));
             }
             let outcome = std::mem::replace(&mut call.outcome, Completion::Unknown);
             history.record(self.object, self.initial.as_ref(), Call { outcome, ..call.clone() })?;

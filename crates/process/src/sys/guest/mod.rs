@@ -59,12 +59,17 @@ fn launch() -> &'static Launch {
 }
 
 /// Replaces the linked program with an executable.
-pub(crate) fn exec(executable: &Executable, converters: Converters) -> ! {
+pub(crate) fn exec(executable: &Executable, mut converters: Converters) -> ! {
     let _ = std::io::stdout().flush();
     let launches = node::with_kernel(|kernel| std::mem::take(&mut kernel.launches));
-    let Some(launch) = launches.into_iter().find(|launch| launch.line == executable.line) else {
+    let Some(mut launch) = launches.into_iter().find(|launch| launch.line == executable.line)
+    else {
         refuse("an `Executable` that is not a field of its `Program`")
     };
+    converters.file.take_if(|_| !node::with_kernel(|kernel| kernel.model.has_event_files()));
+    for (name, value) in converters.file.iter().flat_map(|file| file.environment) {
+        launch.environment.insert(name.to_string(), value.to_string());
+    }
     // Some allocators, such as mimalloc, ask for low addresses.
     if anchor().min(launch.arguments.as_ptr() as usize) < END {
         refuse("an executable in a test program with fixed addresses or such an allocator");

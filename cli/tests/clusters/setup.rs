@@ -1,0 +1,110 @@
+//! Dependencies, readiness, the setup command and restart policies.
+
+use super::golden::pin_case;
+use super::{Project, exit};
+
+const SLOW: (&str, &str) = ("SERVER_BUG", "SLOW_START");
+const PROBED: (&str, &str) =
+    ("[[nodes]]", "[[nodes]]\nhealthcheck = './register call localhost 0'");
+const SETUP: (&str, &str) = ("[faults]", "[setup]\ncommand = './register call n1 77'\n[faults]");
+const INITIAL: (&str, &str) = (r#""0""#, "'77'");
+
+#[test]
+fn setup_waits_for_readiness_and_its_writes_are_durable() {
+    let check = r#"[final]
+        command = ["sh", "-c", "test $(./register call n1 0) = 77"]
+        [checks]
+        settle = "2s""#;
+    let edits = [
+        SLOW,
+        SETUP,
+        ("kill", "power-failure"),
+        ("CLIENT_BUG", "ONLY_READ"),
+        ("[checks]\nlinearizable = \"register\"\ninitial = \"0\"\nsettle = \"200ms\"", check),
+    ];
+    let project = Project::new(&edits);
+    project.run(exit::INCONCLUSIVE);
+    project.edit("cluster.toml", PROBED.0, PROBED.1);
+    project.run(exit::HOLDS);
+    project.edit("cluster.toml", "power-failure", "wipe");
+    project.run(exit::VIOLATED);
+}
+
+#[test]
+fn a_node_prepares_its_disk_once_after_its_dependencies() {
+    let node = r#"[[nodes]]
+        names = ["copy"]
+        prepare = "sh -c './register call n1 0 >> /copy'"
+        command = ["sh", "-c", 'test "$(cat /copy)" = 0 && exec sleep 100']
+        depends_on = ["n1"]
+        [[clients]]"#;
+    let stable = ("[[nodes]]", "[[nodes]]\nmay_crash = false");
+    let unchecked = ("linearizable = \"register\"\ninitial = \"0\"", "");
+    let faults = (r#""kill""#, "'wipe', 'power-failure'");
+    let project = Project::new(&[SLOW, PROBED, stable, unchecked, faults, ("[[clients]]", node)]);
+    project.run(exit::HOLDS);
+    project.edit("cluster.toml", "depends_on", "#");
+    project.run(exit::INCONCLUSIVE);
+}
+
+#[test]
+fn a_failure_after_setup_shrinks_and_replays_without_its_steps() {
+    let project = Project::new(&[PROBED, SETUP, INITIAL, ("kill", "sigterm")]);
+    project.expect(exit::HOLDS, "run cluster.toml --runs 8 --check-determinism");
+    project.edit("cluster.toml", "SERVER_BUG", "FORGET");
+    let report = project.expect(exit::VIOLATED, "run cluster.toml");
+    let file = format!("{} --cluster cluster.toml", report["saved"].as_str().unwrap());
+    project.expect(exit::VIOLATED, &format!("replay {file}"));
+    let text = project.expect(exit::HOLDS, &format!("explain {file}"))["told"].to_string();
+    assert!(text.contains("SIGTERM") && !text.contains("log: 77"), "{text}");
+}
+
+#[test]
+fn a_restart_policy_excuses_an_exit_and_not_a_crash() {
+    for (policy, end, code) in [
+        ("no", "exit 1", exit::VIOLATED),
+        ("on-failure", "exit 1", exit::HOLDS),
+        ("on-failure", "exit 0", exit::VIOLATED),
+        ("always", "exit 0", exit::HOLDS),
+        ("always", "kill -SEGV $$", exit::VIOLATED),
+    ] {
+        let command =
+            format!("sh -c 'test -e /ran || {{ : > /ran; {end}; }}; exec ./register serve n1'");
+        let restart = format!("[[nodes]]\nrestart = '{policy}'");
+        let edits =
+            [("./register serve {address}", &*command), ("[[nodes]]", &restart), (r#""kill""#, "")];
+        Project::new(&edits).run(code);
+    }
+}
+
+#[test]
+fn a_failed_setup_names_the_host_and_the_cause() {
+    for (keys, code) in [
+        (
+            "depends_on = ['n2']\n[[nodes]]\nnames = ['n2']\ncommand = 'true'\ndepends_on = ['n1']",
+            exit::ERROR,
+        ),
+        ("depends_on = ['c1']", exit::ERROR),
+        ("prepare = ['sh', '-c', 'echo no space; exit 3']", exit::INCONCLUSIVE),
+        ("healthcheck = './register call c1 0'", exit::INCONCLUSIVE),
+        ("healthcheck = 'sleep 100'", exit::INCONCLUSIVE),
+        ("[setup]\ncommand = './register call c1 0'", exit::INCONCLUSIVE),
+        ("[setup]\ncommand = 'sleep 100'", exit::INCONCLUSIVE),
+    ] {
+        let report = Project::new(&[("[[clients]]", &format!("{keys}\n[[clients]]"))]).run(code);
+        pin_case(keys, report.get("why").unwrap_or(&report["error"]).as_str().unwrap());
+    }
+}
+
+#[test]
+fn logs_are_shown_even_if_setup_fails() {
+    for (server, code, line) in [
+        (("SERVER_BUG", "FORGET"), exit::HOLDS, "● ok read → 1"),
+        (SLOW, exit::INCONCLUSIVE, "── the setup command\n    setup  no answer"),
+    ] {
+        let project = Project::new(&[SETUP, INITIAL, server]);
+        let output = project.command("run cluster.toml --logs").output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        assert!(output.status.code() == Some(code.into()) && text.contains(line), "{text}");
+    }
+}

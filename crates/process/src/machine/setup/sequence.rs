@@ -1,0 +1,216 @@
+//! The order of a setup. Once its dependencies are ready, each host prepares its disk, starts, and
+//! is probed until it is ready. Then the setup command runs. A failure abandons the check.
+
+use std::sync::Arc;
+
+use splitbrain::invariants::interrupt::abandon;
+use splitbrain::{NodeId, Span};
+
+use super::Snapshot;
+use super::simulator::{Host, Simulator};
+use crate::disk::Files;
+use crate::executable::{Failure, LogTail};
+use crate::supervision::{Start, Supervision, Task};
+
+/// The least time between two probes of a host. It grows to a quarter of the time so far.
+const PROBE_INTERVAL: Span = Span::millis(100);
+const PROBE_TIMEOUT: Span = Span::millis(10_000);
+/// Setup lasts for a multiple of this, so that most snapshots can share the starts of clients.
+const GRANULARITY: Span = Span::millis(1_000);
+
+#[derive(PartialEq)]
+enum Stage {
+    Waiting,
+    Preparing,
+    Starting { next_probe: Span, last_probe: Option<FailedProbe> },
+    Ready,
+}
+
+#[derive(PartialEq)]
+struct FailedProbe {
+    /// `None` if it has timed out.
+    failure: Option<Failure>,
+    log: LogTail,
+}
+
+struct Sequence<'a> {
+    simulator: Simulator<'a>,
+    supervision: &'a Supervision,
+    stages: Vec<Stage>,
+}
+
+pub(super) fn run(simulator: Simulator<'_>) -> Vec<Snapshot> {
+    let supervision = simulator.key.settings.supervision.as_ref().expect("setup is supervised");
+    let stages = supervision.services.iter().map(|_| Stage::Waiting).collect();
+    let mut sequence = Sequence { simulator, supervision, stages };
+    sequence.await_readiness();
+    if supervision.has_setup_command {
+        sequence.run_setup_command();
+    }
+    let end = sequence.simulator.now.as_micros().next_multiple_of(GRANULARITY.as_micros());
+    while sequence.step(Span::micros(end)) {}
+    sequence.simulator.finish()
+}
+
+impl Sequence<'_> {
+    fn await_readiness(&mut self) {
+        self.advance_all();
+        while self.stages.iter().any(|stage| *stage != Stage::Ready) {
+            let (now, timeout) = (self.simulator.now, self.supervision.setup_timeout);
+            let probes = self.ids().filter_map(|id| match self.stages[id.index()] {
+                Stage::Starting { next_probe, .. } => Some((next_probe, id)),
+                _ => None,
+            });
+            match probes.min() {
+                _ if now >= timeout => abandon(self.describe_timeout()),
+                Some((due, id)) if due <= now => self.probe(id),
+                next => drop(self.step(next.map_or(timeout, |(due, _)| due))),
+            }
+        }
+    }
+
+    fn probe(&mut self, target: NodeId) {
+        let tester = self.tester();
+        let copy = Arc::new(Files::new(self.host(target).machine.files.current.clone()));
+        let own = std::mem::replace(&mut self.simulator.hosts[tester.index()].machine.files, copy);
+        self.run_task(Task::Healthcheck(target), self.simulator.now + PROBE_TIMEOUT);
+        let (now, Host { machine, log, .. }) = (self.simulator.now, self.host(tester));
+        self.stages[target.index()] = if machine.is_running() || machine.has_failed {
+            let last_probe = Some(FailedProbe { failure: self.failure(tester), log: log.clone() });
+            Stage::Starting { next_probe: now + PROBE_INTERVAL.max(now / 4), last_probe }
+        } else {
+            Stage::Ready
+        };
+        self.simulator.end_task(tester);
+        self.simulator.hosts[tester.index()].machine.files = own;
+        self.advance_all();
+    }
+
+    fn run_setup_command(&mut self) {
+        let tester = self.tester();
+        self.run_task(Task::Setup, self.supervision.setup_timeout.max(self.simulator.now));
+        if self.host(tester).machine.is_running() {
+            abandon(self.describe(tester, &format!("has not finished {}", self.time_limit())));
+        }
+        self.require_success(tester);
+        self.simulator.end_task(tester);
+    }
+
+    /// Runs a task on the tester until it exits, or the time is `limit`.
+    fn run_task(&mut self, task: Task, limit: Span) {
+        let tester = self.tester();
+        self.simulator.launch(tester, task);
+        while self.host(tester).machine.is_running() && self.step(limit) {}
+    }
+
+    fn step(&mut self, limit: Span) -> bool {
+        let has_stepped = self.simulator.step(limit);
+        self.advance_all();
+        has_stepped
+    }
+
+    fn advance_all(&mut self) {
+        while self.ids().any(|id| self.advance(id)) {}
+    }
+
+    /// Takes a host to its next stage, and returns whether it could.
+    fn advance(&mut self, id: NodeId) -> bool {
+        let service = &self.supervision.services[id.index()];
+        let is_ready = |other: &NodeId| self.stages[other.index()] == Stage::Ready;
+        self.stages[id.index()] = match self.stages[id.index()] {
+            Stage::Waiting if !service.depends_on.iter().all(is_ready) => return false,
+            Stage::Waiting if service.prepares => {
+                self.simulator.launch(id, Task::Prepare);
+                Stage::Preparing
+            }
+            Stage::Waiting => self.start(id),
+            Stage::Preparing if self.host(id).machine.is_running() => return false,
+            Stage::Preparing => {
+                self.require_success(id);
+                self.simulator.end_task(id);
+                let host = &mut self.simulator.hosts[id.index()];
+                host.prepared = host.machine.files.current.clone();
+                self.start(id)
+            }
+            Stage::Starting { .. } | Stage::Ready => {
+                let is_exit = matches!(self.failure(id), Some(Failure::Code(_)));
+                if service.start == Start::InSetup && !(is_exit && self.simulator.will_restart(id))
+                {
+                    self.require_success(id);
+                }
+                return false;
+            }
+        };
+        true
+    }
+
+    fn start(&mut self, id: NodeId) -> Stage {
+        let service = &self.supervision.services[id.index()];
+        if service.start == Start::InSetup {
+            self.simulator.launch(id, Task::Main);
+        }
+        if service.has_healthcheck {
+            Stage::Starting { next_probe: self.simulator.now + PROBE_INTERVAL, last_probe: None }
+        } else {
+            Stage::Ready
+        }
+    }
+
+    fn require_success(&self, id: NodeId) {
+        if let Some(failure) = self.failure(id) {
+            abandon(self.describe(id, &failure.to_string()));
+        }
+    }
+
+    /// Describes the first host that holds the others up.
+    fn describe_timeout(&self) -> String {
+        let limit = self.time_limit();
+        let describe = |id: NodeId| match &self.stages[id.index()] {
+            Stage::Waiting | Stage::Ready => None,
+            Stage::Preparing => Some(self.describe(id, &format!("has not finished {limit}"))),
+            Stage::Starting { last_probe, .. } => {
+                let mut text = self.describe(id, &format!("is not ready {limit}"));
+                if let Some(FailedProbe { failure, log }) = last_probe {
+                    let end =
+                        failure.map_or(format!("hung for {PROBE_TIMEOUT}"), |it| it.to_string());
+                    text += &format!("; its last healthcheck {end}, and {}", quote(log));
+                }
+                Some(text)
+            }
+        };
+        self.ids().find_map(describe).expect("dependencies form no cycle")
+    }
+
+    fn time_limit(&self) -> String {
+        format!("within `setup_timeout` ({})", self.supervision.setup_timeout)
+    }
+
+    fn describe(&self, id: NodeId, what: &str) -> String {
+        let Host { machine, log, .. } = self.host(id);
+        let label = machine.task.label(id, &self.simulator.key.settings.hosts);
+        format!("setup failed: {label} {what}, and {}", quote(log))
+    }
+
+    fn failure(&self, id: NodeId) -> Option<Failure> {
+        let machine = &self.host(id).machine;
+        machine.failure.filter(|_| machine.has_failed)
+    }
+
+    /// Returns the host for healthchecks and the setup command.
+    fn tester(&self) -> NodeId {
+        let is_idle = |id: &NodeId| self.supervision.services[id.index()].start == Start::OnRequest;
+        self.ids().find(is_idle).expect("a host starts on request")
+    }
+
+    fn host(&self, id: NodeId) -> &Host {
+        &self.simulator.hosts[id.index()]
+    }
+
+    fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.stages.len()).map(NodeId::at)
+    }
+}
+
+fn quote(log: &LogTail) -> String {
+    format!("logged {}", log.quote().as_deref().unwrap_or("nothing"))
+}

@@ -1,0 +1,128 @@
+//! When the processes of a cluster start, restart and stop. Cluster files are built on this.
+
+use splitbrain::{NodeId, Span, data};
+
+use crate::{Host, Process, Program, sys};
+
+pub use crate::machine::logs::{LogLine, collect_logs};
+
+/// The services of a cluster, and its setup.
+#[data(Saved)]
+pub struct Supervision {
+    /// One for each host. Healthchecks and the setup command need one that starts on request.
+    pub services: Vec<Service>,
+    /// Whether [`Task::Setup`] runs.
+    pub has_setup_command: bool,
+    /// The time by which setup must be complete.
+    pub setup_timeout: Span,
+}
+
+/// How the processes of one host are run.
+#[data(Saved)]
+pub struct Service {
+    /// When its main process starts.
+    pub start: Start,
+    /// The hosts that must be ready first. They form no cycle.
+    pub depends_on: Vec<NodeId>,
+    /// Whether [`Task::Prepare`] runs.
+    pub prepares: bool,
+    /// Whether it is ready only when a [`Task::Healthcheck`] has succeeded.
+    pub has_healthcheck: bool,
+    /// What happens when its main process exits.
+    pub restart: Restart,
+}
+
+/// When a main process starts.
+#[data(Copy, Saved)]
+pub enum Start {
+    /// During setup, as a server does.
+    InSetup,
+    /// With the run, as a client does.
+    AfterSetup,
+    /// After [`Control::Start`].
+    OnRequest,
+}
+
+/// The restart policies of Docker Compose.
+#[data(Copy, Saved)]
+#[derive(Default)]
+#[serde(rename_all = "kebab-case")]
+pub enum Restart {
+    /// A process that has exited stays down.
+    #[default]
+    No,
+    /// It restarts unless it has succeeded.
+    OnFailure,
+    /// It restarts after any exit.
+    #[serde(alias = "unless-stopped")]
+    Always,
+}
+
+/// What a process is started for.
+#[data(Copy, Saved)]
+pub enum Task {
+    /// The host's own command.
+    Main,
+    /// Fills the host's disk before its first start.
+    Prepare,
+    /// Probes this host. It has a copy of that host's disk, and `localhost` leads there.
+    Healthcheck(NodeId),
+    /// Runs once all servers are ready.
+    Setup,
+}
+
+/// An input for the machine, and not for its process.
+#[data(Saved)]
+#[non_exhaustive]
+pub enum Control {
+    /// Injects no more disk errors, clock jumps or `SIGTERM`.
+    EndFaults,
+    /// Kills the process, and starts no other.
+    Stop,
+    /// Adds a file to the root directory, and starts the process.
+    Start {
+        /// The time until the start.
+        delay: Span,
+        /// The name of the file.
+        file: String,
+        /// Its contents.
+        text: String,
+    },
+}
+
+impl Supervision {
+    /// Returns whether anything has to happen before a run.
+    pub fn needs_setup(&self) -> bool {
+        let waits = |it: &Service| it.prepares || it.has_healthcheck || !it.depends_on.is_empty();
+        self.has_setup_command || self.services.iter().any(waits)
+    }
+}
+
+impl Task {
+    /// Names the process that runs this task on the host `me`.
+    pub fn label(self, me: NodeId, hosts: &[String]) -> String {
+        match self {
+            Task::Main => hosts[me.index()].clone(),
+            Task::Prepare => format!("the `prepare` command of {}", hosts[me.index()]),
+            Task::Healthcheck(host) => format!("the healthcheck of {}", hosts[host.index()]),
+            Task::Setup => "the setup command".to_string(),
+        }
+    }
+}
+
+#[doc(hidden)]
+impl<P: Program> Process<P> {
+    /// Sets how processes start and restart. Each must report its failure as an event.
+    pub fn supervise(&mut self, supervision: Supervision) -> &mut Self {
+        self.settings.supervision = Some(supervision);
+        self
+    }
+}
+
+#[doc(hidden)]
+impl<P: Program> Host<P> {
+    /// Returns what this process is started for.
+    pub fn task(&self) -> Task {
+        sys::task()
+    }
+}
