@@ -126,6 +126,8 @@ fn no_reply_follows_a_panic_or_leaves_the_constraint() {
         .node_constraint("zero", |_, _, node| node.state == 0)
         .invariant(Invariant::nodes("any", "Any.", |_, _| Ok(())));
     assert_eq!(check(&scenario), (0, true));
+    let calls = |reduce| search(&scenario, &Limits::default(), reduce).searched.handler_calls;
+    assert_eq!(calls(true), calls(false));
 }
 
 #[test]
