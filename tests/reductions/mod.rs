@@ -193,7 +193,7 @@ fn compare_random(cases: u32) {
             let seen = seen.clone();
             let record = move |last: &mut _, observed: &Observed<'_, Table>| match observed {
                 Observed::Event { node, event, state, .. } => {
-                    seen.add((std::mem::replace(last, Some(**event)), node, event, state))
+                    seen.add((Option::replace(last, **event), node, event, state))
                 }
                 _ => Ok(()),
             };
