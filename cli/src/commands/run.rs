@@ -28,6 +28,7 @@ pub(super) fn run(session: &mut Session<'_>, run: &Run) -> Result<u8, CliError> 
         register(session, if run.retry.is_some() { cluster.for_retry() } else { cluster });
     let request = Request { scenario: cluster.scenario().name.clone(), ..Request::default() };
     let mut flags = run.flags.clone();
+    flags.no_shrink |= flags.shrink_tries == Some(0);
     if let Some(path) = &run.retry {
         select_saved_run(session, cluster, path, &mut flags)?;
     }

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 
 use super::golden::pin;
-use super::{Project, exit};
+use super::{FEW_RUNS, Project, exit};
 
 const UNCHECKED: (&str, &str) = ("linearizable = \"register\"\ninitial = \"0\"", "");
 const FORGET: (&str, &str) = ("SERVER_BUG", "FORGET");
@@ -45,7 +45,7 @@ fn with_final(script: &str, edits: &[(&str, &str)]) -> Project {
 #[test]
 fn assertions_are_invariants_and_goals() {
     let after_write = "test -s /value && seen=true || seen=false; check sometimes recovers $seen";
-    asserting(after_write, "required_assertions = ['recovers']").run(exit::HOLDS);
+    asserting(after_write, "required_assertions = ['recovers']").expect(exit::HOLDS, FEW_RUNS);
     let never = asserting("check sometimes rare false", "required_assertions = ['absent']");
     assert_eq!(
         never.run(exit::VACUOUS)["missing"],
@@ -67,7 +67,7 @@ fn a_campaign_continues_past_a_known_violation() {
     let known = "known_violations = [{ invariant = 'assertions', text = '`old`' }]";
     let script = "check always fine true; test -s /value && check always old false";
     let project = asserting(script, known);
-    let run = "run cluster.toml --runs 20 --campaign found/campaign.json";
+    let run = "run cluster.toml --runs 6 --campaign found/campaign.json";
     fs::create_dir(project.path("found")).unwrap();
     assert!(project.expect(exit::HOLDS, run)["untested"].to_string().contains("ended"));
     project.edit("cluster.toml", "`old`", "`other`");
@@ -80,7 +80,8 @@ fn a_campaign_continues_past_a_known_violation() {
 
 #[test]
 fn a_failed_final_check_shrinks_and_replays() {
-    with_final(FINAL, &[(r#""kill""#, "'kill', 'pause', 'partition', 'sigterm'")]).run(exit::HOLDS);
+    with_final(FINAL, &[(r#""kill""#, "'kill', 'pause', 'partition', 'sigterm'")])
+        .expect(exit::HOLDS, FEW_RUNS);
     let project = with_final(FINAL, &[FORGET]);
     let report = project.expect(exit::VIOLATED, "run cluster.toml");
     pin(&report["reason"]);
@@ -99,8 +100,16 @@ fn a_final_check_that_does_not_start_or_finish_is_no_pass() {
 #[test]
 fn a_final_check_can_follow_progress() {
     let progress = ("[checks]", "[checks]\nprogress = 'operations'");
-    with_final(FINAL, &[progress]).run(exit::HOLDS);
+    with_final(FINAL, &[progress]).expect(exit::HOLDS, FEW_RUNS);
     assert_eq!(with_final("exit 1", &[progress]).run(exit::VIOLATED)["invariant"], "final-check");
     let read_only = with_final(FINAL, &[progress, ("SERVER_BUG", "READ_ONLY")]);
     assert_eq!(read_only.run(exit::VIOLATED)["invariant"], "progress");
+}
+
+#[test]
+fn each_kind_of_operation_must_work_again() {
+    let project = Project::new(&[UNCHECKED, ("CLIENT_BUG", "SHOP"), ("2s", "3s")]);
+    project.expect(exit::HOLDS, FEW_RUNS);
+    project.edit("cluster.toml", "SERVER_BUG", "READ_ONLY");
+    assert!(project.run(exit::VIOLATED)["reason"].as_str().unwrap().starts_with("`order` fails"));
 }

@@ -46,6 +46,8 @@ settle = "200ms"
 recovery = "2s"
 "#;
 
+const FEW_RUNS: &str = "run cluster.toml --runs 4 --threads 1 --no-shrink";
+
 static REGISTER: LazyLock<PathBuf> = LazyLock::new(|| {
     let binary =
         Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("register-{}", std::process::id()));

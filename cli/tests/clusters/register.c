@@ -81,6 +81,7 @@ static void request(int udp) {
         if (getenv("ONLY_WRITE")) sent.value = id;
         if (sent.value && getenv("RDRAND")) sent.value = hardware_random();
         const char *f = sent.value ? "write" : "read";
+        if (getenv("SHOP")) f = sent.value ? "order" : "browse";
         record("invoke", f, sent.value);
         send(udp, &sent, sizeof sent, 0);
         while (reply.id != id && recv(udp, &reply, sizeof reply, 0) > 0) {}

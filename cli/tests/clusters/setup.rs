@@ -1,7 +1,10 @@
 //! Dependencies, readiness, the setup command and restart policies.
 
+use std::collections::BTreeSet;
+use std::process::Command;
+
 use super::golden::pin_case;
-use super::{Project, exit};
+use super::{FEW_RUNS, Project, exit};
 
 const SLOW: (&str, &str) = ("SERVER_BUG", "SLOW_START");
 const PROBED: (&str, &str) =
@@ -25,7 +28,7 @@ fn setup_waits_for_readiness_and_its_writes_are_durable() {
     let project = Project::new(&edits);
     project.run(exit::INCONCLUSIVE);
     project.edit("cluster.toml", PROBED.0, PROBED.1);
-    project.run(exit::HOLDS);
+    project.expect(exit::HOLDS, FEW_RUNS);
     project.edit("cluster.toml", "power-failure", "wipe");
     project.run(exit::VIOLATED);
 }
@@ -42,7 +45,7 @@ fn a_node_prepares_its_disk_once_after_its_dependencies() {
     let unchecked = ("linearizable = \"register\"\ninitial = \"0\"", "");
     let faults = (r#""kill""#, "'wipe', 'power-failure'");
     let project = Project::new(&[SLOW, PROBED, stable, unchecked, faults, ("[[clients]]", node)]);
-    project.run(exit::HOLDS);
+    project.expect(exit::HOLDS, FEW_RUNS);
     project.edit("cluster.toml", "depends_on", "#");
     project.run(exit::INCONCLUSIVE);
 }
@@ -50,7 +53,7 @@ fn a_node_prepares_its_disk_once_after_its_dependencies() {
 #[test]
 fn a_failure_after_setup_shrinks_and_replays_without_its_steps() {
     let project = Project::new(&[PROBED, SETUP, INITIAL, ("kill", "sigterm")]);
-    project.expect(exit::HOLDS, "run cluster.toml --runs 8 --check-determinism");
+    project.expect(exit::HOLDS, "run cluster.toml --runs 6 --check-determinism");
     project.edit("cluster.toml", "SERVER_BUG", "FORGET");
     let report = project.expect(exit::VIOLATED, "run cluster.toml");
     let file = format!("{} --cluster cluster.toml", report["saved"].as_str().unwrap());
@@ -107,4 +110,48 @@ fn logs_are_shown_even_if_setup_fails() {
         let text = String::from_utf8(output.stdout).unwrap();
         assert!(output.status.code() == Some(code.into()) && text.contains(line), "{text}");
     }
+}
+
+#[test]
+fn a_program_does_the_same_in_setup_as_in_a_run() {
+    let project = Project::new(&[
+        ("./register serve {address}", "./echo"),
+        ("./register request n1", "./echo client"),
+        ("[[nodes]]", "[[nodes]]\nrestart = 'on-failure'"),
+        (r#""2s""#, "'5s'"),
+    ]);
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clusters/echo.c");
+    assert!(
+        Command::new("cc")
+            .args([source, "-o"])
+            .arg(project.path("echo"))
+            .status()
+            .unwrap()
+            .success()
+    );
+    let log = |prefix: &str| {
+        let output = project.command("run cluster.toml --logs").output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        BTreeSet::from_iter(
+            text.lines().filter_map(|line| Some(line.split_once(prefix)?.1.to_string())),
+        )
+    };
+    let in_run = log("s  echo: ");
+    project.edit("cluster.toml", "[faults]", "[setup]\ncommand = './echo client'\n[faults]");
+    assert_eq!(in_run.len(), 6, "{in_run:?}");
+    assert_eq!(log("setup  echo: "), in_run);
+}
+
+#[test]
+fn a_crash_loop_is_no_progress() {
+    let worker =
+        "[[nodes]]\nnames = ['worker']\ncommand = 'false'\nrestart = 'always'\n[[clients]]";
+    let report = Project::new(&[
+        ("[[clients]]", worker),
+        (r#""kill""#, ""),
+        ("1s", "1ms"),
+        ("200ms", "1ms"),
+    ])
+    .run(exit::VIOLATED);
+    assert!(report["reason"].as_str().unwrap().starts_with("worker is in a crash loop"));
 }

@@ -1,13 +1,16 @@
 //! Reads assertions in the JSON format of the Antithesis SDKs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Value;
+use serde_json::value::RawValue;
+use splitbrain::counterexample::what_is_wrong;
 use splitbrain::data;
 
 use crate::nodes::{Event, MAX_QUOTED};
+use crate::operation::present;
 
 /// The file to which a host writes its assertions.
 pub(crate) const PATH: &str = "/tmp/sdk.jsonl";
@@ -36,12 +39,14 @@ enum AssertType {
 struct Line {
     assert_type: AssertType,
     message: String,
-    condition: Option<bool>,
+    #[serde(default, deserialize_with = "present")]
+    condition: Option<Box<RawValue>>,
     /// False in a declaration, whose condition means nothing.
     hit: Option<bool>,
     must_hit: Option<bool>,
     location: Option<Location>,
-    details: Option<Value>,
+    /// They stay unparsed, because they may have huge numbers or invalid Unicode.
+    details: Option<Box<RawValue>>,
 }
 
 #[derive(Deserialize)]
@@ -79,10 +84,11 @@ pub struct Assertion {
 
 impl Assertion {
     fn new(source: &str, line: Line) -> Result<Assertion, String> {
+        let condition = line.condition.as_deref().and_then(truth);
         let is_unreachable =
-            matches!(line.assert_type, AssertType::Reachability) && line.condition == Some(false);
+            matches!(line.assert_type, AssertType::Reachability) && condition == Some(false);
         let is_required = line.must_hit.unwrap_or(!is_unreachable);
-        let outcome = match (line.assert_type, line.condition) {
+        let outcome = match (line.assert_type, condition) {
             _ if line.hit == Some(false) => Outcome::Declared,
             (AssertType::Reachability, _) if !is_required => Outcome::Reached,
             (AssertType::Reachability, _) | (_, Some(true)) => Outcome::Holds,
@@ -95,14 +101,14 @@ impl Assertion {
             let line = begin_line.map(|line| format!(":{line}")).unwrap_or_default();
             Some(format!("{}{line}", file.trim_start_matches("/app/")))
         });
-        let details = line.details.filter(|it| !it.as_object().is_some_and(Map::is_empty));
+        let details = line.details.filter(|it| it.get() != "{}");
         Ok(Assertion {
             name: line.message,
             outcome,
             is_required: is_required || outcome == Outcome::NotYet,
             source: source.to_string(),
             location,
-            details: details.map(|details| format!("{:.MAX_DETAILS$}", details.to_string())),
+            details: details.map(|details| format!("{:.MAX_DETAILS$}", details.get())),
         })
     }
 
@@ -115,6 +121,18 @@ impl Assertion {
         let location = self.location.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
         let details = self.details.as_ref().map(|it| format!(": {it}")).unwrap_or_default();
         format!("{self:?} in {}{location}{details}", self.source)
+    }
+}
+
+/// Python's SDK passes on any value as a condition. A text is refused, because it may be "false".
+fn truth(condition: &RawValue) -> Option<bool> {
+    match serde_json::from_str(condition.get()).ok()? {
+        Value::Null => Some(false),
+        Value::Bool(value) => Some(value),
+        Value::Number(number) => Some(number.as_f64() != Some(0.0)),
+        Value::Array(items) => Some(!items.is_empty()),
+        Value::Object(fields) => Some(!fields.is_empty()),
+        Value::String(text) => text.is_empty().then_some(false),
     }
 }
 
@@ -152,10 +170,12 @@ impl Reader {
         let mut events = Vec::new();
         loop {
             let rest = input[values.byte_offset()..].trim_ascii_start();
+            // The parser reports a number that is cut off as invalid.
+            let ends_in_number = matches!(rest, [b'{', .., b'-' | b'+' | b'.' | b'e' | b'E']);
             let parsed = match values.next() {
                 None => return events,
                 Some(Ok(object)) => self.parse(object),
-                Some(Err(error)) if error.is_eof() && !input.ends_with(b"\n") => {
+                Some(Err(error)) if error.is_eof() && !input.ends_with(b"\n") || ends_in_number => {
                     self.pending = rest.to_vec();
                     return events;
                 }
@@ -175,14 +195,17 @@ impl Reader {
         }
     }
 
-    fn parse(&mut self, mut object: Map<String, Value>) -> Result<Option<Assertion>, String> {
+    fn parse(
+        &mut self,
+        mut object: BTreeMap<String, Box<RawValue>>,
+    ) -> Result<Option<Assertion>, String> {
         let Some(fields) = object.remove(KEY) else {
             // The SDKs also write their version, guidance and the user's events, each under one key.
-            let is_other =
-                object.len() == 1 && object.values().all(|it| it.get("assert_type").is_none());
+            let is_other = object.len() == 1
+                && object.values().all(|it| serde_json::from_str::<Line>(it.get()).is_err());
             return if is_other { Ok(None) } else { Err(format!("expected {EXAMPLE}")) };
         };
-        let line = Line::deserialize(fields).map_err(|error| error.to_string())?;
+        let line = serde_json::from_str(fields.get()).map_err(|error| what_is_wrong(&error))?;
         let assertion = Assertion::new(&self.source, line)?;
         Ok(self.seen.insert((assertion.name.clone(), assertion.outcome)).then_some(assertion))
     }
@@ -216,6 +239,19 @@ mod tests {
                 let [Event::Assertion(only)] = &events[..] else { panic!("{line}: {events:?}") };
                 assert_eq!((only.outcome, only.is_required), (outcome, must_hit), "{line}");
             }
+        }
+    }
+
+    #[test]
+    fn python_may_pass_any_condition_and_details() {
+        for (condition, is_violated) in [("1", false), ("[0]", false), ("0", true), ("null", true)]
+        {
+            let fields = r#""assert_type": "always", "message": "m", "details": ["\udcff", 1e999]"#;
+            let line = format!(r#"{{"{KEY}": {{{fields}, "condition": {condition}}}}}"#);
+            let events = Reader::new("web".to_string()).read(line.as_bytes());
+            assert!(
+                matches!(&events[..], [Event::Assertion(it)] if it.is_violated() == is_violated)
+            );
         }
     }
 

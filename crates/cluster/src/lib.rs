@@ -115,7 +115,7 @@ impl Cluster {
         goals.retain(|goal| !audit::FAULT_TIMING.contains(&goal.name));
         let note = |_: &[u64]| {
             Some("this pass is a sample: it tried only the saved failure's faults, whose timing may \
-            miss the changed code, so run the whole check too".to_string())
+            miss the changed code, so also run it without --retry".to_string())
         };
         goals[0] = goals[0].clone().with_note(note);
         self

@@ -112,7 +112,9 @@ struct Line {
 }
 
 /// Distinguishes `null` from a missing field.
-fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<RawValue>>, D::Error> {
+pub(crate) fn present<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<Box<RawValue>>, D::Error> {
     Box::deserialize(deserializer).map(Some)
 }
 
@@ -122,7 +124,7 @@ pub struct Operation {
     /// The client's host, followed by the line's `process` if it has one: `c1` or `c1/2`.
     pub(crate) process: String,
     pub(crate) kind: Type,
-    f: String,
+    pub(crate) f: String,
     /// The key, the value and the error are JSON.
     pub(crate) key: Option<String>,
     value: Option<String>,
@@ -164,6 +166,11 @@ impl Operation {
             json.extend(value.iter().map(|value| format!(r#","{name}":{value}"#)));
         }
         json + "}"
+    }
+
+    /// Returns whether this answer of a queue shows that nothing is left in it.
+    pub(crate) fn empties_queue(&self) -> bool {
+        self.f == "drain" || self.value.as_deref() == Some("null")
     }
 
     /// Returns the end of this invocation if its client is stopped.

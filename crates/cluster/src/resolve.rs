@@ -125,9 +125,23 @@ fn resolve_command(
 
 fn split(command: &CommandLine) -> Result<Vec<String>, String> {
     let words = match command {
-        CommandLine::Words(words) => return Ok(words.clone()),
+        // Docker Compose writes healthchecks like this.
+        CommandLine::Words(words) => {
+            return Ok(match &words[..] {
+                [first, rest @ ..] if first == "CMD" => rest.to_vec(),
+                [first, script] if first == "CMD-SHELL" => {
+                    vec!["sh".into(), "-c".into(), script.clone()]
+                }
+                _ => words.clone(),
+            });
+        }
         CommandLine::Text(text) => shlex::split(text).ok_or("the command has an unclosed quote")?,
     };
+    if let Some((name, _)) = words.first().and_then(|word| word.split_once('='))
+        && !name.contains('/')
+    {
+        return Err(format!("no shell interprets the `{name}=` in the command; set `env.{name}`"));
+    }
     match words.iter().find(|word| SHELL_OPERATORS.contains(&word.as_str())) {
         Some(operator) => Err(format!(
             "no shell interprets the `{operator}` in the command; write \"sh -c '...'\", or a list \

@@ -20,6 +20,8 @@ use crate::wire::{Effect, Stimulus};
 const DEFAULT_STATE_LIMIT: usize = 20_000;
 /// With this many rows, the message of a failed simulation has about 40 lines.
 const TIMELINE_ROWS: usize = 26;
+/// The same for the report on a supervised cluster, which also lists commands.
+const SUPERVISED_TIMELINE_ROWS: usize = 21;
 
 /// A [`Program`] as a protocol. Most scenarios start with [`Process::scenario`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -340,7 +342,11 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
     }
 
     fn timeline_rows(&self) -> Option<usize> {
-        Some(TIMELINE_ROWS)
+        Some(if self.settings.supervision.is_some() {
+            SUPERVISED_TIMELINE_ROWS
+        } else {
+            TIMELINE_ROWS
+        })
     }
 
     fn for_saving(&self) -> Option<Self> {

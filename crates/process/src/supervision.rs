@@ -1,5 +1,8 @@
 //! When the processes of a cluster start, restart and stop. Cluster files are built on this.
 
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
 use splitbrain::{NodeId, Span, data};
 
 use crate::{Host, Process, Program, sys};
@@ -72,7 +75,7 @@ pub enum Task {
 }
 
 /// An input for the machine, and not for its process.
-#[data(Saved)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Control {
     /// Injects no more disk errors, clock jumps or `SIGTERM`.
@@ -88,6 +91,16 @@ pub enum Control {
         /// Its contents.
         text: String,
     },
+}
+
+impl fmt::Debug for Control {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Control::EndFaults => f.write_str("`end faults`"),
+            Control::Stop => f.write_str("`stop`"),
+            Control::Start { delay, file, .. } => write!(f, "`start in {delay} with /{file}`"),
+        }
+    }
 }
 
 impl Supervision {

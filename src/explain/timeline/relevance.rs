@@ -96,6 +96,8 @@ fn candidates(rows: &[Row]) -> Vec<usize> {
             RowKind::Crash => *left = DETAILS_BEFORE_CRASH,
             RowKind::Detail if *left > 0 => *left -= 1,
             RowKind::Detail if Some(row.step) != last_step => continue,
+            // The frames of a stack trace would crowd out the rest, unless it is the violation.
+            RowKind::Log if row.text.starts_with("  ") && Some(row.step) != last_step => continue,
             _ => {}
         }
         candidates.push(index);

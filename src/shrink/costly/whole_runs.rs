@@ -15,6 +15,9 @@ const ATTEMPTS: u64 = 80;
 const BISECTIONS: u32 = 5;
 /// The number of random streams with which an earlier start is tried.
 const STREAMS: u64 = 3;
+/// Likewise for half of the fault phase, which is tried if more than a few faults remain.
+const RESAMPLES: u64 = 12;
+const FEW_FAULTS: usize = 3;
 const MIN_DURATION: Span = Span::millis(1);
 
 pub(super) fn are_needed(shrinker: &TraceShrinker<'_>) -> bool {
@@ -35,7 +38,7 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: &Origin) -> Minim
         search.end_earlier();
         search.remove_faults();
         search.start_later();
-        if search.best == before {
+        if search.best == before && !search.resample_half() {
             break;
         }
     }
@@ -86,6 +89,18 @@ impl Search<'_, '_> {
                 return;
             }
         }
+    }
+
+    /// Tries each half of the fault phase with new random streams. If a crash has to hit a narrow
+    /// window, removing any earlier fault makes it miss, but another crash may hit.
+    fn resample_half(&mut self) -> bool {
+        let plan = &self.best.plan;
+        let middle = plan.stormy / 2;
+        let halves =
+            [plan.without_period(middle, plan.stormy), plan.without_period(Span::ZERO, middle)];
+        plan.faults.len() > FEW_FAULTS
+            && (1..=RESAMPLES)
+                .any(|offset| halves.iter().any(|half| self.attempt(half.clone(), offset)))
     }
 
     /// Keeps `plan` if its run fails in the same way, with fewer steps or faults. `offset` changes

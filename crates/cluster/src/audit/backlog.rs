@@ -16,6 +16,9 @@ impl Backlog {
         for operation in step.events.iter().filter_map(operation) {
             match (operation.kind, operation.has_answer()) {
                 (Type::Invoke, false) if step.run.healed.is_none() => self.elements += 1,
+                (Type::Ok, true) if operation.empties_queue() && operation.key.is_none() => {
+                    self.elements = 0
+                }
                 (Type::Ok, true) => self.elements = self.elements.saturating_sub(1),
                 _ => {}
             }

@@ -1,4 +1,5 @@
-//! Finds a key that stays unavailable after faults stop, while other keys work.
+//! Finds a key that stays unavailable after faults stop, while other keys work. Without a history
+//! check, the names of operations take the place of keys.
 
 use std::collections::BTreeMap;
 
@@ -29,9 +30,15 @@ pub(super) struct Keys {
 
 impl Keys {
     /// Records the end of `invocation`. It has a `start` if it began after the cluster had settled.
-    pub fn record(&mut self, invocation: &Operation, start: Option<Span>, is_ok: bool) {
+    pub fn record(
+        &mut self,
+        key: Option<&String>,
+        invocation: &Operation,
+        start: Option<Span>,
+        is_ok: bool,
+    ) {
         // An operation that both reads and updates, such as a cas, may be refused forever.
-        let (Some(key), &[access]) = (&invocation.key, &invocation.accesses()[..]) else { return };
+        let (Some(key), &[access]) = (key, &invocation.accesses()[..]) else { return };
         let id = (key.clone(), access);
         if is_ok {
             self.attempts.entry(id.clone()).or_default();
@@ -49,6 +56,11 @@ impl Keys {
         self.failing
             .iter()
             .any(|id| self.attempts[id].period.is_some_and(|(first, _)| first <= begun))
+    }
+
+    /// Returns whether all have succeeded again since the cluster settled.
+    pub fn have_all_recovered(&self) -> bool {
+        self.attempts.values().all(|attempts| attempts.successes > 0)
     }
 
     /// Returns a key that was still tried from `asked` on, and whose failures are no coincidence.
@@ -82,14 +94,14 @@ mod tests {
         };
         for (servers, expected) in [(1, Some("1")), (3, None)] {
             let mut keys = Keys::default();
-            keys.record(&read(1), None, true);
+            keys.record(read(1).key.as_ref(), &read(1), None, true);
             for round in 0..12 {
-                keys.record(&read(0), Some(Span::ZERO), round % servers == 0);
-                keys.record(&read(1), Some(Span::ZERO), false);
+                keys.record(read(0).key.as_ref(), &read(0), Some(Span::ZERO), round % servers == 0);
+                keys.record(read(1).key.as_ref(), &read(1), Some(Span::ZERO), false);
             }
             assert!(keys.is_in_doubt(Span::ZERO));
             assert_eq!(keys.find_unavailable(Span::ZERO).map(|(key, ..)| key), expected);
-            keys.record(&read(1), Some(Span::ZERO), true);
+            keys.record(read(1).key.as_ref(), &read(1), Some(Span::ZERO), true);
             assert!(!keys.is_in_doubt(Span::ZERO));
         }
     }

@@ -1,6 +1,7 @@
 //! The evidence that a pass needs: what each run has tested, and that the service recovered in it.
 
 mod backlog;
+mod crash_loops;
 mod ending;
 mod keys;
 mod reads;
@@ -13,6 +14,7 @@ use splitbrain::{Goal, NodeId};
 use splitbrain_process::supervision::Control;
 
 use self::backlog::Backlog;
+use self::crash_loops::CrashLoops;
 use self::ending::Ending;
 use self::reads::Reads;
 use self::recovery::Recovery;
@@ -85,7 +87,7 @@ impl Evidence {
     fn description(self) -> String {
         let between = "comes between a successful update and a read of it. If the service starts \
             slowly, give it a `healthcheck`. Otherwise raise `duration` in [faults], let clients read \
-            earlier updates, or make more runs.";
+            earlier updates (all those of a queue), or make more runs.";
         match self {
             Evidence::Heard(_) => {
                 "The client prints an operation or evaluates an assertion. Flush \
@@ -132,6 +134,7 @@ pub(crate) fn start(cluster: &Cluster) -> Box<dyn RunAudit<Cluster>> {
     Box::new(Audit {
         goals,
         reads: Reads::new(cluster),
+        crash_loops: CrashLoops::new(cluster),
         backlog: cluster.checks.is_queue().then(Backlog::default),
         recovery: Recovery::new(cluster),
         ending: Ending::new(cluster),
@@ -150,6 +153,7 @@ pub(crate) fn start(cluster: &Cluster) -> Box<dyn RunAudit<Cluster>> {
 struct Audit {
     goals: Vec<(String, Evidence)>,
     reads: Reads,
+    crash_loops: CrashLoops,
     backlog: Option<Backlog>,
     recovery: Recovery,
     ending: Option<Ending>,
@@ -162,6 +166,10 @@ struct Audit {
 }
 
 impl Audit {
+    fn is_drained(&self) -> bool {
+        self.backlog.as_ref().is_none_or(Backlog::is_empty)
+    }
+
     /// Returns whether the user's own checks take the place of a history check.
     fn has_own_checks(&self) -> bool {
         !self.checks_history && (self.ending.is_some() || !self.asserting.is_empty())
@@ -182,12 +190,12 @@ impl RunAudit<Cluster> for Audit {
         self.reads.observe(step);
         if self.ending.as_ref().is_none_or(|ending| !ending.has_begun) {
             self.backlog.iter_mut().for_each(|backlog| backlog.observe(step));
-            self.has_recovered |=
-                self.recovery.observe(step) && self.backlog.as_ref().is_none_or(Backlog::is_empty);
+            self.has_recovered |= self.recovery.observe(step) && self.is_drained();
         }
-        let Some(ending) = &mut self.ending else { return self.has_recovered };
-        ending.observe(step);
-        ending.has_finished
+        self.crash_loops.observe(step);
+        self.ending.iter_mut().for_each(|ending| ending.observe(step));
+        self.ending.as_ref().map_or(self.has_recovered, |ending| ending.has_finished)
+            && !self.crash_loops.is_in_doubt(step.run.now)
     }
 
     fn inputs(&mut self, run: RunStatus, is_time_up: bool) -> Vec<(NodeId, Control)> {
@@ -198,10 +206,10 @@ impl RunAudit<Cluster> for Audit {
     }
 
     fn stall(&self) -> Option<String> {
-        match &self.ending {
+        self.crash_loops.stall(self.recovery.now).or_else(|| match &self.ending {
             Some(ending) if ending.has_begun => ending.stall(),
             _ => self.recovery.stall(),
-        }
+        })
     }
 
     fn declared_goals(&self) -> Vec<(String, bool)> {
@@ -227,8 +235,8 @@ impl RunAudit<Cluster> for Audit {
             Evidence::ServerReached => self.recovery.was_server_reached,
             Evidence::ClientRemains => self.recovery.has_running_client(),
             Evidence::CheckedAnswer => self.reads.after_update,
-            Evidence::ReadAfterFault => self.reads.after_fault,
-            Evidence::ReadAfterCrash => self.reads.after_crash,
+            Evidence::ReadAfterFault => self.reads.after_fault && self.is_drained(),
+            Evidence::ReadAfterCrash => self.reads.after_crash && self.is_drained(),
         })
     }
 }

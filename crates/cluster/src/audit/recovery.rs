@@ -147,6 +147,8 @@ impl Recovery {
             && self.find_stall(self.recovered, Span::ZERO).is_none()
             && !self.running_clients().any(is_untried)
             && !self.recovered.is_some_and(|recovered| self.keys.is_in_doubt(recovered))
+// Unlike keys, the kinds of operation are few enough to wait for each.
+&& (self.cluster.checks.checks_answers() || self.keys.have_all_recovered())
     }
 
     fn observe_operation(&mut self, client: usize, operation: &Operation, now: Span) {
@@ -157,11 +159,16 @@ impl Recovery {
         let invocation = host.open.remove(&operation.process);
         host.has_completed |= invocation.as_ref().is_some_and(|(start, _)| counts(*start));
         if let Some((start, invocation)) = &invocation
-            && self.cluster.checks.checks_answers()
             && !self.cluster.nodes[client].may_be_silent
             && self.cluster.checks.progress == Some(Progress::Operations)
         {
+            let key = if self.cluster.checks.checks_answers() {
+                invocation.key.as_ref()
+            } else {
+                Some(&invocation.f)
+            };
             self.keys.record(
+                key,
                 invocation,
                 Some(*start).filter(|start| counts(*start)),
                 operation.kind == Type::Ok,
@@ -319,6 +326,12 @@ impl Recovery {
                 "{} hangs: its `{operation:?}` at {since} never ends, although faults have stopped",
                 name(client)
             ),
+            Stall::Unavailable { key, failures, .. } if !self.cluster.checks.checks_answers() => {
+                format!(
+                    "`{key}` fails all {failures} times after {settled}, although faults have stopped and \
+                 it worked before; record a correct refusal as `ok`"
+                )
+            }
             Stall::Unavailable { key, access, failures } => format!(
                 "all {failures} {} of the key {key} fail after {settled}, although faults have stopped and it worked before",
                 access.plural()

@@ -17,7 +17,15 @@ pub(super) fn likely_cause(
     report: &HistoryReport,
     operation: usize,
     own: &[usize],
+    has_file: bool,
 ) -> Option<String> {
+    let describe = |Call { f, process, invoked_at, .. }: &Call| {
+        if has_file {
+            format!("the {f} of process {process} in line {}", invoked_at.line)
+        } else {
+            format!("the {f} of {process}")
+        }
+    };
     let call = &calls.calls[operation];
     let times = &report.operations[operation];
     let Completion::Ok(Some(answer)) = &call.outcome else { return None };
@@ -75,8 +83,4 @@ pub(super) fn likely_cause(
     let mut shown: Vec<String> = all.by_ref().take(MAX_SHOWN).collect();
     shown.extend(Some(all.count()).filter(|more| *more > 0).map(|more| format!("{more} more")));
     (!shown.is_empty()).then(|| shown.join("; "))
-}
-
-fn describe(call: &Call) -> String {
-    format!("the {} of process {} in line {}", call.f, call.process, call.invoked_at.line)
 }

@@ -186,7 +186,7 @@ fn check_as(
     notes.extend(errors.filter(|_| matches!(report.told, HistoryVerdict::Vacuous { .. })));
     let cause = match &report.told {
         HistoryVerdict::Violated { operation, own, .. } => {
-            likely_cause(&calls, &report, *operation, own)
+            likely_cause(&calls, &report, *operation, own, true)
         }
         _ => None,
     };

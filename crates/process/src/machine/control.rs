@@ -18,6 +18,12 @@ impl Machine {
         self.is_stopped
     }
 
+    /// Returns whether the latest process has ended without a failure of its own.
+    #[doc(hidden)]
+    pub fn has_succeeded(&self) -> bool {
+        !self.is_running() && !self.has_failed
+    }
+
     pub(crate) fn control(&mut self, control: Control, context: &mut Context<'_>) {
         self.have_faults_ended = true;
         match control {

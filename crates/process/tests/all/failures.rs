@@ -235,3 +235,21 @@ fn bad_host_names_are_refused() {
         assert!(std::panic::catch_unwind(|| Process::new(Obedient, hosts)).is_err(), "{hosts:?}");
     }
 }
+
+#[test]
+fn a_panic_is_quoted_as_written() {
+    #[data(Saved)]
+    struct Panics;
+
+    impl Program for Panics {
+        type Input = ();
+        type Event = ();
+
+        fn run(self, _: Host<Self>) {
+            panic!("peer n0 is unknown")
+        }
+    }
+
+    let verdict = Process::scenario("panics", Panics, &["alice"]).explore().verdict.to_string();
+    assert!(verdict.contains("alice's handler panicked: peer n0 is"), "{verdict}");
+}

@@ -228,7 +228,7 @@ impl KeyHistory {
                 describe_valid_answers(&states)
             )
         } else {
-            likely_cause(&calls, &report, index, &own)
+            likely_cause(&calls, &report, index, &own, false)
                 .unwrap_or_else(|| describe_valid_answers(&states))
         };
         Ok(Rejection::NotLinearizable { operation, key: self.key(), explanation })

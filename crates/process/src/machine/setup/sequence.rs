@@ -73,10 +73,13 @@ impl Sequence<'_> {
         let tester = self.tester();
         let copy = Arc::new(Files::new(self.host(target).machine.files.current.clone()));
         let own = std::mem::replace(&mut self.simulator.hosts[tester.index()].machine.files, copy);
+        let earlier_output = self.host(tester).output.len();
         self.run_task(Task::Healthcheck(target), self.simulator.now + PROBE_TIMEOUT);
         let (now, Host { machine, log, .. }) = (self.simulator.now, self.host(tester));
         self.stages[target.index()] = if machine.is_running() || machine.has_failed {
             let last_probe = Some(FailedProbe { failure: self.failure(tester), log: log.clone() });
+            // Only the assertions of the successful probe count.
+            self.simulator.hosts[tester.index()].output.truncate(earlier_output);
             Stage::Starting { next_probe: now + PROBE_INTERVAL.max(now / 4), last_probe }
         } else {
             Stage::Ready

@@ -26,7 +26,7 @@ pub(super) struct Host {
     /// The log of its latest task.
     pub log: LogTail,
     /// Its events and log lines, which the invariants of each run observe.
-    output: Vec<Action>,
+    pub output: Vec<Action>,
 }
 
 struct InFlight {
@@ -156,7 +156,7 @@ impl<'a> Simulator<'a> {
                 }
                 Action::Cancel(timer) => drop(self.timers.remove(&(me, timer))),
                 // A probe is expected to fail at first.
-                _ if matches!(machine.task, Task::Healthcheck(_)) => {}
+                Action::Log(_) if matches!(machine.task, Task::Healthcheck(_)) => {}
                 Action::Emit(_) | Action::Log(_) => output.push(action),
             }
         }
