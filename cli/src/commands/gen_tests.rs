@@ -31,6 +31,10 @@ pub(super) fn gen_tests(
                 model.scenarios().iter().filter(|info| info.engine == engine).map(|info| info.name),
             );
         }
+        // These are too large for a search that takes every step.
+        if names.len() > model.reduced_scenarios().len() {
+            names.retain(|name| !model.reduced_scenarios().contains(name));
+        }
     }
     // With these parameters, some of the default scenarios may not exist.
     let describe = |name: &str| model.describe(&invocation.request(name, None));
