@@ -112,4 +112,6 @@ fn each_kind_of_operation_must_work_again() {
     project.expect(exit::HOLDS, FEW_RUNS);
     project.edit("cluster.toml", "SERVER_BUG", "READ_ONLY");
     assert!(project.run(exit::VIOLATED)["reason"].as_str().unwrap().starts_with("`order` fails"));
+    project.edit("cluster.toml", "READ_ONLY", "SOLD_OUT");
+    assert_eq!(project.run(exit::VACUOUS)["missing"], json!(["work-remains"]));
 }

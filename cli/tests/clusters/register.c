@@ -45,12 +45,13 @@ static void serve(int udp) {
         if (getenv("NO_REJOIN") && has_restarted) continue;
         if (getenv("IGNORE_THIRD") && peer.sa_data[5] == 3) continue;
         if (message.value && has_restarted && getenv("READ_ONLY")) continue;
-        if (message.value) {
+        int is_refused = getenv("FOLLOWER") || (getenv("SOLD_OUT") && value && message.value);
+        if (message.value && !(is_refused && getenv("SOLD_OUT"))) {
             value = message.value;
             if (pwrite(disk, &value, sizeof value, 0) < 0) die("cannot write\n", 0);
         }
         if (getenv("SYNC")) fsync(disk);
-        message.value = getenv("FOLLOWER") ? -1 : value;
+        message.value = is_refused ? -1 : value;
         sendto(udp, &message, sizeof message, 0, &peer, length);
     }
 }

@@ -1,11 +1,11 @@
-//! Finds a key that stays unavailable after faults stop, while other keys work. Without a history
-//! check, the names of operations take the place of keys.
+//! Finds a key that stays unavailable after faults stop, while other keys work. The names of
+//! operations can take the place of keys.
 
 use std::collections::BTreeMap;
 
 use splitbrain::Span;
 
-use crate::operation::{Access, Operation};
+use crate::operation::Access;
 
 /// Operations also fail in a healthy cluster, as at a follower. So a key is unavailable only if its
 /// failures would have less than this probability at the failure rate of the others.
@@ -29,17 +29,9 @@ pub(super) struct Keys {
 }
 
 impl Keys {
-    /// Records the end of `invocation`. It has a `start` if it began after the cluster had settled.
-    pub fn record(
-        &mut self,
-        key: Option<&String>,
-        invocation: &Operation,
-        start: Option<Span>,
-        is_ok: bool,
-    ) {
-        // An operation that both reads and updates, such as a cas, may be refused forever.
-        let (Some(key), &[access]) = (key, &invocation.accesses()[..]) else { return };
-        let id = (key.clone(), access);
+    /// Records the end of an operation. It has a `start` if it began after the cluster had settled.
+    pub fn record(&mut self, key: &str, access: Access, start: Option<Span>, is_ok: bool) {
+        let id = (key.to_string(), access);
         if is_ok {
             self.attempts.entry(id.clone()).or_default();
         }
@@ -88,20 +80,16 @@ mod tests {
 
     #[test]
     fn a_key_is_unavailable_only_if_the_others_rarely_fail() {
-        let read = |key: u32| {
-            let line = format!(r#"{{"type": "invoke", "f": "read", "key": {key}}}"#);
-            Operation::parse("c1", line.as_bytes()).unwrap()
-        };
         for (servers, expected) in [(1, Some("1")), (3, None)] {
             let mut keys = Keys::default();
-            keys.record(read(1).key.as_ref(), &read(1), None, true);
+            keys.record("1", Access::Read, None, true);
             for round in 0..12 {
-                keys.record(read(0).key.as_ref(), &read(0), Some(Span::ZERO), round % servers == 0);
-                keys.record(read(1).key.as_ref(), &read(1), Some(Span::ZERO), false);
+                keys.record("0", Access::Read, Some(Span::ZERO), round % servers == 0);
+                keys.record("1", Access::Read, Some(Span::ZERO), false);
             }
             assert!(keys.is_in_doubt(Span::ZERO));
             assert_eq!(keys.find_unavailable(Span::ZERO).map(|(key, ..)| key), expected);
-            keys.record(read(1).key.as_ref(), &read(1), Some(Span::ZERO), true);
+            keys.record("1", Access::Read, Some(Span::ZERO), true);
             assert!(!keys.is_in_doubt(Span::ZERO));
         }
     }

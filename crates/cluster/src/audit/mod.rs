@@ -6,6 +6,7 @@ mod ending;
 mod keys;
 mod reads;
 mod recovery;
+mod refusals;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,6 +34,7 @@ enum Evidence {
     Heard(usize),
     ServerReached,
     ClientRemains,
+    WorkRemains,
     CheckedAnswer,
     ReadAfterFault,
     ReadAfterCrash,
@@ -54,6 +56,9 @@ impl Evidence {
         needed.push((Evidence::ServerReached, Required::For(PROGRESS)));
         if checks.progress == Some(Progress::Operations) {
             needed.push((Evidence::ClientRemains, Required::For(CLIENTS_RUN)));
+            if !checks.checks_answers() {
+                needed.push((Evidence::WorkRemains, Required::For(PROGRESS)));
+            }
         }
         if checks.checks_answers() {
             needed.push((Evidence::CheckedAnswer, Required::Always));
@@ -75,6 +80,7 @@ impl Evidence {
             Evidence::Heard(client) => return format!("{}-heard", cluster.nodes[client].name),
             Evidence::ServerReached => "server-reached",
             Evidence::ClientRemains => "client-remains",
+            Evidence::WorkRemains => "work-remains",
             Evidence::CheckedAnswer => "checked-answer",
             Evidence::ReadAfterFault => FAULT_TIMING[0],
             Evidence::ReadAfterCrash => FAULT_TIMING[1],
@@ -103,6 +109,11 @@ impl Evidence {
             Evidence::ClientRemains => "A client still runs when progress is checked. Let clients \
                 loop forever, or set progress = \"exit\" in [checks]."
                 .to_string(),
+            Evidence::WorkRemains => {
+                "Without faults, no operation ends in `fail` forever. Record a \
+                correct refusal, such as \"sold out\", as `ok`."
+                    .to_string()
+            }
             Evidence::CheckedAnswer => "An operation reads a key after a successful update of it. \
                 Let clients both update and read, on a few keys."
                 .to_string(),
@@ -234,6 +245,7 @@ impl RunAudit<Cluster> for Audit {
             Evidence::FinalCheck => self.ending.as_ref().is_some_and(|ending| ending.has_finished),
             Evidence::ServerReached => self.recovery.was_server_reached,
             Evidence::ClientRemains => self.recovery.has_running_client(),
+            Evidence::WorkRemains => !self.recovery.keeps_refusing(),
             Evidence::CheckedAnswer => self.reads.after_update,
             Evidence::ReadAfterFault => self.reads.after_fault && self.is_drained(),
             Evidence::ReadAfterCrash => self.reads.after_crash && self.is_drained(),

@@ -10,6 +10,7 @@ use splitbrain::invariants::interrupt::abandon;
 use splitbrain_process::Packet;
 
 use super::keys::Keys;
+use super::refusals::Refusals;
 use crate::file::Progress;
 use crate::nodes::{Nodes, Role};
 use crate::operation::{Access, Operation, Type};
@@ -51,6 +52,7 @@ enum Stall<'a> {
     NoSuccess,
     Hangs { client: usize, since: Span, operation: &'a Operation },
     Silent(usize),
+    Failing { name: &'a str, failures: i32 },
     Unavailable { key: &'a str, access: Access, failures: i32 },
     Unanswered { client: usize, server: usize, since: Span },
 }
@@ -59,6 +61,9 @@ pub(super) struct Recovery {
     cluster: Nodes,
     hosts: Vec<Host>,
     keys: Keys,
+    /// The same for the names of operations.
+    names: Keys,
+    refusals: Refusals,
     /// By client and server.
     exchanges: BTreeMap<(usize, usize), Exchange>,
     /// The time from which operations count, once faults have stopped.
@@ -78,6 +83,8 @@ impl Recovery {
             cluster: cluster.clone(),
             hosts: cluster.nodes.iter().map(|_| Host::default()).collect(),
             keys: Keys::default(),
+            names: Keys::default(),
+            refusals: Refusals::default(),
             exchanges: BTreeMap::new(),
             settled: None,
             recovered: None,
@@ -148,7 +155,7 @@ impl Recovery {
             && !self.running_clients().any(is_untried)
             && !self.recovered.is_some_and(|recovered| self.keys.is_in_doubt(recovered))
 // Unlike keys, the kinds of operation are few enough to wait for each.
-&& (self.cluster.checks.checks_answers() || self.keys.have_all_recovered())
+&& self.names.have_all_recovered()
     }
 
     fn observe_operation(&mut self, client: usize, operation: &Operation, now: Span) {
@@ -162,18 +169,9 @@ impl Recovery {
             && !self.cluster.nodes[client].may_be_silent
             && self.cluster.checks.progress == Some(Progress::Operations)
         {
-            let key = if self.cluster.checks.checks_answers() {
-                invocation.key.as_ref()
-            } else {
-                Some(&invocation.f)
-            };
-            self.keys.record(
-                key,
-                invocation,
-                Some(*start).filter(|start| counts(*start)),
-                operation.kind == Type::Ok,
-            );
+            self.record_outcome(invocation, Some(*start).filter(|start| counts(*start)), operation);
         }
+        let host = &mut self.hosts[client];
         match (operation.kind, invocation) {
             (Type::Invoke, _) => {
                 let accesses = operation.accesses();
@@ -191,6 +189,30 @@ impl Recovery {
             }
             (Type::Fail | Type::Info, _) => self.last_failure = Some(operation.clone()),
         }
+    }
+
+    /// Records the `end` of an operation, which has a `start` if it began after the cluster settled.
+    fn record_outcome(&mut self, invocation: &Operation, start: Option<Span>, end: &Operation) {
+        let (accesses, checks_answers) =
+            (invocation.accesses(), self.cluster.checks.checks_answers());
+        let (Some(&access), is_ok) = (accesses.last(), end.kind == Type::Ok) else { return };
+        // An operation that both reads and updates, such as a cas, may be refused forever.
+        let is_conditional = accesses == ACCESSES;
+        let is_refusal = end.kind == Type::Fail && (is_conditional || checks_answers);
+        self.names.record(&invocation.f, access, start, is_ok || is_refusal);
+        if let Some(key) = invocation.key.as_ref().filter(|_| checks_answers && !is_conditional) {
+            self.keys.record(key, access, start, is_ok);
+        }
+        if start.is_some() && checks_answers {
+            self.refusals.record(invocation, end);
+        }
+    }
+
+    /// Returns whether an operation that has worked is now always refused.
+    pub fn keeps_refusing(&self) -> bool {
+        self.last_failure.as_ref().is_some_and(|last| last.kind == Type::Fail)
+            && self.names.is_in_doubt(self.now)
+            && (self.recovered.is_none() || self.names.find_unavailable(Span::ZERO).is_some())
     }
 
     /// Returns whether a read and an update of one client have succeeded or, if each client has
@@ -255,7 +277,9 @@ impl Recovery {
                 return Some(Stall::Silent(client));
             }
         }
-        if self.recovered.is_none() {
+        // Refusals are judged only when time is up, because a later cas may match.
+        let is_time_up = asked > Span::ZERO;
+        if self.recovered.is_none() && !(is_time_up && self.refusals.are_justified()) {
             return Some(Stall::NoSuccess);
         }
         self.exchanges.iter().find_map(|(&(client, server), exchange)| {
@@ -279,6 +303,9 @@ impl Recovery {
         let overdue = Span::micros(self.now.as_micros().saturating_sub(half.as_micros()));
         let stall =
             self.find_stall(Some(overdue.max(settled + half)), settled + half).or_else(|| {
+                if let Some((name, _, attempts)) = self.names.find_unavailable(settled + half) {
+                    return Some(Stall::Failing { name, failures: attempts.failures });
+                }
                 let (key, access, attempts) = self.keys.find_unavailable(settled + half)?;
                 Some(Stall::Unavailable { key, access, failures: attempts.failures })
             })?;
@@ -297,7 +324,7 @@ impl Recovery {
             Stall::NoSuccess => "no success",
             Stall::Hangs { .. } | Stall::Silent(_) => "hangs",
             Stall::Unanswered { .. } => "unanswered",
-            Stall::Unavailable { .. } => "unavailable",
+            Stall::Failing { .. } | Stall::Unavailable { .. } => "unavailable",
         };
         Some(signed_reason(&self.describe(&stall, settled), &signature))
     }
@@ -326,12 +353,9 @@ impl Recovery {
                 "{} hangs: its `{operation:?}` at {since} never ends, although faults have stopped",
                 name(client)
             ),
-            Stall::Unavailable { key, failures, .. } if !self.cluster.checks.checks_answers() => {
-                format!(
-                    "`{key}` fails all {failures} times after {settled}, although faults have stopped and \
-                 it worked before; record a correct refusal as `ok`"
-                )
-            }
+            Stall::Failing { name, failures } => format!(
+                "`{name}` fails all {failures} times after {settled}, although faults have stopped and it worked before"
+            ),
             Stall::Unavailable { key, access, failures } => format!(
                 "all {failures} {} of the key {key} fail after {settled}, although faults have stopped and it worked before",
                 access.plural()
