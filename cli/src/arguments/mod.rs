@@ -267,11 +267,10 @@ pub(crate) struct Explore {
     /// The number of threads, which does not affect the result [default: all cores]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) threads: Option<u16>,
-    /// Leave out states that cannot change the verdict, which is often much faster. Counts are then
-    /// lower, and a counterexample is shrunk but need not be a shortest one
+    /// Skip states that cannot change the verdict; often much faster
     #[arg(long, conflicts_with = "web")]
     pub(crate) reduce: bool,
-    /// Run the full search, even if the model asks for --reduce in this scenario
+    /// Run the full search, even if the model asks for --reduce
     #[arg(long, conflicts_with = "reduce")]
     pub(crate) no_reduce: bool,
     /// Keep messages in flight even when the model says that their receiver will always ignore

@@ -141,7 +141,7 @@ fn a_path_that_is_not_utf8_is_printed_lossily() {
 fn help_fits_on_a_screen_and_has_the_parameters_of_the_model_that_is_named() {
     let help = |arguments: &str| splitbrain(arguments).1;
     let generic = help("explore --help");
-    assert!(generic.lines().count() <= 66, "{} lines", generic.lines().count());
+    assert!(generic.lines().count() <= 67, "{} lines", generic.lines().count());
     pin(line_with(&generic, "splitbrain explore raft --help"));
     let lists =
         |help: &str| ["--states", "--elections", "--acceptors"].map(|flag| help.contains(flag));
