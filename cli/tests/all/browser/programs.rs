@@ -65,8 +65,9 @@ fn programs_open_as_a_timeline() {
     std::fs::write(&path, play.page(&play.look("").recorded.join("."))).expect("a file");
     browser.open(&format!("file://{}", path.display()));
     assert_eq!(browser.eval("[at, scene.nodes, scene.arrows.length]"), json!([120, [0, 1], 24]));
+    // The text of a panic is shown as written, although `n1` is also the id of the host n2.
     browser.wait_until(
-        "['GET /<b>117', 'n2 gives up'].every(it => $('sheet').innerText.includes(it))",
+        "['GET /<b>117', 'n1 gives up'].every(it => $('sheet').innerText.includes(it))",
     );
     assert_eq!(browser.eval(HIDDEN), json!([]));
     assert_readable(&mut browser);
