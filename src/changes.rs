@@ -9,7 +9,7 @@ use crate::shape::{Shape, folded};
 /// The width to which values are shortened in violation reasons, which are saved in files.
 const REASON_WIDTH: usize = 60;
 /// The same in traces, which have room for more.
-const TRACE_WIDTH: usize = 100;
+pub(crate) const TRACE_WIDTH: usize = 100;
 /// A tuple of up to this many columns is shown whole if a part of it changes.
 const MAX_TUPLE_WIDTH: usize = 30;
 
@@ -64,11 +64,8 @@ impl ParsedDebug {
     }
 
     /// Returns the differences, one per line: `term: 1 → 2`, `log: + [(1, x)]`.
-    pub(super) fn changes_to(&self, after: &ParsedDebug) -> Vec<String> {
-        self.changes_within(after, TRACE_WIDTH)
-    }
-
-    fn changes_within(&self, after: &ParsedDebug, width: usize) -> Vec<String> {
+    /// Values are shortened to `width` columns.
+    pub(super) fn changes_within(&self, after: &ParsedDebug, width: usize) -> Vec<String> {
         if self.text == after.text {
             return Vec::new();
         }
@@ -222,7 +219,7 @@ mod tests {
             text: text.to_string(),
             shape: Shape::parse_simplified(text),
         };
-        parsed(before).changes_to(&parsed(after))
+        parsed(before).changes_within(&parsed(after), TRACE_WIDTH)
     }
 
     #[test]

@@ -135,17 +135,13 @@ impl fmt::Display for RecoveryBound {
         let long = f.alternate();
         match *self {
             Self::Timeouts { max, loss } => {
-                let within = if long {
-                    "always becomes true, in the worst case after"
-                } else {
-                    "within at most"
-                };
+                let within = if long { "holds within" } else { "within at most" };
                 let cases = loss.map_or("", |loss| match loss {
                     InFlightLoss::Never => ", with the messages in flight delivered",
                     InFlightLoss::WithinBudget => {
                         ", with the messages in flight delivered or lost within the budget of drops"
                     }
-                    InFlightLoss::All if long => ", even if all messages still in flight are lost",
+                    InFlightLoss::All if long => ", even if all messages in flight are lost",
                     InFlightLoss::All => ", with the messages in flight delivered or all lost",
                 });
                 write!(f, "{within} {}{cases}", pluralize(max, "timeout"))
@@ -193,10 +189,8 @@ impl fmt::Display for Note {
             ),
             Note::IdleMonitors(names) => {
                 let list = names.join(", ");
-                let idle = "saw no relevant event and may hold trivially";
                 match names.len() {
-                    1 if f.alternate() => write!(f, "{list} {idle}"),
-                    _ if f.alternate() => write!(f, "these invariants {idle}: {list}"),
+                    _ if f.alternate() => write!(f, "perhaps nothing happened that tests {list}"),
                     1 => write!(f, "perhaps not tested: {list} (its monitor recorded nothing)"),
                     _ => write!(f, "perhaps not tested: {list} (their monitors recorded nothing)"),
                 }

@@ -21,6 +21,19 @@ const SIGNATURE: &str = " [signature ";
 const LEGACY_RECOVERY: &str = "once calm, ";
 const LEGACY_CONVERGENCE: &str = "without further faults, not within ";
 const LEGACY_DEADLOCK: &str = "it is not so in ";
+/// Parts of the reasons in which the bundled models quoted `Debug` output.
+const LEGACY_DUMPS: [&str; 10] = [
+    "Request { client: c",
+    "Entry { term: Term(",
+    "Configuration { voters: [",
+    "Applied { machine: ",
+    "(the term before it, and what it says)",
+    ", and its past {",
+    "} means ",
+    ", and one has ",
+    "}, and n",
+    " hold NoOp: ",
+];
 
 /// Returns the reason for a failure of a real program. Reports show `text` as written, with control
 /// characters escaped, so it must use host names and not node ids.
@@ -128,7 +141,7 @@ pub(crate) fn replace_cause(reason: &str, cause: &str) -> Option<String> {
 
 /// Returns whether `reason` is the one that a file recorded, perhaps with an earlier release.
 pub(crate) fn matches_recorded(reason: &str, recorded: &str) -> bool {
-    if reworded(reason) == reworded(recorded) {
+    if reworded(reason) == reworded(recorded) || restates_dump(reason, recorded) {
         true
     } else if split_signature(reason).is_some() {
         // Earlier releases had no signatures, and other wording.
@@ -145,6 +158,21 @@ pub(crate) fn matches_recorded(reason: &str, recorded: &str) -> bool {
     } else {
         false
     }
+}
+
+/// Returns whether `recorded` has one of the [`LEGACY_DUMPS`], and `reason` is a sentence about the
+/// same numbers, clients and nodes. It may name nodes where the dump named none.
+fn restates_dump(reason: &str, recorded: &str) -> bool {
+    fn values(text: &str) -> Vec<&str> {
+        let words = text.split(|ch: char| !ch.is_alphanumeric());
+        words.filter(|word| word.ends_with(|ch: char| ch.is_ascii_digit())).collect()
+    }
+    let is_dump = |text: &str| LEGACY_DUMPS.iter().any(|part| text.contains(part));
+    let known = values(recorded);
+    let has_nodes = known.iter().any(|value| value.starts_with('n'));
+    let is_known = |value: &&str| known.contains(value) || !has_nodes && value.starts_with('n');
+    let stated = values(reason);
+    is_dump(recorded) && !is_dump(reason) && !stated.is_empty() && stated.iter().all(is_known)
 }
 
 /// Replaces the wording of earlier releases with the current one.
@@ -167,6 +195,10 @@ mod tests {
     fn reasons_match_those_that_earlier_releases_worded_differently() {
         for (reason, recorded) in [
             ("not within 2s after faults stop; expected: A.", "not within 2s after the storm: A."),
+            (
+                "n1 lacks request 0 of c2, which was acknowledged",
+                "Request { client: c2, serial: Serial(0) } was acknowledged and is gone",
+            ),
             ("a run loops forever (2 steps): a", "a run loops for ever (2 steps): a"),
         ] {
             assert!(matches_recorded(reason, recorded));

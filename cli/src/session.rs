@@ -179,7 +179,24 @@ impl<'a> Session<'a> {
 
     /// Returns how to print the reports of `model`.
     pub(crate) fn style<'m>(&self, model: &'m dyn AnyModel) -> Style<'m> {
-        Style { program: self.opener(), details: self.details, diagram: self.diagrams, model }
+        Style {
+            program: self.opener(),
+            details: self.details,
+            diagram: self.diagrams,
+            width: self.width(),
+            model,
+        }
+    }
+
+    /// Returns the width of the output: `COLUMNS`, or else that of the terminal.
+    pub(crate) fn width(&self) -> usize {
+        let columns = std::env::var("COLUMNS").ok().and_then(|text| text.parse().ok());
+        #[cfg(feature = "wrap-help")]
+        let columns = columns.or_else(|| {
+            let (width, _) = terminal_size::terminal_size().filter(|_| self.terminal)?;
+            Some(width.0.into())
+        });
+        columns.unwrap_or(crate::print::WIDTH)
     }
 
     /// Runs `work`, prints its error or panic if there is one, and returns the exit code.

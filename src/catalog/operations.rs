@@ -13,7 +13,7 @@ use crate::conformance::{
 };
 use crate::counterexample::minimize::{Minimized, minimize_run, minimize_trace};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
-use crate::explain::{RenderedTrace, Timeline, render};
+use crate::explain::{CompactDiagram, RenderedTrace, Timeline, render};
 use crate::explore::{ExploreOptions, Limits};
 use crate::facts::Facts;
 use crate::observer::{NoObserver, Observer};
@@ -133,6 +133,16 @@ impl dyn AnyModel + '_ {
             return Ok(play);
         }
         Ok(play.beside(&build_system(self, &scenario.name, None, &scenario.parameters)?))
+    }
+
+    /// Returns the compact diagram of a saved counterexample.
+    ///
+    /// # Errors
+    /// The text is not a valid counterexample of this model.
+    #[inline]
+    pub fn diagram(&self, text: &str, file_name: &str) -> Result<CompactDiagram, Error> {
+        let (file, scenario) = restore(self, text, file_name)?;
+        Ok(file.diagram(&scenario).highlighting(self.highlights()))
     }
 
     /// Returns a saved counterexample for stepping through by hand.

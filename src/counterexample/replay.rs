@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use super::{Counterexample, ViolationKind};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::{
-    RenderedTrace, Timeline, render, render_run, run_to_itf, to_itf, unrecovered_to_itf,
+    CompactDiagram, RenderedTrace, Timeline, abbreviate, render, render_run, run_to_itf, to_itf,
+    unrecovered_to_itf,
 };
 use crate::protocol::Protocol;
 use crate::reason_format::matches_recorded;
@@ -71,6 +72,7 @@ impl<P: Protocol> Counterexample<P> {
         let is_impure = |invariant: &str| invariant == DETERMINISTIC;
         steps == self.length()
             && (matches_recorded(&violation.reason, &self.reason)
+                || violation.reason == abbreviate(&self.reason)
                 || is_impure(&self.invariant) && is_impure(&violation.invariant))
     }
 
@@ -81,6 +83,15 @@ impl<P: Protocol> Counterexample<P> {
             Some(run) => render_run(scenario, run, &self.invariant),
             None => render(&self.with_recorded_loss(scenario), &self.steps, self.target()),
         }
+    }
+
+    /// Returns the compact diagram of the trace, or of the end of a run.
+    pub fn diagram(&self, scenario: &Scenario<P>) -> CompactDiagram {
+        if self.run.is_some() {
+            return CompactDiagram::from_trace(self.render(scenario));
+        }
+        let scenario = self.with_recorded_loss(scenario);
+        CompactDiagram::new(&scenario.erased(), &untyped_steps(&self.steps), self.target())
     }
 
     /// Returns the faults, events, messages and log lines of a counterexample of real programs.

@@ -6,17 +6,21 @@
 //! terminal, [`RenderedTrace::to_svg`] for a page or a slide, [`RenderedTrace::to_mermaid`] for a README and
 //! [`RenderedTrace::to_shiviz`] for ShiViz. [`to_itf`] exports the states instead.
 //!
-//! A [`Timeline`] is the shorter view of real programs: faults, events, messages and log lines.
+//! A [`CompactDiagram`] is the shorter view that the command line and failing tests print. A
+//! [`Timeline`] is that of real programs: faults, events, messages and log lines.
 //!
 //! Diagrams follow Lamport ("Time, Clocks, and the Ordering of Events in a Distributed System",
 //! 1978): one line per node and one arrow per message, with time running downward.
 
 mod canvas;
 mod captions;
+mod compact;
+pub(crate) mod folds;
 mod highlights;
 mod itf;
 pub(crate) mod liveness;
 mod mermaid;
+mod notation;
 pub(crate) mod rendered;
 pub(crate) mod renderer;
 mod shiviz;
@@ -32,8 +36,10 @@ use crate::scenario::Scenario;
 use crate::simulate::Rerun;
 use crate::system::untyped::untyped_steps;
 
+pub use compact::CompactDiagram;
 pub use highlights::Highlights;
 pub(crate) use itf::unrecovered_to_itf;
+pub use notation::abbreviate;
 pub use rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 pub use shiviz::SHIVIZ;
 pub(crate) use stall::describe_plan;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::changes::{ARROW, ParseCache, ParsedDebug, WHOLE_STATE};
+use crate::changes::{ARROW, ParseCache, ParsedDebug, TRACE_WIDTH, WHOLE_STATE};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::rendered::{
     CHOOSING, CLOCK, Ending, RenderedStep, RenderedTrace, Sent, StepKind, TIMERS, at_node,
@@ -23,11 +23,21 @@ pub(super) fn render(
     trace: &[AnyStep],
     invariant: Option<&str>,
 ) -> RenderedTrace {
+    render_with(scenario, trace, invariant, &mut |renderer, step| renderer.take(step)).0
+}
+
+/// Like [`render`], but takes each step with `take`, and returns the final state too.
+pub(super) fn render_with(
+    scenario: &AnyScenario,
+    trace: &[AnyStep],
+    invariant: Option<&str>,
+    take: &mut dyn FnMut(&mut Renderer<'_>, &AnyStep) -> Result<(), String>,
+) -> (RenderedTrace, AnyWorld) {
     let outcome = replay(scenario, trace, invariant);
     let taken = steps_taken(&outcome, trace);
     let mut renderer = Renderer::new(scenario, &trace[..taken]);
     for step in &trace[initial_step_count(&trace[..taken])..taken] {
-        if renderer.take(step).is_err() {
+        if take(&mut renderer, step).is_err() {
             // Only a nondeterministic handler gets here, because the replay took this step.
             break;
         }
@@ -41,11 +51,12 @@ pub(super) fn render(
     let run = Unrecovered::after(scenario, trace, &renderer.state, violated);
     let mut ending = ending(scenario, outcome, initial_step_count(trace));
     if let (Some(run), Ending::Breaks { step, .. }) = (run, &mut ending) {
-        let _ = run.steps[run.trace_len..].iter().try_for_each(|step| renderer.take(step));
+        let _ = run.steps[run.trace_len..].iter().try_for_each(|step| take(&mut renderer, step));
         *step = renderer.steps.len();
         renderer.remarks = run.remarks;
     }
-    RenderedTrace { prefix, ..renderer.finish(ending) }
+    let world = renderer.state.world.clone();
+    (RenderedTrace { prefix, ..renderer.finish(ending) }, world)
 }
 
 /// Renders the steps `last`, which follow `before`, and returns the final nodes too.
@@ -130,7 +141,7 @@ pub(crate) fn describe_refusal(scenario: &AnyScenario, step: &AnyStep, why: &str
 }
 
 /// Replaces the node ids in a printed value, unless it is the text of a real program.
-fn value_with_names(scenario: &AnyScenario, value: &str) -> String {
+pub(super) fn value_with_names(scenario: &AnyScenario, value: &str) -> String {
     match scenario.protocol.runtime().timeline_rows() {
         Some(_) => escape_controls(value),
         None => scenario.with_node_names(value),
@@ -206,7 +217,9 @@ fn describe_disk_loss(out: &AnyOutbox) -> Option<String> {
 #[derive(Clone)]
 pub(crate) struct Renderer<'a> {
     scenario: &'a AnyScenario,
-    state: SearchState,
+    pub(super) state: SearchState,
+    /// The width to which the values in changes are shortened.
+    pub(super) value_width: usize,
     messages: SentMessages,
     down: Vec<usize>,
     /// The messages that each node sent when it started.
@@ -234,6 +247,7 @@ impl<'a> Renderer<'a> {
             remarks: Vec::new(),
             states: (0..scenario.nodes).map(|_| None).collect(),
             cache: None,
+            value_width: TRACE_WIDTH,
         };
         let mut labels = vec![START.to_string(); scenario.nodes];
         out.choices.descriptions = Some(Vec::new());
@@ -360,6 +374,7 @@ impl<'a> Renderer<'a> {
                 &before,
                 after,
                 fired,
+                self.value_width,
             ),
             up: after.up,
         };
@@ -380,6 +395,7 @@ impl<'a> Renderer<'a> {
             rendered.sends = record_sends(&mut self.messages, step.node, number, &out);
             rendered.events = out.events.iter().map(simplified_debug).collect();
         }
+        name_clients(self.scenario, &mut rendered);
         self.steps.push(rendered);
         Ok(())
     }
@@ -398,6 +414,16 @@ impl<'a> Renderer<'a> {
             sent.ends.push(number);
         }
         Some(origin.step)
+    }
+}
+
+/// Replaces the client ids in a step with the names that the protocol has for them.
+fn name_clients(scenario: &AnyScenario, step: &mut RenderedStep) {
+    let mut texts = vec![&mut step.label, &mut step.subject];
+    texts.extend(step.client.iter_mut().chain(&mut step.changes).chain(&mut step.events));
+    texts.extend(step.sends.iter_mut().map(|sent| &mut sent.message));
+    for text in texts {
+        *text = scenario.with_client_names(std::mem::take(text));
     }
 }
 
@@ -451,12 +477,13 @@ fn node_changes(
     before: &AnyNode,
     after: &AnyNode,
     fired: Option<&Value>,
+    width: usize,
 ) -> Vec<String> {
     let mut found = if before.state == after.state {
         Vec::new()
     } else {
         let old = state.take().unwrap_or_else(|| printout(cache, &before.state));
-        old.changes_to(state.insert(printout(cache, &after.state)))
+        old.changes_within(state.insert(printout(cache, &after.state)), width)
     };
     if let (Some(old), Some(new)) = (before.clock, after.clock)
         && old != new

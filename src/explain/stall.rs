@@ -6,7 +6,7 @@ use std::fmt::{self, Debug, Write};
 
 use crate::explain::itf::itf;
 use crate::explain::rendered::{Ending, RenderedTrace};
-use crate::explain::renderer::{START, render_from};
+use crate::explain::renderer::{START, render_from, value_with_names};
 use crate::lists::SharedSort;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Violation;
@@ -77,7 +77,7 @@ fn describe_node(scenario: &AnyScenario, me: NodeId, node: &AnyNode) -> String {
         (true, false) => format!("with the timers [{}]", timers.join(", ")),
     };
     let state = Shape::parse_simplified(&format!("{:?}", node.state)).folded(MAX_STATE_LEN);
-    format!("{}, {status}: {state}", scenario.node_name(me))
+    format!("{}, {status}: {}", scenario.node_name(me), value_with_names(scenario, &state))
 }
 
 /// Counts steps by kind. Faults come first, then the most frequent kinds.
@@ -118,7 +118,8 @@ fn kind(act: &AnyAct) -> String {
     format!("{verb} {what}").trim_end().to_string()
 }
 
-/// A writer that keeps the first word and then fails, so that long messages are not formatted.
+/// A writer that keeps the first word and then fails, so that long messages are not formatted. It
+/// also keeps a name that the word wraps: `Raft Append`.
 struct FirstWord(String);
 
 impl FirstWord {
@@ -133,6 +134,13 @@ impl FirstWord {
 
 impl Write for FirstWord {
     fn write_str(&mut self, text: &str) -> fmt::Result {
+        if text == "(" && !self.0.is_empty() && !self.0.contains(' ') {
+            self.0.push(' ');
+            return Ok(());
+        }
+        if self.0.ends_with(' ') && !text.starts_with(char::is_uppercase) {
+            return Err(fmt::Error);
+        }
         let ends = text.find(|ch: char| !(ch.is_alphanumeric() || ch == '_'));
         self.0.push_str(&text[..ends.unwrap_or(text.len())]);
         if ends.is_some() { Err(fmt::Error) } else { Ok(()) }

@@ -1,10 +1,11 @@
 //! The space-time diagram as a self-contained SVG file, styled like the `play` page.
 //!
-//! Each node has a line and each step a row. A step's caption is next to its mark, on the side away
-//! from its messages.
+//! Each node has a line and each step or fold a row. A step's caption is next to its mark, on the side
+//! away from its messages.
 
 use crate::explain::canvas::{Anchor, Canvas, Point, chars_in, width_of};
 use crate::explain::captions::{Captioner, Epoch, NodeSnapshot, StepCaption};
+use crate::explain::folds::Fold;
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::wrap;
@@ -40,11 +41,12 @@ impl RenderedTrace {
         let layout = Layout::new(self, highlights);
         let mut canvas = Canvas::default();
         layout.lifelines(&mut canvas);
-        self.steps.iter().for_each(|step| layout.arrow(&mut canvas, step));
+        layout.shown_steps().for_each(|step| layout.arrow(&mut canvas, step));
         layout.heading(&mut canvas);
-        for (step, caption) in self.steps.iter().zip(&layout.captions) {
-            layout.step(&mut canvas, step, caption);
+        for step in layout.shown_steps() {
+            layout.step(&mut canvas, step, &layout.captions[step.number - 1]);
         }
+        layout.folds(&mut canvas);
         layout.remarks(&mut canvas);
         let height = layout.footer(&mut canvas);
         canvas.finish(layout.width, height, &self.title(), &self.description())
@@ -66,6 +68,9 @@ struct Layout<'a> {
     pitch: f64,
     /// The numbers of the conflicting steps.
     conflicts: Vec<usize>,
+    folds: Vec<Fold>,
+    /// The row of the start and of each step. The steps of a fold share one.
+    rows: Vec<usize>,
 }
 
 impl<'a> Layout<'a> {
@@ -121,7 +126,43 @@ impl<'a> Layout<'a> {
             }
             _ => Vec::new(),
         };
-        Layout { trace, lines, captions, sides, snapshots, width, pitch, conflicts }
+        let folds = trace.folds(&conflicts);
+        let mut rows = vec![0];
+        for step in 1..=trace.steps.len() {
+            let continues = folds.iter().any(|fold| fold.first < step && step <= fold.last);
+            rows.push(rows[step - 1] + usize::from(!continues));
+        }
+        Layout { trace, lines, captions, sides, snapshots, width, pitch, conflicts, folds, rows }
+    }
+
+    /// Returns the steps that have a row of their own.
+    fn shown_steps(&self) -> impl Iterator<Item = &RenderedStep> {
+        self.trace.steps.iter().filter(|step| {
+            let row = self.row(step.number);
+            self.row(step.number - 1) < row && row < self.row(step.number + 1)
+        })
+    }
+
+    fn row(&self, step: usize) -> f64 {
+        self.rows.get(step).copied().unwrap_or(step) as f64
+    }
+
+    /// Draws each fold across all lines.
+    fn folds(&self, canvas: &mut Canvas) {
+        for fold in &self.folds {
+            let node = self.trace.steps[fold.first - 1].node;
+            let Some(Point { y, .. }) = self.position(node, fold.first) else { continue };
+            let [first, last] = [fold.first, fold.last].map(|step| self.trace.number_of(step));
+            let mut text = format!("{first}–{last}: {}", fold.summary);
+            if !fold.changes.is_empty() {
+                text += &format!(" ({})", fold.changes.join("; "));
+            }
+            canvas.with_tooltip(&format!("steps {text}"), |canvas| {
+                canvas.rectangle(Point { x: 4.0, y: y - 11.0 }, (self.width - 13.0, 22.0), "card");
+                let text = folded(&text, chars_in(self.width - 24.0, SMALL));
+                canvas.text(Point { x: 10.0, y: y + 5.0 }, Anchor::Start, "dim", &text);
+            });
+        }
     }
 
     /// Returns the position of a step on its node's line. Step 0 is the start.
@@ -129,7 +170,7 @@ impl<'a> Layout<'a> {
         let remarks = self.trace.shown_remarks().iter().filter(|(after, _)| *after < step).count();
         let below = match step {
             0 => 4.0,
-            _ => ROW * (step as f64 - 0.2) + REMARK * remarks as f64,
+            _ => ROW * (self.row(step) - 0.2) + REMARK * remarks as f64,
         };
         Some(Point { x: self.lines[node]?, y: CARD_TOP + CARD_HEIGHT + below })
     }
@@ -137,7 +178,7 @@ impl<'a> Layout<'a> {
     /// Returns the y coordinate at which the lines end.
     fn bottom(&self) -> f64 {
         let remarks = self.trace.shown_remarks().len() as f64;
-        CARD_TOP + CARD_HEIGHT + ROW * (self.trace.steps.len() as f64 + 0.5) + REMARK * remarks
+        CARD_TOP + CARD_HEIGHT + ROW * (self.row(self.trace.steps.len()) + 0.5) + REMARK * remarks
     }
 
     fn heading(&self, canvas: &mut Canvas) {
@@ -227,8 +268,7 @@ impl<'a> Layout<'a> {
 
     /// Returns how far to bend an arrow so that it does not seem to end at a mark that it passes.
     fn bend(&self, from: Point, to: Point) -> f64 {
-        let marks =
-            self.trace.steps.iter().filter_map(|step| self.position(step.node, step.number));
+        let marks = self.shown_steps().filter_map(|step| self.position(step.node, step.number));
         let marks: Vec<Point> = marks.collect();
         let passes = |bend: &f64| {
             marks.iter().all(|mark| {
@@ -279,7 +319,7 @@ impl<'a> Layout<'a> {
     /// Draws the remarks between steps, across all lines.
     fn remarks(&self, canvas: &mut Canvas) {
         for (index, (after, remark)) in self.trace.shown_remarks().iter().enumerate() {
-            let y = CARD_TOP + CARD_HEIGHT + ROW * (*after as f64 + 0.3) + REMARK * index as f64;
+            let y = CARD_TOP + CARD_HEIGHT + ROW * (self.row(*after) + 0.3) + REMARK * index as f64;
             let at = Point { x: 9.0, y: y + 2.0 };
             canvas.rectangle(at, (self.width - 18.0, REMARK - 4.0), "card");
             canvas.text(Point { x: 22.0, y: y + 19.0 }, Anchor::Start, "name", remark);

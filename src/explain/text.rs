@@ -1,6 +1,7 @@
 //! The space-time diagram as text: one column per node, time downward, and notes on the right.
 
 use crate::changes::split_change;
+use crate::explain::notation::Notation;
 use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, RenderedTrace, StepKind, TIMERS};
 use crate::shape::{Shape, folded};
 
@@ -23,7 +24,7 @@ const PITCH: (usize, usize) = (8, 24);
 
 /// The style of a character in coloured output.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Style {
+pub(super) enum Style {
     Plain,
     Faint,
     Bold,
@@ -50,10 +51,10 @@ impl Style {
 
 /// One line of output, which can be written at any column.
 #[derive(Clone, Default)]
-struct TextRow(Vec<(char, Style)>);
+pub(super) struct TextRow(Vec<(char, Style)>);
 
 impl TextRow {
-    fn put(&mut self, column: usize, text: &str, style: Style) {
+    pub(super) fn put(&mut self, column: usize, text: &str, style: Style) {
         for (at, character) in (column..).zip(text.chars()) {
             if at >= self.0.len() {
                 self.0.resize(at + 1, (' ', Style::Plain));
@@ -62,7 +63,7 @@ impl TextRow {
         }
     }
 
-    fn write(&self, colour: bool, page: &mut String) {
+    pub(super) fn write(&self, colour: bool, page: &mut String) {
         let blank = |(character, _): &&(char, Style)| *character == ' ';
         let length = self.0.len() - self.0.iter().rev().take_while(blank).count();
         let mut current = Style::Plain;
@@ -117,6 +118,7 @@ struct Page<'a> {
     remarks: usize,
     /// Whether every message fits on its arrow. Otherwise all arrows show only names.
     whole_messages: bool,
+    notation: Notation,
     up: Vec<bool>,
     rows: Vec<TextRow>,
 }
@@ -141,7 +143,8 @@ impl<'a> Page<'a> {
                 caption(&trace.with_names(&step.subject), start.abs_diff(end) - ARROW_ENDS).1
             })
         });
-        Page { trace, lines, pitch, last, remarks, whole_messages, up, rows: Vec::new() }
+        let notation = Notation::of(&trace.steps);
+        Page { trace, lines, pitch, last, remarks, whole_messages, notation, up, rows: Vec::new() }
     }
 
     fn line(&mut self, text: &str, style: Style) {
@@ -340,7 +343,7 @@ impl<'a> Page<'a> {
         // whole arrow.
         let (near, far) =
             if rightward { (low, low + self.pitch) } else { (high - self.pitch, high) };
-        let name = variant_name(subject);
+        let name = &self.notation.name(subject);
         let text = if self.whole_messages || name.is_empty() { subject } else { name };
         let text = folded(text, high - low - ARROW_ENDS);
         let fits = text.chars().count() + ARROW_ENDS <= self.pitch;
@@ -371,6 +374,9 @@ impl<'a> Page<'a> {
         let last = self.lines.iter().flatten().max() == Some(&column);
         let room = if last { self.last - 4 } else { self.pitch - 3 };
         let (mut short, complete) = caption(subject, room.saturating_sub(before.len()));
+        if !complete && self.notation.wrappers.contains(&short) {
+            short = self.notation.name(subject);
+        }
         // The first word of a phrase says nothing, and the notes have all of it.
         let is_phrase = subject.contains(' ') && !subject.contains(['(', '{', '[']);
         if !complete && is_phrase && step.kind == StepKind::Action && self.trace.has_nodes() {

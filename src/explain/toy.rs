@@ -201,3 +201,21 @@ pub(crate) fn two_leaders() -> Vec<Step<Naive>> {
 pub(crate) fn golden(name: &str, actual: &str) {
     crate::golden::golden(&format!("src/explain/goldens/{name}"), actual);
 }
+
+/// Returns the delivery of `subject`, with the given changes.
+pub(crate) fn rendered_step(subject: &str, changes: &[&str]) -> super::RenderedStep {
+    super::RenderedStep {
+        number: 1,
+        node: 0,
+        kind: super::StepKind::Deliver,
+        label: format!("deliver {subject}"),
+        subject: subject.to_string(),
+        client: None,
+        from: None,
+        sent_at: None,
+        sends: Vec::new(),
+        events: Vec::new(),
+        changes: crate::words::to_strings(changes),
+        up: true,
+    }
+}

@@ -18,6 +18,7 @@ use std::sync::{Arc, OnceLock};
 use self::long_run::{WindowCache, WindowStart};
 use self::path::{DecodedPath, RECORDED};
 use self::view::Annotations;
+use crate::explain::folds::{Fold, find_folds};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
 use crate::explain::{RenderedStep, Sent};
@@ -159,14 +160,17 @@ impl Play {
     ) -> (View, Annotations) {
         let mut replayed = self.replay(&path.steps, &mut position, visit);
         let loop_start = self.unrecovered_by(&path.steps).and_then(|run| run.loop_start);
+        let state_views = std::mem::take(&mut replayed.state_views);
+        let view = self.view(path, &position, replayed);
         let annotations = Annotations {
-            state_views: std::mem::take(&mut replayed.state_views),
+            state_views,
+            folds: if self.runs_programs() { Vec::new() } else { folds(&view) },
             cycle: loop_start.map(|start| (start - self.start_steps.len(), self.recorded.len())),
             is_saved: self.is_saved,
             runs_programs: self.runs_programs(),
             has_files: self.scenario.protocol.has_codec(),
         };
-        (self.view(path, &position, replayed), annotations)
+        (view, annotations)
     }
 
     /// Advances `position` to the end of `steps`, calling `visit` before each step.
@@ -334,7 +338,7 @@ impl Play {
                 node: me.index(),
                 why,
                 from: from.index(),
-                message: simplified_debug(message),
+                message: self.scenario.with_client_names(simplified_debug(message)),
             })
         });
         distinct(blocked)
@@ -423,6 +427,17 @@ impl Play {
         }
         None
     }
+}
+
+/// Returns the folds of a view. They hide no step that the page marks.
+fn folds(view: &View) -> Vec<Fold> {
+    let steps = Vec::from_iter(view.steps.iter().map(|effect| effect.moment.clone()));
+    let breaks = Vec::from_iter(view.remarks.iter().map(|(after, _)| *after));
+    let mut kept = view.proof.clone();
+    kept.extend(view.mistake.as_ref().map(|bug| bug.step));
+    let violating = view.steps.iter().filter(|effect| !effect.broken.is_empty());
+    kept.extend(violating.map(|effect| effect.moment.number));
+    find_folds(&steps, &view.nodes, &breaks, &kept)
 }
 
 /// Describes the effects of a step, one per line. The page recognises `emits` and `sends`.
@@ -517,6 +532,7 @@ impl<'a> PlayPosition<'a> {
         if let Err(panic) = try_user_code(|| play.scenario.protocol.visualize(state, &mut view)) {
             view.field("visualize", panic);
         }
+        view.map_values(&|value| play.scenario.with_client_names(value));
         view
     }
 

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use crate::explain::folds::Fold;
 use crate::explain::{Highlights, RenderedStep, Sent};
 use crate::protocol::{Shared, StateView};
 use crate::shape::{Shape, simplified_debug};
@@ -59,6 +60,8 @@ pub(super) struct Annotations {
     pub state_views: Vec<StateView>,
     /// The numbers of steps before and after the loop, if the path completes one.
     pub cycle: Option<(usize, usize)>,
+    /// The steps that share a row.
+    pub folds: Vec<Fold>,
     /// Whether the page shows a saved trace.
     pub is_saved: bool,
     /// Whether the nodes are real programs.
@@ -168,6 +171,10 @@ pub struct BuggyStep {
 impl Card {
     pub(super) fn new(scenario: &AnyScenario, node: &Shared<AnyNode>, state: Shape) -> Card {
         let (name, fields) = fields(state);
+        let fields = fields
+            .into_iter()
+            .map(|(field, value)| (field, scenario.with_client_names(value)))
+            .collect();
         let timers = scenario.own_timers(node).map(simplified_debug).collect();
         Card { name, fields, timers, clock: node.clock, up: node.up }
     }

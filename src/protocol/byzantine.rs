@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::node::dispatch;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
-    Delay, Embeds, Node, NodeId, Nodes, Occurrence, Outbox, Protocol, Rules, RuntimeHooks, Saved,
-    Shared, StateView, Steps, Summary, Terms,
+    ClientId, Delay, Embeds, Node, NodeId, Nodes, Occurrence, Outbox, Protocol, Rules,
+    RuntimeHooks, Saved, Shared, StateView, Steps, Summary, Terms,
 };
 
 /// The protocol `P` in a cluster with Byzantine nodes; see
@@ -263,6 +263,10 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
 
     fn leaves_out(&self) -> Option<String> {
         self.honest.leaves_out()
+    }
+
+    fn client_name(&self, client: ClientId) -> Option<&'static str> {
+        self.honest.client_name(client)
     }
 
     fn assumes(&self) -> Option<String> {

@@ -76,6 +76,30 @@ impl NodeId {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct ClientId(pub u8);
 
+impl ClientId {
+    /// Replaces the ids of the clients that have a name.
+    pub(crate) fn replace_ids(
+        mut text: String,
+        name_of: &dyn Fn(ClientId) -> Option<&'static str>,
+    ) -> String {
+        let is_word_char = |ch: char| ch.is_alphanumeric() || ch == '_';
+        let mut before = text.len();
+        while let Some(start) = text[..before].rfind('c') {
+            let rest = text[start + 1..].trim_start_matches(|ch: char| ch.is_ascii_digit());
+            let end = text.len() - rest.len();
+            if let Ok(id) = text[start + 1..end].parse()
+                && !rest.starts_with(is_word_char)
+                && !text[..start].ends_with(is_word_char)
+                && let Some(name) = name_of(ClientId(id))
+            {
+                text.replace_range(start..end, name);
+            }
+            before = start;
+        }
+        text
+    }
+}
+
 /// Implements printing, parsing and serde for an id with a one-letter prefix.
 macro_rules! impl_id_format {
     ($id:ident, $prefix:literal, $what:literal) => {

@@ -215,6 +215,12 @@ pub trait Protocol: Data {
         let _ = (state, view);
     }
 
+    /// Returns the name that diagrams and reasons show in place of a client's id, such as `c0`.
+    fn client_name(&self, client: ClientId) -> Option<&'static str> {
+        let _ = client;
+        None
+    }
+
     /// Returns the state after a restart, given the state at the crash. This method defines what is
     /// durable.
     ///

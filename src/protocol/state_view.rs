@@ -76,6 +76,15 @@ struct LogEntry {
 }
 
 impl StateView {
+    /// Applies `rename` to every value.
+    pub(crate) fn map_values(&mut self, rename: &dyn Fn(String) -> String) {
+        let entries = self.logs.iter_mut().flat_map(|log| &mut log.entries);
+        let fields = self.fields.iter_mut().map(|(_, value)| value);
+        for value in entries.map(|entry| &mut entry.content).chain(fields) {
+            *value = rename(std::mem::take(value));
+        }
+    }
+
     /// Adds a named value.
     pub fn field(&mut self, name: &str, value: impl Debug) {
         self.fields.push((name.to_string(), simplified_debug(&value)));

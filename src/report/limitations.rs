@@ -99,7 +99,7 @@ fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
     let recovers = scenario.has_invariant(InvariantKind::Recovers)
         || scenario.has_invariant(InvariantKind::Converges);
     if recovers {
-        notes.push("recovery assumes a timely network, and stability is not checked".to_string());
+        notes.push("recovery assumes no late messages, and need not last".to_string());
     }
     if (recovers || scenario.storm.progress.is_some())
         && scenario.node_ids().any(|node| scenario.is_byzantine_node(node))

@@ -442,7 +442,12 @@ impl<P: Protocol> Scenario<P> {
         let panic = crate::reason_format::split_handler_panic(text)
             .filter(|_| self.protocol.runtime().timeline_rows().is_some());
         let (ours, as_written) = panic.unwrap_or((text, ""));
-        NodeId::replace_ids(ours, &|node| self.node_name(node)) + as_written
+        self.with_client_names(NodeId::replace_ids(ours, &|node| self.node_name(node))) + as_written
+    }
+
+    /// Replaces the client ids in `text` with their [names](Protocol::client_name).
+    pub(crate) fn with_client_names(&self, text: String) -> String {
+        ClientId::replace_ids(text, &|client| self.protocol.client_name(client))
     }
 
     /// Looks up nodes by name.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::counterexample::Counterexample;
 use crate::counterexample::minimize::{from_failure, from_violation};
-use crate::explain::RenderedTrace;
+use crate::explain::{CompactDiagram, RenderedTrace};
 use crate::explore::ExploreOptions;
 use crate::facts::{Facts, Note};
 use crate::protocol::{Protocol, Saved};
@@ -454,6 +454,12 @@ impl<P: Saved> Checked<P> {
     pub fn render(&self) -> Option<RenderedTrace> {
         let (scenario, file) = self.counterexample.as_ref()?;
         Some(file.render(scenario))
+    }
+
+    /// Returns the compact diagram of the counterexample, which a failed assertion prints.
+    pub fn diagram(&self) -> Option<CompactDiagram> {
+        let (scenario, file) = self.counterexample.as_ref()?;
+        Some(file.diagram(scenario))
     }
 
     /// Returns the counterexample that the simulation would have found without paced runs.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::counterexample::{Counterexample, FileError, write_to_first_free, write_whole};
-use crate::explain::{RenderedTrace, Timeline};
+use crate::explain::{CompactDiagram, RenderedTrace, Timeline};
 use crate::play::Play;
 use crate::protocol::Protocol;
 use crate::shell;
@@ -16,6 +16,7 @@ use crate::testing::watch::LimitWatcher;
 use crate::words::pluralize;
 
 /// Returns the failure message for a violation, and saves the counterexample.
+#[inline]
 pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> String {
     let rendered = file.render(scenario);
     let mut text = String::new();
@@ -53,32 +54,46 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
         let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
         return format!("{}\n{}\n{files}", text.trim_end(), timeline.summary());
     }
-    // A stalled run needs an explanation after its last steps. Other traces end in the violation.
-    let trace = match file.run {
-        None => rendered.steps_in_words().join("\n"),
-        Some(_) => rendered.to_text(),
+    let mut compact = match &file.run {
+        None => file.diagram(scenario),
+        Some(run) => {
+            text = format!("{}\n  outlook: {}\n\n", text.trim_end(), run.later.in_words());
+            CompactDiagram::from_trace(rendered.clone())
+        }
     };
+    if let Some(columns) = std::env::var("COLUMNS").ok().and_then(|text| text.parse().ok()) {
+        compact = compact.width(columns);
+    }
+    let trace = compact.to_text();
+    let trace = trace.trim_end();
     let path = match save(file) {
         Ok(path) => path,
         Err(error) => return format!("{text}{trace}\n\nnot saved: {error}\n"),
     };
-    let _ = writeln!(text, "{}\n", abridged(&trace));
+    let _ = writeln!(text, "{}\n", abridged(trace));
     let diagram = path.with_extension("svg");
     let page = path.with_extension("html");
-    let mut files = vec![(&diagram, rendered.to_svg())];
+    let listing = path.with_extension("txt");
+    let details = format!(
+        "{}\nStep by step\n\n{}\n",
+        rendered.to_text(),
+        rendered.steps_in_words().join("\n")
+    );
+    let mut files = vec![(&diagram, rendered.to_svg()), (&listing, details)];
     files.extend(play_page(scenario, file).map(|html| (&page, html)));
     let play_hint = match files.len() {
-        1 => String::new(),
+        2 => String::new(),
         _ => format!("play it:   {}, in a browser\n", page.display()),
     };
     let saved = files.iter().try_for_each(|(path, text)| write_whole(path, text));
     let _ = match saved {
         Ok(()) => writeln!(
             text,
-            "saved as {}\ndiagram:   {}\n{play_hint}keep it:   mkdir -p counterexamples && cp {path} {keep}\nreplay it: \
+            "saved as {}\nin full:   {}\ndiagram:   {}\n{play_hint}keep it:   mkdir -p counterexamples && cp {path} {keep}\nreplay it: \
                  splitbrain::testing::assert_reproduces(\"counterexamples\", &[scenario]), or \
                  `splitbrain replay {path}` for a model in a catalog",
             path.display(),
+            listing.display(),
             diagram.display(),
             path = shell::path(&path.display().to_string()),
             keep = shell::path(&copy_destination(&path, Path::new("counterexamples")))

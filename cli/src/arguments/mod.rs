@@ -498,6 +498,8 @@ pub(crate) struct CompiledOut {
 pub(crate) enum Format {
     /// A text diagram, followed by the list of steps
     Text,
+    /// The short text diagram that checks print
+    Compact,
     /// An SVG diagram
     Svg,
     /// A page for stepping through the trace
@@ -517,6 +519,7 @@ impl Format {
     pub(crate) fn name(self) -> &'static str {
         match self {
             Format::Text => "text",
+            Format::Compact => "compact",
             Format::Svg => "svg",
             Format::Html => "html",
             Format::Mermaid => "mermaid",

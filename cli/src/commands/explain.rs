@@ -14,7 +14,7 @@ use crate::session::{CliError, Session, exit};
 pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8, CliError> {
     let (source, text) = read_input(&explain.file)?;
     let model = crate::programs::open(session, &explain.programs, &text, &source)?;
-    let output = render(model, explain.format, &text, &source)?;
+    let output = render(model, explain.format, &text, &source, session.width())?;
     let out = explain.out.as_deref().filter(|path| !is_stdio(path));
     if let Some(path) = out {
         write_whole(path, &output)?;
@@ -40,18 +40,24 @@ pub(super) fn render(
     format: Format,
     text: &str,
     source: &str,
+    width: usize,
 ) -> Result<String, CliError> {
     let trace = || model.render(text, source);
-    if matches!(format, Format::Text | Format::Svg | Format::Html)
+    if matches!(format, Format::Text | Format::Compact | Format::Svg | Format::Html)
         && let Some(timeline) = model.timeline(text, source)?
     {
         return Ok(match format {
+            Format::Compact => format!("{}\n", timeline.summary()),
             Format::Svg => timeline.summary().to_svg(),
             Format::Html => timeline.to_html(&trace()?),
             _ => with_steps(&timeline.to_diagram(), &trace()?),
         });
     }
     Ok(match format {
+        Format::Compact => {
+            let diagram = model.diagram(text, source)?.width(width);
+            format!("{}\n{}", diagram.heading(), diagram.to_text())
+        }
         Format::Text => to_text(&trace()?),
         Format::Svg => trace()?.to_svg_highlighting(&model.highlights()),
         // A whole run is too long to step through, so the page shows only its end.

@@ -32,7 +32,7 @@ pub(super) fn reach(
     let file = model.run_to(&request, &reach.goal, &limits, &mut watcher)?;
     drop(watcher);
     let trace = model.render(&file, &title)?;
-    let output = render(model, reach.format, &file, &title)?;
+    let output = render(model, reach.format, &file, &title, session.width())?;
     let out = reach.out.as_deref().filter(|path| !is_stdio(path));
     if let Some(path) = out {
         write_whole(path, &output)?;

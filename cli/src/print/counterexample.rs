@@ -1,11 +1,10 @@
 //! Prints a counterexample: its length, its diagram, its file and the command that replays it.
 
 use splitbrain::counterexample::FoundBy;
-use splitbrain::explain::{Ending, RenderedStep, RenderedTrace, StepKind};
+use splitbrain::explain::{CompactDiagram, Ending, RenderedStep, RenderedTrace, StepKind};
 use splitbrain::report::{CounterexampleReport, FailureReport};
 use splitbrain::shrink::Minimality;
 
-use super::command::Opener;
 use super::{Page, Style, quantity};
 
 /// Describes how short a counterexample is known to be. `run` is the run that it came from.
@@ -23,6 +22,15 @@ fn minimality(found: &CounterexampleReport, run: Option<&FailureReport>) -> &'st
         (Minimality::AsFound, Some(run)) if run.tries > 0 && has_changed(run) => "partly shrunk",
         (Minimality::AsFound, Some(_)) => "not shrunk",
         (Minimality::AsFound, None) => "may not be minimal",
+    }
+}
+
+/// Prints the description of the violated invariant, unless the diagram has it.
+pub(crate) fn expected(page: &mut Page, found: &CounterexampleReport, style: &Style) {
+    if let Ending::Breaks { sentence, .. } = &found.story.ending
+        && style.is_brief(style.diagram)
+    {
+        page.row("expected", sentence);
     }
 }
 
@@ -69,6 +77,11 @@ pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport, st
         ));
         return;
     }
+    if !style.details {
+        let diagram = compact(counterexample, style).width(style.width);
+        page.block(&if page.has_colour() { diagram.to_coloured_text() } else { diagram.to_text() });
+        return page.gap();
+    }
     let text = if page.has_colour() {
         counterexample.story.to_coloured_text()
     } else {
@@ -77,6 +90,16 @@ pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport, st
     page.block(&text);
     page.gap();
     page.list("legend", &legend(&counterexample.story), " · ");
+}
+
+/// Returns the compact diagram. The final states need a replay of the file, but the rendered trace of
+/// a stalled run has them, and a nondeterministic handler may not repeat.
+fn compact(found: &CounterexampleReport, style: &Style) -> CompactDiagram {
+    let replays = found.plan.is_none() && found.invariant != splitbrain::DETERMINISTIC;
+    let replayed = replays.then(|| style.model.diagram(&found.file, "the counterexample").ok());
+    replayed.flatten().unwrap_or_else(|| {
+        CompactDiagram::from_trace(found.story.clone()).highlighting(style.model.highlights())
+    })
 }
 
 /// Explains the symbols that a diagram uses without a label.
@@ -96,11 +119,14 @@ fn legend(trace: &RenderedTrace) -> Vec<String> {
 }
 
 /// Prints the path of the file, and the command that replays it.
-pub(crate) fn saved(page: &mut Page, program: Opener, path: Option<&str>) {
+pub(crate) fn saved(page: &mut Page, style: &Style, path: Option<&str>) {
     if let Some(path) = path {
         page.gap();
         page.unwrapped_row("saved", path);
-        page.unwrapped_row("replay", &program.open("replay", path).to_string());
+        page.unwrapped_row("replay", &style.program.open("replay", path).to_string());
+        if style.is_brief(style.diagram) {
+            page.row("in full", "add --details, or use `explain` or `play` in place of `replay`");
+        }
     }
 }
 

@@ -15,6 +15,8 @@ pub(crate) fn print(
     saved: &[Option<String>],
     style: &Style,
 ) {
+    page.fit(style.width);
+    let is_brief = style.is_brief(!report.counterexamples.is_empty());
     headline(page, Engine::Explore, &report.system, &report.verdict);
     reasons(page, &report.verdict);
     counterexamples(page, report, saved, style);
@@ -27,7 +29,7 @@ pub(crate) fn print(
     if style.details {
         page.row("searched", &searched(&report.searched));
     }
-    system(page, &report.system, style);
+    system(page, &report.system, style, is_brief);
     super::bounds(page, &report.facts().bounds);
     let mut hit = describe_bounds(&report.facts().bounds_hit);
     if let Some(first) = hit.first_mut() {
@@ -41,7 +43,9 @@ pub(crate) fn print(
         page.list("goals", &goals(&report.goals), ", ");
     }
     page.list("after faults", &describe_recovery(report.facts()), " · ");
-    page.row("known bug", &marks(report));
+    if !is_brief || report.marks.is_empty() {
+        page.row("known bug", &marks(report));
+    }
     page.list("note", &exploration_notes(report), " · ");
     let waypoints = report.waypoints.iter();
     let waypoints = waypoints
@@ -63,9 +67,10 @@ fn counterexamples(
     let (same, others): (Vec<_>, Vec<_>) =
         all.partition(|(found, _)| found.invariant == *invariant);
     let Some(((first, path), same)) = same.split_first() else { return };
+    counterexample::expected(page, first, style);
     counterexample::size(page, first, None);
     counterexample::diagram(page, first, style);
-    counterexample::saved(page, style.program, path.as_deref());
+    counterexample::saved(page, style, path.as_deref());
     for (mut label, others) in [("also violated", &others[..]), ("other traces", same)] {
         for (other, path) in others {
             page.row(label, &counterexample::one_line(other));

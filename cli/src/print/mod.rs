@@ -40,8 +40,17 @@ pub(crate) struct Style<'a> {
     pub(crate) details: bool,
     /// Whether to draw the counterexample.
     pub(crate) diagram: bool,
+    /// The number of columns.
+    pub(crate) width: usize,
     /// The model that was checked.
     pub(crate) model: &'a dyn AnyModel,
+}
+
+impl Style<'_> {
+    /// Returns whether a report leaves out what qualifies only a pass, to make room for a diagram.
+    fn is_brief(&self, has_counterexample: bool) -> bool {
+        has_counterexample && !self.details && self.program.flags.is_empty()
+    }
 }
 
 /// Formats a count with a noun whose plural may be irregular.
@@ -84,14 +93,15 @@ pub(crate) fn reasons(page: &mut Page, verdict: &Verdict) {
     }
 }
 
-/// Prints the invariants that were checked, and the parameters.
+/// Prints the invariants that were checked, unless the report `is_brief`, and the parameters.
 ///
 /// Parameters at their defaults need `--details`. A model has one list for all its scenarios and
 /// both engines, and some have no effect on a given check.
-pub(crate) fn system(page: &mut Page, system: &SystemReport, style: &Style) {
+pub(crate) fn system(page: &mut Page, system: &SystemReport, style: &Style, is_brief: bool) {
     let invariants: Vec<String> = system.invariants.iter().map(|(name, ..)| name.clone()).collect();
     match &system.only {
         Some(only) => page.row("invariants", &format!("only {only}; no other was checked")),
+        None if is_brief => {}
         None => page.list("invariants", &invariants, ", "),
     }
     page.list("parameters", &parameters(style.model, system, style.details), ", ");

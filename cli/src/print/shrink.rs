@@ -14,8 +14,10 @@ pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, 
         None if shrunk.steps < report.before => format!("✓ shrunk from {before} to {after}"),
         None => format!("✓ {before}, and no shorter trace was found"),
     };
+    page.fit(style.width);
     page.headline(Tone::Good, &text);
     page.row("violated", &format!("{}: {}", shrunk.invariant, shrunk.reason));
+    counterexample::expected(page, shrunk, style);
     page.row("stages", &counterexample::stages(&report.stages));
     if let Some(plan) = &shrunk.plan {
         super::simulate::plan(page, "shrunk plan", plan);
@@ -24,5 +26,5 @@ pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, 
     counterexample::size(page, shrunk, None);
     counterexample::search_bounds(page, shrunk);
     counterexample::diagram(page, shrunk, style);
-    counterexample::saved(page, style.program, path);
+    counterexample::saved(page, style, path);
 }

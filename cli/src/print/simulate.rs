@@ -44,6 +44,9 @@ pub(crate) fn print(
     style: &Style,
 ) {
     let named = SystemReport { scenario: context.scenario.to_string(), ..report.system.clone() };
+    page.fit(style.width);
+    let is_brief =
+        style.is_brief(report.failure.as_ref().is_some_and(|run| run.counterexample.is_some()));
     headline(page, Engine::Simulate, &named, &report.verdict);
     // Shrinking can change the reason. The one at the top must describe the diagram below it.
     match (
@@ -52,6 +55,7 @@ pub(crate) fn print(
     ) {
         (Verdict::Violated { invariant, .. }, Some(found)) if found.invariant == *invariant => {
             page.row("violated", &format!("{invariant}: {}", found.reason));
+            counterexample::expected(page, found, style);
         }
         (verdict, _) => reasons(page, verdict),
     }
@@ -61,20 +65,28 @@ pub(crate) fn print(
         page.gap();
     }
     page.row("covered", &describe_extent(report, context.runs));
-    system(page, &report.system, style);
+    system(page, &report.system, style, is_brief);
     page.list("warning", context.ignored, " · ");
-    page.row("progress", &progress_goal(&report.system).unwrap_or_default());
+    if !is_brief {
+        page.row("progress", &progress_goal(&report.system).unwrap_or_default());
+    }
     super::bounds(page, &context.facts.bounds);
-    page.row("faults", &faults(report));
+    if !is_brief {
+        page.row("faults", &faults(report));
+    }
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals, report.runs), ", ");
     }
-    page.row("known bug", &marks(report));
+    if !is_brief || report.marks.is_empty() {
+        page.row("known bug", &marks(report));
+    }
     page.list("note", &describe_notes(context.facts), " · ");
     if !context.unserved.is_empty() {
         page.unwrapped_row("such a run", context.unserved);
     }
-    metrics(page, report, context.runs, style.details);
+    if !is_brief {
+        metrics(page, report, context.runs, style.details);
+    }
     page.row("corpus", &report.guided.as_ref().map_or(String::new(), corpus));
     if style.details {
         page.row("fingerprint", &report.digest);
@@ -103,7 +115,7 @@ fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>
     if let Some(found) = counterexample {
         counterexample::size(page, found, Some(failure));
         counterexample::diagram(page, found, style);
-        counterexample::saved(page, style.program, context.saved);
+        counterexample::saved(page, style, context.saved);
         if let Some(retry) = &context.retry {
             page.unwrapped_row("after a fix", &retry.to_string());
         }

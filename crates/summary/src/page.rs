@@ -2,6 +2,8 @@
 
 /// The width of a page.
 pub const WIDTH: usize = 100;
+/// The width of the narrowest page.
+const MIN_WIDTH: usize = 40;
 /// The width of a label, including the gap after it.
 pub const LABEL_WIDTH: usize = 14;
 /// The indentation of a label.
@@ -11,6 +13,7 @@ pub const INDENT: usize = 2;
 pub struct Page {
     text: String,
     colour: bool,
+    width: usize,
 }
 
 /// The colour of a headline.
@@ -29,7 +32,12 @@ pub enum Tone {
 impl Page {
     /// Creates an empty page.
     pub fn new(colour: bool) -> Page {
-        Page { text: String::new(), colour }
+        Page { text: String::new(), colour, width: WIDTH }
+    }
+
+    /// Wraps later rows at `columns`, if that is less than [`WIDTH`].
+    pub fn fit(&mut self, columns: usize) {
+        self.width = columns.clamp(MIN_WIDTH, WIDTH);
     }
 
     /// Returns whether the page has colours.
@@ -109,7 +117,7 @@ impl Page {
             let item = format!("{item}{}", if last { "" } else { separator });
             let needed = item.trim_end().chars().count();
             match lines.last_mut() {
-                Some(line) if margin + line.chars().count() + needed <= WIDTH => {
+                Some(line) if margin + line.chars().count() + needed <= self.width => {
                     line.push_str(&item);
                 }
                 Some(_) | None => lines.push(item),
@@ -134,7 +142,7 @@ impl Page {
         }
         let margin = INDENT + columns;
         let mut first = format!("{:INDENT$}{label:<columns$}", "");
-        for line in wrap(text, WIDTH.saturating_sub(margin)) {
+        for line in wrap(text, self.width.saturating_sub(margin)) {
             self.line(&format!("{first}{line}"));
             first = " ".repeat(margin);
         }

@@ -186,8 +186,9 @@ impl Grade {
             subject = format!("found/{exercise}.json");
             let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(&subject);
             write_whole(&path, &found.file).expect("the counterexample can be saved");
-            let steps = found.story.steps_in_words().join("\n");
-            let _ = write!(message, "\nShortest counterexample:\n\n{steps}\n");
+            let steps =
+                splitbrain::explain::CompactDiagram::from_trace(found.story.clone()).to_text();
+            let _ = write!(message, "\nShortest counterexample:\n\n{steps}");
         }
         panic!("{message}\nStep through it:\n{COMMAND} play {subject}\n");
     }

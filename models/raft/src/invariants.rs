@@ -156,10 +156,14 @@ pub fn check_log_matching<S: StateMachine>(
     let Some(entry) = state.log.at(*index) else { return Ok(()) };
     let found = (state.log.term_at(index.before()), entry.payload.clone());
     stored.agree_or((*index, entry.term), found, |(index, term), first, second| {
-        format!(
-            "{node} stored entry {index} of term {term} as {second:?} (the term before it, and \
-             what it says), but it was {first:?}"
-        )
+        let difference = match (first, second) {
+            ((Some(old), _), (Some(new), _)) if old != new => {
+                format!("after an entry of term {new}, but it first followed one of term {old}")
+            }
+            ((_, old), (_, new)) if old != new => format!("with {new}, but it first held {old}"),
+            _ => "after a different entry than at first".to_string(),
+        };
+        format!("{node} stored entry {index} of term {term} {difference}")
     })
 }
 
@@ -178,7 +182,9 @@ pub fn state_machine_safety<S: StateMachine>() -> Invariant<Raft<S>> {
             Observed::Event { node, event: Event::Applied { index, entry }, .. } => applied
                 .agree_or(*index, entry.clone(), |index, first, second| {
                     format!(
-                        "{second:?} was applied at {index} by {node}, where {first:?} was before"
+                        "{node} applies {} of term {} at index {index}, where {} of term {} was \
+                         applied before",
+                        second.payload, second.term, first.payload, first.term
                     )
                 }),
             _ => Ok(()),

@@ -51,6 +51,16 @@ pub enum Payload<C> {
     Members(Box<Configuration>),
 }
 
+impl<C: std::fmt::Debug> std::fmt::Display for Payload<C> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Payload::Command(request) => write!(f, "{request}"),
+            Payload::Noop => f.write_str("a no-op"),
+            Payload::Members(members) => write!(f, "a change to {members}"),
+        }
+    }
+}
+
 impl<C> Payload<C> {
     /// Returns the client's request, if this is a command.
     pub fn request(&self) -> Option<&Request<C>> {

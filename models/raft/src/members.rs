@@ -24,6 +24,21 @@ pub struct Configuration {
     pub learners: Vec<NodeId>,
 }
 
+/// Formats as `the voters [n0] jointly with [n1, n2]`.
+impl std::fmt::Display for Configuration {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "the voters {:?}", self.voters)?;
+        if let Some(next) = &self.next {
+            write!(f, " jointly with {next:?}")?;
+        }
+        if self.learners.is_empty() {
+            Ok(())
+        } else {
+            write!(f, " with the learners {:?}", self.learners)
+        }
+    }
+}
+
 impl Configuration {
     /// Creates a configuration in which all of `voters` vote.
     pub fn of(voters: impl IntoIterator<Item = NodeId>) -> Configuration {

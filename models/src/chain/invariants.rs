@@ -1,13 +1,13 @@
 //! The invariants and goals of the chain.
 
-use splitbrain::invariants::{Durability, prefix_order};
+use splitbrain::invariants::Durability;
 use splitbrain::{
     Goal, Invariant, InvariantResult, Node, NodeId, Nodes, Observed, RecoveryConfig, Units,
     violated,
 };
 
 use super::{Chain, Event, Input, Request, Server, Standing, State};
-use crate::parts::counted::{Counted, Seen};
+use crate::parts::counted::{Counted, Seen, check_durable, check_prefix};
 use crate::parts::layout::Layout;
 
 /// Returns the master's layout.
@@ -42,8 +42,8 @@ pub(super) fn update_propagation() -> Invariant<Chain> {
         |_, nodes| {
             let members = members(nodes);
             let histories: Vec<_> =
-                members.iter().map(|(_, server)| server.history.taken()).collect();
-            prefix_order(&histories)
+                members.iter().map(|(node, server)| (*node, server.history.taken())).collect();
+            histories.windows(2).try_for_each(|pair| check_prefix(pair[1], pair[0]))
         },
     )
 }
@@ -82,8 +82,10 @@ pub(super) fn durability() -> Invariant<Chain> {
                 Ok(())
             }
             Observed::Event {
-                event: Event::Adopted { .. }, state: State::Server(server), ..
-            } => acknowledged.survives(|request| server.history.taken().contains(request)),
+                event: Event::Adopted { .. },
+                state: State::Server(server),
+                node,
+            } => check_durable(acknowledged, *node, server.history.taken()),
             _ => Ok(()),
         },
     )

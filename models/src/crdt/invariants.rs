@@ -22,7 +22,10 @@ pub(super) fn explained() -> Invariant<Replication> {
             if actual == expected {
                 return Ok(());
             }
-            violated(format!("{me} says {actual}, and its past {:?} means {expected}", copy.past))
+            let past = &copy.past;
+            violated(format!(
+                "{me} reads {actual}, but the updates it has seen {past} give {expected}"
+            ))
         },
     )
     // Most steps are gossip that changes no copy.
@@ -71,11 +74,12 @@ pub(super) fn converged() -> Invariant<Replication> {
                     let (first, second) = (&first.state.copy, &second.state.copy);
                     if first.past == second.past && !first.value.is_equal_to(&second.value) {
                         return violated(format!(
-                            "{} and {} have seen the same, and one has {:?}, the other {:?}",
+                            "{} and {} have seen the same updates, but their states differ \
+                             (they read {} and {})",
                             NodeId::at(one),
                             NodeId::at(other),
-                            first.value,
-                            second.value
+                            first.value.value(),
+                            second.value.value()
                         ));
                     }
                 }
@@ -133,7 +137,9 @@ fn check_law(name: &str, one: &AnyCrdt, other: &AnyCrdt) -> InvariantResult {
     if one == other {
         return Ok(());
     }
-    violated(format!("merging is not {name}: it makes {one:?}, or {other:?}"))
+    violated(splitbrain::explain::abbreviate(&format!(
+        "merging is not {name}: it makes {one:?}, or {other:?}"
+    )))
 }
 
 /// No delta is discarded too early.
@@ -200,7 +206,10 @@ fn check_in_sync(_: &Replication, nodes: &Nodes<Replication>) -> InvariantResult
             return Ok(());
         }
         let (one, other) = (NodeId::at(one), NodeId::at(other));
-        violated(format!("{one} has {:?}, and {other} {:?}", first.past, second.past))
+        violated(format!(
+            "{one} and {other} differ after the updates {} and {}",
+            first.past, second.past
+        ))
     })
 }
 

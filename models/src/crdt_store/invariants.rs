@@ -37,7 +37,10 @@ pub(super) fn explained() -> Invariant<Replica> {
                     return Ok(());
                 }
                 let past = &entry.past;
-                violated(format!("{me} says {actual} under {key:?}, and {past:?} means {expected}"))
+                violated(format!(
+                    "{me} reads {actual} under the key {key:?}, but the updates it has seen {past} \
+                     give {expected}"
+                ))
             })
         },
     )
@@ -91,9 +94,10 @@ pub(super) fn converged() -> Invariant<Replica> {
                         if diverges(mine, theirs) {
                             let (one, other) = (NodeId::at(one), NodeId::at(other));
                             return violated(format!(
-                                "{one} and {other} have seen the same of {key:?}, and one has \
-                                 {:?}, the other {:?}",
-                                mine.value, theirs.value
+                                "{one} and {other} have seen the same updates of the key {key:?}, \
+                                 but their states differ (they read {} and {})",
+                                mine.value.value(),
+                                theirs.value.value()
                             ));
                         }
                     }

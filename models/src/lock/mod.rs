@@ -52,7 +52,7 @@ mod state;
 pub(crate) mod store;
 pub(crate) mod store_invariants;
 
-use splitbrain::{NodeId, Outbox, Protocol, Units, data};
+use splitbrain::{ClientId, NodeId, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
 pub use scenarios::LockModel;
@@ -76,6 +76,9 @@ pub struct Lock {
 /// The lock service's node.
 pub const SERVICE: NodeId = NodeId(0);
 
+/// The names of the clients, which are also nodes.
+pub(crate) const CLIENTS: [&str; 4] = ["alice", "bob", "carol", "dave"];
+
 impl Protocol for Lock {
     type State = State;
     type Message = Message;
@@ -89,6 +92,10 @@ impl Protocol for Lock {
             last if last == store::node(out) => State::Store(Store::default()),
             _ => State::Client(Client::default()),
         }
+    }
+
+    fn client_name(&self, client: ClientId) -> Option<&'static str> {
+        CLIENTS.get(usize::from(client.0)).copied()
     }
 
     fn on_message(

@@ -134,7 +134,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
 /// Returns the nodes' names: the service, the clients, the store.
 fn names(clients: usize) -> Vec<&'static str> {
     let mut names = vec!["service"];
-    names.extend(["alice", "bob", "carol", "dave"].iter().take(clients));
+    names.extend(super::CLIENTS.iter().take(clients));
     names.push("store");
     names
 }

@@ -1,5 +1,6 @@
 //! The invariants and goals of the clients and the store, which apply to any lock service.
 
+use splitbrain::explain::abbreviate;
 use splitbrain::invariants::{Linearizable, Monotonic, Specification};
 use splitbrain::{Goal, Invariant, InvariantError, NodeId, Nodes, Observed, data, violated};
 
@@ -119,7 +120,11 @@ pub(crate) fn store_linearizable<P: UsesStore>() -> Invariant<P> {
                 StoreStep::Invoke(StoreOp::Write { fence, .. }) => {
                     store.invoke(node, FencedOperation::Write(fence));
                 }
-                StoreStep::Respond(output) => return store.respond(node, output),
+                StoreStep::Respond(output) => {
+                    return store
+                        .respond(node, output)
+                        .or_else(|error| violated(abbreviate(error.reason())));
+                }
                 StoreStep::Abandon => store.abandon(&node),
                 StoreStep::Apply(_) => {}
             }

@@ -92,7 +92,7 @@ impl<C: Data> Votes<C> {
     ) -> InvariantResult {
         self.chosen.agree_or(slot, value.clone(), |slot, first, second| {
             format!(
-                "{second:?} is chosen in slot {slot} ({}), where {first:?} was before",
+                "{second} is chosen in slot {slot} ({}), where {first} was chosen before",
                 evidence()
             )
         })?;
@@ -195,7 +195,7 @@ fn is_durable<S: StateMachine>(
     }
     let holders: Vec<NodeId> = all().filter(holds).collect();
     violated(format!(
-        "{executor} has executed slot {slot}, but only {holders:?} hold {value:?}: a leader may be \
+        "{executor} has executed slot {slot}, but only {holders:?} hold {value}: a leader may be \
          promised by {others:?}"
     ))
 }
@@ -233,7 +233,7 @@ impl<C: Data> Executions<C> {
             Some(first) if first == value => {}
             Some(first) => {
                 return Err(InvariantError::new(format!(
-                    "{node} executes {value:?} in slot {slot}, where another executed {first:?}"
+                    "{node} executes {value} in slot {slot}, where another executed {first}"
                 )));
             }
         }

@@ -118,6 +118,15 @@ pub enum Value<C> {
     Command(Request<C>),
 }
 
+impl<C: std::fmt::Debug> std::fmt::Display for Value<C> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Value::NoOp => f.write_str("a no-op"),
+            Value::Command(request) => write!(f, "{request}"),
+        }
+    }
+}
+
 /// A value with its ballot, as acceptors accept it. With its slot, it is a *pvalue* of *Paxos Made
 /// Moderately Complex*.
 #[data(Saved)]

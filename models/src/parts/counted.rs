@@ -4,7 +4,10 @@
 //! Each update returns the total, so a lost, duplicated or reordered update shows in the responses.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::{ClientId, Goal, Invariant, InvariantResult, Observed, Protocol, To, data};
+use splitbrain::invariants::Durability;
+use splitbrain::{
+    ClientId, Goal, Invariant, InvariantResult, NodeId, Observed, Protocol, To, data, violated,
+};
 
 use super::machine::{Add, Replies, Serial, Total};
 
@@ -17,6 +20,35 @@ pub struct Request {
     pub client: ClientId,
     /// The request's serial number.
     pub serial: Serial,
+}
+
+impl std::fmt::Display for Request {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "request {} of {}", self.serial.0, self.client)
+    }
+}
+
+/// Checks that the history of `node` has every acknowledged update.
+pub(crate) fn check_durable(
+    acknowledged: &Durability<Request>,
+    node: NodeId,
+    history: &[Request],
+) -> InvariantResult {
+    match acknowledged.acknowledged().find(|request| !history.contains(request)) {
+        Some(lost) => violated(format!("{node} lacks {lost}, which was acknowledged")),
+        None => Ok(()),
+    }
+}
+
+/// Checks that the history of `node` is a prefix of that of `source`, from which it gets its updates.
+pub(crate) fn check_prefix(
+    (node, history): (NodeId, &[Request]),
+    (source, original): (NodeId, &[Request]),
+) -> InvariantResult {
+    let position = history.iter().zip(original).take_while(|(one, other)| one == other).count();
+    let Some(request) = history.get(position) else { return Ok(()) };
+    let expected = original.get(position).map_or("nothing".to_string(), Request::to_string);
+    violated(format!("{node} has {request} at position {position}, where {source} has {expected}"))
 }
 
 /// A client's request or response, as observed.

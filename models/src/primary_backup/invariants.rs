@@ -1,10 +1,10 @@
 //! The invariants and goals of primary-backup replication.
 
-use splitbrain::invariants::{Agreement, Durability, prefix_order};
+use splitbrain::invariants::{Agreement, Durability};
 use splitbrain::{Goal, Invariant, Node, NodeId, Nodes, Observed, RecoveryConfig, violated};
 
 use super::{Event, Input, PrimaryBackup, Request, Server, Service, State};
-use crate::parts::counted::{Counted, Seen};
+use crate::parts::counted::{Counted, Seen, check_durable, check_prefix};
 use crate::parts::view::View;
 
 /// Returns the view service.
@@ -58,12 +58,10 @@ pub(super) fn replica_agreement() -> Invariant<PrimaryBackup> {
                     *me != primary && server.ready && server.view == leader.view
                 };
                 for (backup, follower) in servers(nodes).filter(follows) {
-                    let histories = [leader.history.taken(), follower.history.taken()];
-                    if let Err(error) = prefix_order(&histories) {
+                    let source = (primary, leader.history.taken());
+                    if let Err(error) = check_prefix((backup, follower.history.taken()), source) {
                         let number = leader.view.number;
-                        return violated(format!(
-                            "view {number}: {primary}, then {backup}: {error}"
-                        ));
+                        return violated(format!("in view {number}, the backup {error}"));
                     }
                 }
             }
@@ -83,8 +81,8 @@ pub(super) fn durability() -> Invariant<PrimaryBackup> {
                 acknowledged.acknowledge(*request);
                 Ok(())
             }
-            Observed::Event { event: Event::Acts(_), state: State::Server(server), .. } => {
-                acknowledged.survives(|request| server.history.taken().contains(request))
+            Observed::Event { event: Event::Acts(_), state: State::Server(server), node } => {
+                check_durable(acknowledged, *node, server.history.taken())
             }
             _ => Ok(()),
         },

@@ -135,6 +135,14 @@ impl Protocol for ReplicatedLock {
         }
     }
 
+    fn client_name(&self, client: ClientId) -> Option<&'static str> {
+        if client == SERVICE {
+            Some("service")
+        } else {
+            lock::CLIENTS.get(usize::from(client.0)).copied()
+        }
+    }
+
     fn on_message(
         &self,
         state: &mut State,

@@ -245,7 +245,7 @@ fn client(nodes: &Nodes<ReplicatedLock>, index: usize) -> &Client {
 /// Returns the nodes' names. The servers keep their ids.
 fn names(servers: usize, clients: usize) -> Vec<&'static str> {
     let servers = ["n0", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"].into_iter().take(servers);
-    let clients = ["alice", "bob", "carol", "dave"].into_iter().take(clients);
+    let clients = crate::lock::CLIENTS.into_iter().take(clients);
     servers.chain(clients).chain(["store"]).collect()
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use splitbrain::explain::abbreviate;
 use splitbrain::invariants::{
     Durability, Linearizable, Register, RegisterOperation, RegisterOutput, Validity,
 };
@@ -120,7 +121,8 @@ pub(super) fn linearizability() -> Invariant<WriteAheadLog> {
                     Answer::Found(value) => RegisterOutput::Holds(*value),
                 };
                 let mut pending = registers.values_mut().filter(|register| register.waits(client));
-                pending.try_for_each(|register| register.respond(*client, output))
+                let result = pending.try_for_each(|register| register.respond(*client, output));
+                result.or_else(|error| violated(abbreviate(error.reason())))
             }
             Observed::Crash { state, .. } => {
                 let abandon = |waiting: &Waiting| {

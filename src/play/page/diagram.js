@@ -16,6 +16,7 @@ const expanded = new Set();
 // What is drawn:
 //   nodes, initial  the indices of the nodes that have a line, and the state of each node before the first row
 //   rows            banners, as { band, html }, and steps, as { id, at, time, node, state, icon, style, label(width), details() }
+//                   A row of folded steps has no node, but the `states` of all, and a `number` to show.
 //   arrows          { from, to, start, end, epoch, style, isDashed, isShown(option) }; one without an `end` row is in flight
 //   loop            the rows that repeat
 //   caption         a line above the labels
@@ -40,7 +41,7 @@ function layOut() {
   $('sheet').innerHTML = rows.map(row => {
     const isOpen = row.details && expanded.has(row.id);
     const content = row.band ? `<div class="band ${row.band}">${row.html}</div>`
-      : `<button data-at="${row.at}" tabindex="-1" title="Go to this step"><i class="number">${row.at || 'start'}</i>${row.time ? `<i class="number">${row.time}</i>` : ''}</button>
+      : `<button data-at="${row.at}" tabindex="-1" title="Go to this step"><i class="number">${row.number ?? (row.at || 'start')}</i>${row.time ? `<i class="number">${row.time}</i>` : ''}</button>
         <button class="said" tabindex="-1" ${row.details ? `data-expand="${row.id}" aria-expanded="${isOpen}"` : `data-at="${row.at}"`}>${row.label(width)}</button>
         ${isOpen ? `<div class="expansion">${row.details()}</div>` : ''}`;
     return `<div class="row ${row.style ?? ''} ${row.at === at ? 'here' : ''} ${loop.includes(row) ? 'looping' : ''}">${content}</div>`;
@@ -78,7 +79,8 @@ function drawLines(option) {
     ...shown.map(it => arrow(x(it.from), it.start.y, x(it.to), it.end?.y ?? inFlight, it)), loop?.length ? bracket(loop) : ''].join('');
 }
 function lifeline(i, bottom) {
-  const changes = [{ y: 0, state: scene.initial[i] }, ...scene.rows.filter(row => row.node === i && row.state)];
+  const later = scene.rows.map(row => ({ y: row.y, state: row.node === i ? row.state : row.states?.[i] }));
+  const changes = [{ y: 0, state: scene.initial[i] }, ...later.filter(it => it.state)];
   return changes.map(({ y, state }, k) => {
     const path = `<path d="M${scene.x(i)} ${y}V${changes[k + 1]?.y ?? bottom}"`;
     if (!state.up) return `${path} stroke="var(--dim)" stroke-width="2" stroke-dasharray="2 6"/>`;

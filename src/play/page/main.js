@@ -25,7 +25,8 @@ function look() {
   return timeline?.way.join() === run.join() ? timeline : load('timeline', { way: run.join('.') });
 }
 function recorded() {
-  const { way, steps, greetings, menus, mistake } = recording, skipped = at > 100 ? at - 40 : 0;
+  const { way, steps, greetings, menus, mistake } = recording, folded = recording.folds.filter(it => it.last < at);
+  const skipped = folded.reduce((rows, it) => rows - (it.last - it.first), at) > 100 ? at - 40 : 0;
   const shown = numbers => numbers.filter(k => k > skipped && k <= at).map(k => k - skipped);
   const sofar = sends => sends.map(it => ({ ...it, ends: shown(it.ends) }));
   const moved = step => ({ ...step, sends: sofar(step.sends), sent_at: skipped ? shown([step.sent_at])[0] : step.sent_at });
@@ -41,6 +42,7 @@ function recorded() {
     broken: (before.at(-1) ?? recording).broken, reached: before.flatMap(it => it.reached), nodes_in_full: [],
     steps: steps.slice(skipped, at).map(moved), causes: recording.causes.slice(skipped, at).map(shown),
     remarks: recording.remarks.map(([k, remark]) => [k - skipped, remark]),
+    folds: recording.folds.filter(it => it.first > skipped && it.last < at).map(it => ({ ...it, first: it.first - skipped, last: it.last - skipped })),
     proof: steps.slice(0, at).some(it => it.broken.length) ? shown(recording.proof) : [],
     mistake: shown([mistake?.step]).length ? { ...mistake, step: mistake.step - skipped } : null,
   };

@@ -81,6 +81,14 @@ function stepRow(k, style) {
     details: () => block(fullLabel(step)) + effects(step, block),
   };
 }
+// One row for several steps. Expanding it shows them below.
+function foldRow({ first, last, summary, changes }) {
+  const [from, to] = [first, last].map(k => view.skipped + k), effect = esc(changes.join('; '));
+  return {
+    id: `fold-${from}`, at: to, number: '⋮', style: 'fold', states: frames[last], details: () => effect,
+    label: () => `<span class="what"><i>steps ${from}–${to}:</i> ${esc(summary)}</span> <span class="result changes"><i>${effect}</i></span>`,
+  };
+}
 function bandsAfter(k) {
   const brokenAt = k => k ? view.steps[k - 1].broken : view.broken;
   const remarks = view.remarks.filter(([after]) => after === k).map(([, remark]) => remark);
@@ -105,7 +113,7 @@ function messageArrows(rows, faded) {
   view.steps.forEach(({ from, node, sent_at, subject }, k) => {
     if (from != null && sent_at == null) arrows.push({ from, to: node, start: rows[k + 1], end: rows[k + 1], epoch: brief(subject).epoch, style: faded(k + 1) });
   });
-  return arrows;
+  return arrows.filter(it => it.end?.style !== 'fold');
 }
 function hint() {
   const action = run.length ? 'Press <kbd>Space</kbd> for the next recorded step.<br><button id="end">Show how it ends <kbd>End</kbd></button>' : 'Choose the next step below.';
@@ -115,7 +123,13 @@ function diagram() {
   const led = isWhy && causes(), faded = k => led && !led.has(k) ? 'faded' : '';
   const start = { at: view.skipped, label: () => view.skipped ? '<i>Show earlier steps</i>' : '' };
   const steps = [start, ...view.steps.map((_, k) => stepRow(k + 1, faded(k + 1)))];
-  const rows = steps.flatMap((row, k) => [row, ...bandsAfter(k)]);
+  const headings = [];
+  for (const fold of view.folds) {
+    const row = foldRow(fold);
+    if (expanded.has(row.id)) headings[fold.first] = [{ ...row, states: null }];
+    else steps.fill(row, fold.first, fold.last + 1);
+  }
+  const rows = [...new Set(steps.flatMap((row, k) => [...headings[k] ?? [], row, ...bandsAfter(k)]))];
   let loop = [];
   if (view.cycle && at >= view.cycle[1] && view.cycle[1] >= view.skipped) {
     const [before, last] = view.cycle.map(k => Math.max(0, k - view.skipped));

@@ -53,6 +53,7 @@ pub(crate) trait ErasedProtocol:
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
     fn is_work(&self, timer: &Value) -> bool;
     fn leaves_out(&self) -> Option<String>;
+    fn client_name(&self, client: ClientId) -> Option<&'static str>;
     fn assumes(&self) -> Option<String>;
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>>;
     fn byzantine_nodes(&self) -> Option<&dyn ByzantineNodes<AnyProtocol>>;
@@ -176,6 +177,10 @@ impl Protocol for AnyProtocol {
 
     fn leaves_out(&self) -> Option<String> {
         self.0.leaves_out()
+    }
+
+    fn client_name(&self, client: ClientId) -> Option<&'static str> {
+        self.0.client_name(client)
     }
 
     fn assumes(&self) -> Option<String> {

@@ -203,6 +203,10 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.leaves_out()
     }
 
+    fn client_name(&self, client: ClientId) -> Option<&'static str> {
+        self.scenario.protocol.client_name(client)
+    }
+
     fn assumes(&self) -> Option<String> {
         self.scenario.protocol.assumes()
     }

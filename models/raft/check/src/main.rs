@@ -111,7 +111,7 @@ fn find_bug(name: &str, out: &mut dyn Write) -> Result<u8> {
     let report = MODEL.explore(&request, &limits, &mut NoObserver)?;
     let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
     if let Some(found) = found {
-        writeln!(out, "{}", found.story.to_text())?;
+        writeln!(out, "{}", MODEL.diagram(&found.file, name)?.to_text())?;
     }
     // A search that misses a known bug is never a pass.
     let verdict = match report.verdict {

@@ -65,9 +65,11 @@ impl<S: StateMachine> Past<S> {
         }
         let members = entries.iter().rev().find_map(|entry| entry.payload.members());
         if members != base.members.as_ref() {
+            let [saved, logged] = [base.members.as_ref(), members]
+                .map(|members| members.map_or("no members".to_string(), ToString::to_string));
             return violated(format!(
-                "a snapshot of entries up to {} has members {:?}, but the log has {members:?}",
-                base.index, base.members
+                "a snapshot of entries up to {} has {saved}, but the log has {logged}",
+                base.index
             ));
         }
         let mut expected = Applied::new(self.start.clone());
@@ -79,9 +81,9 @@ impl<S: StateMachine> Past<S> {
         match &state.snapshot {
             Some(snapshot) if *snapshot == expected => Ok(()),
             snapshot => violated(format!(
-                "the snapshot of entries up to {} is {snapshot:?}, but applying them gives \
-                 {expected:?}",
-                base.index
+                "the snapshot of entries up to {} is {}, but applying them gives {expected}",
+                base.index,
+                snapshot.as_ref().map_or("missing".to_string(), ToString::to_string)
             )),
         }
     }

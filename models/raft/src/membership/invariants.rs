@@ -43,7 +43,7 @@ pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
                 if members.decided_by(&others.collect::<Vec<NodeId>>()) {
                     return violated(format!(
                         "{} knows entries up to {commit} to be committed, but only {holders:?} \
-                         hold them, and the others of {members:?} can decide alone",
+                         hold them, and the rest of {members} can decide alone",
                         NodeId::at(index)
                     ));
                 }
@@ -82,7 +82,8 @@ fn check_adjacent<S: StateMachine>(
         return Ok(());
     }
     violated(format!(
-        "{node} stored at {index} that {after:?} follow {before:?}, and the two can decide apart"
+        "{node} stored a change from {before} to {after} at index {index}, and their quorums need \
+         not overlap"
     ))
 }
 
@@ -98,7 +99,7 @@ pub(super) fn changes_end<S: StateMachine>() -> Invariant<Raft<S>> {
             let leader = invariants::leader_of_majority(nodes)?;
             match leader.log.last_change() {
                 Some((index, members)) if index > leader.commit || members.is_joint() => {
-                    violated(format!("the change to {members:?} has not come to its end"))
+                    violated(format!("the change to {members} is not complete"))
                 }
                 _ => Ok(()),
             }

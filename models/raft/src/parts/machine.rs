@@ -3,10 +3,13 @@
 //! Sessions are those of Ongaro's dissertation, *Consensus: Bridging Theory and Practice* (2014),
 //! §6.3.
 
+use std::fmt;
+
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use splitbrain::explain::abbreviate;
 use splitbrain::invariants::{Linearizable, Specification};
-use splitbrain::{ClientId, InvariantResult, data};
+use splitbrain::{ClientId, InvariantResult, data, violated};
 
 /// A sequential object with serializable commands, for a protocol to replicate. It is also the
 /// specification that responses are checked against.
@@ -41,6 +44,14 @@ pub struct Request<C> {
     pub command: C,
 }
 
+/// Formats as `request 0 of c1 (Add(2))`.
+impl<C: fmt::Debug> fmt::Display for Request<C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let command = abbreviate(&format!("{:?}", self.command));
+        write!(f, "request {} of {} ({command})", self.serial.0, self.client)
+    }
+}
+
 /// A state machine with its client sessions, which hold the last response to each client.
 #[data(Saved)]
 #[serde(deny_unknown_fields, bound = "")]
@@ -49,6 +60,16 @@ pub struct Applied<S: StateMachine> {
     pub machine: S,
     /// The sessions, sorted by client.
     sessions: Vec<Session<S::Output>>,
+}
+
+/// Formats as `Total(3) (last requests: 0 of c0, 0 of c1)`.
+impl<S: StateMachine> fmt::Display for Applied<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let last = self.sessions.iter().map(|last| format!("{} of {}", last.serial.0, last.client));
+        let last =
+            if self.sessions.is_empty() { "none".into() } else { Vec::from_iter(last).join(", ") };
+        write!(f, "{} (last requests: {last})", abbreviate(&format!("{:?}", self.machine)))
+    }
 }
 
 /// The last response to one client.
@@ -141,7 +162,9 @@ impl<S: StateMachine> Replies<S> {
         output: S::Output,
     ) -> InvariantResult {
         if self.asked.contains(&(client, serial)) {
-            self.history.respond(client, output)
+            self.history
+                .respond(client, output)
+                .or_else(|error| violated(abbreviate(error.reason())))
         } else {
             Ok(())
         }

@@ -77,6 +77,17 @@ impl std::fmt::Debug for Past {
     }
 }
 
+/// Formats as `(n0.1: Add(1), n1.1: Remove(1))`, or `(none)`.
+impl std::fmt::Display for Past {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(if self.updates.is_empty() { "(none" } else { "(" })?;
+        for (index, (dot, update)) in self.updates.iter().enumerate() {
+            write!(f, "{}{dot:?}: {:?}", if index == 0 { "" } else { ", " }, update.change)?;
+        }
+        f.write_str(")")
+    }
+}
+
 impl Past {
     /// Records a new update by replica `by` that has seen this whole past.
     pub fn record(&mut self, by: ReplicaId, change: Change) -> Dot {

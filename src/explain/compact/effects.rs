@@ -1,0 +1,316 @@
+//! Describes a step and its effects, and ranks the effects by how likely they are to matter.
+
+use std::collections::BTreeSet;
+
+use super::CompactDiagram;
+use super::states::is_recovery;
+use crate::changes::{ARROW, WHOLE_STATE};
+use crate::explain::notation::{Notation, add, name_of, split_outside};
+use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, StepKind, TIMERS};
+use crate::shape::Shape;
+
+/// The longest `Debug` output that is shown whole in the violating step and in a final state.
+pub(super) const MAX_VALUE_LEN: usize = 2_000;
+/// The same in other steps.
+const MAX_STEP_VALUE_LEN: usize = 500;
+/// The longest old and new variants that a change shows with their contents.
+const MAX_VARIANT_LEN: (usize, usize) = (16, 72);
+
+/// How likely an effect is to explain the violation.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Rank {
+    /// Always shown: what a restart loses, a new role, or a number that decreases.
+    Essential,
+    /// An event that the invariant observed, or a field that it mentions.
+    Read,
+    /// A field near the top of the state, or one that loses a value.
+    Prominent,
+    Ordinary,
+    /// Timers, messages that never arrive, and an epoch that is taken from the message.
+    Routine,
+}
+
+pub(super) struct Effect {
+    pub(super) text: String,
+    pub(super) rank: Rank,
+}
+
+/// Describes the steps of one trace.
+pub(super) struct Describer<'a> {
+    diagram: &'a CompactDiagram,
+    pub(super) notation: Notation,
+    /// The words of the invariant's name, description and reason, in lower case.
+    keywords: Vec<String>,
+    /// The paths of all changes.
+    paths: BTreeSet<&'a str>,
+}
+
+impl<'a> Describer<'a> {
+    #[inline]
+    pub(super) fn new(diagram: &'a CompactDiagram) -> Self {
+        let text = match &diagram.trace.ending {
+            Ending::Breaks { invariant, sentence, reason, .. }
+            | Ending::Stalls { invariant, sentence, reason, .. } => {
+                format!("{invariant} {sentence} {reason}")
+            }
+            Ending::RanToEnd | Ending::WentAnotherWay { .. } => String::new(),
+        };
+        let changes = diagram.trace.steps.iter().flat_map(|step| &step.changes);
+        let paths = changes.filter_map(|line| Some(split_outside(line, ": ")?.0)).collect();
+        Describer {
+            diagram,
+            notation: Notation::of(&diagram.trace.steps),
+            keywords: words(&text),
+            paths,
+        }
+    }
+
+    #[inline]
+    pub(super) fn is_violating(&self, step: &RenderedStep) -> bool {
+        matches!(self.diagram.trace.ending, Ending::Breaks { step: last, .. } if last == step.number)
+    }
+
+    /// Parses a value of `step`, with the names of nodes.
+    #[inline]
+    fn parse(&self, step: &RenderedStep, value: &str) -> Shape {
+        let max = if self.is_violating(step) { MAX_VALUE_LEN } else { MAX_STEP_VALUE_LEN };
+        let shape = Shape::parse(&self.diagram.trace.with_names(value));
+        if value.len() <= max { shape } else { Shape::parse(&shape.abridged(3).folded(max)) }
+    }
+
+    /// Describes what happened in a step.
+    #[inline]
+    pub(super) fn action(&self, step: &RenderedStep) -> String {
+        let subject = self.notation.format(&self.parse(step, &step.subject), "");
+        let client =
+            step.client.as_deref().filter(|name| *name != self.diagram.trace.nodes[step.node]);
+        let mut text = match step.kind {
+            StepKind::Deliver | StepKind::Action | StepKind::Start => subject,
+            StepKind::Drop => format!("lost: {subject}"),
+            StepKind::Duplicate => format!("duplicated in flight: {subject}"),
+            StepKind::Timeout if subject == "()" => "timeout".to_string(),
+            StepKind::Timeout => format!("timeout {subject}"),
+            StepKind::Input => {
+                client.map_or("input ".to_string(), |name| format!("client {name}: ")) + &subject
+            }
+            StepKind::Tick => "tick".to_string(),
+            StepKind::Crash => "crashes".to_string(),
+            StepKind::Restart => "restarts".to_string(),
+            StepKind::Wiped => "restarts with an empty disk".to_string(),
+        };
+        text.extend(self.origin(step).map(|origin| format!(", {origin}")));
+        text.extend(step.choices().map(|choices| format!(", {CHOOSING} {choices}")));
+        text
+    }
+
+    /// Says when a message was sent, unless that was in the last step of its sender.
+    #[inline]
+    fn origin(&self, step: &RenderedStep) -> Option<String> {
+        let trace = &self.diagram.trace;
+        let sent = step.sent_at.filter(|_| step.kind == StepKind::Deliver)?;
+        let mut between = trace.steps.get(sent..step.number - 1)?.iter();
+        let is_copy = |other: &&RenderedStep| {
+            (other.node, other.kind, other.sent_at, other.from, &other.subject)
+                == (step.node, step.kind, step.sent_at, step.from, &step.subject)
+        };
+        if let Some(first) = between.clone().find(is_copy) {
+            return Some(format!("a duplicate of step {}", trace.number_of(first.number)));
+        }
+        let is_passive = |kind| matches!(kind, StepKind::Drop | StepKind::Duplicate);
+        between.any(|other| Some(other.node) == step.from && !is_passive(other.kind)).then(|| {
+            match sent {
+                0 => "sent at the start".to_string(),
+                _ => format!("sent in step {}", trace.number_of(sent)),
+            }
+        })
+    }
+
+    /// Returns the effects of a step. Messages that arrive later are shown there instead.
+    #[inline]
+    pub(super) fn effects(&self, step: &RenderedStep, action: &str) -> Vec<Effect> {
+        let mut effects = Vec::new();
+        let is_violating = self.is_violating(step);
+        let shown = if is_violating { "" } else { action };
+        for line in &step.changes {
+            effects.push(self.change(step, line, shown));
+        }
+        for (index, event) in step.events.iter().enumerate() {
+            let text = self.notation.format(&self.parse(step, event), shown);
+            // Which of several events the monitor read is not known. The last tends to be the result.
+            let is_observed = self.diagram.observed.contains(&step.number);
+            let is_read = is_observed && index + 1 == step.events.len()
+                || self.is_mentioned(&self.notation.name(event));
+            let rank =
+                if is_read && !text.ends_with("(…)") { Rank::Read } else { Rank::Ordinary };
+            effects.push(Effect { text: format!("emits {text}"), rank });
+        }
+        let has_effect = !effects.is_empty();
+        let arrives = |name: &String| {
+            step.sends
+                .iter()
+                .any(|sent| !sent.ends.is_empty() && self.notation.name(&sent.message) == *name)
+        };
+        let mut messages: Vec<(String, Vec<&str>)> = Vec::new();
+        for sent in &step.sends {
+            let name = self.notation.name(&sent.message);
+            let text = match (arrives(&name), has_effect) {
+                (true, true) => continue,
+                (true, false) | (false, true) if !is_violating && !name.is_empty() => {
+                    self.diagram.trace.with_names(&name)
+                }
+                _ => self.notation.format(&self.parse(step, &sent.message), shown),
+            };
+            let to = self.diagram.trace.nodes[sent.to].as_str();
+            match messages.iter_mut().find(|(known, _)| *known == text) {
+                Some((_, receivers)) => add(receivers, to),
+                None => messages.push((text, vec![to])),
+            }
+        }
+        for (text, receivers) in messages {
+            effects.push(Effect {
+                text: format!("sends {text} to {}", receivers.join(", ")),
+                rank: self.routine(),
+            });
+        }
+        if effects.is_empty()
+            && !is_violating
+            && matches!(step.kind, StepKind::Deliver | StepKind::Timeout | StepKind::Input)
+        {
+            effects.push(Effect { text: "no effect".to_string(), rank: Rank::Essential });
+        }
+        // An action is nothing but its changes.
+        if is_violating || !self.diagram.trace.has_nodes() {
+            effects.iter_mut().for_each(|effect| effect.rank = Rank::Essential);
+        }
+        effects
+    }
+
+    /// Returns the rank of timers and of messages in flight. They decide whether a system recovers.
+    #[inline]
+    fn routine(&self) -> Rank {
+        let stalls = matches!(self.diagram.trace.ending, Ending::Stalls { .. });
+        if stalls || is_recovery(self.diagram.kind) { Rank::Prominent } else { Rank::Routine }
+    }
+
+    #[inline]
+    fn change(&self, step: &RenderedStep, line: &str, shown: &str) -> Effect {
+        let (path, diff) = split_outside(line, ": ").unwrap_or((WHOLE_STATE, line));
+        let short = self.diagram.trace.with_names(self.shorten(path));
+        let field = path.rsplit('.').next().unwrap_or(path);
+        let restarts = matches!(step.kind, StepKind::Restart | StepKind::Wiped | StepKind::Start);
+        let (text, old, new) = match split_outside(diff, ARROW) {
+            Some((old, new)) => {
+                let (old, new) = self.replacement(step, old, new, shown, restarts);
+                let arrow = if old.contains(' ') || new.contains(' ') { ARROW } else { "→" };
+                (format!("{old}{arrow}{new}"), old, new)
+            }
+            None => (self.difference(step, diff, shown), String::new(), String::new()),
+        };
+        let decreases =
+            matches!((old.parse::<i64>(), new.parse::<i64>()), (Ok(old), Ok(new)) if new < old);
+        let highlights = &self.diagram.highlights;
+        let is_nested = short.contains('.');
+        let rank = if path == TIMERS {
+            self.routine()
+        } else if restarts
+            || decreases && !short.contains('[')
+            || highlights.roles.contains(&field) && !is_nested
+        {
+            Rank::Essential
+        } else if highlights.epochs.contains(&field)
+            && [',', ')'].iter().any(|end| shown.contains(&format!("{field} {new}{end}")))
+        {
+            Rank::Ordinary
+        } else if self.is_mentioned(&short) {
+            Rank::Read
+        } else if !is_nested || decreases || new == "None" || diff.starts_with('−') {
+            Rank::Prominent
+        } else {
+            Rank::Ordinary
+        };
+        Effect { text: format!("{short} {text}"), rank }
+    }
+
+    /// Formats the old and the new value of a field. A long variant is reduced to its name, unless it
+    /// is what a restart loses or the violating step sets.
+    #[inline]
+    fn replacement(
+        &self,
+        step: &RenderedStep,
+        old: &str,
+        new: &str,
+        shown: &str,
+        restarts: bool,
+    ) -> (String, String) {
+        let (old, new) = (self.parse(step, old), self.parse(step, new));
+        let (old, new) = (self.notation.unwrap(&old), self.notation.unwrap(&new));
+        let is_same_variant = name_of(old) == name_of(new);
+        let format = |value: &Shape, max: usize| {
+            let text = self.notation.format_labelled(value, shown);
+            let is_whole =
+                text.chars().count() <= max || is_same_variant || name_of(value).is_empty();
+            if is_whole || matches!(value, Shape::Atom(_)) {
+                text
+            } else {
+                format!("{}(…)", name_of(value))
+            }
+        };
+        let (short, long) = MAX_VARIANT_LEN;
+        let max = if self.is_violating(step) && self.diagram.states.is_empty() {
+            usize::MAX
+        } else {
+            long
+        };
+        (format(old, if restarts { long } else { short }), format(new, max))
+    }
+
+    /// Formats what a collection lost and gained: `−[a] +[b]`.
+    #[inline]
+    fn difference(&self, step: &RenderedStep, diff: &str, shown: &str) -> String {
+        let format = |value: &str| self.notation.format(&self.parse(step, value), shown);
+        match (diff.strip_prefix("− "), diff.strip_prefix("+ ")) {
+            (Some(rest), _) => match split_outside(rest, " + ") {
+                Some((removed, added)) => format!("−{} +{}", format(removed), format(added)),
+                None => format!("−{}", format(rest)),
+            },
+            (_, Some(added)) => format!("+{}", format(added)),
+            (None, None) => format(diff),
+        }
+    }
+
+    /// Removes leading fields from a long path, as far as no other path ends in the same way.
+    #[inline]
+    fn shorten<'p>(&self, whole: &'p str) -> &'p str {
+        let mut path = whole;
+        while let Some((head, rest)) = path.split_once('.').filter(|(head, _)| !head.contains('['))
+        {
+            let is_wrapper =
+                self.notation.wrappers.iter().any(|name| name.eq_ignore_ascii_case(head));
+            let collides = |other: &&str| {
+                *other != whole
+                    && other.strip_suffix(rest).is_some_and(|start| {
+                        start.is_empty() || !is_wrapper && start.ends_with('.')
+                    })
+            };
+            let is_long =
+                split_outside(rest, ".").is_some() && rest.starts_with(char::is_alphabetic);
+            if !is_wrapper && !is_long || self.paths.iter().any(collides) {
+                break;
+            }
+            path = rest;
+        }
+        path
+    }
+
+    /// Returns whether the invariant has a word that starts with a word of `name`.
+    #[inline]
+    fn is_mentioned(&self, name: &str) -> bool {
+        words(name).iter().any(|word| self.keywords.iter().any(|keyword| keyword.starts_with(word)))
+    }
+}
+
+#[inline]
+fn words(text: &str) -> Vec<String> {
+    let words = text.split(|ch: char| !ch.is_alphabetic());
+    words.filter(|word| word.len() > 2 && *word != "for").map(str::to_lowercase).collect()
+}

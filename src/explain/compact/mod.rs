@@ -1,0 +1,117 @@
+//! The compact diagram: about one row for each step, and the states that the invariant read.
+//!
+//! It is needed only after a failure, so all of it is compiled by its caller.
+
+mod effects;
+mod lanes;
+mod page;
+mod states;
+
+use crate::explain::highlights::Highlights;
+use crate::explain::rendered::{Ending, RenderedTrace};
+use crate::explain::renderer::{Renderer, render_with};
+use crate::explain::text::wrap;
+use crate::scenario::InvariantKind;
+use crate::system::untyped::{AnyScenario, AnyStep};
+
+/// The default width of the text, and the range of possible ones.
+const WIDTH: usize = 100;
+const WIDTHS: (usize, usize) = (40, 200);
+/// The number of lines of a trace's footer that describe its violation.
+const REASON_LINES: usize = 2;
+
+/// A counterexample as a short space-time diagram, as the command line and failing tests print it.
+///
+/// Each step has its message and the effects that are most likely to matter, and counts the others.
+/// Runs of clock ticks and repeated rounds take one row. The violating step has all its effects, and
+/// is followed by the states that the invariant read. [`RenderedTrace::to_text`] has every detail.
+#[derive(Clone, Debug)]
+pub struct CompactDiagram {
+    trace: RenderedTrace,
+    /// The kind of the violated invariant, unless it is built in.
+    kind: Option<InvariantKind>,
+    /// The numbers of the steps that changed the monitor of that invariant.
+    observed: Vec<usize>,
+    states: Vec<states::FinalState>,
+    highlights: Highlights,
+    width: usize,
+}
+
+impl CompactDiagram {
+    /// Creates the diagram of a rendered trace, which has no final states. For those, use
+    /// [`Checked::diagram`](crate::testing::Checked::diagram).
+    #[inline]
+    pub fn from_trace(trace: RenderedTrace) -> CompactDiagram {
+        let (observed, states) = (Vec::new(), Vec::new());
+        CompactDiagram {
+            trace,
+            kind: None,
+            observed,
+            states,
+            highlights: Highlights::USUAL,
+            width: WIDTH,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn new(
+        scenario: &AnyScenario,
+        steps: &[AnyStep],
+        invariant: Option<&str>,
+    ) -> CompactDiagram {
+        let kind =
+            invariant.and_then(|name| scenario.find_invariant(name)).map(|found| found.kind());
+        let mut monitors =
+            scenario.invariants.iter().filter(|other| other.kind() == InvariantKind::History);
+        let monitor = monitors.position(|other| Some(other.name) == invariant);
+        let mut observed = Vec::new();
+        let mut take = |renderer: &mut Renderer<'_>, step: &AnyStep| {
+            let watch = |renderer: &Renderer<'_>| renderer.state.watches.get(monitor?).cloned();
+            let before = watch(renderer);
+            renderer.value_width = effects::MAX_VALUE_LEN;
+            renderer.take(step)?;
+            observed.extend((watch(renderer) != before).then_some(renderer.steps.len()));
+            Ok(())
+        };
+        let (trace, world) = render_with(scenario, steps, invariant, &mut take);
+        let states = states::final_states(scenario, &trace, &world, kind);
+        CompactDiagram { kind, observed, states, ..CompactDiagram::from_trace(trace) }
+    }
+
+    /// Sets the fields that hold roles and epochs.
+    #[inline]
+    #[must_use]
+    pub fn highlighting(self, highlights: Highlights) -> CompactDiagram {
+        CompactDiagram { highlights, ..self }
+    }
+
+    /// Sets the width of the text, which is kept between 40 and 200 columns. The default is 100.
+    #[inline]
+    #[must_use]
+    pub fn width(self, columns: usize) -> CompactDiagram {
+        CompactDiagram { width: columns.clamp(WIDTHS.0, WIDTHS.1), ..self }
+    }
+
+    /// Returns a few lines that name the scenario and the violation.
+    #[inline]
+    pub fn heading(&self) -> String {
+        let mut lines = vec![format!("{}: {}", self.trace.title(), self.trace.summary())];
+        if matches!(self.trace.ending, Ending::Breaks { .. } | Ending::Stalls { .. }) {
+            let (_, footer) = self.trace.footer().unwrap_or_default();
+            lines.extend(footer.iter().take(REASON_LINES).map(|line| format!("  {line}")));
+        }
+        lines.iter().flat_map(|line| wrap(line, self.width)).map(|line| line + "\n").collect()
+    }
+
+    /// Returns the diagram as plain text, without its [heading](Self::heading).
+    #[inline]
+    pub fn to_text(&self) -> String {
+        page::to_text(self, false)
+    }
+
+    /// Returns the diagram as text with ANSI colours, for a terminal.
+    #[inline]
+    pub fn to_coloured_text(&self) -> String {
+        page::to_text(self, true)
+    }
+}

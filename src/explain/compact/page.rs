@@ -1,0 +1,276 @@
+//! Lays out the compact diagram.
+
+use super::effects::{Describer, Effect, Rank};
+use super::lanes::Lanes;
+use super::{CompactDiagram, REASON_LINES};
+use crate::explain::folds::Fold;
+use crate::explain::notation::abbreviate;
+use crate::explain::rendered::{Ending, RenderedStep, StepKind, at_node};
+use crate::explain::text::{Style, TextRow};
+use crate::lists::SharedSort;
+use crate::reason_format::escape_controls;
+use crate::scenario::InvariantKind;
+
+/// The number of rows up to which a step may take a second line for effects of any rank.
+const SHORT_TRACE: usize = 16;
+/// The indentation of continuation lines.
+const INDENT: usize = 2;
+
+/// A text that is kept on one line if possible.
+type Phrase = (String, Style);
+
+struct Page<'a> {
+    diagram: &'a CompactDiagram,
+    describer: Describer<'a>,
+    lanes: Lanes<'a>,
+    /// The width of the steps' numbers.
+    margin: usize,
+    is_short: bool,
+    /// Whether some step has effects that are only counted.
+    has_omissions: bool,
+    rows: Vec<TextRow>,
+}
+
+#[inline]
+pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
+    let trace = &diagram.trace;
+    let folds = trace.folds(&[]);
+    let folded: usize = folds.iter().map(|fold| fold.last - fold.first).sum();
+    let margin = trace.number_of(trace.steps.len()).to_string().len() + 2;
+    let mut page = Page {
+        diagram,
+        describer: Describer::new(diagram),
+        lanes: Lanes::new(trace, margin + 2, diagram.width * 3 / 10),
+        margin,
+        is_short: trace.steps.len() - folded <= SHORT_TRACE,
+        has_omissions: false,
+        rows: Vec::new(),
+    };
+    page.remarks_after(0);
+    let mut folds = folds.iter().peekable();
+    for step in &trace.steps {
+        page.lanes.up[step.node] = step.up;
+        if let Some(fold) = folds.next_if(|fold| fold.last == step.number) {
+            page.fold(fold);
+        } else if folds.peek().is_none_or(|fold| step.number < fold.first) {
+            page.step(step);
+        }
+        page.remarks_after(step.number);
+    }
+    page.legend();
+    page.ending();
+    let mut text = String::new();
+    page.rows.iter().for_each(|row| row.write(colour, &mut text));
+    text
+}
+
+impl Page<'_> {
+    #[inline]
+    fn step(&mut self, step: &RenderedStep) {
+        let style = match step.kind {
+            StepKind::Deliver | StepKind::Action | StepKind::Start => Style::Message,
+            StepKind::Timeout | StepKind::Tick => Style::Timer,
+            StepKind::Input => Style::Input,
+            StepKind::Drop
+            | StepKind::Duplicate
+            | StepKind::Crash
+            | StepKind::Restart
+            | StepKind::Wiped => Style::Fault,
+        };
+        let mut row = self.lanes.draw(step, style);
+        let number = self.diagram.trace.number_of(step.number);
+        row.put(0, &format!("{number:>0$}", self.margin), Style::Faint);
+        if self.describer.is_violating(step) {
+            row.put(0, "✗", Style::Fault);
+        }
+        let action = (self.lanes.prefix(step) + &self.describer.action(step), style);
+        let effects = self.describer.effects(step, &action.0);
+        let shown = self.select(&action, &effects);
+        self.has_omissions |= shown.contains(&false);
+        self.add(
+            row,
+            &self.lanes.lifelines(),
+            self.lanes.right,
+            &phrases(&action, &effects, &shown),
+        );
+    }
+
+    /// Selects the essential effects and the best other one, and then as many as fit.
+    #[inline]
+    fn select(&self, action: &Phrase, effects: &[Effect]) -> Vec<bool> {
+        let room = self.diagram.width - self.lanes.right;
+        let height = |shown: &[bool]| flow(&phrases(action, effects, shown), room).len();
+        let mut order = Vec::from_iter(0..effects.len());
+        order.shared_sort_by_key(|index| effects[*index].rank);
+        let mut shown = vec![false; effects.len()];
+        for (position, index) in order.into_iter().enumerate() {
+            let allowed = match effects[index].rank {
+                _ if position == 0 => usize::MAX,
+                Rank::Essential => usize::MAX,
+                Rank::Read | Rank::Prominent if self.is_short => 3,
+                Rank::Ordinary if self.is_short => 2,
+                Rank::Read => 2,
+                Rank::Prominent | Rank::Ordinary | Rank::Routine => 1,
+            };
+            let before = height(&shown);
+            shown[index] = true;
+            shown[index] = height(&shown) <= before.max(allowed);
+        }
+        shown
+    }
+
+    #[inline]
+    fn fold(&mut self, fold: &Fold) {
+        let mut row = self.lanes.lifelines();
+        row.put(self.margin - 1, "⋮", Style::Faint);
+        let effects =
+            fold.changes.iter().map(|text| Effect { text: text.clone(), rank: Rank::Essential });
+        let effects = Vec::from_iter(effects);
+        let phrases =
+            phrases(&(fold.summary.clone(), Style::Timer), &effects, &vec![true; effects.len()]);
+        self.add(row, &self.lanes.lifelines(), self.lanes.right, &phrases);
+    }
+
+    #[inline]
+    fn remarks_after(&mut self, number: usize) {
+        let trace = &self.diagram.trace;
+        let mut remarks = Vec::new();
+        if number == 0 && trace.left_out > 0 {
+            remarks.push(format!("the last {} steps of the run", trace.steps.len()));
+        }
+        if let Some((_, description)) = trace.prefix.as_ref().filter(|(steps, _)| *steps == number)
+        {
+            remarks.push(format!("the steps above are scripted: {description}"));
+        }
+        remarks.extend(trace.remarks_after(number).map(str::to_string));
+        if !remarks.is_empty() {
+            self.line(self.margin + 2, format!("── {}", remarks.join("; ")), Style::Bold);
+        }
+    }
+
+    #[inline]
+    fn legend(&mut self) {
+        let mut notes = Vec::new();
+        if self.diagram.trace.steps.iter().any(|step| step.kind == StepKind::Deliver) {
+            notes.push("a message is drawn when it arrives".to_string());
+        }
+        if self.has_omissions {
+            notes.push("(+n): more effects, not shown".to_string());
+        }
+        for name in &self.describer.notation.wrappers {
+            notes.push(format!("{name}(x) is written x"));
+        }
+        if !notes.is_empty() {
+            self.line(self.margin + 2, format!("[{}]", notes.join(" · ")), Style::Faint);
+        }
+    }
+
+    /// Adds the final states, or what is known about a stalled run or a replay that diverges.
+    #[inline]
+    fn ending(&mut self) {
+        let CompactDiagram { trace, states, kind, .. } = self.diagram;
+        let mut lines = Vec::new();
+        let mut heading = match kind {
+            Some(InvariantKind::Converges) => "from this state, the system does not converge:",
+            _ if trace.steps.is_empty() => "initial state:",
+            _ => "final state:",
+        }
+        .to_string();
+        match (&trace.ending, trace.footer()) {
+            (Ending::Stalls { .. }, Some((_, footer))) => {
+                heading = "the run and its final state:".to_string();
+                lines.extend(footer.iter().skip(REASON_LINES).map(|line| abbreviate(line)));
+            }
+            (Ending::WentAnotherWay { .. }, Some(footer)) => (heading, lines) = footer,
+            _ => {}
+        }
+        let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
+        for state in states {
+            let text = state.describe(trace, &self.describer.notation);
+            match groups.iter_mut().find(|(known, _)| *known == text) {
+                Some((_, names)) => names.push(&trace.nodes[state.node]),
+                None => groups.push((text, vec![&trace.nodes[state.node]])),
+            }
+        }
+        lines.extend(groups.iter().map(|(text, names)| at_node(&names.join(", "), text)));
+        if lines.is_empty() {
+            return;
+        }
+        if !self.rows.is_empty() {
+            self.rows.push(TextRow::default());
+        }
+        self.line(INDENT, heading, Style::Bold);
+        for line in lines {
+            self.line(2 * INDENT, line, Style::Plain);
+        }
+    }
+
+    #[inline]
+    fn line(&mut self, column: usize, text: String, style: Style) {
+        self.add(TextRow::default(), &TextRow::default(), column, &[(text, style)]);
+    }
+
+    /// Writes `phrases` from `column` of `first`, and continues on copies of `next`.
+    #[inline]
+    fn add(&mut self, mut first: TextRow, next: &TextRow, column: usize, phrases: &[Phrase]) {
+        for line in flow(phrases, self.diagram.width - column) {
+            for (offset, (text, style)) in line {
+                first.put(column + offset, &text, style);
+            }
+            self.rows.push(std::mem::replace(&mut first, next.clone()));
+        }
+    }
+}
+
+/// Returns the text of a step: `action ⇒ effect; effect (+2)`.
+#[inline]
+fn phrases(action: &Phrase, effects: &[Effect], shown: &[bool]) -> Vec<Phrase> {
+    let selected = Vec::from_iter(effects.iter().zip(shown).filter(|(_, is_shown)| **is_shown));
+    let omitted = effects.len() - selected.len();
+    let mut phrases = vec![action.clone()];
+    for (index, (effect, _)) in selected.iter().enumerate() {
+        let start = if index == 0 { "⇒ " } else { "" };
+        let end = match omitted {
+            _ if index + 1 < selected.len() => ";".to_string(),
+            0 => String::new(),
+            _ => format!(" (+{omitted})"),
+        };
+        phrases.push((format!("{start}{}{end}", effect.text), Style::Plain));
+    }
+    phrases
+}
+
+/// Wraps phrases into lines of `width` columns, and returns each piece with its column. Lines break
+/// between phrases if possible, or else after commas, or else at spaces.
+#[inline]
+fn flow(phrases: &[Phrase], width: usize) -> Vec<Vec<(usize, Phrase)>> {
+    let length = |text: &str| text.trim_end().chars().count();
+    let mut lines = Vec::new();
+    let mut line = Vec::new();
+    let mut column = 0;
+    for (text, style) in phrases {
+        let text = escape_controls(text) + " ";
+        let mut pieces = vec![text.as_str()];
+        for separator in [", ", " ", ""] {
+            let mut smaller = Vec::new();
+            for piece in pieces {
+                if length(piece) + INDENT <= width {
+                    smaller.push(piece);
+                } else {
+                    smaller.extend(piece.split_inclusive(separator));
+                }
+            }
+            pieces = smaller;
+        }
+        for piece in pieces {
+            if length(piece) > 0 && column + length(piece) > width {
+                lines.push(std::mem::take(&mut line));
+                column = INDENT;
+            }
+            line.push((column, (piece.to_string(), *style)));
+            column += piece.chars().count();
+        }
+    }
+    lines.push(line);
+    lines
+}

@@ -1,0 +1,240 @@
+//! Finds the runs of clock ticks and the repeated rounds that diagrams show in one row.
+
+use serde::Serialize;
+
+use crate::changes::ARROW;
+use crate::explain::notation::{Notation, abbreviate, add, split_outside};
+use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind, TIMERS};
+use crate::protocol::NodeId;
+use crate::words::pluralize;
+
+/// The most steps in a round, not counting ticks.
+const MAX_ROUND: usize = 24;
+/// The fewest steps of repeated rounds that are worth folding, not counting ticks.
+const MIN_REPEATED: usize = 3;
+
+/// Consecutive steps that are shown in one row.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub(crate) struct Fold {
+    /// The numbers of the first and the last step, from 1.
+    pub(super) first: usize,
+    pub(super) last: usize,
+    /// What the steps are.
+    pub(super) summary: String,
+    /// Their net effect on each node.
+    pub(super) changes: Vec<String>,
+}
+
+impl RenderedTrace {
+    /// Returns the folds of the trace. They include none of the steps `kept`.
+    pub(super) fn folds(&self, kept: &[usize]) -> Vec<Fold> {
+        if self.runs_programs() {
+            return Vec::new();
+        }
+        let mut breaks = Vec::from_iter(self.remarks.iter().map(|(after, _)| *after));
+        breaks.extend(self.prefix.as_ref().map(|(steps, _)| *steps));
+        find_folds(&self.steps, &self.nodes, &breaks, kept)
+    }
+}
+
+/// Returns the folds of `steps` in order. None continues past a step in `breaks`, or includes the
+/// last step or one in `kept`. The first of several rounds is never folded.
+pub(crate) fn find_folds(
+    steps: &[RenderedStep],
+    nodes: &[String],
+    breaks: &[usize],
+    kept: &[usize],
+) -> Vec<Fold> {
+    let notation = Notation::of(steps);
+    let mut folds = Vec::new();
+    let mut start = 0;
+    for number in 1..=steps.len() {
+        let is_kept = number == steps.len() || kept.contains(&number);
+        if is_kept || breaks.contains(&number) {
+            fold_section(
+                &steps[start..number - usize::from(is_kept)],
+                nodes,
+                &notation,
+                &mut folds,
+            );
+            start = number;
+        }
+    }
+    folds
+}
+
+fn fold_section(
+    steps: &[RenderedStep],
+    nodes: &[String],
+    notation: &Notation,
+    folds: &mut Vec<Fold>,
+) {
+    // Rounds are compared without their ticks, which drift against them.
+    let active = Vec::from_iter((0..steps.len()).filter(|at| !is_idle_tick(&steps[*at])));
+    let patterns = Vec::from_iter(active.iter().map(|at| pattern(&steps[*at])));
+    // The next step, its position in `active`, and the position after the last folded round.
+    let (mut at, mut next, mut shown_from) = (0, 0, 0);
+    while at < steps.len() {
+        let (period, rounds) = repetition(&patterns[shown_from..], next - shown_from);
+        let repeated = period * rounds;
+        let end = active.get(next + repeated).copied().unwrap_or(steps.len());
+        if end - at < 2 {
+            next += usize::from(end == at);
+            at += 1;
+            continue;
+        }
+        let mut parts = Vec::new();
+        if repeated > 0 {
+            let mut names = Vec::new();
+            for index in &active[next..next + period] {
+                add(&mut names, step_name(&steps[*index], notation));
+            }
+            parts.push(format!("{} of {}", pluralize(rounds, "more round"), names.join(", ")));
+            next += repeated;
+            shown_from = next;
+        }
+        if end - at > repeated {
+            parts.push(pluralize(end - at - repeated, "clock tick"));
+        }
+        folds.push(Fold {
+            first: steps[at].number,
+            last: steps[end - 1].number,
+            summary: parts.join(", with "),
+            changes: net_changes(&steps[at..end], nodes, repeated > 0),
+        });
+        at = end;
+    }
+}
+
+/// Returns the length of the round that ends before `at`, and how often it repeats from there.
+fn repetition(patterns: &[String], at: usize) -> (usize, usize) {
+    let mut best = (0, 0);
+    for period in 1..=at.min(MAX_ROUND) {
+        let same = (at..patterns.len()).take_while(|at| patterns[*at] == patterns[at - period]);
+        let rounds = same.count() / period;
+        // A second round is often the point of a counterexample, such as a retry.
+        if rounds > 1 && rounds * period >= MIN_REPEATED.max(best.0 * best.1 + 1) {
+            best = (period, rounds);
+        }
+    }
+    best
+}
+
+/// Returns whether a step only advances a clock.
+pub(super) fn is_idle_tick(step: &RenderedStep) -> bool {
+    step.kind == StepKind::Tick
+        && step.changes.len() < 2
+        && step.sends.is_empty()
+        && step.events.is_empty()
+}
+
+/// Returns what must be equal in each round. Counters may differ, except in inputs, actions and events.
+fn pattern(step: &RenderedStep) -> String {
+    let RenderedStep { node, from, label, events, changes, .. } = step;
+    let is_exact = matches!(step.kind, StepKind::Input | StepKind::Action);
+    let mut pattern = format!("{node} {from:?} {events:?} {}", if is_exact { label } else { "" });
+    let mut is_in_name = false;
+    for ch in format!("{label} {changes:?}").chars() {
+        if is_in_name || !ch.is_ascii_digit() {
+            pattern.push(ch);
+            is_in_name = ch.is_alphanumeric();
+        }
+    }
+    pattern
+}
+
+fn step_name(step: &RenderedStep, notation: &Notation) -> String {
+    let name = notation.name(&step.subject);
+    let verb = step.label.split(' ').next().unwrap_or_default();
+    match step.kind {
+        _ if name.is_empty() => verb.to_string(),
+        StepKind::Deliver | StepKind::Action => name,
+        _ => format!("{verb} {name}"),
+    }
+}
+
+/// Describes how the fields of each node differ after `steps`: `n0 term 1→5`.
+fn net_changes(steps: &[RenderedStep], nodes: &[String], with_paths: bool) -> Vec<String> {
+    // Each difference, with the nodes that have it.
+    let mut differences: Vec<(String, Vec<&str>)> = Vec::new();
+    for (node, name) in nodes.iter().enumerate() {
+        // Each path with its first change, its last change and their number.
+        let mut fields: Vec<(&str, &str, &str, usize)> = Vec::new();
+        for line in steps.iter().filter(|step| step.node == node).flat_map(|step| &step.changes) {
+            let Some((path, diff)) = split_outside(line, ": ") else { continue };
+            match fields.iter_mut().find(|field| field.0 == path) {
+                Some((_, _, last, count)) => (*last, *count) = (diff, *count + 1),
+                None => fields.push((path, diff, diff, 1)),
+            }
+        }
+        for (path, first, last, count) in fields {
+            let diff = match (split_outside(first, ARROW), split_outside(last, ARROW)) {
+                (Some((old, _)), Some((_, new))) if old == new => continue,
+                (Some((old, _)), Some((_, new))) => abbreviate(&format!("{old}→{new}")),
+                _ if path == TIMERS => continue,
+                _ => format!("changes {}", pluralize(count, "time")),
+            };
+            let text = if with_paths { format!("{path} {diff}") } else { diff };
+            match differences.iter_mut().find(|(known, _)| *known == text) {
+                Some((_, names)) => names.push(name),
+                None => differences.push((text, vec![name])),
+            }
+        }
+    }
+    let name_of = |node: NodeId| nodes.get(node.index()).cloned().unwrap_or_default();
+    let describe = |(text, names): &(String, Vec<&str>)| {
+        format!("{} {}", names.join(", "), NodeId::replace_ids(text, &name_of)).trim().to_string()
+    };
+    differences.iter().map(describe).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explain::toy::rendered_step;
+
+    /// Folds a trace with a step for each character: `.` is a tick, a letter a delivery, and `!` a
+    /// delivery that emits its number.
+    fn folds(trace: &str, breaks: &[usize], kept: &[usize]) -> Vec<Fold> {
+        let steps = (1..).zip(trace.chars()).map(|(number, ch)| {
+            let (kind, path) =
+                if ch == '.' { (StepKind::Tick, "clock") } else { (StepKind::Deliver, "seen") };
+            let change = format!("{path}: {} → {number}", number - 1);
+            let events = Vec::from_iter((ch == '!').then(|| number.to_string()));
+            RenderedStep {
+                number,
+                kind,
+                events,
+                ..rendered_step(&format!("{ch}({number})"), &[&change])
+            }
+        });
+        find_folds(&Vec::from_iter(steps), &["ann".to_string()], breaks, kept)
+    }
+
+    #[test]
+    fn ticks_and_later_rounds_are_folded() {
+        for (trace, breaks, kept, expected) in [
+            ("", &[][..], &[][..], &[][..]),
+            ("A.B..C", &[], &[], &[(4, 5)]),
+            ("....", &[], &[], &[(1, 3)]),
+            (".....A", &[2], &[], &[(1, 2), (3, 5)]),
+            (".....A", &[], &[3], &[(1, 2), (4, 5)]),
+            ("ABABABAC", &[], &[], &[(3, 6)]),
+            ("A..B.ABA.B.C", &[], &[], &[(2, 3), (5, 11)]),
+            ("ABCDABCDE", &[], &[], &[]),
+            ("!!!!!!", &[], &[], &[]),
+        ] {
+            let found = folds(trace, breaks, kept);
+            assert_eq!(
+                Vec::from_iter(found.iter().map(|fold| (fold.first, fold.last))),
+                expected,
+                "{trace}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_fold_has_the_net_effect_of_its_steps() {
+        assert_eq!(folds("ABABAB..C", &[], &[])[0].changes, ["ann seen 2→6", "ann clock 6→8"]);
+    }
+}
