@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::Catalog;
 use splitbrain::counterexample::read;
+use splitbrain::explain::abbreviate;
 use splitbrain::report::ReplayOutcome;
 use splitbrain::shrink::FixStatus;
 
@@ -69,4 +70,23 @@ fn loading_and_saving_one_again_gives_the_same_bytes() {
         let again = model.reserialize(&text, &source).expect("a valid file");
         assert_eq!(again, text, "{source}");
     }
+}
+
+#[test]
+fn each_has_a_sentence_for_a_reason_and_a_diagram_that_fits() {
+    let catalog = catalog();
+    let mut heights = Vec::new();
+    for (path, text) in files() {
+        let source = path.display().to_string();
+        let model = catalog.model_of(&text, &source).expect("a model of the catalog");
+        let diagram = model.diagram(&text, &source).expect("a valid file");
+        // Structs, options and nested newtypes have a shorter form.
+        let heading = Vec::from_iter(diagram.heading().split_whitespace()).join(" ");
+        assert_eq!(abbreviate(&heading), heading, "{source} has `Debug` output");
+        let text = diagram.to_text();
+        assert!(text.lines().all(|line| line.chars().count() <= 100), "{source}:\n{text}");
+        heights.push(text.lines().count());
+    }
+    heights.sort_unstable();
+    assert!(heights[heights.len() / 2] <= 40 && heights[heights.len() - 1] <= 105, "{heights:?}");
 }

@@ -87,8 +87,8 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns the compact diagram of the trace, or of the end of a run.
     pub fn diagram(&self, scenario: &Scenario<P>) -> CompactDiagram {
-        if self.run.is_some() {
-            return CompactDiagram::from_trace(self.render(scenario));
+        if let Some(run) = &self.run {
+            return CompactDiagram::of_run(&scenario.erased(), run, &self.invariant);
         }
         let scenario = self.with_recorded_loss(scenario);
         CompactDiagram::new(&scenario.erased(), &untyped_steps(&self.steps), self.target())

@@ -65,7 +65,7 @@ pub fn render<P: Protocol>(
 /// Repeats a simulation run and renders its end: the point at which the progress goal `goal` timed
 /// out or was met. The result has the last steps and the final state of each node.
 pub fn render_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> RenderedTrace {
-    stall::render_run(&scenario.erased(), run, goal)
+    stall::render_run(&scenario.erased(), run, goal).0
 }
 
 /// Exports the states of a trace in the [Informal Trace

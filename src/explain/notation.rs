@@ -1,12 +1,13 @@
 //! A short notation for `Debug` output: `Raft(Vote { term: Term(1), granted: true })` becomes
 //! `Vote(term 1, granted)`. It keeps every value, and drops only names that say nothing.
 
+use crate::changes::{ARROW, split_change};
 use crate::explain::rendered::RenderedStep;
 use crate::shape::Shape;
 
 /// Field names that add nothing to the name of the variant that they hold.
-const GENERIC_FIELDS: [&str; 7] =
-    ["command", "payload", "op", "operation", "request", "message", "output"];
+const GENERIC_FIELDS: [&str; 8] =
+    ["command", "payload", "op", "operation", "request", "message", "output", "answer"];
 /// The length from which the contents of a value are not repeated within a step.
 const MIN_REPEAT_LEN: usize = 16;
 
@@ -27,6 +28,11 @@ impl Notation {
         // An outer name, the name inside it, and whether that has named fields.
         let mut nested: Vec<(String, String, bool)> = Vec::new();
         for step in steps {
+            for (path, diff) in step.changes.iter().filter_map(|line| split_change(line)) {
+                if diff.split(ARROW).all(|value| value.parse::<u64>().is_ok()) {
+                    add(&mut notation.units, last_word(path));
+                }
+            }
             let sends = step.sends.iter().map(|sent| &sent.message);
             for text in sends.chain(&step.events).chain([&step.subject]) {
                 let shape = Shape::parse(text);
@@ -39,7 +45,7 @@ impl Notation {
                 }
                 let Shape::Struct { fields, .. } = outer else { continue };
                 for (field, _) in fields.iter().filter(|(_, value)| is_number(value)) {
-                    add(&mut notation.units, field.rsplit('_').next().unwrap_or(field).to_string());
+                    add(&mut notation.units, last_word(field));
                 }
             }
         }
@@ -221,13 +227,17 @@ pub(super) fn name_of(shape: &Shape) -> &str {
 }
 
 /// Splits `Name(value)`.
-fn as_newtype(shape: &Shape) -> Option<(&str, &Shape)> {
+pub(super) fn as_newtype(shape: &Shape) -> Option<(&str, &Shape)> {
     match shape {
         Shape::Tuple { name, items } if items.len() == 1 && !name.is_empty() => {
             Some((name, &items[0]))
         }
         _ => None,
     }
+}
+
+fn last_word(path: &str) -> String {
+    path.rsplit(['_', '.']).next().unwrap_or(path).to_string()
 }
 
 fn is_number(shape: &Shape) -> bool {

@@ -7,7 +7,7 @@ use crate::explain::liveness::Unrecovered;
 use crate::explain::rendered::{
     CHOOSING, CLOCK, Ending, RenderedStep, RenderedTrace, Sent, StepKind, TIMERS, at_node,
 };
-use crate::protocol::{Links, NodeId, Protocol, Shared};
+use crate::protocol::{Links, NodeId, Protocol};
 use crate::reason_format::escape_controls;
 use crate::shape::{Shape, simplified_debug};
 use crate::system::replay::{replay, try_step, without_monitors};
@@ -59,12 +59,12 @@ pub(super) fn render_with(
     (RenderedTrace { prefix, ..renderer.finish(ending) }, world)
 }
 
-/// Renders the steps `last`, which follow `before`, and returns the final nodes too.
+/// Renders the steps `last`, which follow `before`, and returns the final state too.
 pub(super) fn render_from(
     scenario: &AnyScenario,
     before: &[AnyStep],
     last: &[AnyStep],
-) -> (RenderedTrace, Vec<Shared<AnyNode>>) {
+) -> (RenderedTrace, AnyWorld) {
     let scenario = &without_monitors(scenario);
     let (mut renderer, starts) = match before {
         [] => (Renderer::new(scenario, last), initial_step_count(last)),
@@ -72,8 +72,8 @@ pub(super) fn render_from(
     };
     // Only the last step can fail, by panicking.
     let _ = last[starts..].iter().try_for_each(|step| renderer.take(step));
-    let nodes = renderer.state.world.nodes.clone();
-    (renderer.finish(Ending::RanToEnd), nodes)
+    let world = renderer.state.world.clone();
+    (renderer.finish(Ending::RanToEnd), world)
 }
 
 /// Returns the number of steps of `trace` that a replay has taken.

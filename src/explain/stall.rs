@@ -13,27 +13,33 @@ use crate::scenario::Violation;
 use crate::shape::{Shape, simplified_debug};
 use crate::simulate::{Plan, Rerun};
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep};
+use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWorld};
 
 /// The number of final steps that are shown. Earlier steps are only counted by kind.
 const SHOWN_STEPS: usize = 24;
 /// The maximum length of a node's printed state.
 const MAX_STATE_LEN: usize = 240;
 
-/// See [`render_run`](super::render_run).
-pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> RenderedTrace {
+/// Like [`render_run`](super::render_run), but returns the final state too.
+pub(super) fn render_run(
+    scenario: &AnyScenario,
+    run: &Rerun,
+    goal: &str,
+) -> (RenderedTrace, AnyWorld) {
     let (outcome, steps) = run.record(scenario, goal);
     let (before, last) = split_shown(&steps);
-    let (mut trace, nodes) = render_from(scenario, before, last);
+    let (mut trace, world) = render_from(scenario, before, last);
     trace.left_out = before.len();
     let Some(Violation { invariant, reason }) = outcome.violation else {
-        return trace;
+        return (trace, world);
     };
     let reason = scenario.with_node_names(&reason);
     let description = scenario.description_of(&invariant).unwrap_or_default().to_string();
     trace.ending = if scenario.progress_named(&invariant).is_some() {
-        let nodes =
-            scenario.node_ids().zip(&nodes).map(|(me, node)| describe_node(scenario, me, node));
+        let nodes = scenario
+            .node_ids()
+            .zip(&world.nodes)
+            .map(|(me, node)| describe_node(scenario, me, node));
         let later = run.later;
         let plan = describe_plan(scenario, &run.plan).lines().map(str::to_string).collect();
         let before = kinds(before);
@@ -42,7 +48,7 @@ pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> Ren
     } else {
         Ending::Breaks { step: trace.steps.len(), invariant, sentence: description, reason }
     };
-    trace
+    (trace, world)
 }
 
 /// Describes a plan. That of real programs has their host names, and omits an unused workload.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::counterexample::{Counterexample, FileError, write_to_first_free, write_whole};
-use crate::explain::{CompactDiagram, RenderedTrace, Timeline};
+use crate::explain::{RenderedTrace, Timeline};
 use crate::play::Play;
 use crate::protocol::Protocol;
 use crate::shell;
@@ -54,13 +54,10 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
         let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
         return format!("{}\n{}\n{files}", text.trim_end(), timeline.summary());
     }
-    let mut compact = match &file.run {
-        None => file.diagram(scenario),
-        Some(run) => {
-            text = format!("{}\n  outlook: {}\n\n", text.trim_end(), run.later.in_words());
-            CompactDiagram::from_trace(rendered.clone())
-        }
-    };
+    if let Some(run) = &file.run {
+        text = format!("{}\n  outlook: {}\n\n", text.trim_end(), run.later.in_words());
+    }
+    let mut compact = file.diagram(scenario);
     if let Some(columns) = std::env::var("COLUMNS").ok().and_then(|text| text.parse().ok()) {
         compact = compact.width(columns);
     }

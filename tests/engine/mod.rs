@@ -17,6 +17,7 @@ mod counting;
 #[cfg(thorough)]
 mod crash_bugs;
 mod deferring;
+mod diagrams;
 #[cfg(thorough)]
 mod disks;
 #[cfg(thorough)]

@@ -92,10 +92,10 @@ pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport, st
     page.list("legend", &legend(&counterexample.story), " · ");
 }
 
-/// Returns the compact diagram. The final states need a replay of the file, but the rendered trace of
-/// a stalled run has them, and a nondeterministic handler may not repeat.
+/// Returns the compact diagram. The final states need a replay of the file, which a nondeterministic
+/// handler may not repeat.
 fn compact(found: &CounterexampleReport, style: &Style) -> CompactDiagram {
-    let replays = found.plan.is_none() && found.invariant != splitbrain::DETERMINISTIC;
+    let replays = found.invariant != splitbrain::DETERMINISTIC;
     let replayed = replays.then(|| style.model.diagram(&found.file, "the counterexample").ok());
     replayed.flatten().unwrap_or_else(|| {
         CompactDiagram::from_trace(found.story.clone()).highlighting(style.model.highlights())

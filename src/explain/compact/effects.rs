@@ -23,10 +23,10 @@ pub(super) enum Rank {
     Essential,
     /// An event that the invariant observed, or a field that it mentions.
     Read,
-    /// A field near the top of the state, or one that loses a value.
+    /// A field near the top of the state, a collection, or an option that is set or cleared.
     Prominent,
     Ordinary,
-    /// Timers, messages that never arrive, and an epoch that is taken from the message.
+    /// Timers, messages that never arrive, and an event that repeats the message.
     Routine,
 }
 
@@ -140,8 +140,11 @@ impl<'a> Describer<'a> {
             let is_observed = self.diagram.observed.contains(&step.number);
             let is_read = is_observed && index + 1 == step.events.len()
                 || self.is_mentioned(&self.notation.name(event));
-            let rank =
-                if is_read && !text.ends_with("(…)") { Rank::Read } else { Rank::Ordinary };
+            let rank = match (is_read, text.ends_with("(…)")) {
+                (true, false) => Rank::Read,
+                (false, true) => Rank::Routine,
+                _ => Rank::Ordinary,
+            };
             effects.push(Effect { text: format!("emits {text}"), rank });
         }
         let has_effect = !effects.is_empty();
@@ -172,8 +175,9 @@ impl<'a> Describer<'a> {
                 rank: self.routine(),
             });
         }
+        let may_have_panicked = is_violating && self.diagram.kind.is_none();
         if effects.is_empty()
-            && !is_violating
+            && !may_have_panicked
             && matches!(step.kind, StepKind::Deliver | StepKind::Timeout | StepKind::Input)
         {
             effects.push(Effect { text: "no effect".to_string(), rank: Rank::Essential });
@@ -206,9 +210,10 @@ impl<'a> Describer<'a> {
             }
             None => (self.difference(step, diff, shown), String::new(), String::new()),
         };
-        let decreases =
-            matches!((old.parse::<i64>(), new.parse::<i64>()), (Ok(old), Ok(new)) if new < old);
+        let decreases = matches!((counter(&old), counter(&new)), (Some(old), Some(new)) if old.0 == new.0 && new.1 < old.1);
         let highlights = &self.diagram.highlights;
+        let variant = diff.rsplit(ARROW).next().and_then(|new| new.split(['(', ' ']).next());
+        let variant = variant.filter(|name| !["Some", "None"].contains(name)).unwrap_or_default();
         let is_nested = short.contains('.');
         let rank = if path == TIMERS {
             self.routine()
@@ -221,14 +226,19 @@ impl<'a> Describer<'a> {
             && [',', ')'].iter().any(|end| shown.contains(&format!("{field} {new}{end}")))
         {
             Rank::Ordinary
-        } else if self.is_mentioned(&short) {
+        } else if self.is_mentioned(&short) || self.is_mentioned(variant) {
             Rank::Read
-        } else if !is_nested || decreases || new == "None" || diff.starts_with('−') {
+        } else if !is_nested || decreases || old == "None" || new == "None" || new.is_empty() {
             Rank::Prominent
         } else {
             Rank::Ordinary
         };
-        Effect { text: format!("{short} {text}"), rank }
+        let is_new_role =
+            short == "role" && new.starts_with(char::is_uppercase) && !old.contains('(');
+        Effect {
+            text: if is_new_role { format!("{old}→{new}") } else { format!("{short} {text}") },
+            rank,
+        }
     }
 
     /// Formats the old and the new value of a field. A long variant is reduced to its name, unless it
@@ -252,7 +262,7 @@ impl<'a> Describer<'a> {
             if is_whole || matches!(value, Shape::Atom(_)) {
                 text
             } else {
-                format!("{}(…)", name_of(value))
+                name_of(value).to_string()
             }
         };
         let (short, long) = MAX_VARIANT_LEN;
@@ -307,6 +317,13 @@ impl<'a> Describer<'a> {
     fn is_mentioned(&self, name: &str) -> bool {
         words(name).iter().any(|word| self.keywords.iter().any(|keyword| keyword.starts_with(word)))
     }
+}
+
+/// Splits `7` or `Token(7)` into its name and its number.
+#[inline]
+fn counter(value: &str) -> Option<(&str, i128)> {
+    let (name, number) = value.trim_end_matches(')').split_once('(').unwrap_or(("", value));
+    Some((name, number.parse().ok()?))
 }
 
 #[inline]

@@ -10,8 +10,10 @@ mod states;
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{Renderer, render_with};
+use crate::explain::stall::render_run;
 use crate::explain::text::wrap;
 use crate::scenario::InvariantKind;
+use crate::simulate::Rerun;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// The default width of the text, and the range of possible ones.
@@ -76,6 +78,13 @@ impl CompactDiagram {
         let (trace, world) = render_with(scenario, steps, invariant, &mut take);
         let states = states::final_states(scenario, &trace, &world, kind);
         CompactDiagram { kind, observed, states, ..CompactDiagram::from_trace(trace) }
+    }
+
+    #[inline]
+    pub(crate) fn of_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> CompactDiagram {
+        let (trace, world) = render_run(scenario, run, goal);
+        let states = states::final_states(scenario, &trace, &world, None);
+        CompactDiagram { states, ..CompactDiagram::from_trace(trace) }
     }
 
     /// Sets the fields that hold roles and epochs.

@@ -2,17 +2,20 @@
 
 use super::effects::{Describer, Effect, Rank};
 use super::lanes::Lanes;
+use super::states::describe_states;
 use super::{CompactDiagram, REASON_LINES};
 use crate::explain::folds::Fold;
 use crate::explain::notation::abbreviate;
-use crate::explain::rendered::{Ending, RenderedStep, StepKind, at_node};
+use crate::explain::rendered::{Ending, RenderedStep, StepKind};
 use crate::explain::text::{Style, TextRow};
 use crate::lists::SharedSort;
 use crate::reason_format::escape_controls;
 use crate::scenario::InvariantKind;
 
-/// The number of rows up to which a step may take a second line for effects of any rank.
+/// The numbers of rows up to which a trace is short, and from which it is long. The shorter a trace,
+/// the more lines a step may take for its effects.
 const SHORT_TRACE: usize = 16;
+const LONG_TRACE: usize = 40;
 /// The indentation of continuation lines.
 const INDENT: usize = 2;
 
@@ -25,7 +28,8 @@ struct Page<'a> {
     lanes: Lanes<'a>,
     /// The width of the steps' numbers.
     margin: usize,
-    is_short: bool,
+    /// The number of folds and other steps.
+    length: usize,
     /// Whether some step has effects that are only counted.
     has_omissions: bool,
     rows: Vec<TextRow>,
@@ -42,7 +46,7 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
         describer: Describer::new(diagram),
         lanes: Lanes::new(trace, margin + 2, diagram.width * 3 / 10),
         margin,
-        is_short: trace.steps.len() - folded <= SHORT_TRACE,
+        length: trace.steps.len() - folded,
         has_omissions: false,
         rows: Vec::new(),
     };
@@ -103,20 +107,23 @@ impl Page<'_> {
         let mut order = Vec::from_iter(0..effects.len());
         order.shared_sort_by_key(|index| effects[*index].rank);
         let mut shown = vec![false; effects.len()];
+        let least = height(&shown);
         for (position, index) in order.into_iter().enumerate() {
             let allowed = match effects[index].rank {
                 _ if position == 0 => usize::MAX,
                 Rank::Essential => usize::MAX,
-                Rank::Read | Rank::Prominent if self.is_short => 3,
-                Rank::Ordinary if self.is_short => 2,
+                Rank::Read | Rank::Prominent if self.length <= SHORT_TRACE => least + 2,
+                Rank::Ordinary if self.length <= SHORT_TRACE => least + 1,
+                Rank::Read | Rank::Prominent if self.length < LONG_TRACE => least + 1,
                 Rank::Read => 2,
-                Rank::Prominent | Rank::Ordinary | Rank::Routine => 1,
+                Rank::Prominent | Rank::Ordinary | Rank::Routine => least,
             };
             let before = height(&shown);
             shown[index] = true;
             shown[index] = height(&shown) <= before.max(allowed);
         }
-        shown
+        let all = vec![true; effects.len()];
+        if height(&all) <= height(&shown) { all } else { shown }
     }
 
     #[inline]
@@ -177,22 +184,17 @@ impl Page<'_> {
         }
         .to_string();
         match (&trace.ending, trace.footer()) {
-            (Ending::Stalls { .. }, Some((_, footer))) => {
+            (Ending::Stalls { nodes, .. }, Some((_, mut footer))) => {
+                if !states.is_empty() {
+                    footer.truncate(footer.len() - nodes.len());
+                }
                 heading = "the run and its final state:".to_string();
                 lines.extend(footer.iter().skip(REASON_LINES).map(|line| abbreviate(line)));
             }
             (Ending::WentAnotherWay { .. }, Some(footer)) => (heading, lines) = footer,
             _ => {}
         }
-        let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
-        for state in states {
-            let text = state.describe(trace, &self.describer.notation);
-            match groups.iter_mut().find(|(known, _)| *known == text) {
-                Some((_, names)) => names.push(&trace.nodes[state.node]),
-                None => groups.push((text, vec![&trace.nodes[state.node]])),
-            }
-        }
-        lines.extend(groups.iter().map(|(text, names)| at_node(&names.join(", "), text)));
+        lines.extend(describe_states(states, trace, &self.describer.notation));
         if lines.is_empty() {
             return;
         }

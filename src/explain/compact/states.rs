@@ -1,20 +1,22 @@
 //! The final states that a violated invariant read.
 
 use super::effects::MAX_VALUE_LEN;
-use crate::explain::notation::Notation;
-use crate::explain::rendered::{Ending, RenderedTrace};
+use crate::explain::notation::{Notation, as_newtype, name_of};
+use crate::explain::rendered::{Ending, RenderedTrace, at_node};
 use crate::protocol::Protocol;
 use crate::scenario::InvariantKind;
 use crate::shape::{Shape, simplified_debug};
 use crate::system::untyped::{AnyScenario, AnyWorld};
 
 /// The number of items that are shown of each collection in a very large state.
-const MAX_ITEMS: usize = 8;
+const MAX_ITEMS: usize = 4;
+/// The characters that it must save to describe a state by its differences from another.
+const MIN_SAVING: usize = 50;
 
 /// A node after the last step, as `Debug` output.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub(super) struct FinalState {
-    pub(super) node: usize,
+    node: usize,
     up: bool,
     state: String,
     clock: Option<u64>,
@@ -33,17 +35,21 @@ pub(super) fn final_states(
     world: &AnyWorld,
     kind: Option<InvariantKind>,
 ) -> Vec<FinalState> {
-    let Ending::Breaks { reason, .. } = &trace.ending else { return Vec::new() };
+    let (Ending::Breaks { reason, .. } | Ending::Stalls { reason, .. }) = &trace.ending else {
+        return Vec::new();
+    };
+    let stalls = matches!(trace.ending, Ending::Stalls { .. });
     let named =
         Vec::from_iter(reason.split(|ch: char| !ch.is_alphanumeric() && !"_-".contains(ch)));
     let last = trace.steps.last().map(|step| step.node);
     let is_read = |node: usize| match kind {
+        _ if stalls => true,
         None | Some(InvariantKind::Node | InvariantKind::History) => {
             last.is_none_or(|last| last == node) || named.contains(&trace.nodes[node].as_str())
         }
         Some(_) => true,
     };
-    let has_timers = is_recovery(kind) && trace.has_nodes();
+    let has_timers = (stalls || is_recovery(kind)) && trace.has_nodes();
     let nodes = world.nodes.iter().zip(&world.mail).enumerate().filter(|(at, _)| is_read(*at));
     let states = nodes.map(|(at, (node, mailbox))| {
         let timers =
@@ -73,19 +79,91 @@ pub(super) fn is_recovery(kind: Option<InvariantKind>) -> bool {
     matches!(kind, Some(InvariantKind::Recovers | InvariantKind::Converges))
 }
 
-impl FinalState {
-    #[inline]
-    pub(super) fn describe(&self, trace: &RenderedTrace, notation: &Notation) -> String {
-        let format = |value: &String| notation.format(&Shape::parse(&trace.with_names(value)), "");
-        let mut state = Shape::parse(&trace.with_names(&self.state));
-        if self.state.len() > MAX_VALUE_LEN {
-            state = state.abridged(MAX_ITEMS);
+/// Describes each distinct state. A long one that resembles an earlier one has only its differences.
+#[inline]
+pub(super) fn describe_states(
+    states: &[FinalState],
+    trace: &RenderedTrace,
+    notation: &Notation,
+) -> Vec<String> {
+    let mut in_full: Vec<(&str, Shape)> = Vec::new();
+    let mut lines = Vec::new();
+    for (index, node) in states.iter().enumerate() {
+        let is_same =
+            |other: &&FinalState| FinalState { node: node.node, ..(*other).clone() } == *node;
+        if states[..index].iter().any(|other| is_same(&other)) {
+            continue;
         }
-        let mut parts = Vec::from_iter((!self.up).then(|| "down".to_string()));
-        parts.push(match notation.unwrap(&state) {
+        let state = Shape::parse(&trace.with_names(&node.state));
+        // A stalled run has thousands of steps, and the start of its logs does not matter.
+        let is_large = node.state.len() > MAX_VALUE_LEN
+            || trace.left_out > 0 && node.state.len() > MAX_VALUE_LEN / 2;
+        let shown =
+            |shape: &Shape| if is_large { shape.abridged(MAX_ITEMS) } else { shape.clone() };
+        let whole = match notation.unwrap(&shown(&state)) {
             state @ Shape::Struct { name, .. } if name == "State" => notation.contents(state, ""),
             state => notation.format(state, ""),
+        };
+        let relative = in_full.iter().map(|(name, other)| {
+            let mut fields = Vec::new();
+            differing_fields("", other, &state, &mut fields);
+            let fields = fields.iter().map(|(path, value)| {
+                format!("{path} {}", notation.format_labelled(&shown(value), ""))
+            });
+            let fields = Vec::from_iter(fields).join(", ");
+            format!("same as {name}{}{fields}", if fields.is_empty() { "" } else { ", except " })
         });
+        let relative =
+            relative.min_by_key(String::len).filter(|text| text.len() + MIN_SAVING <= whole.len());
+        if relative.is_none() {
+            in_full.push((&trace.nodes[node.node], state));
+        }
+        let names = states.iter().filter(is_same).map(|other| trace.nodes[other.node].as_str());
+        let text = node.describe(relative.unwrap_or(whole), trace, notation);
+        lines.push(at_node(&Vec::from_iter(names).join(", "), &text));
+    }
+    lines
+}
+
+/// Lists the paths at which `value` differs from `base`, with its parts there.
+#[inline]
+fn differing_fields<'s>(
+    path: &str,
+    base: &Shape,
+    value: &'s Shape,
+    found: &mut Vec<(String, &'s Shape)>,
+) {
+    match (base, value, as_newtype(base).zip(as_newtype(value))) {
+        _ if base == value => {}
+        (Shape::Struct { name, fields: old }, Shape::Struct { name: other, fields }, _)
+            if name == other
+                && old.iter().map(|field| &field.0).eq(fields.iter().map(|field| &field.0)) =>
+        {
+            for ((_, base), (field, value)) in old.iter().zip(fields) {
+                differing_fields(
+                    format!("{path}.{field}").trim_start_matches('.'),
+                    base,
+                    value,
+                    found,
+                );
+            }
+        }
+        (.., Some(((name, base), (other, value @ Shape::Struct { .. }))))
+            if name == other && name_of(base) == name_of(value) =>
+        {
+            differing_fields(path, base, value, found);
+        }
+        _ => found.push((path.to_string(), value)),
+    }
+}
+
+impl FinalState {
+    /// Adds the rest of the node to the description of its `state`.
+    #[inline]
+    fn describe(&self, state: String, trace: &RenderedTrace, notation: &Notation) -> String {
+        let format = |value: &String| notation.format(&Shape::parse(&trace.with_names(value)), "");
+        let mut parts = Vec::from_iter((!self.up).then(|| "down".to_string()));
+        parts.push(state);
         parts.extend(self.clock.map(|clock| format!("clock {clock}")));
         parts.extend(self.timers.as_ref().map(|timers| match &timers[..] {
             [] => "no timer is set".to_string(),
