@@ -16,6 +16,8 @@ use crate::system::causality::conflicting_steps;
 const ROW: f64 = 34.0;
 /// The height of a remark between two steps.
 const REMARK: f64 = 28.0;
+/// The height of the band of a fold.
+const FOLD: f64 = 22.0;
 /// The top and the height of the nodes' name cards.
 const CARD_TOP: f64 = 76.0;
 const CARD_HEIGHT: f64 = 34.0;
@@ -137,10 +139,11 @@ impl<'a> Layout<'a> {
 
     /// Returns the steps that have a row of their own.
     fn shown_steps(&self) -> impl Iterator<Item = &RenderedStep> {
-        self.trace.steps.iter().filter(|step| {
-            let row = self.row(step.number);
-            self.row(step.number - 1) < row && row < self.row(step.number + 1)
-        })
+        self.trace.steps.iter().filter(|step| !self.is_folded(step.number))
+    }
+
+    fn is_folded(&self, step: usize) -> bool {
+        step > 0 && (self.row(step - 1) == self.row(step) || self.row(step) == self.row(step + 1))
     }
 
     fn row(&self, step: usize) -> f64 {
@@ -158,7 +161,11 @@ impl<'a> Layout<'a> {
                 text += &format!(" ({})", fold.changes.join("; "));
             }
             canvas.with_tooltip(&format!("steps {text}"), |canvas| {
-                canvas.rectangle(Point { x: 4.0, y: y - 11.0 }, (self.width - 13.0, 22.0), "card");
+                canvas.rectangle(
+                    Point { x: 4.0, y: y - FOLD / 2.0 },
+                    (self.width - 13.0, FOLD),
+                    "card",
+                );
                 let text = folded(&text, chars_in(self.width - 24.0, SMALL));
                 canvas.text(Point { x: 10.0, y: y + 5.0 }, Anchor::Start, "dim", &text);
             });
@@ -240,7 +247,9 @@ impl<'a> Layout<'a> {
     /// Draws the arrow of a step's message.
     fn arrow(&self, canvas: &mut Canvas, step: &RenderedStep) {
         let Some(sender) = step.from else { return };
-        let from = self.position(sender, step.sent_at.unwrap_or(step.number));
+        let sent_at = step.sent_at.unwrap_or(step.number);
+        let below = if self.is_folded(sent_at) { FOLD / 2.0 } else { 0.0 };
+        let from = self.position(sender, sent_at).map(|at| Point { y: at.y + below, ..at });
         let (Some(from), Some(to)) = (from, self.position(step.node, step.number)) else { return };
         let caption = &self.captions[step.number - 1];
         let hue = hue(caption.epoch.as_ref());

@@ -15,6 +15,8 @@ use crate::system::untyped::{AnyStep, Value};
 
 /// A window starts at a multiple of this, and has between one and two times as many steps.
 const STRIDE: usize = 20;
+/// The number of clock ticks that do not make a run long.
+const MAX_FREE_TICKS: usize = 300;
 
 /// The last steps of a run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -116,7 +118,9 @@ impl Play {
     pub fn window(&self, path: &str) -> RunWindow {
         let path = self.decode(path);
         let steps = &path.steps;
-        if steps.len() <= LONG_RUN {
+        // Runs of ticks are folded.
+        let ticks = steps.iter().filter(|step| step.act == Act::Tick).count();
+        if steps.len() - ticks.min(MAX_FREE_TICKS) <= LONG_RUN {
             let (view, annotations) = self.walk(path, PlayPosition::initial(self), &mut |_, _| {});
             let reached = Vec::new();
             let nodes_in_full = Vec::new();

@@ -215,7 +215,7 @@ fn both_engines_find_two_forged_messages_and_name_their_sender() {
 fn the_manual_shows_what_is_printed() {
     let page = include_str!("../../docs/modelling.md");
     let scenario = with_byzantine(three(false)).invariant(agreement());
-    let steps = scenario.explore().render().expect("a counterexample").steps_in_words().join("\n");
+    let steps = scenario.explore().diagram().expect("a counterexample").to_text();
     assert!(page.contains(&steps), "{steps}");
 }
 

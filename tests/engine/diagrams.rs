@@ -49,9 +49,11 @@ impl Protocol for Ring {
 fn ring(nodes: u8, hops: u32, text: &str) -> Scenario<Ring> {
     Scenario::new("ring", Ring { nodes, hops, names_clients: false }, nodes.into())
         .client([(To::Node(NodeId(0)), text.to_string())])
-        .invariant(Invariant::<Ring>::node("arrives", "A parcel takes few hops.", |ring, _, node| {
-            require(node.state < ring.hops, "the parcel of c0 is late")
-        }))
+        .invariant(Invariant::<Ring>::node(
+            "arrives",
+            "A parcel takes few hops.",
+            |ring, _, node| require(node.state < ring.hops, "the parcel of c0 is late"),
+        ))
 }
 
 fn diagram(scenario: &Scenario<Ring>, width: usize) -> String {
@@ -71,7 +73,8 @@ fn repeated_rounds_take_one_row_in_text_and_svg() {
 #[test]
 fn many_nodes_and_long_values_fit_any_width() {
     for nodes in [1, 3, 12] {
-        let scenario = ring(nodes, nodes.into(), &"é".repeat(150)).names(&["a-node-with-a-long-name"]);
+        let scenario =
+            ring(nodes, nodes.into(), &"é".repeat(150)).names(&["a-node-with-a-long-name"]);
         for width in [0, 41, 60, 100] {
             let text = diagram(&scenario, width);
             assert!(text.lines().all(|line| line.chars().count() <= width.max(40)), "{text}");

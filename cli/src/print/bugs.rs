@@ -124,8 +124,9 @@ pub(crate) fn markdown(
          Each bug can be enabled in its model. Both engines find it, unless a note below the table \
          says otherwise.\n\n\
          - **steps**: the number of steps in the trace that exploration finds. *shortest* means \
-         that no shorter trace exists within the scenario's bounds. *locally minimal* means that \
-         the search started after a fixed prefix, and the trace was then shrunk.\n\
+         that no shorter trace exists within the scenario's bounds or, after a scripted prefix, \
+         within the trace's own requests, timeouts and faults. *locally minimal* means that no \
+         single step can be removed.\n\
          - **states**: the number of states stored until the violation.\n\
          - **runs to find**: the timed runs of seed {seed} until one of them, or a paced run after it, fails; at most {}.\n\
          - **runs triggering it**: the number of those runs in which the buggy line had an effect.\n\

@@ -118,7 +118,7 @@ fn the_protocol_is_correct() {
 fn find_and_save_the_bug() {
     let checked = scenario(true).explore();
     checked.assert_violates("once").save(Path::new("counterexamples/jobs/forgets.json")).unwrap();
-    println!("{}", checked.render().unwrap().to_text());
+    println!("{}", checked.diagram().unwrap().to_text());
 }
 
 #[test]

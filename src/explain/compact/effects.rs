@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::CompactDiagram;
 use super::states::is_recovery;
 use crate::changes::{ARROW, WHOLE_STATE};
-use crate::explain::notation::{Notation, add, name_of, split_outside};
+use crate::explain::notation::{Notation, name_of, split_outside};
 use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, StepKind, TIMERS};
 use crate::shape::Shape;
 
@@ -23,7 +23,7 @@ pub(super) enum Rank {
     Essential,
     /// An event that the invariant observed, or a field that it mentions.
     Read,
-    /// A field near the top of the state, a collection, or an option that is set or cleared.
+    /// A field near the top of the state, a collection, or a new variant.
     Prominent,
     Ordinary,
     /// Timers, messages that never arrive, and an event that repeats the message.
@@ -165,7 +165,7 @@ impl<'a> Describer<'a> {
             };
             let to = self.diagram.trace.nodes[sent.to].as_str();
             match messages.iter_mut().find(|(known, _)| *known == text) {
-                Some((_, receivers)) => add(receivers, to),
+                Some((_, receivers)) => receivers.push(to),
                 None => messages.push((text, vec![to])),
             }
         }
@@ -228,7 +228,12 @@ impl<'a> Describer<'a> {
             Rank::Ordinary
         } else if self.is_mentioned(&short) || self.is_mentioned(variant) {
             Rank::Read
-        } else if !is_nested || decreases || old == "None" || new == "None" || new.is_empty() {
+        } else if !is_nested
+            || decreases
+            || old == "None"
+            || new.starts_with(char::is_uppercase) && counter(&new).is_none()
+            || new.is_empty()
+        {
             Rank::Prominent
         } else {
             Rank::Ordinary

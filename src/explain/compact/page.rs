@@ -15,7 +15,7 @@ use crate::scenario::InvariantKind;
 /// The numbers of rows up to which a trace is short, and from which it is long. The shorter a trace,
 /// the more lines a step may take for its effects.
 const SHORT_TRACE: usize = 16;
-const LONG_TRACE: usize = 40;
+const LONG_TRACE: usize = 64;
 /// The indentation of continuation lines.
 const INDENT: usize = 2;
 
@@ -243,7 +243,7 @@ fn phrases(action: &Phrase, effects: &[Effect], shown: &[bool]) -> Vec<Phrase> {
 }
 
 /// Wraps phrases into lines of `width` columns, and returns each piece with its column. Lines break
-/// between phrases if possible, or else after commas, or else at spaces.
+/// between phrases if possible, or else after punctuation, or else at spaces.
 #[inline]
 fn flow(phrases: &[Phrase], width: usize) -> Vec<Vec<(usize, Phrase)>> {
     let length = |text: &str| text.trim_end().chars().count();
@@ -253,7 +253,7 @@ fn flow(phrases: &[Phrase], width: usize) -> Vec<Vec<(usize, Phrase)>> {
     for (text, style) in phrases {
         let text = escape_controls(text) + " ";
         let mut pieces = vec![text.as_str()];
-        for separator in [", ", " ", ""] {
+        for separator in ["; ", ", ", " ", ""] {
             let mut smaller = Vec::new();
             for piece in pieces {
                 if length(piece) + INDENT <= width {

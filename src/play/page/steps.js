@@ -86,7 +86,7 @@ function foldRow({ first, last, summary, changes }) {
   const [from, to] = [first, last].map(k => view.skipped + k), effect = esc(changes.join('; '));
   return {
     id: `fold-${from}`, at: to, number: '⋮', style: 'fold', states: frames[last], details: () => effect,
-    label: () => `<span class="what"><i>steps ${from}–${to}:</i> ${esc(summary)}</span> <span class="result changes"><i>${effect}</i></span>`,
+    label: () => `<span class="what"><i>steps ${from}–${to}:</i> ${esc(summary)} <i>${effect && `(${effect})`}</i></span>`,
   };
 }
 function bandsAfter(k) {

@@ -60,6 +60,12 @@ fn saved_traces_show_their_logs_messages_and_loops() {
     let _server = open_at_end(&mut browser, "raft_extensions-snapshot-truncates-suffix");
     browser.wait_until("document.querySelector('.snapshot').previousSibling.innerText === '≤2'");
 
+    let _server = open_at_end(&mut browser, "replicated_lock-renew-without-log");
+    let rows = "document.querySelectorAll('[data-expand^=step]').length";
+    browser.wait_until(&format!("view.folds.length && {rows} < at - 5"));
+    browser.eval("view.folds.forEach(it => document.querySelector(`[data-expand=fold-${it.first}]`).click())");
+    browser.wait_until(&format!("{rows} === at"));
+
     let (play, codes) = crate::long_runs::player(30);
     std::fs::write(&page, play.page(&codes.join("."))).expect("a file");
     browser.open(&format!("file://{}#end", page.display()));
