@@ -71,7 +71,7 @@ fn fold_section(
 ) {
     // Rounds are compared without their ticks, which drift against them.
     let active = Vec::from_iter((0..steps.len()).filter(|at| !is_idle_tick(&steps[*at])));
-    let patterns = Vec::from_iter(active.iter().map(|at| pattern(&steps[*at])));
+    let patterns = Vec::from_iter(active.iter().map(|at| Pattern::of(&steps[*at])));
     // The next step, its position in `active`, and the position after the last folded round.
     let (mut at, mut next, mut shown_from) = (0, 0, 0);
     while at < steps.len() {
@@ -107,10 +107,17 @@ fn fold_section(
 }
 
 /// Returns the length of the round that ends before `at`, and how often it repeats from there.
-fn repetition(patterns: &[String], at: usize) -> (usize, usize) {
+fn repetition(patterns: &[Pattern], at: usize) -> (usize, usize) {
     let mut best = (0, 0);
     for period in 1..=at.min(MAX_ROUND) {
-        let same = (at..patterns.len()).take_while(|at| patterns[*at] == patterns[at - period]);
+        let same = (at..patterns.len()).take_while(|&index| {
+            let (this, previous) = (&patterns[index], &patterns[index - period]);
+            this.text == previous.text
+                && (index < at + period
+                    || this
+                        .differences_from(previous)
+                        .eq(previous.differences_from(&patterns[index - 2 * period])))
+        });
         let rounds = same.count() / period;
         // A second round is often the point of a counterexample, such as a retry.
         if rounds > 1 && rounds * period >= MIN_REPEATED.max(best.0 * best.1 + 1) {
@@ -128,27 +135,42 @@ pub(super) fn is_idle_tick(step: &RenderedStep) -> bool {
         && step.events.is_empty()
 }
 
-/// Returns what must be equal in each round. Counters may differ, except in inputs, actions and events.
-fn pattern(step: &RenderedStep) -> String {
-    let RenderedStep { node, from, label, events, changes, .. } = step;
-    let is_exact = matches!(step.kind, StepKind::Input | StepKind::Action);
-    let mut pattern = format!("{node} {from:?} {events:?} {}", if is_exact { label } else { "" });
-    let mut is_in_name = false;
-    for ch in format!("{label} {changes:?}").chars() {
-        if is_in_name || !ch.is_ascii_digit() {
-            pattern.push(ch);
-            is_in_name = ch.is_alphanumeric();
+/// A step as it is compared between rounds.
+struct Pattern {
+    /// What must be equal: everything but numbers, and all of an input, an action or an event.
+    text: String,
+    /// The numbers. Each must change by the same amount in every round, so that an outlier is shown.
+    numbers: Vec<u64>,
+}
+
+impl Pattern {
+    fn of(step: &RenderedStep) -> Pattern {
+        let RenderedStep { node, from, label, events, changes, .. } = step;
+        let is_exact = matches!(step.kind, StepKind::Input | StepKind::Action);
+        let mut text = format!("{node} {from:?} {events:?} {}", if is_exact { label } else { "" });
+        let mut numbers = Vec::new();
+        let is_separator = |ch: char| !ch.is_alphanumeric();
+        for part in format!("{label} {changes:?}").split_inclusive(is_separator) {
+            let word = part.trim_end_matches(is_separator);
+            let number = word.parse::<u64>().ok();
+            numbers.extend(number);
+            text += if number.is_some() { &part[word.len()..] } else { part };
         }
+        Pattern { text, numbers }
     }
-    pattern
+
+    fn differences_from<'a>(&'a self, earlier: &'a Pattern) -> impl Iterator<Item = u64> {
+        self.numbers.iter().zip(&earlier.numbers).map(|(new, old)| new.wrapping_sub(*old))
+    }
 }
 
 fn step_name(step: &RenderedStep, notation: &Notation) -> String {
     let name = notation.name(&step.subject);
     let verb = step.label.split(' ').next().unwrap_or_default();
     match step.kind {
+        StepKind::Action => abbreviate(&step.subject),
         _ if name.is_empty() => verb.to_string(),
-        StepKind::Deliver | StepKind::Action => name,
+        StepKind::Deliver => name,
         _ => format!("{verb} {name}"),
     }
 }
@@ -183,7 +205,7 @@ fn net_changes(steps: &[RenderedStep], nodes: &[String], with_paths: bool) -> Ve
     }
     let name_of = |node: NodeId| nodes.get(node.index()).cloned().unwrap_or_default();
     let describe = |(text, names): &(String, Vec<&str>)| {
-        format!("{} {}", names.join(", "), NodeId::replace_ids(text, &name_of)).trim().to_string()
+        format!("{} {}", names.join(" & "), NodeId::replace_ids(text, &name_of)).trim().to_string()
     };
     differences.iter().map(describe).collect()
 }
@@ -194,19 +216,17 @@ mod tests {
     use crate::explain::toy::rendered_step;
 
     /// Folds a trace with a step for each character: `.` is a tick, a letter a delivery, and `!` a
-    /// delivery that emits its number.
+    /// delivery that emits its number. A lower-case letter has another value.
     fn folds(trace: &str, breaks: &[usize], kept: &[usize]) -> Vec<Fold> {
         let steps = (1..).zip(trace.chars()).map(|(number, ch)| {
             let (kind, path) =
                 if ch == '.' { (StepKind::Tick, "clock") } else { (StepKind::Deliver, "seen") };
-            let change = format!("{path}: {} → {number}", number - 1);
+            let count =
+                trace[..number].chars().filter(|other| (*other == '.') == (ch == '.')).count();
+            let change = format!("{path}: {} → {count}", count - 1);
+            let subject = format!("{}({})", ch.to_uppercase(), u8::from(ch.is_lowercase()));
             let events = Vec::from_iter((ch == '!').then(|| number.to_string()));
-            RenderedStep {
-                number,
-                kind,
-                events,
-                ..rendered_step(&format!("{ch}({number})"), &[&change])
-            }
+            RenderedStep { number, kind, events, ..rendered_step(&subject, &[&change]) }
         });
         find_folds(&Vec::from_iter(steps), &["ann".to_string()], breaks, kept)
     }
@@ -222,6 +242,7 @@ mod tests {
             ("ABABABAC", &[], &[], &[(3, 6)]),
             ("A..B.ABA.B.C", &[], &[], &[(2, 3), (5, 11)]),
             ("ABCDABCDE", &[], &[], &[]),
+            ("AAAAaAAB", &[], &[], &[(2, 4)]),
             ("!!!!!!", &[], &[], &[]),
         ] {
             let found = folds(trace, breaks, kept);
@@ -235,6 +256,6 @@ mod tests {
 
     #[test]
     fn a_fold_has_the_net_effect_of_its_steps() {
-        assert_eq!(folds("ABABAB..C", &[], &[])[0].changes, ["ann seen 2→6", "ann clock 6→8"]);
+        assert_eq!(folds("ABABAB..C", &[], &[])[0].changes, ["ann seen 2→6", "ann clock 0→2"]);
     }
 }

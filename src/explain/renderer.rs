@@ -164,7 +164,7 @@ fn displayed_act(scenario: &AnyScenario, act: &AnyAct) -> AnyAct {
 }
 
 /// Returns the label of a step. `choices` describes its choices, if the protocol can.
-fn label(
+pub(super) fn label(
     scenario: &AnyScenario,
     step: &AnyStep,
     kind: StepKind,
@@ -418,7 +418,7 @@ impl<'a> Renderer<'a> {
 }
 
 /// Replaces the client ids in a step with the names that the protocol has for them.
-fn name_clients(scenario: &AnyScenario, step: &mut RenderedStep) {
+pub(super) fn name_clients(scenario: &AnyScenario, step: &mut RenderedStep) {
     let mut texts = vec![&mut step.label, &mut step.subject];
     texts.extend(step.client.iter_mut().chain(&mut step.changes).chain(&mut step.events));
     texts.extend(step.sends.iter_mut().map(|sent| &mut sent.message));
@@ -448,7 +448,11 @@ fn action(scenario: &AnyScenario, node: Option<&AnyNode>, timer: &Value) -> Opti
 }
 
 /// Returns a step's kind and subject. `before` is its node before the step, if known.
-fn subject(scenario: &AnyScenario, before: Option<&AnyNode>, act: &AnyAct) -> (StepKind, String) {
+pub(super) fn subject(
+    scenario: &AnyScenario,
+    before: Option<&AnyNode>,
+    act: &AnyAct,
+) -> (StepKind, String) {
     match &displayed_act(scenario, act) {
         AnyAct::Deliver { message, .. } => (StepKind::Deliver, simplified_debug(message)),
         AnyAct::Drop { message, .. } => (StepKind::Drop, simplified_debug(message)),
@@ -470,7 +474,7 @@ fn subject(scenario: &AnyScenario, before: Option<&AnyNode>, act: &AnyAct) -> (S
 ///
 /// `state` caches the node's printed state after its last change. Only the node's own steps change
 /// it.
-fn node_changes(
+pub(super) fn node_changes(
     scenario: &AnyScenario,
     state: &mut Option<Arc<ParsedDebug>>,
     cache: Option<&ParseCache>,

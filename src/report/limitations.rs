@@ -99,7 +99,10 @@ fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
     let recovers = scenario.has_invariant(InvariantKind::Recovers)
         || scenario.has_invariant(InvariantKind::Converges);
     if recovers {
-        notes.push("recovery assumes no late messages, and need not last".to_string());
+        notes.push(
+            "after faults stop, messages arrive before timeouts, and recovering once is enough"
+                .to_string(),
+        );
     }
     if (recovers || scenario.storm.progress.is_some())
         && scenario.node_ids().any(|node| scenario.is_byzantine_node(node))

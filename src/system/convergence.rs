@@ -96,6 +96,47 @@ pub(crate) fn convergence_marks(
     run.marks
 }
 
+/// What happened in a continuation.
+#[derive(Default)]
+pub(crate) struct Recording {
+    /// The first steps, at most `limit`.
+    pub(crate) first: Vec<HandledStep>,
+    limit: usize,
+    /// The number of all steps.
+    pub(crate) steps: usize,
+    /// The nodes at the end.
+    pub(crate) nodes: Vec<Shared<AnyNode>>,
+}
+
+/// A step of a continuation.
+pub(crate) struct HandledStep {
+    pub(crate) node: NodeId,
+    pub(crate) occurrence: AnyOccurrence,
+    pub(crate) before: Shared<AnyNode>,
+    pub(crate) after: Shared<AnyNode>,
+    pub(crate) sends: Vec<(NodeId, Value)>,
+    pub(crate) events: Vec<Value>,
+}
+
+/// Repeats a continuation that does not converge, and records up to `limit` of its steps.
+#[inline]
+pub(crate) fn record_continuation(
+    scenario: &AnyScenario,
+    nodes: &AnyNodes,
+    within: Span,
+    predicate: &NodesFn<AnyProtocol, InvariantResult>,
+    limit: usize,
+) -> Recording {
+    let mut run = Continuation::new(scenario, nodes);
+    run.recording.limit = limit;
+    // The result is already known, even if it is a panic.
+    let _ = try_user_code(|| {
+        predicate(&scenario.protocol, nodes)
+            .or_else(|error| run.check_converges(within, error, predicate))
+    });
+    Recording { nodes: run.nodes, ..run.recording }
+}
+
 /// A scheduled event.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum ScheduledEvent {
@@ -124,6 +165,7 @@ struct Continuation<'a> {
     out: AnyOutbox,
     /// The marks that were hit.
     marks: Vec<&'static str>,
+    recording: Recording,
 }
 
 impl<'a> Continuation<'a> {
@@ -141,6 +183,7 @@ impl<'a> Continuation<'a> {
             now: 0,
             out: Outbox::new(nodes.len()),
             marks: Vec::new(),
+            recording: Recording::default(),
         };
         for me in ids() {
             let node = run.nodes[me.index()].clone();
@@ -284,6 +327,8 @@ impl<'a> Continuation<'a> {
         // The node's choices are sampled from its own stream.
         self.out.choices.chooser = Chooser::Random(self.take_stream(me));
         self.out.choices.now = Some(self.now);
+        let is_recorded = self.recording.steps < self.recording.limit;
+        let start = is_recorded.then(|| (occurrence.clone(), self.nodes[me.index()].clone()));
         let node = self.nodes[me.index()].make_mut();
         node.clock = self.clocks[me.index()].map(|first| first + ticks);
         let result = node.try_handle(&self.scenario.protocol, me, occurrence, &mut self.out);
@@ -293,6 +338,19 @@ impl<'a> Continuation<'a> {
         };
         self.streams[me.index()] = Some(stream);
         result.map_err(|panicked| format!("{me}'s handler panicked: {}", panicked.0))?;
+        self.recording.steps += 1;
+        if let Some((occurrence, before)) = start {
+            let after = self.nodes[me.index()].clone();
+            let (sends, events) = (self.out.sends.clone(), self.out.events.clone());
+            self.recording.first.push(HandledStep {
+                node: me,
+                occurrence,
+                before,
+                after,
+                sends,
+                events,
+            });
+        }
         self.marks.extend_from_slice(&self.out.marks);
         for (timer, delay) in std::mem::take(&mut self.out.timers) {
             self.set_timer(me, &timer, delay);

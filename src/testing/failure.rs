@@ -87,8 +87,7 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
         Ok(()) => writeln!(
             text,
             "saved as {}\nin full:   {}\ndiagram:   {}\n{play_hint}keep it:   mkdir -p counterexamples && cp {path} {keep}\nreplay it: \
-                 splitbrain::testing::assert_reproduces(\"counterexamples\", &[scenario]), or \
-                 `splitbrain replay {path}` for a model in a catalog",
+                 splitbrain::testing::assert_reproduces(\"counterexamples\", &[scenario])",
             path.display(),
             listing.display(),
             diagram.display(),

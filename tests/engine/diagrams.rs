@@ -95,3 +95,9 @@ fn a_failing_test_prints_it_with_the_same_names_as_the_reason() {
     assert!(shown.contains("abc0 c0x") && !shown.replace("abc0 c0x", "").contains("c0"), "{shown}");
     pin(shown);
 }
+
+#[test]
+fn strings_are_not_taken_for_nodes() {
+    let text = diagram(&ring(2, 2, "n1").names(&["ann", "bob"]), 100);
+    assert!(text.contains("\"n1\"") && !text.contains("\"bob\""), "{text}");
+}

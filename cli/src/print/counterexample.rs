@@ -125,7 +125,10 @@ pub(crate) fn saved(page: &mut Page, style: &Style, path: Option<&str>) {
         page.unwrapped_row("saved", path);
         page.unwrapped_row("replay", &style.program.open("replay", path).to_string());
         if style.is_brief(style.diagram) {
-            page.row("in full", "add --details, or use `explain` or `play` in place of `replay`");
+            page.row(
+                "all effects",
+                "add --details, or use `explain` or `play` in place of `replay`",
+            );
         }
     }
 }

@@ -43,7 +43,7 @@ pub(crate) fn print(
         page.list("goals", &goals(&report.goals), ", ");
     }
     page.list("after faults", &describe_recovery(report.facts()), " · ");
-    if !is_brief || report.marks.is_empty() {
+    if !is_brief {
         page.row("known bug", &marks(report));
     }
     page.list("note", &exploration_notes(report), " · ");

@@ -134,7 +134,7 @@ pub(crate) fn parameters(model: &dyn AnyModel, system: &SystemReport, all: bool)
 /// Prints the bounds of a check, and then its assumptions.
 pub(crate) fn bounds(page: &mut Page, all: &[Assumption]) {
     let (mut bounds, mut assumptions) = (Vec::new(), Vec::new());
-    for item in all {
+    for item in splitbrain_summary::applicable(all) {
         match item {
             Assumption::Declared(text) => assumptions.push(text.clone()),
             bound => bounds.push(format!("{bound:#}")),

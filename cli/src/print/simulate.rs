@@ -77,7 +77,7 @@ pub(crate) fn print(
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals, report.runs), ", ");
     }
-    if !is_brief || report.marks.is_empty() {
+    if !is_brief {
         page.row("known bug", &marks(report));
     }
     page.list("note", &describe_notes(context.facts), " · ");

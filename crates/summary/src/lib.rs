@@ -11,9 +11,17 @@ pub use page::{INDENT, LABEL_WIDTH, Page, Tone, WIDTH};
 use splitbrain::explore::ObsoleteMessages;
 use splitbrain::report::{Assumption, ExploreReport, Facts};
 
-/// Describes each bound.
+/// Leaves out which nodes may crash, if none does.
+pub fn applicable(bounds: &[Assumption]) -> impl Iterator<Item = &Assumption> {
+    let never_crashes = bounds
+        .iter()
+        .any(|bound| matches!(bound, Assumption::Faults { budget, .. } if budget.crashes == 0));
+    bounds.iter().filter(move |bound| !(never_crashes && matches!(bound, Assumption::MayCrash(_))))
+}
+
+/// Describes each bound that applies.
 pub fn describe_bounds(bounds: &[Assumption]) -> Vec<String> {
-    bounds.iter().map(|bound| format!("{bound:#}")).collect()
+    applicable(bounds).map(|bound| format!("{bound:#}")).collect()
 }
 
 /// Describes each result on recovery after faults stop.

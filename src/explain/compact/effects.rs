@@ -1,20 +1,27 @@
 //! Describes a step and its effects, and ranks the effects by how likely they are to matter.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use super::CompactDiagram;
+use super::page::SHORT_TRACE;
 use super::states::is_recovery;
+use super::{CompactDiagram, parse_with_names};
 use crate::changes::{ARROW, WHOLE_STATE};
 use crate::explain::notation::{Notation, name_of, split_outside};
-use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, StepKind, TIMERS};
+use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, Sent, StepKind, TIMERS};
+use crate::reason_format::split_handler_panic;
 use crate::shape::Shape;
 
 /// The longest `Debug` output that is shown whole in the violating step and in a final state.
 pub(super) const MAX_VALUE_LEN: usize = 2_000;
 /// The same in other steps.
 const MAX_STEP_VALUE_LEN: usize = 500;
+/// The longest message that is shown whole where it is sent.
+const MAX_SENT_LEN: usize = 32;
 /// The longest old and new variants that a change shows with their contents.
 const MAX_VARIANT_LEN: (usize, usize) = (16, 72);
+
+/// An item of a collection that changes more often than this may be a countdown.
+const MAX_RARE: usize = 3;
 
 /// How likely an effect is to explain the violation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,8 +48,10 @@ pub(super) struct Describer<'a> {
     pub(super) notation: Notation,
     /// The words of the invariant's name, description and reason, in lower case.
     keywords: Vec<String>,
-    /// The paths of all changes.
-    paths: BTreeSet<&'a str>,
+    /// The capitalised words of the reason, which tend to be variants.
+    variants: Vec<&'a str>,
+    /// The path of each change, and how often it occurs.
+    paths: BTreeMap<&'a str, usize>,
 }
 
 impl<'a> Describer<'a> {
@@ -56,11 +65,19 @@ impl<'a> Describer<'a> {
             Ending::RanToEnd | Ending::WentAnotherWay { .. } => String::new(),
         };
         let changes = diagram.trace.steps.iter().flat_map(|step| &step.changes);
-        let paths = changes.filter_map(|line| Some(split_outside(line, ": ")?.0)).collect();
+        let mut paths = BTreeMap::new();
+        for (path, _) in changes.filter_map(|line| split_outside(line, ": ")) {
+            *paths.entry(path).or_default() += 1;
+        }
+        let variants = reason(diagram).split(|ch: char| !ch.is_alphanumeric());
+        let variants = variants
+            .filter(|word| word.len() > 2 && word.starts_with(char::is_uppercase))
+            .collect();
         Describer {
             diagram,
             notation: Notation::of(&diagram.trace.steps),
             keywords: words(&text),
+            variants,
             paths,
         }
     }
@@ -74,7 +91,7 @@ impl<'a> Describer<'a> {
     #[inline]
     fn parse(&self, step: &RenderedStep, value: &str) -> Shape {
         let max = if self.is_violating(step) { MAX_VALUE_LEN } else { MAX_STEP_VALUE_LEN };
-        let shape = Shape::parse(&self.diagram.trace.with_names(value));
+        let shape = parse_with_names(&self.diagram.trace, value);
         if value.len() <= max { shape } else { Shape::parse(&shape.abridged(3).folded(max)) }
     }
 
@@ -99,6 +116,7 @@ impl<'a> Describer<'a> {
             StepKind::Wiped => "restarts with an empty disk".to_string(),
         };
         text.extend(self.origin(step).map(|origin| format!(", {origin}")));
+        text.extend(self.overtaken(step).map(|sent| format!(", overtaking that of step {sent}")));
         text.extend(step.choices().map(|choices| format!(", {CHOOSING} {choices}")));
         text
     }
@@ -125,7 +143,26 @@ impl<'a> Describer<'a> {
         })
     }
 
-    /// Returns the effects of a step. Messages that arrive later are shown there instead.
+    /// Returns the last step that sent a different message of the same kind on the same link, if that
+    /// was earlier and has not arrived. Long traces have too many of those.
+    #[inline]
+    fn overtaken(&self, step: &RenderedStep) -> Option<usize> {
+        let trace = &self.diagram.trace;
+        let sent_at = step
+            .sent_at
+            .filter(|_| step.kind == StepKind::Deliver && trace.steps.len() <= SHORT_TRACE)?;
+        let name = self.notation.name(&step.subject);
+        let is_similar =
+            |sent: &&Sent| sent.to == step.node && self.notation.name(&sent.message) == name;
+        let earlier = trace.steps.get(..sent_at.checked_sub(1)?)?.iter().rev();
+        let (number, sent) = earlier
+            .filter(|other| Some(other.node) == step.from)
+            .find_map(|other| Some((other.number, other.sends.iter().rfind(is_similar)?)))?;
+        (sent.message != step.subject && sent.ends.iter().all(|end| *end > step.number))
+            .then(|| trace.number_of(number))
+    }
+
+    /// Returns the effects of a step.
     #[inline]
     pub(super) fn effects(&self, step: &RenderedStep, action: &str) -> Vec<Effect> {
         let mut effects = Vec::new();
@@ -134,12 +171,14 @@ impl<'a> Describer<'a> {
         for line in &step.changes {
             effects.push(self.change(step, line, shown));
         }
+        // Which of several events the monitor read is not known. The last tends to be the result.
+        let is_quoted = |event: &String| self.variants.iter().any(|name| event.contains(name));
+        let read = step.events.iter().rposition(is_quoted).or(step.events.len().checked_sub(1));
         for (index, event) in step.events.iter().enumerate() {
             let text = self.notation.format(&self.parse(step, event), shown);
-            // Which of several events the monitor read is not known. The last tends to be the result.
             let is_observed = self.diagram.observed.contains(&step.number);
-            let is_read = is_observed && index + 1 == step.events.len()
-                || self.is_mentioned(&self.notation.name(event));
+            let is_read =
+                is_observed && Some(index) == read || self.is_mentioned(&self.notation.name(event));
             let rank = match (is_read, text.ends_with("(…)")) {
                 (true, false) => Rank::Read,
                 (false, true) => Rank::Routine,
@@ -147,37 +186,14 @@ impl<'a> Describer<'a> {
             };
             effects.push(Effect { text: format!("emits {text}"), rank });
         }
-        let has_effect = !effects.is_empty();
-        let arrives = |name: &String| {
-            step.sends
-                .iter()
-                .any(|sent| !sent.ends.is_empty() && self.notation.name(&sent.message) == *name)
-        };
-        let mut messages: Vec<(String, Vec<&str>)> = Vec::new();
-        for sent in &step.sends {
-            let name = self.notation.name(&sent.message);
-            let text = match (arrives(&name), has_effect) {
-                (true, true) => continue,
-                (true, false) | (false, true) if !is_violating && !name.is_empty() => {
-                    self.diagram.trace.with_names(&name)
-                }
-                _ => self.notation.format(&self.parse(step, &sent.message), shown),
-            };
-            let to = self.diagram.trace.nodes[sent.to].as_str();
-            match messages.iter_mut().find(|(known, _)| *known == text) {
-                Some((_, receivers)) => receivers.push(to),
-                None => messages.push((text, vec![to])),
-            }
+        effects.extend(self.sends(step, shown, !effects.is_empty()));
+        if is_violating
+            && self.diagram.kind.is_none()
+            && split_handler_panic(reason(self.diagram)).is_some()
+        {
+            effects.push(Effect { text: "panics".to_string(), rank: Rank::Essential });
         }
-        for (text, receivers) in messages {
-            effects.push(Effect {
-                text: format!("sends {text} to {}", receivers.join(", ")),
-                rank: self.routine(),
-            });
-        }
-        let may_have_panicked = is_violating && self.diagram.kind.is_none();
         if effects.is_empty()
-            && !may_have_panicked
             && matches!(step.kind, StepKind::Deliver | StepKind::Timeout | StepKind::Input)
         {
             effects.push(Effect { text: "no effect".to_string(), rank: Rank::Essential });
@@ -187,6 +203,35 @@ impl<'a> Describer<'a> {
             effects.iter_mut().for_each(|effect| effect.rank = Rank::Essential);
         }
         effects
+    }
+
+    /// Describes what a step sends. If it `has_other_effects`, a message that arrives is shown only there.
+    #[inline]
+    fn sends(&self, step: &RenderedStep, shown: &str, has_other_effects: bool) -> Vec<Effect> {
+        let names = Vec::from_iter(step.sends.iter().map(|sent| self.notation.name(&sent.message)));
+        let all = || step.sends.iter().zip(&names);
+        let mut messages: Vec<(String, Vec<&str>)> = Vec::new();
+        for (sent, name) in all() {
+            let arrives = all().any(|(other, same)| same == name && !other.ends.is_empty());
+            if arrives && has_other_effects {
+                continue;
+            }
+            let mut text = self.notation.format(&self.parse(step, &sent.message), shown);
+            if (arrives || has_other_effects)
+                && !self.is_violating(step)
+                && text.len() > MAX_SENT_LEN
+                && let Some(end) = text.find(['(', '[', '{']).filter(|end| *end > 0)
+            {
+                text = text[..end].trim_end().to_string();
+            }
+            let to = self.diagram.trace.nodes[sent.to].as_str();
+            match messages.iter_mut().find(|(known, _)| *known == text) {
+                Some((_, receivers)) => receivers.push(to),
+                None => messages.push((text, vec![to])),
+            }
+        }
+        let texts = messages.iter().map(|(text, to)| format!("sends {text} to {}", to.join(", ")));
+        texts.map(|text| Effect { text, rank: self.routine() }).collect()
     }
 
     /// Returns the rank of timers and of messages in flight. They decide whether a system recovers.
@@ -199,7 +244,7 @@ impl<'a> Describer<'a> {
     #[inline]
     fn change(&self, step: &RenderedStep, line: &str, shown: &str) -> Effect {
         let (path, diff) = split_outside(line, ": ").unwrap_or((WHOLE_STATE, line));
-        let short = self.diagram.trace.with_names(self.shorten(path));
+        let short = parse_with_names(&self.diagram.trace, self.shorten(path)).to_string();
         let field = path.rsplit('.').next().unwrap_or(path);
         let restarts = matches!(step.kind, StepKind::Restart | StepKind::Wiped | StepKind::Start);
         let (text, old, new) = match split_outside(diff, ARROW) {
@@ -218,7 +263,11 @@ impl<'a> Describer<'a> {
         let rank = if path == TIMERS {
             self.routine()
         } else if restarts
-            || decreases && !short.contains('[')
+            || decreases
+                && self
+                    .paths
+                    .get(path)
+                    .is_some_and(|times| *times <= MAX_RARE || !short.contains('['))
             || highlights.roles.contains(&field) && !is_nested
         {
             Rank::Essential
@@ -309,7 +358,7 @@ impl<'a> Describer<'a> {
             };
             let is_long =
                 split_outside(rest, ".").is_some() && rest.starts_with(char::is_alphabetic);
-            if !is_wrapper && !is_long || self.paths.iter().any(collides) {
+            if !is_wrapper && !is_long || self.paths.keys().any(collides) {
                 break;
             }
             path = rest;
@@ -321,6 +370,14 @@ impl<'a> Describer<'a> {
     #[inline]
     fn is_mentioned(&self, name: &str) -> bool {
         words(name).iter().any(|word| self.keywords.iter().any(|keyword| keyword.starts_with(word)))
+    }
+}
+
+#[inline]
+fn reason(diagram: &CompactDiagram) -> &str {
+    match &diagram.trace.ending {
+        Ending::Breaks { reason, .. } => reason,
+        _ => "",
     }
 }
 

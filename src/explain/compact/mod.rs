@@ -2,6 +2,7 @@
 //!
 //! It is needed only after a failure, so all of it is compiled by its caller.
 
+mod continuation;
 mod effects;
 mod lanes;
 mod page;
@@ -13,6 +14,7 @@ use crate::explain::renderer::{Renderer, render_with};
 use crate::explain::stall::render_run;
 use crate::explain::text::wrap;
 use crate::scenario::InvariantKind;
+use crate::shape::{Shape, split_at_quotes};
 use crate::simulate::Rerun;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
@@ -75,15 +77,16 @@ impl CompactDiagram {
             observed.extend((watch(renderer) != before).then_some(renderer.steps.len()));
             Ok(())
         };
-        let (trace, world) = render_with(scenario, steps, invariant, &mut take);
-        let states = states::final_states(scenario, &trace, &world, kind);
+        let (mut trace, mut world) = render_with(scenario, steps, invariant, &mut take);
+        continuation::append_continuation(scenario, &mut trace, &mut world);
+        let states = states::final_states(scenario, &trace, &world, kind, &observed);
         CompactDiagram { kind, observed, states, ..CompactDiagram::from_trace(trace) }
     }
 
     #[inline]
     pub(crate) fn of_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> CompactDiagram {
         let (trace, world) = render_run(scenario, run, goal);
-        let states = states::final_states(scenario, &trace, &world, None);
+        let states = states::final_states(scenario, &trace, &world, None, &[]);
         CompactDiagram { states, ..CompactDiagram::from_trace(trace) }
     }
 
@@ -123,4 +126,14 @@ impl CompactDiagram {
     pub fn to_coloured_text(&self) -> String {
         page::to_text(self, true)
     }
+}
+
+/// Parses a printed value, with the names of nodes. Strings are the user's data, and stay as they are.
+#[inline]
+fn parse_with_names(trace: &RenderedTrace, value: &str) -> Shape {
+    let parts = split_at_quotes(value).enumerate();
+    let parts = parts.map(
+        |(index, part)| if index % 2 == 0 { trace.with_names(part) } else { part.to_string() },
+    );
+    Shape::parse(&Vec::from_iter(parts).join("\""))
 }

@@ -10,12 +10,15 @@ use crate::explain::rendered::{Ending, RenderedStep, StepKind};
 use crate::explain::text::{Style, TextRow};
 use crate::lists::SharedSort;
 use crate::reason_format::escape_controls;
-use crate::scenario::InvariantKind;
 
 /// The numbers of rows up to which a trace is short, and from which it is long. The shorter a trace,
 /// the more lines a step may take for its effects.
-const SHORT_TRACE: usize = 16;
+pub(super) const SHORT_TRACE: usize = 16;
 const LONG_TRACE: usize = 64;
+/// The room for text below which a page is narrow.
+const NARROW: usize = 55;
+/// The number of effects above which a step does much.
+const MANY_EFFECTS: usize = 8;
 /// The indentation of continuation lines.
 const INDENT: usize = 2;
 
@@ -38,7 +41,11 @@ struct Page<'a> {
 #[inline]
 pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
     let trace = &diagram.trace;
-    let folds = trace.folds(&[]);
+    let violating = match trace.ending {
+        Ending::Breaks { step, .. } => Some(step),
+        _ => None,
+    };
+    let folds = trace.folds(violating.as_slice());
     let folded: usize = folds.iter().map(|fold| fold.last - fold.first).sum();
     let margin = trace.number_of(trace.steps.len()).to_string().len() + 2;
     let mut page = Page {
@@ -107,7 +114,8 @@ impl Page<'_> {
         let mut order = Vec::from_iter(0..effects.len());
         order.shared_sort_by_key(|index| effects[*index].rank);
         let mut shown = vec![false; effects.len()];
-        let least = height(&shown);
+        // A narrow page, or a step that does much, needs another line.
+        let least = height(&shown) + usize::from(room < NARROW || effects.len() > MANY_EFFECTS);
         for (position, index) in order.into_iter().enumerate() {
             let allowed = match effects[index].rank {
                 _ if position == 0 => usize::MAX,
@@ -115,7 +123,7 @@ impl Page<'_> {
                 Rank::Read | Rank::Prominent if self.length <= SHORT_TRACE => least + 2,
                 Rank::Ordinary if self.length <= SHORT_TRACE => least + 1,
                 Rank::Read | Rank::Prominent if self.length < LONG_TRACE => least + 1,
-                Rank::Read => 2,
+                Rank::Read => least + 1,
                 Rank::Prominent | Rank::Ordinary | Rank::Routine => least,
             };
             let before = height(&shown);
@@ -175,14 +183,10 @@ impl Page<'_> {
     /// Adds the final states, or what is known about a stalled run or a replay that diverges.
     #[inline]
     fn ending(&mut self) {
-        let CompactDiagram { trace, states, kind, .. } = self.diagram;
+        let CompactDiagram { trace, states, .. } = self.diagram;
         let mut lines = Vec::new();
-        let mut heading = match kind {
-            Some(InvariantKind::Converges) => "from this state, the system does not converge:",
-            _ if trace.steps.is_empty() => "initial state:",
-            _ => "final state:",
-        }
-        .to_string();
+        let mut heading =
+            if trace.steps.is_empty() { "initial state:" } else { "final state:" }.to_string();
         match (&trace.ending, trace.footer()) {
             (Ending::Stalls { nodes, .. }, Some((_, mut footer))) => {
                 if !states.is_empty() {

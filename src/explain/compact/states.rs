@@ -1,6 +1,7 @@
 //! The final states that a violated invariant read.
 
 use super::effects::MAX_VALUE_LEN;
+use super::parse_with_names;
 use crate::explain::notation::{Notation, as_newtype, name_of};
 use crate::explain::rendered::{Ending, RenderedTrace, at_node};
 use crate::protocol::Protocol;
@@ -11,7 +12,7 @@ use crate::system::untyped::{AnyScenario, AnyWorld};
 /// The number of items that are shown of each collection in a very large state.
 const MAX_ITEMS: usize = 4;
 /// The characters that it must save to describe a state by its differences from another.
-const MIN_SAVING: usize = 50;
+const MIN_SAVING: usize = 30;
 
 /// A node after the last step, as `Debug` output.
 #[derive(Clone, PartialEq, Debug)]
@@ -27,13 +28,14 @@ pub(super) struct FinalState {
 }
 
 /// Returns the nodes that an invariant of `kind` read. If it sees one node at a time, those are the
-/// node of the last step and the nodes that the reason names.
+/// node of the last step, the one `observed` before it, and the nodes that the reason names.
 #[inline]
 pub(super) fn final_states(
     scenario: &AnyScenario,
     trace: &RenderedTrace,
     world: &AnyWorld,
     kind: Option<InvariantKind>,
+    observed: &[usize],
 ) -> Vec<FinalState> {
     let (Ending::Breaks { reason, .. } | Ending::Stalls { reason, .. }) = &trace.ending else {
         return Vec::new();
@@ -42,10 +44,14 @@ pub(super) fn final_states(
     let named =
         Vec::from_iter(reason.split(|ch: char| !ch.is_alphanumeric() && !"_-".contains(ch)));
     let last = trace.steps.last().map(|step| step.node);
+    let previous =
+        observed.iter().map(|step| trace.steps[step - 1].node).rfind(|node| Some(*node) != last);
     let is_read = |node: usize| match kind {
         _ if stalls => true,
         None | Some(InvariantKind::Node | InvariantKind::History) => {
-            last.is_none_or(|last| last == node) || named.contains(&trace.nodes[node].as_str())
+            last.is_none_or(|last| last == node)
+                || previous == Some(node)
+                || named.contains(&trace.nodes[node].as_str())
         }
         Some(_) => true,
     };
@@ -94,7 +100,7 @@ pub(super) fn describe_states(
         if states[..index].iter().any(|other| is_same(&other)) {
             continue;
         }
-        let state = Shape::parse(&trace.with_names(&node.state));
+        let state = parse_with_names(trace, &node.state);
         // A stalled run has thousands of steps, and the start of its logs does not matter.
         let is_large = node.state.len() > MAX_VALUE_LEN
             || trace.left_out > 0 && node.state.len() > MAX_VALUE_LEN / 2;
@@ -161,7 +167,7 @@ impl FinalState {
     /// Adds the rest of the node to the description of its `state`.
     #[inline]
     fn describe(&self, state: String, trace: &RenderedTrace, notation: &Notation) -> String {
-        let format = |value: &String| notation.format(&Shape::parse(&trace.with_names(value)), "");
+        let format = |value: &String| notation.format(&parse_with_names(trace, value), "");
         let mut parts = Vec::from_iter((!self.up).then(|| "down".to_string()));
         parts.push(state);
         parts.extend(self.clock.map(|clock| format!("clock {clock}")));

@@ -1,0 +1,94 @@
+//! The fault-free run that follows a counterexample to `converges`. The bug often shows only there.
+
+use super::effects::MAX_VALUE_LEN;
+use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent};
+use crate::explain::renderer::{label, name_clients, node_changes, subject};
+use crate::protocol::{ClientId, Occurrence};
+use crate::scenario::Scope;
+use crate::shape::simplified_debug;
+use crate::system::convergence::record_continuation;
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, AnyWorld};
+use crate::words::pluralize;
+
+/// The number of steps that are shown of the run, which may have thousands.
+const SHOWN_STEPS: usize = 14;
+
+/// If `trace` violates a `converges` invariant in `world`, appends the first steps of the run that
+/// does not converge, and replaces the nodes with those at its end.
+#[inline]
+pub(super) fn append_continuation(
+    scenario: &AnyScenario,
+    trace: &mut RenderedTrace,
+    world: &mut AnyWorld,
+) {
+    let Ending::Breaks { invariant, .. } = &trace.ending else { return };
+    let scope = scenario.find_invariant(invariant).map(|invariant| &invariant.scope);
+    let Some(Scope::Converges(within, predicate)) = scope else { return };
+    let run = record_continuation(scenario, &world.nodes, *within, &**predicate, SHOWN_STEPS);
+    let start = trace.steps.len();
+    let mut sends =
+        trace.steps.iter().flat_map(|step| &step.sends).chain(trace.greetings.iter().flatten());
+    let is_lossy = scenario.allows_implicit_loss() && sends.any(|sent| sent.ends.is_empty());
+    let loss = if is_lossy { "the messages in flight are lost, and " } else { "" };
+    trace.remarks.push((start, format!("{loss}faults stop here")));
+    for handled in &run.first {
+        let (act, from, fired) = match &handled.occurrence {
+            Occurrence::Message { from, message } => (
+                AnyAct::Deliver { from: *from, message: message.clone() },
+                Some(from.index()),
+                None,
+            ),
+            Occurrence::Timeout(timer) => (AnyAct::Timeout(timer.clone()), None, Some(timer)),
+            // A failure detector sends it, and no client is shown.
+            Occurrence::Input(input) => {
+                (AnyAct::Input { client: ClientId::default(), input: input.clone() }, None, None)
+            }
+            _ => (AnyAct::Restart, None, None),
+        };
+        let (kind, subject) = subject(scenario, Some(&handled.before), &act);
+        let sends = handled.sends.iter().map(|(to, message)| Sent {
+            to: to.index(),
+            message: simplified_debug(message),
+            ends: Vec::new(),
+        });
+        let mut step = RenderedStep {
+            number: trace.steps.len() + 1,
+            node: handled.node.index(),
+            kind,
+            label: label(scenario, &AnyStep::new(handled.node, act), kind, &subject, None),
+            subject,
+            client: None,
+            from,
+            sent_at: None,
+            sends: sends.collect(),
+            events: handled.events.iter().map(simplified_debug).collect(),
+            changes: node_changes(
+                scenario,
+                &mut None,
+                None,
+                &handled.before,
+                &handled.after,
+                fired,
+                MAX_VALUE_LEN,
+            ),
+            up: true,
+        };
+        name_clients(scenario, &mut step);
+        let senders = trace.steps[start..].iter_mut().filter(|earlier| Some(earlier.node) == from);
+        let is_own = |sent: &&mut Sent| {
+            sent.to == step.node && sent.message == step.subject && sent.ends.is_empty()
+        };
+        if let Some(sent) = senders.flat_map(|earlier| &mut earlier.sends).find(is_own) {
+            sent.ends.push(step.number);
+        }
+        trace.steps.push(step);
+    }
+    let end = match run.steps - run.first.len() {
+        0 => format!("no further step completes within {within}"),
+        more => {
+            format!("the run continues for {} without converging", pluralize(more, "more step"))
+        }
+    };
+    trace.remarks.push((trace.steps.len(), end));
+    world.nodes = run.nodes;
+}
