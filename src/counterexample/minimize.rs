@@ -5,6 +5,7 @@ use crate::explore::{Exploration, Found};
 use crate::observer::{GRACE, Observer};
 use crate::reason_format::replace_cause;
 use crate::scenario::Violation;
+use crate::shrink::search::{is_recovery, proves_shortest};
 use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink, shrink_run};
 use crate::simulate::{Failure, Rerun, RunId, StallKind};
 use crate::system::LivenessViolation;
@@ -27,12 +28,15 @@ pub(crate) fn from_violation(
         let shortest = same_invariant.map(|one| one.trace.len()).min();
         // Only the prefix of a lasso is a shortest one.
         let is_lasso = LivenessViolation::find(scenario, &trace, Some(&found.invariant)).is_some();
-        let minimality =
-            if !is_lasso && shortest.is_none_or(|shortest| found.trace.len() <= shortest) {
-                Minimality::Shortest { within: scenario.in_words() }
-            } else {
-                Minimality::AsFound
-            };
+        let minimality = if !is_lasso
+            && shortest.is_none_or(|shortest| found.trace.len() <= shortest)
+            && (!is_recovery(scenario, &found.invariant)
+                || proves_shortest(scenario, &trace, &found.invariant, observer))
+        {
+            Minimality::Shortest { within: scenario.in_words() }
+        } else {
+            Minimality::AsFound
+        };
         let file = Counterexample::new(scenario, trace, violation, FoundBy::Explore, minimality);
         return (scenario.clone(), file);
     }

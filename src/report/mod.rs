@@ -11,7 +11,7 @@ pub use replayed_file::{ReplayOutcome, ReplayReport};
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use crate::counterexample::minimize::{from_failure, from_violation};
 use crate::counterexample::{Counterexample, FoundBy};
@@ -23,7 +23,7 @@ use crate::observer::{NoObserver, Observer, grace_for};
 use crate::protocol::{Protocol, Saved};
 use crate::reason_format::without_signature;
 use crate::scenario::Scenario;
-use crate::shrink::{Effort, Minimality, Stage};
+use crate::shrink::{EarlyStop, Effort, Minimality, Stage};
 use crate::simulate::{
     Campaign, DistinctFailure, Failure, Guided, Measured, Simulation, StallKind, Tally,
 };
@@ -298,10 +298,22 @@ pub struct FailureReport {
     pub steps: usize,
     /// The number of replays and runs that shrinking took.
     pub tries: u64,
-    /// The name of each stage of shrinking, with the nodes and steps that remained.
+    /// The name of each stage of shrinking, with the nodes and steps that remained. In JSON,
+    /// `shrink_budget_exhausted` follows; see [`EarlyStop::of`].
+    #[serde(flatten, serialize_with = "serialize_stages")]
     pub stages: Vec<Stage>,
     /// Its counterexample. `None` if a handler is nondeterministic, or recording was interrupted.
     pub counterexample: Option<CounterexampleReport>,
+}
+
+fn serialize_stages<S: Serializer>(stages: &[Stage], serializer: S) -> Result<S::Ok, S::Error> {
+    #[derive(Serialize)]
+    struct Keys<'a> {
+        stages: &'a [Stage],
+        shrink_budget_exhausted: bool,
+    }
+    let shrink_budget_exhausted = EarlyStop::of(stages) == Some(EarlyStop::OutOfBudget);
+    Keys { stages, shrink_budget_exhausted }.serialize(serializer)
 }
 
 impl SimulateReport {
@@ -503,7 +515,9 @@ pub struct ShrinkReport {
     pub before: usize,
     /// The number of replays and runs.
     pub tries: u64,
-    /// The name of each stage, with the nodes and steps that remained.
+    /// The name of each stage, with the nodes and steps that remained. In JSON,
+    /// `shrink_budget_exhausted` follows; see [`EarlyStop::of`].
+    #[serde(flatten, serialize_with = "serialize_stages")]
     pub stages: Vec<Stage>,
     /// The shrunk counterexample.
     pub counterexample: CounterexampleReport,

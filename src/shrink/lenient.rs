@@ -155,11 +155,41 @@ pub(super) fn same_failure(
     changed: Option<NodeId>,
     target: &Violation,
 ) -> Option<Violation> {
+    failure(scenario, state, changed, target).filter(|found| same_kind(scenario, found, target))
+}
+
+/// Returns the violation of `target`'s invariant in this state, of whatever kind.
+pub(super) fn failure(
+    scenario: &AnyScenario,
+    state: &SearchState,
+    changed: Option<NodeId>,
+    target: &Violation,
+) -> Option<Violation> {
     let name = Some(target.invariant.as_str());
-    let found = state
+    state
         .violation(scenario, changed, name)
-        .or_else(|| state.sample_failure(scenario, name).ok()?);
-    found.filter(|violation| same_kind(scenario, violation, target))
+        .or_else(|| state.sample_failure(scenario, name).ok()?)
+}
+
+/// Returns the sender and the message of a delivery, a loss or a duplication.
+pub(super) fn message_of(step: &AnyStep) -> Option<(NodeId, &Value)> {
+    match &step.act {
+        AnyAct::Deliver { from, message }
+        | AnyAct::Drop { from, message }
+        | AnyAct::Duplicate { from, message } => Some((*from, message)),
+        _ => None,
+    }
+}
+
+/// Returns whether a step is enabled. The common refusals come first, because `possible` formats
+/// its reason.
+pub(super) fn is_enabled(scenario: &AnyScenario, state: &SearchState, step: &AnyStep) -> bool {
+    let Some(mailbox) = state.world.mail.get(step.node.index()) else { return false };
+    let is_in_flight =
+        |(from, message)| mailbox.get_deliverable(scenario.links, from, message).is_some();
+    message_of(step).is_none_or(is_in_flight)
+        && (step.act != AnyAct::Tick || state.world.may_tick(scenario, step.node))
+        && state.world.possible(scenario, step).is_ok()
 }
 
 /// Returns whether two violations have the same invariant and kind of reason.
@@ -190,7 +220,7 @@ pub(super) fn adapt_step(
     step: &AnyStep,
     replayer: &mut Replayer<'_>,
 ) -> Option<AnyStep> {
-    if state.world.possible(scenario, step).is_ok() {
+    if is_enabled(scenario, state, step) {
         return Some(step.clone());
     }
     let rewritten = |act| AnyStep { node: step.node, act, choices: step.choices.clone() };

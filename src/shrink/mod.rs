@@ -3,8 +3,9 @@
 //! The stages, in order:
 //!
 //! - Remove nodes.
-//! - Simplify the fault plan of the run that the trace came from.
+//! - Simplify the fault plan and the workload of the run that the trace came from.
 //! - Remove chunks of steps, single steps, and steps that did not cause the failure.
+//! - Move, replace and remove steps at random, to leave a local minimum.
 //! - Remove pairs of steps.
 //! - Replace short windows of steps with shorter ones.
 //! - Search exhaustively for a shorter trace, within the budget that the trace itself spent.
@@ -19,13 +20,15 @@
 //! Use [`shrink`] for a trace, and [`shrink_run`] for a run that fails to make progress.
 
 pub(crate) mod costly;
+mod edits;
 pub(crate) mod fix_status;
 mod lenient;
 mod run;
-mod search;
+pub(crate) mod search;
 mod steps;
 mod system;
 mod targets;
+mod ticks;
 mod windows;
 
 pub use fix_status::FixStatus;
@@ -57,11 +60,10 @@ pub enum Minimality {
         /// A description of the bounds.
         within: Vec<String>,
     },
-    /// Single steps, pairs (in traces of up to 120 steps) and short windows were removed as far as
-    /// the [`Effort`] allowed. For a run, the plan was simplified. A smaller counterexample may
-    /// exist.
+    /// No single step can be removed. For a run, no simplification of its plan that was tried still
+    /// fails. A smaller counterexample may exist.
     LocallyMinimal,
-    /// Nothing is known: it was not shrunk, or shrinking was interrupted.
+    /// Nothing is known: it was not shrunk, or only in part. [`EarlyStop`] gives the reason.
     AsFound,
 }
 
@@ -72,6 +74,57 @@ impl Minimality {
             Minimality::Shortest { .. } => "shortest",
             Minimality::LocallyMinimal => "locally minimal",
             Minimality::AsFound => "as found",
+        }
+    }
+
+    /// Describes what was established. `bounds` are those of the explored scenario, if any.
+    /// Shrinking searches narrower ones: the requests, timeouts and faults of the trace itself.
+    pub fn describe(&self, bounds: &[String]) -> &'static str {
+        match self {
+            Minimality::Shortest { within } if within == bounds => {
+                "the shortest within the scenario's bounds"
+            }
+            Minimality::Shortest { .. } => "a bounded search found none shorter",
+            Minimality::LocallyMinimal => "locally minimal",
+            Minimality::AsFound => "may not be minimal",
+        }
+    }
+}
+
+/// Why shrinking ended before it had established any minimality.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum EarlyStop {
+    /// The [`Effort`] was spent.
+    OutOfBudget,
+    /// The observer stopped it, as at a time limit.
+    Interrupted,
+    /// No step may be removed, as from the loop of a liveness violation.
+    Unsupported,
+}
+
+impl EarlyStop {
+    /// Returns the early stop that the last of `stages` records, if any.
+    pub fn of(stages: &[Stage]) -> Option<EarlyStop> {
+        let (last, ..) = stages.last()?;
+        let all = [EarlyStop::OutOfBudget, EarlyStop::Interrupted, EarlyStop::Unsupported];
+        all.into_iter().find(|stop| stop.stage() == *last)
+    }
+
+    /// Returns a clause such as `shrinking ran out of budget`.
+    pub fn in_words(self) -> &'static str {
+        match self {
+            EarlyStop::OutOfBudget => "shrinking ran out of budget",
+            EarlyStop::Interrupted => "shrinking was interrupted",
+            EarlyStop::Unsupported => "this kind of trace cannot be shrunk",
+        }
+    }
+
+    fn stage(self) -> &'static str {
+        match self {
+            EarlyStop::OutOfBudget => "out of budget",
+            EarlyStop::Interrupted => "interrupted",
+            EarlyStop::Unsupported => "unsupported",
         }
     }
 }
@@ -201,7 +254,7 @@ fn shrink_trace(
         // Removing steps would break the loop of a lasso, and exploration finds a short one.
         if LivenessViolation::find(scenario, trace, Some(invariant)).is_some() {
             shrinker.stage("found");
-            return Minimality::AsFound;
+            return shrinker.stop(EarlyStop::Unsupported);
         }
         shrinker.keep_first_failure();
         shrinker.stage("found");
@@ -213,6 +266,7 @@ fn shrink_trace(
         }
         if let Some(origin) = origin {
             system::simplify_plan(shrinker, origin);
+            system::slow_down_clients(shrinker, origin);
             shrinker.stage("fault plan");
         }
         shrinker.minimize()
@@ -255,6 +309,8 @@ struct Shrinker<'a, F> {
     steps_left: u64,
     observer: &'a mut dyn Observer,
     stopped: bool,
+    /// Whether the budget has ended a stage on which minimality depends.
+    is_cut_short: bool,
     stages: Vec<Stage>,
 }
 
@@ -284,30 +340,37 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
             steps_left,
             observer,
             stopped,
+            is_cut_short: false,
             stages,
         }
     }
 
-    /// Runs `stages` and returns their result, or [`Minimality::AsFound`] if the observer ends
-    /// them. `failing` only ever changes to a candidate that was seen to fail, so it stays valid.
+    /// Runs `stages` and returns their result, or [`Minimality::AsFound`] if the observer or the
+    /// budget ends them. `failing` only ever changes to a candidate that was seen to fail, so it
+    /// stays valid.
     fn until_interrupted(&mut self, stages: impl FnOnce(&mut Self) -> Minimality) -> Minimality {
         let interrupt = self.observer.interrupt(Duration::ZERO);
         match interrupt.run(|| stages(self)) {
-            Ok(minimality) if !self.stopped || minimality != Minimality::LocallyMinimal => {
-                minimality
-            }
-            Ok(_) | Err(_) => {
-                self.stage("interrupted");
-                Minimality::AsFound
-            }
+            Ok(shortest @ Minimality::Shortest { .. }) => shortest,
+            Ok(_) if self.stopped => self.stop(EarlyStop::Interrupted),
+            Ok(_) if self.is_cut_short => self.stop(EarlyStop::OutOfBudget),
+            Ok(minimality) => minimality,
+            Err(_) => self.stop(EarlyStop::Interrupted),
         }
+    }
+
+    fn stop(&mut self, why: EarlyStop) -> Minimality {
+        self.stage(why.stage());
+        Minimality::AsFound
     }
 
     /// Returns whether the effort is spent or the observer has stopped shrinking.
     fn is_exhausted(&mut self) -> bool {
         let progress = Progress::Shrinking { tries: self.tries, steps: self.failing.steps() };
         self.stopped = self.stopped || self.observer.look(&progress).is_some();
-        self.stopped || self.tries >= self.effort.tries || self.steps_left == 0
+        let is_spent = self.tries >= self.effort.tries || self.steps_left == 0;
+        self.is_cut_short |= is_spent;
+        self.stopped || is_spent
     }
 
     fn count_attempt(&mut self, steps: u64) {
@@ -324,6 +387,13 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
         stage(self);
         self.effort.tries += reserved_tries;
         self.steps_left += reserved_steps;
+    }
+
+    /// Like [`Self::with_half_budget`], for a stage on which minimality does not depend.
+    fn with_optional_budget(&mut self, stage: impl FnOnce(&mut Self)) {
+        let was_cut_short = self.is_cut_short;
+        self.with_half_budget(stage);
+        self.is_cut_short = was_cut_short;
     }
 
     /// Continues with a candidate that was seen to fail.
@@ -343,45 +413,75 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
 impl TraceShrinker<'_> {
     /// Shortens the trace as far as possible, and reorders it.
     fn minimize(&mut self) -> Minimality {
-        let minimality = self.shorten();
+        let mut minimality = self.shorten();
         if matches!(minimality, Minimality::Shortest { .. }) {
             search::without_samples(self);
         }
         self.reorder();
+        ticks::gather(self);
+        // A step may have become needless since single steps were last tried.
+        let before = self.failing.len();
+        steps::remove_singles(self);
+        if self.failing.len() < before {
+            self.stage("steps");
+            minimality = Minimality::LocallyMinimal;
+        }
         minimality
     }
 
-    /// Repeats the step, pair, window and search stages while they make progress.
+    /// Runs the stages that work on steps. The exhaustive ones are cheap only for a short trace, so
+    /// a longer one is edited first.
     fn shorten(&mut self) -> Minimality {
-        loop {
-            steps::remove_chunks(self);
-            steps::keep_causal_past(self);
-            self.stage("steps");
-            steps::remove_pairs(self);
-            self.stage("pairs");
+        let original = self.failing.clone();
+        steps::remove_chunks(self);
+        steps::keep_causal_past(self);
+        self.stage("steps");
+        if !edits::are_affordable(self) {
+            return self.shorten_exhaustively();
+        }
+        let known = self.is_short().then(|| self.shorten_exhaustively());
+        if let Some(shortest @ Minimality::Shortest { .. }) = known {
+            return shortest;
+        }
+        let before = self.failing.len();
+        edits::shorten(self, &original);
+        known
+            .filter(|_| self.failing.len() == before)
+            .unwrap_or_else(|| self.shorten_exhaustively())
+    }
+
+    fn shorten_exhaustively(&mut self) -> Minimality {
+        steps::remove_pairs(self);
+        self.stage("pairs");
+        if self.is_short() || !edits::are_affordable(self) {
             windows::replace(self);
             self.stage("windows");
-            let before = self.failing.len();
-            let minimality = search::shorter(self);
-            self.stage("search");
-            let done = minimality != Minimality::LocallyMinimal || self.failing.len() == before;
-            if done || self.is_exhausted() {
-                return minimality;
-            }
         }
+        let minimality = search::shorter(self);
+        self.stage("search");
+        minimality
+    }
+
+    fn is_short(&self) -> bool {
+        const MAX_SHORT_LEN: usize = 12;
+        self.failing.len() - initial_step_count(&self.failing) <= MAX_SHORT_LEN
     }
 
     /// Returns whether a trace that fails within its own budget also fails in the full scenario.
     /// Behaviour after faults stop depends on whether restarts are allowed and on the client
     /// scripts.
     fn still_fails(&self, trace: &[AnyStep]) -> bool {
+        self.violation_of(trace).is_some()
+    }
+
+    /// Replays a trace strictly, and returns its violation if its last step fails in the same way.
+    fn violation_of(&self, trace: &[AnyStep]) -> Option<Violation> {
         match replay(&self.scenario, trace, Some(&self.violation.invariant)) {
-            Replay::Breaks { steps, violation } => {
-                steps == trace.len()
-                    && lenient::same_kind(&self.scenario, &violation, &self.violation)
-                    && self.is_realistic(&self.scenario, trace, &violation)
-            }
-            Replay::RanToEnd | Replay::WentAnotherWay(_) => false,
+            Replay::Breaks { steps, violation } => (steps == trace.len()
+                && lenient::same_kind(&self.scenario, &violation, &self.violation)
+                && self.is_realistic(&self.scenario, trace, &violation))
+            .then_some(violation),
+            Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
         }
     }
 

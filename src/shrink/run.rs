@@ -10,7 +10,7 @@ use crate::observer::{GRACE, Observer};
 use crate::protocol::{Protocol, Span};
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::costly::{self, has_costly_steps};
-use crate::shrink::{Effort, Minimality, Origin, Shrinkable, Shrinker, Stage};
+use crate::shrink::{EarlyStop, Effort, Minimality, Origin, Shrinkable, Shrinker, Stage};
 use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 
@@ -64,13 +64,16 @@ pub(super) fn shrink(
         shrinker.remove_nodes();
         shrinker.stage("scenario");
         shrinker.effort.tries = shrinker.tries.saturating_add(max_runs);
+        shrinker.is_cut_short = false;
         shrinker.simplify();
         shrinker.failing.later = shrinker.failing.later(&shrinker.scenario, invariant);
         shrinker.stage("fault plan");
         Minimality::LocallyMinimal
     });
     // Only `Stuck` is checked again for each simpler run.
-    if minimality == Minimality::AsFound && shrinker.failing.later != StallKind::Stuck {
+    if EarlyStop::of(&shrinker.stages) == Some(EarlyStop::Interrupted)
+        && shrinker.failing.later != StallKind::Stuck
+    {
         shrinker.failing.later = StallKind::Unknown;
     }
     Ok(ShrunkRun {

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::explore::{Limits, explore};
-use crate::scenario::{ClientScript, Faults, TimerBound, Violation};
+use crate::observer::Observer;
+use crate::protocol::Protocol;
+use crate::scenario::{ClientScript, Faults, InvariantKind, TimerBound, Violation};
 use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::lenient::same_kind;
 use crate::shrink::targets::Targets;
@@ -15,6 +17,8 @@ use crate::system::untyped::{
 
 /// The state limit of the search for a trace without samples.
 const UNSAMPLED_STATES: usize = 20_000;
+/// The state limit of [`proves_shortest`].
+const PROOF_STATES: usize = 50_000;
 
 /// Replaces a shortest trace that has samples with one that a search finds, if there is one. That
 /// one shows only the choices that matter, and a search can prove later that its violation is
@@ -69,12 +73,41 @@ pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
                 return Minimality::LocallyMinimal;
             }
             shrinker.accept(found.trace, violation);
+            if is_recovery(&bounded, &shrinker.violation.invariant) {
+                return self::shorter(shrinker);
+            }
             Minimality::Shortest { within }
         }
         Some(_) => Minimality::Shortest { within },
         None if found.exhausted => Minimality::Shortest { within },
         None => Minimality::LocallyMinimal,
     }
+}
+
+/// Returns whether `invariant` is about recovery. Exploration then minimizes the whole run, of which
+/// a trace has only the steps before faults stop, so the trace need not be a shortest one.
+pub(crate) fn is_recovery(scenario: &AnyScenario, invariant: &str) -> bool {
+    scenario.find_invariant(invariant).is_some_and(|found| found.kind() == InvariantKind::Recovers)
+}
+
+/// Returns whether a small search proves that no trace shorter than `trace` violates `invariant`.
+pub(crate) fn proves_shortest(
+    scenario: &AnyScenario,
+    trace: &[AnyStep],
+    invariant: &str,
+    observer: &mut dyn Observer,
+) -> bool {
+    let Some(depth) = (trace.len() - initial_step_count(trace)).checked_sub(1) else { return true };
+    let shallow = AnyScenario { depth: Some(depth as u32), ..scenario.clone() };
+    let affordable = scenario.protocol.runtime().affordable_states();
+    let limits = Limits {
+        states: Some(affordable.unwrap_or(PROOF_STATES)),
+        only: Some(invariant.to_string()),
+        threads: observer.threads(),
+        ..Limits::default()
+    };
+    explore(&shallow, &limits, observer)
+        .is_ok_and(|found| found.exhausted && found.found.is_empty())
 }
 
 /// Returns the scenario limited to the inputs, timeouts, faults and ticks that the trace spent.

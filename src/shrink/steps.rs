@@ -3,6 +3,7 @@
 use crate::shrink::TraceShrinker;
 use crate::system::causality::{causal_past, causal_steps, causes, conflicting_steps};
 use crate::system::starts::initial_step_count;
+use crate::system::untyped::AnyAct;
 
 /// Keeps only the causal past of the conflicting steps or, failing that, of all steps that emitted
 /// events. This helps little before chunks are removed, because in a long exchange nearly every
@@ -28,8 +29,16 @@ pub(super) fn keep_causal_past(shrinker: &mut TraceShrinker<'_>) {
 /// Delta debugging (Zeller & Hildebrandt, TSE 2002): removes ever smaller chunks, from the end
 /// backwards, until no single step can be removed.
 pub(super) fn remove_chunks(shrinker: &mut TraceShrinker<'_>) {
+    remove_chunks_from(shrinker, (shrinker.failing.len() / 2).max(1));
+}
+
+/// Removes single steps until none can be removed.
+pub(super) fn remove_singles(shrinker: &mut TraceShrinker<'_>) {
+    remove_chunks_from(shrinker, 1);
+}
+
+fn remove_chunks_from(shrinker: &mut TraceShrinker<'_>, mut chunk: usize) {
     let scenario = shrinker.scenario.clone();
-    let mut chunk = (shrinker.failing.len() / 2).max(1);
     loop {
         let mut shorter = false;
         let mut end = shrinker.failing.len();
@@ -54,7 +63,7 @@ pub(super) fn remove_chunks(shrinker: &mut TraceShrinker<'_>) {
 /// The longest trace in which pairs are tried, since their number is quadratic.
 const MAX_LEN_FOR_PAIRS: usize = 120;
 
-/// Removes pairs of steps until no pair can be removed.
+/// Removes pairs of steps until no pair can be removed. Ticks are tried only in a short trace.
 pub(super) fn remove_pairs(shrinker: &mut TraceShrinker<'_>) {
     let scenario = shrinker.scenario.clone();
     'again: while shrinker.failing.len() <= MAX_LEN_FOR_PAIRS {
@@ -62,6 +71,10 @@ pub(super) fn remove_pairs(shrinker: &mut TraceShrinker<'_>) {
             for first in (0..second).rev() {
                 if shrinker.is_exhausted() {
                     return;
+                }
+                let is_tick = |at: usize| shrinker.failing[at].act == AnyAct::Tick;
+                if !shrinker.is_short() && (is_tick(first) || is_tick(second)) {
+                    continue;
                 }
                 let mut steps = shrinker.failing.clone();
                 steps.remove(second);

@@ -3,7 +3,7 @@
 use proptest::strategy::ValueTree;
 
 use crate::observer::ProgressOnly;
-use crate::protocol::NodeId;
+use crate::protocol::{NodeId, Span};
 use crate::shrink::lenient::same_kind;
 use crate::shrink::targets::Targets;
 use crate::shrink::{Origin, Shrinkable, Shrinker, TraceShrinker};
@@ -130,5 +130,32 @@ pub(super) fn simplify_plan(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
             }
             None => more = tree.try_another(),
         }
+    }
+}
+
+/// The number of requests above which a lower rate is tried.
+const MANY_REQUESTS: u64 = 100;
+
+/// Repeats a run that has many requests with slower clients, the slowest first. Long logs and
+/// histories make each replay of its steps far costlier than a run.
+pub(super) fn slow_down_clients(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
+    let requests = shrinker.failing.iter().filter(|step| matches!(step.act, AnyAct::Input { .. }));
+    let mut factor = requests.count() as u64;
+    if factor <= MANY_REQUESTS {
+        return;
+    }
+    let mut scenario = shrinker.scenario.clone();
+    scenario.storm.steps = shrinker.failing.len() as u64;
+    while factor > 1 && !shrinker.is_exhausted() {
+        shrinker.tries += 1;
+        let mut plan = origin.plan.clone();
+        let think = plan.workload.think.as_micros().saturating_mul(factor);
+        plan.workload.think = Span::micros(think.min(plan.stormy.as_micros()).max(1));
+        let only = Some(shrinker.violation.invariant.as_str());
+        let (outcome, trace) = record(&scenario, &plan, (origin.seed, origin.run), only);
+        if outcome.violation.is_some() && shrinker.attempt(&scenario, &trace) {
+            return;
+        }
+        factor = factor * 4 / 5;
     }
 }

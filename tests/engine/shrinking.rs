@@ -5,7 +5,7 @@ use super::puppet::{Note, Order, Puppet};
 use proptest::strategy::ValueTree;
 use splitbrain::catalog::Request;
 use splitbrain::engine::{NoObserver, Replay, replay};
-use splitbrain::shrink::{Effort, Minimality, Origin, Shrunk, shrink};
+use splitbrain::shrink::{EarlyStop, Effort, Minimality, Origin, Shrunk, shrink};
 use splitbrain::simulate::{
     Campaign, ClockError, Fault, Latency, Plan, PlanTree, TimedFault, record, run,
 };
@@ -158,7 +158,8 @@ fn a_trace_of_more_steps_than_a_budget_can_count_is_shrunk_like_any_other() {
     let long: Vec<_> = idle.iter().cycle().take(4 * 66_000).cloned().chain(steps).collect();
     let effort = Effort { tries: 1, states: 10, runs: 0 };
     let shrunk = shrunk(&scenario, &long, effort);
-    assert_eq!(shrunk.minimality, Minimality::LocallyMinimal);
+    assert_eq!(shrunk.minimality, Minimality::AsFound);
+    assert_eq!(EarlyStop::of(&shrunk.stages), Some(EarlyStop::OutOfBudget));
     assert_eq!(shrunk.violation.reason, "n1 heard an eight after a seven");
 }
 

@@ -8,7 +8,7 @@ use splitbrain::engine::{NoObserver, Replay};
 use splitbrain::explain::{Ending, RenderedStep, render_run};
 use splitbrain::report::{ReplayOutcome, ReplayReport, SimulateReport};
 use splitbrain::settings::Clocks;
-use splitbrain::shrink::{Effort, Minimality, Origin, shrink_run};
+use splitbrain::shrink::{EarlyStop, Effort, Minimality, Origin, shrink_run};
 use splitbrain::simulate::{
     Campaign, ClockError, Fault, FaultKinds, Latency, Plan, Plans, Preset, Rerun, SimulationConfig,
     StallKind, plan_under, simulate,
@@ -174,6 +174,9 @@ fn shrinking_ends_when_its_effort_is_spent() {
     let shrunk = shrink_run(&scenario, &origin(busy()), "answered", effort, &mut NoObserver)
         .expect("it stalls");
     assert!(shrunk.tries <= 6, "{}", shrunk.tries);
+    assert_eq!(shrunk.minimality, Minimality::AsFound);
+    assert_eq!(EarlyStop::of(&shrunk.stages), Some(EarlyStop::OutOfBudget));
+    assert_eq!(shrunk.run.later, StallKind::Stuck);
     assert_eq!(shrunk.violation.invariant, "answered", "what is left fails all the same");
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::json;
 use splitbrain::catalog::Error;
 use splitbrain::counterexample::write_whole;
-use splitbrain::shrink::{Effort, Minimality};
+use splitbrain::shrink::{EarlyStop, Effort};
 use splitbrain::{Evidence, Omission};
 
 use super::CheckOutput;
@@ -40,10 +40,12 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, C
         })?;
     drop(watcher);
     let mut evidence = Evidence::default();
-    if report.counterexample.minimality == Minimality::AsFound {
-        let reason = "shrinking was interrupted; this is the shortest counterexample so far";
-        session.eprintln(reason);
-        evidence.omitted.push(Omission::Stopped(reason.to_string()));
+    // A spent budget is the work that was asked for.
+    if let Some(stop) = EarlyStop::of(&report.stages).filter(|stop| *stop != EarlyStop::OutOfBudget)
+    {
+        let reason = format!("{}; this is the shortest counterexample so far", stop.in_words());
+        session.eprintln(&reason);
+        evidence.omitted.push(Omission::Stopped(reason));
     }
     let code = evidence.verdict().exit_code();
     if let Some(path) = &path {

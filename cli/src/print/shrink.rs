@@ -1,6 +1,7 @@
 //! The report of `shrink`.
 
 use splitbrain::report::ShrinkReport;
+use splitbrain::shrink::EarlyStop;
 
 use super::{Page, Style, Tone, counterexample, quantity};
 
@@ -21,6 +22,9 @@ pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, 
         super::simulate::plan(page, "shrunk plan", plan);
     }
     page.row("tried", &quantity(report.tries, if shrunk.plan.is_some() { "run" } else { "trace" }));
+    if let Some(stop @ EarlyStop::OutOfBudget) = EarlyStop::of(&report.stages) {
+        page.row("stopped", &format!("{}; raise it with --tries", stop.in_words()));
+    }
     counterexample::size(page, shrunk, None);
     counterexample::search_bounds(page, shrunk);
     counterexample::diagram(page, shrunk, style);

@@ -19,7 +19,7 @@ mod timing;
 mod whole_runs;
 
 use crate::protocol::Protocol;
-use crate::shrink::{Effort, Minimality, Origin, TraceShrinker, steps};
+use crate::shrink::{EarlyStop, Effort, Minimality, Origin, TraceShrinker, steps};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyScenario;
 
@@ -57,12 +57,15 @@ pub(super) fn cost(scenario: &AnyScenario, steps: u64) -> u64 {
 
 pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) -> Minimality {
     if whole_runs::are_needed(shrinker) {
-        return origin.map_or(Minimality::AsFound, |origin| whole_runs::shrink(shrinker, origin));
+        return match origin {
+            Some(origin) => whole_runs::shrink(shrinker, origin),
+            None => shrinker.stop(EarlyStop::Unsupported),
+        };
     }
     // The last stages ignore times, on which the nodes of an audited run depend.
     let is_audited = shrinker.scenario.failure_policy().is_some();
     if let Some(origin) = origin {
-        shrinker.with_half_budget(|shrinker| cause::shrink(shrinker, origin));
+        shrinker.with_optional_budget(|shrinker| cause::shrink(shrinker, origin));
         shrinker.stage("fault plan");
     }
     if is_audited || length(shrinker) > MAX_LEN_FOR_SEARCH {

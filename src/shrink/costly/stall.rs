@@ -24,6 +24,7 @@ pub(in crate::shrink) fn shrink(shrinker: &mut Shrinker<'_, Rerun>) {
     let violation = shrinker.violation.clone();
     loop {
         let before = shrinker.failing.plan.clone();
+        shrinker.is_cut_short = false;
         shrinker.with_half_budget(halve_fault_phase);
         shrinker.with_half_budget(simplify);
         if shrinker.failing.plan == before || shrinker.is_exhausted() {

@@ -43,7 +43,8 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: &Origin) -> Minim
         }
     }
     shrinker.stage("fault plan");
-    Minimality::LocallyMinimal
+    // No attempt was made to remove a step.
+    Minimality::AsFound
 }
 
 struct Search<'a, 'b> {
