@@ -13,8 +13,8 @@ use crate::protocol::{Protocol, Saved};
 use crate::report::limitations::{blocked_timers, explored_facts, simulated_facts, stall_note};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::{Scenario, Violation};
-use crate::shrink::Effort;
 use crate::shrink::costly::has_costly_steps;
+use crate::shrink::{EarlyStop, Effort};
 use crate::simulate::campaign::simulate;
 use crate::simulate::{Campaign, Plans, RunId, Sampler, Tally};
 use crate::system::CheckedBy;
@@ -260,6 +260,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
             Some(found)
         }
     });
+    let stop = found.as_ref().and_then(|found| EarlyStop::of(&found.stages));
     let counterexample = found.map(|found| (found.scenario, found.file));
     let is_paced = failure.is_some_and(|failure| RunId::of(failure.run).is_paced());
     let preempted = (is_paced && sampler == Sampler::Both).then(|| options.clone());
@@ -284,6 +285,8 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
         system.push_str(
             "; shrinking reached its time limit, so the counterexample may not be minimal",
         );
+    } else if stop == Some(EarlyStop::OutOfBudget) {
+        system.push_str("; shrinking ran out of budget, so the counterexample may not be minimal");
     }
     let mut caveats = safety_only(scenario, CheckedBy::Simulation);
     for text in known.iter().map(|known| known.describe(scenario, &simulated)) {

@@ -23,9 +23,8 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
     let description = scenario.description_of(&file.invariant).unwrap_or("");
     let steps = pluralize(file.steps_taken(), "step");
     let minimality = match &file.minimality {
-        // Shrinking may have been interrupted.
-        Minimality::AsFound => "may not be minimal",
-        known => known.in_words(),
+        Minimality::Shortest { within } if *within == scenario.in_words() => "shortest",
+        other => other.describe(&[]),
     };
     let length = rendered
         .describe_continuation(file.steps_taken(), minimality)

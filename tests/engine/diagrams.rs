@@ -101,3 +101,10 @@ fn strings_are_not_taken_for_nodes() {
     let text = diagram(&ring(2, 2, "n1").names(&["ann", "bob"]), 100);
     assert!(text.contains("\"n1\"") && !text.contains("\"bob\""), "{text}");
 }
+
+#[test]
+fn a_failing_test_says_when_shrinking_ran_out_of_budget() {
+    let options = splitbrain::testing::SimulationOptions::new(20, 1).shrink_tries(1);
+    let message = panic_message(|| ring(2, 60, "hi").simulate_using(&options).assert_holds());
+    assert!(message.contains(splitbrain::shrink::EarlyStop::OutOfBudget.in_words()), "{message}");
+}

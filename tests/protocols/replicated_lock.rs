@@ -33,3 +33,15 @@ fn a_store_without_a_fence_is_not_linearizable() {
     let found = common::shortest(&ReplicatedLockModel, "release", "no-fencing", reads, &limits);
     assert_eq!(found, Some(32));
 }
+
+#[test]
+fn compact_diagrams_show_a_reset_counter_and_the_run_that_does_not_converge() {
+    let model: &dyn splitbrain::catalog::AnyModel = &ReplicatedLockModel;
+    for text in [
+        include_str!("../../counterexamples/replicated_lock-token-reset-on-failover.json"),
+        include_str!("../../counterexamples/replicated_lock-asks-one-server.json"),
+    ] {
+        let diagram = model.diagram(text, "the file").expect("a valid file");
+        crate::golden::pin(&(diagram.heading() + &diagram.to_text()));
+    }
+}

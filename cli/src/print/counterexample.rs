@@ -1,27 +1,31 @@
 //! Prints a counterexample: its length, its diagram, its file and the command that replays it.
 
-use splitbrain::counterexample::FoundBy;
 use splitbrain::explain::{CompactDiagram, Ending, RenderedStep, RenderedTrace, StepKind};
 use splitbrain::report::{CounterexampleReport, FailureReport};
-use splitbrain::shrink::Minimality;
+use splitbrain::shrink::{EarlyStop, Minimality};
 
 use super::{Page, Style, quantity};
 
-/// Describes how short a counterexample is known to be. `run` is the run that it came from.
-fn minimality(found: &CounterexampleReport, run: Option<&FailureReport>) -> &'static str {
+/// Describes how short a counterexample is known to be. `run` is the run that it came from, and
+/// `bounds` are those of the exploration that found it.
+fn minimality(
+    found: &CounterexampleReport,
+    run: Option<&FailureReport>,
+    bounds: &[String],
+) -> &'static str {
     let has_changed = |run: &FailureReport| {
         found.steps < run.steps || found.plan.as_ref().is_some_and(|plan| *plan != run.plan)
     };
     match (&found.minimality, run) {
-        (Minimality::Shortest { .. }, _) if matches!(found.found_by, FoundBy::Explore) => {
-            "the shortest within the scenario's bounds"
-        }
-        (Minimality::Shortest { .. }, _) => "a bounded search found none shorter",
         (Minimality::LocallyMinimal, _) if found.plan.is_some() => "with a shrunk fault plan",
-        (Minimality::LocallyMinimal, _) => "locally minimal within the budget for shrinking",
+        (Minimality::AsFound, Some(run))
+            if EarlyStop::of(&run.stages) == Some(EarlyStop::OutOfBudget) =>
+        {
+            "shrinking ran out of budget (--shrink-tries)"
+        }
         (Minimality::AsFound, Some(run)) if run.tries > 0 && has_changed(run) => "partly shrunk",
         (Minimality::AsFound, Some(_)) => "not shrunk",
-        (Minimality::AsFound, None) => "may not be minimal",
+        (known, _) => known.describe(bounds),
     }
 }
 
@@ -35,10 +39,15 @@ pub(crate) fn expected(page: &mut Page, found: &CounterexampleReport, style: &St
 }
 
 /// Prints the size of a counterexample, and how short it is known to be.
-pub(crate) fn size(page: &mut Page, found: &CounterexampleReport, run: Option<&FailureReport>) {
+pub(crate) fn size(
+    page: &mut Page,
+    found: &CounterexampleReport,
+    run: Option<&FailureReport>,
+    bounds: &[String],
+) {
     let steps = quantity(found.steps as u64, "step");
     let nodes = quantity(found.nodes as u64, "node");
-    let note = minimality(found, run);
+    let note = minimality(found, run, bounds);
     if let Some(outlook) = &found.later {
         page.row("run", &format!("{steps}, {nodes}; {note}"));
         page.row("outlook", outlook.in_words());
@@ -50,11 +59,9 @@ pub(crate) fn size(page: &mut Page, found: &CounterexampleReport, run: Option<&F
     page.row("hint", found.hint.as_deref().unwrap_or_default());
 }
 
-/// Prints the bounds of the search that found no shorter trace, unless they are the scenario's.
+/// Prints the bounds of the search that found no shorter trace.
 pub(crate) fn search_bounds(page: &mut Page, found: &CounterexampleReport) {
-    if let Minimality::Shortest { within } = &found.minimality
-        && !matches!(found.found_by, FoundBy::Explore)
-    {
+    if let Minimality::Shortest { within } = &found.minimality {
         page.list("shortest in", within, " · ");
     }
 }
@@ -185,7 +192,7 @@ mod tests {
             let run = report.unwrap().failure.unwrap();
             let found = run.counterexample.as_ref().unwrap();
             assert_eq!(found.minimality, Minimality::AsFound);
-            pin(minimality(found, Some(&run)));
+            pin(minimality(found, Some(&run), &[]));
         }
     }
 }

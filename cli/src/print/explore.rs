@@ -68,7 +68,7 @@ fn counterexamples(
         all.partition(|(found, _)| found.invariant == *invariant);
     let Some(((first, path), same)) = same.split_first() else { return };
     counterexample::expected(page, first, style);
-    counterexample::size(page, first, None);
+    counterexample::size(page, first, None, &report.system.bounds);
     counterexample::diagram(page, first, style);
     counterexample::saved(page, style, path.as_deref());
     for (mut label, others) in [("also violated", &others[..]), ("other traces", same)] {

@@ -142,7 +142,7 @@ pub(crate) fn other_failures(
         let (run, seed) = (RunId::of(failure.run), failure.seed);
         page.row("failed", &format!("{run} of seed {seed}, {}", describe_similar(failure)));
         if let Some(counterexample) = &failure.counterexample {
-            super::counterexample::size(page, counterexample, Some(failure));
+            super::counterexample::size(page, counterexample, Some(failure), &[]);
         }
         match path {
             Some(path) => {

@@ -27,7 +27,7 @@ pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, 
     if let Some(stop @ EarlyStop::OutOfBudget) = EarlyStop::of(&report.stages) {
         page.row("stopped", &format!("{}; raise it with --tries", stop.in_words()));
     }
-    counterexample::size(page, shrunk, None);
+    counterexample::size(page, shrunk, None, &[]);
     counterexample::search_bounds(page, shrunk);
     counterexample::diagram(page, shrunk, style);
     counterexample::saved(page, style, path);

@@ -113,7 +113,7 @@ fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>
     let (run, seed) = (RunId::of(failure.run), failure.seed);
     let counterexample = failure.counterexample.as_ref();
     if let Some(found) = counterexample {
-        counterexample::size(page, found, Some(failure));
+        counterexample::size(page, found, Some(failure), &[]);
         counterexample::diagram(page, found, style);
         counterexample::saved(page, style, context.saved);
         if let Some(retry) = &context.retry {

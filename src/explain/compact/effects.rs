@@ -28,7 +28,7 @@ const MAX_RARE: usize = 3;
 pub(super) enum Rank {
     /// Always shown: what a restart loses, a new role, or a number that decreases.
     Essential,
-    /// An event that the invariant observed, or a field that it mentions.
+    /// An event that the invariant observed, a field that it mentions, or a new record.
     Read,
     /// A field near the top of the state, a collection, or a new variant.
     Prominent,
@@ -275,7 +275,10 @@ impl<'a> Describer<'a> {
             && [',', ')'].iter().any(|end| shown.contains(&format!("{field} {new}{end}")))
         {
             Rank::Ordinary
-        } else if self.is_mentioned(&short) || self.is_mentioned(variant) {
+        } else if self.is_mentioned(&short)
+            || self.is_mentioned(variant)
+            || old == "None" && new.contains(", ")
+        {
             Rank::Read
         } else if !is_nested
             || decreases

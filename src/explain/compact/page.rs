@@ -117,6 +117,11 @@ impl Page<'_> {
         // A narrow page, or a step that does much, needs another line.
         let least = height(&shown) + usize::from(room < NARROW || effects.len() > MANY_EFFECTS);
         for (position, index) in order.into_iter().enumerate() {
+            if effects[index].rank == Rank::Routine
+                && shown.iter().filter(|is_shown| **is_shown).count() < position
+            {
+                break;
+            }
             let allowed = match effects[index].rank {
                 _ if position == 0 => usize::MAX,
                 Rank::Essential => usize::MAX,
