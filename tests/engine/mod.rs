@@ -48,6 +48,8 @@ mod limitations;
 #[cfg(thorough)]
 mod liveness_bounds;
 #[cfg(thorough)]
+mod local_minima;
+#[cfg(thorough)]
 mod measures;
 #[cfg(thorough)]
 mod network_bugs;
