@@ -453,10 +453,8 @@ impl TraceShrinker<'_> {
     fn shorten_exhaustively(&mut self) -> Minimality {
         steps::remove_pairs(self);
         self.stage("pairs");
-        if self.is_short() || !edits::are_affordable(self) {
-            windows::replace(self);
-            self.stage("windows");
-        }
+        windows::replace(self);
+        self.stage("windows");
         let minimality = search::shorter(self);
         self.stage("search");
         minimality

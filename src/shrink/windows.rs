@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::shrink::TraceShrinker;
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, fails_from};
 use crate::shrink::search::within_budget_of;
+use crate::shrink::{TraceShrinker, edits};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep, Value};
 use crate::system::{ReachedBy, SearchState, SearchTree, Start};
@@ -14,6 +14,10 @@ const MAX_WIDTH: usize = 4;
 
 /// The state limit of the search for one window's replacement.
 const MAX_STATES: usize = 1_500;
+
+/// In a long trace, a width is given up at a window with more replacements than this. Random edits
+/// gain more in the same time.
+const MAX_STATES_IF_LONG: usize = 150;
 
 /// Replaces windows of two to four steps by fewer, as long as that helps.
 pub(super) fn replace(shrinker: &mut TraceShrinker<'_>) {
@@ -50,6 +54,12 @@ fn replace_one(
         let rest = shrinker.failing[start + width..].to_vec();
         let path = shrinker.failing[..start].to_vec();
         let reachable = reachable_within(&scenario, &state, width - 1);
+        if reachable.len() > MAX_STATES_IF_LONG
+            && !shrinker.is_short()
+            && edits::are_affordable(shrinker)
+        {
+            return false;
+        }
         for number in 0..reachable.len() {
             if shrinker.is_exhausted() {
                 return false;
