@@ -28,7 +28,8 @@ const MAX_RARE: usize = 3;
 pub(super) enum Rank {
     /// Always shown: what a restart loses, a new role, or a number that decreases.
     Essential,
-    /// An event that the invariant observed, a field that it mentions, or a new record.
+    /// An event that the invariant observed, a field that it mentions, a new record, or a value that is
+    /// also emitted.
     Read,
     /// A field near the top of the state, a collection, or a new variant.
     Prominent,
@@ -259,6 +260,7 @@ impl<'a> Describer<'a> {
         let highlights = &self.diagram.highlights;
         let variant = diff.rsplit(ARROW).next().and_then(|new| new.split(['(', ' ']).next());
         let variant = variant.filter(|name| !["Some", "None"].contains(name)).unwrap_or_default();
+        let is_announced = new.len() > 5 && step.events.iter().any(|event| event.contains(&new));
         let is_nested = short.contains('.');
         let rank = if path == TIMERS {
             self.routine()
@@ -277,6 +279,7 @@ impl<'a> Describer<'a> {
             Rank::Ordinary
         } else if self.is_mentioned(&short)
             || self.is_mentioned(variant)
+            || is_announced
             || old == "None" && new.contains(", ")
         {
             Rank::Read
