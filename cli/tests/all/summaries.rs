@@ -47,8 +47,7 @@ fn a_failure_starts_with_its_reason_diagram_and_replay_command() {
     for command in ["explore", "simulate", "check"] {
         let line = format!("{command} toy --bug always-grants --save DIR");
         let (_, out, _) = super::toy_in(dir.path(), &line);
-        let parts = ["one-inside: ", "┌", "toy replay ", " one-inside\n"];
-        let out = out.replace(';', "\n");
+        let parts = ["one-inside: ", "▶", "toy replay ", "covered"];
         let positions = parts.map(|part| out.find(part).unwrap_or_else(|| panic!("{part}: {out}")));
         assert!(positions.is_sorted(), "{out}");
     }
@@ -93,14 +92,14 @@ fn list_has_one_whole_line_for_each_model_and_the_rest_on_request() {
 fn one_bug_gets_one_diagram() {
     for (flag, diagrams) in [("", 1), ("--details", 2)] {
         let (code, out, _) = toy(&format!("check toy --bug always-grants --no-save {flag}"));
-        assert_eq!((code, out.matches('╔').count()), (1, diagrams), "{out}");
+        assert_eq!((code, out.matches("expected").count()), (1, diagrams), "{out}");
     }
 }
 
 #[test]
 fn a_failure_to_recover_has_one_length() {
     let (_, out, _) = splitbrain("explore raft --bug candidate-never-retries --no-save");
-    assert_eq!(["7 steps", "2 steps"].map(|length| out.matches(length).count()), [2, 0], "{out}");
+    assert_eq!(["7 steps", "2 steps"].map(|length| out.matches(length).count()), [1, 0], "{out}");
 }
 
 #[test]
