@@ -60,7 +60,11 @@ function layOut() {
 }
 function expand(id) {
   if (!expanded.delete(id)) expanded.add(id);
-  layOut();
+  // Expanding a fold adds rows.
+  const top = $('past').scrollTop;
+  if (String(id).startsWith('fold-')) diagram();
+  else layOut();
+  $('past').scrollTop = top;
   document.querySelector(`[data-expand="${id}"]`)?.parentElement.scrollIntoView({ block: 'nearest' });
 }
 
