@@ -174,6 +174,8 @@ pub enum Note {
     SafetyOnly(&'static str),
     /// This many states were compared by fingerprints, so one may have been missed.
     Fingerprints { states: usize, bits: u32 },
+    /// A simulation did not repeat its runs to compare them.
+    DeterminismUnchecked,
     /// Any other remark.
     Other(String),
 }
@@ -201,6 +203,7 @@ impl fmt::Display for Note {
             ),
             Note::SafetyOnly(name) => write!(f, "`{name}`: safety only"),
             Note::Fingerprints { states, bits } => f.write_str(&odds(*states, *bits)),
+            Note::DeterminismUnchecked => f.write_str("determinism is not checked"),
             Note::Other(text) => f.write_str(text),
         }
     }

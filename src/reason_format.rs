@@ -178,6 +178,7 @@ fn restates_dump(reason: &str, recorded: &str) -> bool {
 /// Replaces the wording of earlier releases with the current one.
 fn reworded(reason: &str) -> String {
     reason
+        .replace("has seen  now", "has seen nothing now")
         .replace(" for ever (", " forever (")
         .replace(" after the storm: ", " after faults stop; expected: ")
 }

@@ -85,11 +85,9 @@ fn fold_section(
         }
         let mut parts = Vec::new();
         if repeated > 0 {
-            let mut names = Vec::new();
-            for index in &active[next..next + period] {
-                add(&mut names, step_name(&steps[*index], notation));
-            }
-            parts.push(format!("{} of {}", pluralize(rounds, "more round"), names.join(", ")));
+            let round = active[next..next + period].iter();
+            let names = Vec::from_iter(round.map(|index| step_name(&steps[*index], notation)));
+            parts.push(format!("{} of {}", pluralize(rounds, "more round"), counted(&names)));
             next += repeated;
             shown_from = next;
         }
@@ -104,6 +102,16 @@ fn fold_section(
         });
         at = end;
     }
+}
+
+/// Lists each name once: `2 × Ping, Ack`.
+fn counted(names: &[String]) -> String {
+    let mut parts = Vec::new();
+    for name in names {
+        let count = names.iter().filter(|other| *other == name).count();
+        add(&mut parts, if count == 1 { name.clone() } else { format!("{count} × {name}") });
+    }
+    parts.join(", ")
 }
 
 /// Returns the length of the round that ends before `at`, and how often it repeats from there.
@@ -150,7 +158,11 @@ impl Pattern {
         let mut text = format!("{node} {from:?} {events:?} {}", if is_exact { label } else { "" });
         let mut numbers = Vec::new();
         let is_separator = |ch: char| !ch.is_alphanumeric();
-        for part in format!("{label} {changes:?}").split_inclusive(is_separator) {
+        let mut effects = format!("{label} {changes:?}");
+        for sent in &step.sends {
+            effects += &format!(" n{} {}", sent.to, sent.message);
+        }
+        for part in effects.split_inclusive(is_separator) {
             let word = part.trim_end_matches(is_separator);
             let number = word.parse::<u64>().ok();
             numbers.extend(number);
@@ -252,6 +264,11 @@ mod tests {
                 "{trace}"
             );
         }
+    }
+
+    #[test]
+    fn a_fold_counts_the_steps_of_a_round() {
+        assert_eq!(folds("AABAABAABC", &[], &[])[0].summary, "2 more rounds of 2 × A, B");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use crate::changes::{ARROW, split_change};
 use crate::explain::rendered::RenderedStep;
-use crate::shape::Shape;
+use crate::shape::{Shape, split_at_quotes};
 
 /// Field names that add nothing to the name of the variant that they hold.
 const GENERIC_FIELDS: [&str; 8] =
@@ -132,7 +132,7 @@ impl Notation {
             Shape::Atom(text) => return text.clone(),
             Shape::Struct { name, fields } => {
                 for (field, value) in fields {
-                    parts.push(self.format_field(name, field, self.unwrap(value), shown));
+                    parts.push(self.format_field(name, field, value, shown));
                 }
             }
             Shape::Tuple { items, .. } | Shape::List(items) | Shape::Set(items) => {
@@ -150,6 +150,9 @@ impl Notation {
     }
 
     fn format_field(&self, owner: &str, field: &str, value: &Shape, shown: &str) -> String {
+        // `Some(false)` must not read like `None`.
+        let is_bare = matches!(value, Shape::Atom(_));
+        let value = self.unwrap(value);
         let text = self.format_labelled(value, shown);
         let is_named = text.starts_with(char::is_uppercase) && text != "None";
         let is_implied = is_named
@@ -158,8 +161,8 @@ impl Notation {
             || field.eq_ignore_ascii_case(owner)
             || field == "..";
         match text.as_str() {
-            "true" => field.to_string(),
-            "false" => format!("not {field}"),
+            "true" if is_bare => field.to_string(),
+            "false" if is_bare => format!("not {field}"),
             _ if is_implied => text,
             _ => format!("{field} {text}"),
         }
@@ -186,7 +189,12 @@ pub fn abbreviate(text: &str) -> String {
             end = offsets_outside_brackets(&value[open..]).get(1).map_or(end, |after| open + after);
         }
         short += &rest[..start];
-        short += &Notation::default().format(&Shape::parse_simplified(&value[..end]), "");
+        if split_at_quotes(&short).count().is_multiple_of(2) {
+            // This is within a string.
+            short += &value[..end];
+        } else {
+            short += &Notation::default().format(&Shape::parse_simplified(&value[..end]), "");
+        }
         rest = &value[end..];
     }
     short + rest
@@ -262,6 +270,8 @@ mod tests {
             ("Vote { term: Term(1), granted: false }", "Vote(term 1, not granted)"),
             ("c0: Add { add: 0 } → Holds(Some(7)).", "c0: Add(0) → Holds(7)."),
             ("Promise { accepted: None, log: [] }", "Promise(accepted None, log [])"),
+            ("Ballot { vote: Some(false) }", "Ballot(vote false)"),
+            ("\"Some(1)\" or Some(1)", "\"Some(1)\" or 1"),
             ("Renew(Token(1))", "Renew(token 1)"),
             ("Read(Some(None))", "Read(Some(None))"),
             ("Leader(Leader { next: {n1: 2} })", "Leader(next {n1: 2})"),

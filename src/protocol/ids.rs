@@ -4,6 +4,8 @@ use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Serialize};
 
+use crate::shape::split_at_quotes;
+
 /// The id of a node, printed as `n0`, `n1`, …
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct NodeId(pub u8);
@@ -77,7 +79,7 @@ impl NodeId {
 pub struct ClientId(pub u8);
 
 impl ClientId {
-    /// Replaces the ids of the clients that have a name.
+    /// Replaces the ids of the clients that have a name, except within strings.
     pub(crate) fn replace_ids(
         mut text: String,
         name_of: &dyn Fn(ClientId) -> Option<&'static str>,
@@ -91,6 +93,7 @@ impl ClientId {
                 && !rest.starts_with(is_word_char)
                 && !text[..start].ends_with(is_word_char)
                 && let Some(name) = name_of(ClientId(id))
+                && split_at_quotes(&text[..start]).count() % 2 == 1
             {
                 text.replace_range(start..end, name);
             }

@@ -65,7 +65,6 @@ pub(crate) fn simulated_facts(
         let remarks = scenario.goals.iter().flat_map(|goal| &goal.notes);
         notes.extend(remarks.filter_map(|note| note(&simulated.measures.counts)));
         notes.extend(fault_notes(scenario, &campaign.plans));
-        notes.extend((!campaign.twice).then(|| "determinism is not checked".to_string()));
     }
     if let Verdict::Vacuous { missing } = &simulated.verdict {
         // The user has not written these goals. Each presupposes those before it.
@@ -75,6 +74,9 @@ pub(crate) fn simulated_facts(
     }
     notes.extend(stall_note(scenario, simulated));
     facts.notes.extend(notes.into_iter().map(Note::Other));
+    if simulated.verdict.holds() && !campaign.twice {
+        facts.notes.push(Note::DeterminismUnchecked);
+    }
     facts
 }
 

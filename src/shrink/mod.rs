@@ -63,7 +63,7 @@ pub enum Minimality {
     /// No single step can be removed. For a run, no simplification of its plan that was tried still
     /// fails. A smaller counterexample may exist.
     LocallyMinimal,
-    /// Nothing is known: it was not shrunk, or only in part. [`EarlyStop`] gives the reason.
+    /// Nothing is known: it was not shrunk, or only in part. See [`EarlyStop`].
     AsFound,
 }
 

@@ -7,7 +7,6 @@ use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::{ClientScript, Faults, InvariantKind, TimerBound, Violation};
 use crate::shrink::fix_status::may_depend_on_samples;
-use crate::shrink::lenient::same_kind;
 use crate::shrink::targets::Targets;
 use crate::shrink::{Minimality, TraceShrinker};
 use crate::system::starts::{has_at_most_starts, initial_step_count};
@@ -66,12 +65,10 @@ pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     let within = bounded.in_words();
     match shorter {
         Some(found) if found.trace.len() < shrinker.failing.len() => {
-            let violation = Violation { invariant: found.invariant, reason: found.reason };
-            if !same_kind(&shrinker.scenario, &violation, &shrinker.violation)
-                || !shrinker.still_fails(&found.trace)
-            {
+            // The reason may be another one in the full scenario, where the trace is replayed.
+            let Some(violation) = shrinker.violation_of(&found.trace) else {
                 return Minimality::LocallyMinimal;
-            }
+            };
             shrinker.accept(found.trace, violation);
             if is_recovery(&bounded, &shrinker.violation.invariant) {
                 return self::shorter(shrinker);

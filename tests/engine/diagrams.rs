@@ -98,8 +98,10 @@ fn a_failing_test_prints_it_with_the_same_names_as_the_reason() {
 
 #[test]
 fn strings_are_not_taken_for_nodes() {
-    let text = diagram(&ring(2, 2, "n1").names(&["ann", "bob"]), 100);
-    assert!(text.contains("\"n1\"") && !text.contains("\"bob\""), "{text}");
+    let mut scenario = ring(2, 2, "n1 c0").names(&["ann", "bob"]);
+    scenario.protocol.names_clients = true;
+    let text = diagram(&scenario, 100);
+    assert!(text.contains("\"n1 c0\"") && !text.contains("\"bob"), "{text}");
 }
 
 #[test]

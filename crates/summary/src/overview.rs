@@ -2,7 +2,7 @@
 //! bounds that checks share, and their notes, follow once per model.
 
 use splitbrain::catalog::Engine;
-use splitbrain::report::{Assumption, ExploreReport, Facts, SimulateReport, SystemReport};
+use splitbrain::report::{Assumption, ExploreReport, Facts, Note, SimulateReport, SystemReport};
 
 use crate::{
     Page, RunCounts, Tone, describe_bounds, describe_notes, describe_recovery, exploration_notes,
@@ -21,6 +21,8 @@ pub struct Summary {
     size: String,
     /// Qualifications of the verdict that are known only after the check.
     notes: Vec<Row>,
+    /// What the check may not have tested. `notes` includes it.
+    gaps: Vec<Note>,
 }
 
 impl Summary {
@@ -35,7 +37,8 @@ impl Summary {
             other => notes.extend(other.iter().map(|reason| ("note", reason.to_string()))),
         }
         let bounds = report.facts().bounds.clone();
-        Summary { system: report.system.clone(), simulated: false, bounds, size, notes }
+        let gaps = report.facts().notes.clone();
+        Summary { system: report.system.clone(), simulated: false, bounds, size, notes, gaps }
     }
 
     /// Summarizes a simulation.
@@ -52,7 +55,17 @@ impl Summary {
         let steps = quantity(report.tally.steps, "step");
         let size = format!("{runs} (seed {}), {steps}", report.seed);
         let bounds = facts.bounds.clone();
-        Summary { system: report.system.clone(), simulated: true, bounds, size, notes }
+        let gaps = facts.notes.clone();
+        Summary { system: report.system.clone(), simulated: true, bounds, size, notes, gaps }
+    }
+
+    /// Returns whether this is an exploration in which the monitor of an invariant recorded something.
+    fn exercises(&self, invariant: &str) -> bool {
+        let is_idle =
+            |gap: &Note| matches!(gap, Note::IdleMonitors(names) if names.contains(&invariant));
+        !self.simulated
+            && self.system.invariants.iter().any(|(name, ..)| name == invariant)
+            && !self.gaps.iter().any(is_idle)
     }
 }
 
@@ -143,7 +156,11 @@ impl Overview {
         for (index, check) in self.passed.iter().enumerate() {
             let mut shared = bounds(&check.bounds).1;
             shared.retain(|bound| self.shared.contains(bound));
-            for fact in labelled("bounds", &shared).into_iter().chain(check.notes.clone()) {
+            let mut notes = check.notes.clone();
+            for gap in check.gaps.iter().filter(|gap| self.covers(gap)) {
+                notes.retain(|(_, text)| *text != format!("{gap:#}"));
+            }
+            for fact in labelled("bounds", &shared).into_iter().chain(notes) {
                 match facts.iter_mut().find(|(known, _)| *known == fact) {
                     Some((_, checks)) if checks.contains(&index) => {}
                     Some((_, checks)) => checks.push(index),
@@ -173,6 +190,18 @@ impl Overview {
             page.line("");
         }
         page.finish()
+    }
+
+    /// Returns whether other checks of the model have tested what a note says that one has not.
+    fn covers(&self, gap: &Note) -> bool {
+        match gap {
+            // Exploration calls each handler twice.
+            Note::DeterminismUnchecked => self.passed.iter().any(|check| !check.simulated),
+            Note::IdleMonitors(names) => {
+                names.iter().all(|name| self.passed.iter().any(|check| check.exercises(name)))
+            }
+            _ => false,
+        }
     }
 
     /// Names the checks with these indices, which are in ascending order.

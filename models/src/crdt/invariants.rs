@@ -58,6 +58,7 @@ pub(super) fn remembers() -> Invariant<Replication> {
             if now.includes(&before) {
                 return Ok(());
             }
+            let now = if now.dots().next().is_some() { now.to_string() } else { "nothing".into() };
             violated(format!("{node} had seen {before}, and has seen {now} now"))
         },
     )

@@ -76,6 +76,7 @@ pub(super) fn remembers() -> Invariant<Replica> {
             };
             let before = union(&mut known.versions());
             let now = union(&mut store.entries.values().map(|entry| &entry.version));
+            let now = if now.dots().next().is_some() { now.to_string() } else { "nothing".into() };
             violated(format!("{node} had seen {before}, and has seen {now} now"))
         },
     )

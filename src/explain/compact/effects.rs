@@ -209,11 +209,9 @@ impl<'a> Describer<'a> {
     /// Describes what a step sends. If it `has_other_effects`, a message that arrives is shown only there.
     #[inline]
     fn sends(&self, step: &RenderedStep, shown: &str, has_other_effects: bool) -> Vec<Effect> {
-        let names = Vec::from_iter(step.sends.iter().map(|sent| self.notation.name(&sent.message)));
-        let all = || step.sends.iter().zip(&names);
         let mut messages: Vec<(String, Vec<&str>)> = Vec::new();
-        for (sent, name) in all() {
-            let arrives = all().any(|(other, same)| same == name && !other.ends.is_empty());
+        for sent in &step.sends {
+            let arrives = !sent.ends.is_empty();
             if arrives && has_other_effects {
                 continue;
             }
