@@ -8,11 +8,13 @@ use crate::describe;
 
 /// The number of bytes that are rendered of a message.
 const MAX_BYTES: usize = 4096;
-/// A binary message of up to this many bytes is shown in hexadecimal.
+/// A binary message of up to this many bytes is shown in hexadecimal, unless it has a word.
 const MAX_HEX: usize = 16;
 /// The length from which printable bytes in a binary message count as a string, unless their length
 /// precedes them.
 const MIN_STRING: usize = 6;
+/// The same for letters of one case, such as a keyword of SQL.
+const MIN_WORD: usize = 4;
 /// The number of words at the start of a log line that may belong to its timestamp.
 const TIMESTAMP_WORDS: usize = 5;
 /// Parts of words that mark a log line as a problem or as a change of role.
@@ -35,7 +37,9 @@ pub(crate) fn payload(bytes: &[u8]) -> String {
         (Some((start, [])), _) => start.to_string(),
         (Some((start, body)), _) => format!("{start} {}", payload(body)),
         (None, Some(text)) => json(text).or_else(|| resp(text)).unwrap_or(format!("{text:?}")),
-        (None, None) if bytes.len() <= MAX_HEX => describe::raw(bytes),
+        (None, None) if bytes.len() <= MAX_HEX && !bytes.windows(MIN_WORD).any(is_word) => {
+            describe::raw(bytes)
+        }
         (None, None) => format!("<{} bytes>{}", bytes.len(), strings(bytes)),
     }
 }
@@ -57,31 +61,68 @@ fn json(text: &str) -> Option<String> {
 /// Renders the protocol of Redis without its lengths.
 fn resp(text: &str) -> Option<String> {
     let is_length = |line: &str| {
-        line.strip_prefix(['*', '$']).is_some_and(|rest| matches!(rest.parse::<usize>(), Ok(1..)))
+        line.strip_prefix(['*', '$', '~', '%', '>'])
+            .is_some_and(|rest| matches!(rest.parse::<usize>(), Ok(1..)))
     };
     let lines = text.strip_suffix("\r\n")?.split("\r\n");
-    let is_resp = text.starts_with(['*', '$', '+', '-', ':']);
+    let is_resp = text.starts_with(['*', '$', '+', '-', ':', '~', '%', '>']);
     is_resp.then(|| Vec::from_iter(lines.filter(|line| !is_length(line))).join(" "))
+}
+
+fn is_word(bytes: &[u8]) -> bool {
+    bytes.iter().all(u8::is_ascii_lowercase) || bytes.iter().all(u8::is_ascii_uppercase)
 }
 
 /// Lists the strings in a binary message, each after a space.
 fn strings(mut bytes: &[u8]) -> String {
     let mut found = String::new();
     while let [first, rest @ ..] = bytes {
-        let prefixed = rest.get(..usize::from(*first));
-        let prefixed = prefixed.filter(|text| text.iter().all(u8::is_ascii_alphanumeric));
-        let printable = bytes.iter().take_while(|byte| matches!(byte, b' '..=b'~')).count();
-        let (text, after) = match prefixed {
-            _ if printable >= MIN_STRING => bytes.split_at(printable),
-            Some(text @ [_, _, ..]) => rest.split_at(text.len()),
-            _ => rest.split_at(0),
-        };
+        let (text, after) = prefixed_string(usize::from(*first), rest)
+            .or_else(|| plain_string(bytes))
+            .unwrap_or((&[], rest));
         if !text.is_empty() {
             found += &format!(" {}", payload(text));
         }
         bytes = after;
     }
     found
+}
+
+/// Splits off a string whose `length` precedes it.
+fn prefixed_string(length: usize, bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let run = text_length(bytes);
+    // Some lengths include their own four bytes and a final zero.
+    if length == run + 5 && run >= MIN_STRING && bytes.get(run) == Some(&0) {
+        return Some(bytes.split_at(run));
+    }
+    let text = bytes[..run].get(..length)?;
+    let is_plausible = match text {
+        [only] => only.is_ascii_digit(),
+        _ => length >= MIN_WORD || text.iter().all(u8::is_ascii_alphanumeric),
+    };
+    // The tag of the next field may be printable. If more text follows, the byte was no length.
+    let is_whole = run == length
+        || length < usize::from(b' ') && (run == length + 1 || plain_string(bytes).is_none());
+    (is_plausible && is_whole).then(|| bytes.split_at(length))
+}
+
+/// Splits off text that is too long to be an accident.
+fn plain_string(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (text, after) = bytes.split_at(text_length(bytes));
+    (text.len() >= MIN_STRING || text.windows(MIN_WORD).any(is_word)).then_some((text, after))
+}
+
+/// Returns the length of the printable ASCII at the start. A long text may continue with line breaks
+/// and the letters of any script.
+fn text_length(bytes: &[u8]) -> usize {
+    let ascii = bytes.iter().take_while(|byte| matches!(byte, b' '..=b'~')).count();
+    if ascii < MIN_STRING {
+        return ascii;
+    }
+    let valid = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    let is_text = |ch: char| matches!(ch, ' '..='~' | '\n' | '\t') || ch.is_alphabetic();
+    let end = valid.find(|ch| !is_text(ch)).unwrap_or(valid.len());
+    valid[..end].trim_end_matches(['\n', '\t']).len()
 }
 
 /// Renders HTTP/2 frames from the notes on their segments, unless all are control frames.
@@ -152,6 +193,17 @@ mod tests {
             (b"{\"put\":", r#""{\"put\":""#),
             (b"PUT /k HTTP/1.1\r\nhost: a\r\n\r\n{\"v\":7}", "PUT /k {v:7}"),
             (b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", "GET k"),
+            (b"~2\r\n$2\r\n11\r\n$2\r\n12\r\n", "11 12"),
+            (b"\x07\0\0\0\x03COMMIT", r#"<11 bytes> "COMMIT""#),
+            (b"\x06\0\0\0\x03BEGIN", r#"<10 bytes> "BEGIN""#),
+            (b"\x13\0\0\0\x03update t set n = 1", r#"<23 bytes> "update t set n = 1""#),
+            (b"Q\0\0\0\x0abegin\0", r#"<11 bytes> "begin""#),
+            (
+                b"Q\0\0\0!select n from t\nwhere k='\xc3\xa9'\0",
+                r#"<34 bytes> "select n from t\nwhere k='é'""#,
+            ),
+            (b"D\0\0\0\x0b\0\x01\0\0\0\x017C\0\0\0\x0dSELECT 1\0", r#"<26 bytes> "7" "SELECT 1""#),
+            (b"\x01\0\0\0\x01", "0x0100000001"),
             (b"$-1\r\n", "$-1"),
             (b"\0\0\0\0\0\0\0\0\x0a\x03key\x12\x0242(\x01", r#"<19 bytes> "key" "42""#),
         ] {

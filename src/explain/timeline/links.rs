@@ -41,6 +41,7 @@ impl Moment {
 struct Message {
     sent: Moment,
     text: Option<String>,
+    position: Option<usize>,
     length: usize,
     received: usize,
     last_delivery: Option<Moment>,
@@ -49,13 +50,14 @@ struct Message {
 impl Message {
     fn row(self, at: Moment, kind: RowKind, remark: Option<String>) -> Option<Row> {
         let sender = Some((self.sent.node, self.sent.step));
-        Some(Row { sender, remark, ..at.row(kind, self.text?) })
+        Some(Row { sender, remark, position: self.position, ..at.row(kind, self.text?) })
     }
 }
 
 /// A stream, or the datagrams with one content.
 #[derive(Default)]
 struct Channel {
+    sent: usize,
     in_flight: VecDeque<Message>,
     last_datagram: Option<Message>,
 }
@@ -100,6 +102,7 @@ impl Links {
             backlog.is_shown = backlog.attempts == 0 && text.is_some();
             backlog.attempts += 1;
         }
+        let is_stream = matches!(transfer, Transfer::Stream { .. });
         let (id, length) = match transfer {
             Transfer::Datagram(content) => (content, 0),
             Transfer::Stream { id, length } => (id, length),
@@ -108,10 +111,12 @@ impl Links {
         channel.in_flight.push_back(Message {
             sent,
             text,
+            position: is_stream.then_some(channel.sent),
             length,
             received: 0,
             last_delivery: None,
         });
+        channel.sent += 1;
     }
 
     pub fn end_silence(&mut self, from: NodeId, to: NodeId) {

@@ -1,14 +1,17 @@
 //! The view of a trace of real programs, in which most steps belong to the transport.
 //!
 //! `builder.rs` turns the activities that handlers record into rows, and `links.rs` matches their
-//! messages. `relevance.rs` selects rows for a budget. `text.rs`, `svg.rs` and `json.rs` print them.
+//! messages. `relevance.rs` selects rows for a budget, with the causes that `requests.rs` finds.
+//! `text.rs`, `svg.rs` and `json.rs` print them.
 
 mod builder;
 mod json;
 mod links;
 mod relevance;
+mod requests;
 mod svg;
 mod text;
+mod words;
 
 use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{ending, steps_taken};
@@ -59,6 +62,8 @@ pub struct Row {
     pub repeats: usize,
     /// What was unusual about the delivery of a message.
     remark: Option<String>,
+    /// The number of messages before this one in its stream.
+    position: Option<usize>,
 }
 
 /// The kinds of [`Row`].
@@ -89,7 +94,17 @@ pub enum RowKind {
 
 impl Row {
     fn new(step: usize, time: Option<Span>, kind: RowKind, text: String) -> Row {
-        Row { step, time, node: None, sender: None, kind, text, repeats: 0, remark: None }
+        Row {
+            step,
+            time,
+            node: None,
+            sender: None,
+            kind,
+            text,
+            repeats: 0,
+            remark: None,
+            position: None,
+        }
     }
 }
 

@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::requests::{Role, roles};
+use super::words::{is_value, values, words};
 use super::{Row, RowKind};
 use crate::shape::folded;
 
@@ -26,6 +28,8 @@ const SAME_PATTERN: i32 = 10;
 const SAME_KIND: i32 = 2;
 /// The score that an exact repeat of a selected row needs to be shown, and not only counted.
 const MIN_REPEAT_SCORE: i32 = 50;
+/// The score that a handshake needs, which it has only as a clue or a cause.
+const MIN_HANDSHAKE_SCORE: i32 = 70;
 const DETAILS_BEFORE_CRASH: usize = 4;
 /// The number of characters that are kept of a text, and of the context before a distant clue.
 const WIDTH: usize = 120;
@@ -38,6 +42,16 @@ fn base_score(kind: RowKind) -> i32 {
         RowKind::Event | RowKind::Notice => 45,
         RowKind::Message | RowKind::Undelivered => 40,
         RowKind::Log | RowKind::Detail => 25,
+    }
+}
+
+/// Returns the least bonus of a row with this role.
+fn role_bonus(role: Role) -> Option<i32> {
+    match role {
+        Role::Handshake | Role::Unrelated => None,
+        Role::Exchange => Some(30),
+        Role::Request => Some(65),
+        Role::Copy => Some(100),
     }
 }
 
@@ -57,9 +71,16 @@ pub(super) fn select(
         (patterns[index], *node, sender.map(|(node, _)| node), bonuses.map(|_| text))
     };
     let mut is_kept = vec![rows.len() <= budget; rows.len()];
-    let mut scores = scores(rows, &patterns, &clues, bonuses.unwrap_or_default());
+    let roles = match bonuses {
+        Some(_) => vec![Role::Unrelated; rows.len()],
+        None => roles(rows, &patterns, reason, names),
+    };
+    let mut scores = scores(rows, &patterns, &clues, &roles, bonuses.unwrap_or_default());
     let mut candidates = candidates(rows);
     let has_room = candidates.len() <= budget;
+    candidates.retain(|&index| {
+        has_room || roles[index] != Role::Handshake || scores[index] >= MIN_HANDSHAKE_SCORE
+    });
     for _ in 0..budget {
         let Some(&best) = candidates.iter().max_by_key(|&&index| scores[index]) else { break };
         is_kept[best] = true;
@@ -106,7 +127,13 @@ fn candidates(rows: &[Row]) -> Vec<usize> {
     candidates
 }
 
-fn scores(rows: &[Row], patterns: &[usize], clues: &[Option<usize>], bonuses: &[i32]) -> Vec<i32> {
+fn scores(
+    rows: &[Row],
+    patterns: &[usize],
+    clues: &[Option<usize>],
+    roles: &[Role],
+    bonuses: &[i32],
+) -> Vec<i32> {
     let is_log = |row: &Row| matches!(row.kind, RowKind::Log | RowKind::Notice);
     let frequencies = count(patterns.iter().copied());
     let bursts = count(rows.iter().filter(|row| is_log(row)).map(|row| row.step));
@@ -120,6 +147,7 @@ fn scores(rows: &[Row], patterns: &[usize], clues: &[Option<usize>], bonuses: &[
             (_, Some(_)) => CLUE,
             (_, None) => -penalty,
         };
+        let bonus = role_bonus(roles[index]).map_or(bonus, |least| least.max(bonus));
         scores.push(base_score(row.kind) + (RECENCY * index / rows.len()) as i32 + bonus);
         // The reply before an event shows which server has answered.
         if row.kind == RowKind::Event
@@ -179,13 +207,13 @@ fn patterns(rows: &[Row]) -> Vec<usize> {
 fn clues(rows: &[Row], reason: &str, names: &[String]) -> Vec<Option<usize>> {
     let mut clues = vec![None; rows.len()];
     let mut rarest = vec![usize::MAX; rows.len()];
-    let mut values = BTreeSet::from_iter(words(reason).map(|(_, word)| word));
-    values.retain(|word| is_value(word) && names.iter().all(|name| name != word));
+    let named = BTreeSet::from_iter(values(reason, names).map(|(_, word)| word));
     let mut mentions: BTreeMap<_, BTreeMap<usize, usize>> = BTreeMap::new();
     for (index, row) in rows.iter().enumerate() {
         // The numbers in other rows are sizes and times.
         let is_users = !matches!(row.kind, RowKind::Detail | RowKind::Silence);
-        for (offset, word) in words(&row.text).filter(|(_, word)| is_users && values.contains(word))
+        for (offset, word) in
+            values(&row.text, names).filter(|(_, word)| is_users && named.contains(word))
         {
             mentions.entry((row.kind, word)).or_default().insert(index, offset);
         }
@@ -202,17 +230,6 @@ fn clues(rows: &[Row], reason: &str, names: &[String]) -> Vec<Option<usize>> {
         }
     }
     clues
-}
-
-/// Returns the words of a text, with their offsets. A decimal number or an address is one word.
-fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let parts = text.split(|ch: char| !ch.is_alphanumeric() && ch != '.');
-    let words = parts.map(|part| part.trim_matches('.')).filter(|word| !word.is_empty());
-    words.map(|word| (word.as_ptr().addr() - text.as_ptr().addr(), word))
-}
-
-fn is_value(word: &str) -> bool {
-    word.contains(|ch: char| ch.is_ascii_digit())
 }
 
 fn count<K: Ord>(keys: impl Iterator<Item = K>) -> BTreeMap<K, usize> {

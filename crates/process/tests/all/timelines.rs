@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread::{sleep, spawn};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use splitbrain::explain::{RowKind, Timeline};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -16,6 +16,9 @@ use crate::golden::pin;
 
 const FIRST_VALUE: u32 = 1000;
 const LOST_VALUE: u32 = 1007;
+const RETRIED_VALUES: [u32; 2] = [1003, 1005];
+const RIVAL_VALUE: u32 = 3000;
+const SESSION_INTERVAL: Duration = Duration::from_secs(1);
 
 #[data(Copy, Saved)]
 enum Case {
@@ -31,6 +34,10 @@ enum Case {
     /// The client writes to connections that have been idle.
     IdleConnections,
     UnsyncedRename,
+    /// The client adds values in sessions, sends two of them twice, and reports a wrong sum.
+    Retries,
+    /// Two clients add values in sessions, and once do so at the same time.
+    Race,
 }
 
 impl Program for Case {
@@ -50,6 +57,20 @@ impl Program for Case {
                 if self == Case::Lose(count) {
                     host.emit(Err(format!("{LOST_VALUE} is lost")));
                 }
+            }
+            (Case::Retries | Case::Race, "server") => serve_sessions(),
+            (Case::Retries | Case::Race, "client") => {
+                for value in FIRST_VALUE..FIRST_VALUE + 20 {
+                    let is_retried = self == Case::Retries && RETRIED_VALUES.contains(&value);
+                    add(&host, value, 1 + usize::from(is_retried));
+                }
+                let error =
+                    if self == Case::Race { RIVAL_VALUE } else { RETRIED_VALUES.iter().sum() };
+                host.emit(Err(format!("the sum is 50000, not {}", 50000 + error)));
+            }
+            (Case::Retries | Case::Race, _) => {
+                sleep(SESSION_INTERVAL * (LOST_VALUE - FIRST_VALUE));
+                add(&host, RIVAL_VALUE, 1);
             }
             (Case::TwoWrites, "server") => {
                 let (stream, _) = TcpListener::bind("0.0.0.0:8").unwrap().accept().unwrap();
@@ -126,6 +147,34 @@ fn serve() {
     }
 }
 
+/// Greets each connection with another challenge, and acknowledges its lines.
+fn serve_sessions() {
+    let listener = TcpListener::bind("0.0.0.0:7").unwrap();
+    for (mut stream, challenge) in listener.incoming().flatten().zip('a'..) {
+        spawn(move || {
+            writeln!(stream, "hello {challenge}").unwrap();
+            for _ in BufReader::new(&stream).lines().map_while(Result::ok) {
+                writeln!(&stream, "done").unwrap();
+            }
+        });
+    }
+}
+
+fn add(host: &Host<Case>, value: u32, copies: usize) {
+    let start = Instant::now();
+    host.emit(Ok(format!("adding {value}")));
+    for _ in 0..copies {
+        let mut stream = BufReader::new(TcpStream::connect("server:7").unwrap());
+        for line in ["hello server", &format!("add {value}"), "commit", "quit"] {
+            stream.read_line(&mut String::new()).unwrap();
+            writeln!(stream.get_mut(), "{line}").unwrap();
+        }
+        stream.read_line(&mut String::new()).unwrap();
+    }
+    host.emit(Ok(format!("added {value}")));
+    sleep(SESSION_INTERVAL.saturating_sub(start.elapsed()));
+}
+
 /// Returns settings under which a run continues for `time` after its faults.
 fn endless(time: Span) -> SimulationConfig<Process<Case>> {
     let never = Goal::event("never", "Nothing reports it.", |_| false);
@@ -173,6 +222,25 @@ fn a_summary_keeps_the_rows_with_the_offending_value() {
     let rows = full.abridged(100).rows().to_vec();
     assert!(rows.iter().all(|row| row.kind != RowKind::Detail || row.step == last_step));
     assert_eq!(full.abridged(0).rows(), []);
+}
+
+#[test]
+fn a_summary_shows_the_requests_that_explain_a_wrong_sum_and_no_handshakes() {
+    for (case, hosts, values, copies) in [
+        (Case::Retries, &["server", "client"][..], RETRIED_VALUES, 2),
+        (Case::Race, &["server", "client", "rival"], [LOST_VALUE, RIVAL_VALUE], 1),
+    ] {
+        let calm = endless(30.s()).fault_kinds(FaultKinds::NONE);
+        let mut sessions = crate::scenario(case, hosts).simulation(calm);
+        sessions.protocol.network_latency(10.ms());
+        let summary = sessions.timeline_of_run(1, 0).summary();
+        let messages = texts(&summary, RowKind::Message);
+        for value in values {
+            let shown = messages.iter().filter(|text| **text == format!("add {value}"));
+            assert_eq!(shown.count(), copies, "{summary}");
+        }
+        assert!(!messages.iter().any(|text| text.starts_with("hello")), "{summary}");
+    }
 }
 
 #[test]
