@@ -49,7 +49,7 @@ jobs:
         stages:
           - packages schema workshop features
           - msrv platforms semver
-          - install wheel full servers deep
+          - install wheel full servers systems deep
           - deep-tests benchmarks
           - runtimes workloads languages
           - projects adapters
