@@ -2,7 +2,7 @@
 //! default settings are left to `docs/unmodified-programs.md`, except for what a disk guarantees.
 
 use crate::machine::FALLIBLE_WRITES;
-use crate::settings::{Model, Settings};
+use crate::settings::Settings;
 use crate::wire::WAKEUPS_PER_STEP;
 
 const LINKED: &str = "the simulated kernel of docs/unmodified-programs.md#assumptions";
@@ -26,7 +26,7 @@ pub(crate) fn shared(settings: &Settings, has_executables: bool) -> String {
     let restrictions = [
         (settings.crash_points == 0, "a node crashes only while all its threads wait"),
         (settings.lost_sectors == 0, "each file's writes reach the disk in order"),
-        (settings.model == Model::V1, "no thread switch in a spin loop"),
+        (!settings.model.interrupts_spins(), "no thread switch in a spin loop"),
         (*buffer != default.buffer, &format!("{buffer}-byte socket buffers")),
         (*snapshots > 0, &format!("different first starts per node: at most {snapshots}")),
     ];

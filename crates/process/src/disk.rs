@@ -7,7 +7,6 @@ use splitbrain::data;
 use crate::executable::Uncompared;
 use crate::files::{Change, Image};
 use crate::power_failure::PowerFailure;
-use crate::settings::Model;
 use crate::wire::SyncScope;
 
 /// The key of the log that all directories share. No inode has this number.
@@ -250,7 +249,7 @@ impl Files {
         if let Some(changes) = self.unsynced.remove(&DIRECTORIES) {
             self.recover(&mut durable, DIRECTORIES, changes, failure);
         }
-        if failure.settings.model != Model::V1 {
+        if failure.settings.model.has_sectors() {
             let named: BTreeSet<u32> = durable.walk().into_values().collect();
             self.unsynced.retain(|inode, _| named.contains(inode));
         }

@@ -80,6 +80,7 @@ mod refusal;
 mod settings;
 #[doc(hidden)]
 pub mod supervision;
+mod versions;
 mod wire;
 pub mod workload;
 

@@ -13,7 +13,7 @@ use crate::describe;
 use crate::files::{Change, Image};
 use crate::packet::Bytes;
 use crate::random::Random;
-use crate::settings::{Model, Settings};
+use crate::settings::Settings;
 
 /// The number of random sets of lost sectors that a simulation samples from.
 const SEEDS: u32 = 1 << 16;
@@ -81,7 +81,7 @@ impl<'a> PowerFailure<'a> {
         self.recovery.choices().describe(|| describe::loss(&name(), changes, kept, torn.as_ref()));
         self.is_posix_only |= kept < written && !is_later_version(durable, changes, kept, written);
         let prefix = changes[..kept].iter().chain(&torn);
-        let reorders = self.settings.model != Model::V1
+        let reorders = self.settings.model.has_sectors()
             && (self.is_simulated || !is_torn && !self.has_cut_file);
         self.has_cut_file |= kept < changes.len() && changes[0].file().is_some();
         let Some(inode) = changes[0].file().filter(|_| reorders) else {
@@ -114,7 +114,7 @@ impl<'a> PowerFailure<'a> {
         let choices = self.recovery.choices();
         // A search samples only 0, which is the middle.
         let mut sample = |n: usize| (n / 2 + choices.sample(n as u32) as usize) % n;
-        let length = if self.settings.model == Model::V1 {
+        let length = if !self.settings.model.has_sectors() {
             sample(bytes.len())
         } else {
             let sectors = || blocks(offset..offset + bytes.len(), self.settings.sector_size);

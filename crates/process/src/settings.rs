@@ -8,80 +8,10 @@ use crate::executable::hashes::RealFiles;
 use crate::program::Program;
 use crate::protocol::Process;
 use crate::supervision::{Service, Supervision};
+use crate::versions::Model;
 
 /// The largest offset of a wall clock, and the largest sum of its jumps: ten years.
 const MAX_CLOCK_ERROR: Span = Span::millis(10 * 365 * 24 * 3600 * 1000);
-
-/// The version of the kernel model. It gives the choices in a saved trace their meaning.
-#[data(Copy, Saved)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Model {
-    /// The version of files that name none. Writes survive in order and are torn at any byte, a
-    /// crash never cuts a step, and a spinning thread never yields.
-    V1,
-    /// Files have neither modes nor times, connections never time out, a small write to a pipe can
-    /// be split, and the crash of a child process is not reported.
-    V2,
-    V3,
-}
-
-impl Model {
-    /// Returns whether files have modes and times, and directories count their links.
-    pub fn stores_attributes(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether descriptors follow a copied real file, working directories follow a rename,
-    /// and input files can lie in `/proc` and `/sys`.
-    pub fn has_coherent_files(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether a crash records its time if Linux would have written changes back by then.
-    pub fn ages_writes(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether a full disk refuses all of an executable's write within one block.
-    pub fn allocates_blocks(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether keepalive and `TCP_USER_TIMEOUT` take effect.
-    pub fn has_tcp_timeouts(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether a write of up to `PIPE_BUF` bytes to a pipe is never split.
-    pub fn has_atomic_pipes(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether bad offsets, clocks and trailing slashes fail, and devices can seek.
-    pub fn checks_arguments(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether resource limits and `SO_PEERCRED` have their actual values.
-    pub fn reports_settings(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether the crash of a child process fails its node.
-    pub fn reports_child_crashes(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether an executable can emit events through a file.
-    pub fn has_event_files(self) -> bool {
-        self >= Model::V3
-    }
-
-    /// Returns whether any refusal can explain a failure, and not only a recently missed path.
-    pub fn records_refusals(self) -> bool {
-        self >= Model::V3
-    }
-}
 
 /// What a disk guarantees in a power failure; see [`Process::file_system`].
 #[data(Copy, Saved)]
@@ -197,8 +127,8 @@ impl Settings {
     pub fn with_choices_like(&self, saved: &Settings) -> Settings {
         let Settings { model, late_deliveries, lost_sectors, crash_points, .. } = *saved;
         let Settings { reliable_disks, fail_stop_nodes, .. } =
-            if model < Model::V3 { saved } else { self }.clone();
-        let sector_size = if model == Model::V1 { saved.sector_size } else { self.sector_size };
+            if model.exempts_nodes() { self } else { saved }.clone();
+        let sector_size = if model.has_sectors() { self.sector_size } else { saved.sector_size };
         Settings {
             model,
             late_deliveries,

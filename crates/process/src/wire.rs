@@ -12,8 +12,8 @@ use crate::executable::{Failure, registry};
 use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
 use crate::refusal::{Refusal, Refused};
-use crate::settings::Model;
 use crate::supervision::Task;
+use crate::versions::Model;
 
 /// The function that a node runs, given its program as JSON, its id, and the host names.
 pub(crate) type Entry = fn(&[u8], NodeId, &[String]);

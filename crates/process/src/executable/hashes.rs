@@ -14,7 +14,6 @@ use twox_hash::XxHash64;
 use super::discovery::LIBRARY_CACHE;
 use super::launch::Launch;
 use super::registry;
-use crate::settings::Model;
 use crate::{Process, Program, sys};
 
 const CHUNK_SIZE: usize = 1 << 16;
@@ -82,7 +81,7 @@ impl<P: Program> Process<P> {
 
     fn launches(&self) -> Result<Vec<Launch>, String> {
         let mut launches = registry::launches(&registry::executables(&self.program))?;
-        if self.settings.model < Model::V3 {
+        if !self.settings.model.shows_surroundings() {
             launches.iter_mut().for_each(|launch| launch.mounts.surroundings = Default::default());
         }
         Ok(launches)

@@ -14,7 +14,6 @@ use super::sockets::Socket;
 use super::threads::Wait;
 use super::timers::TimerFd;
 use super::{Kernel, Result, Stop, errno, unsupported};
-use crate::settings::Model;
 
 /// The limit on descriptors.
 pub(crate) const MAX_OPEN_FILES: usize = 1 << 16;
@@ -154,7 +153,7 @@ impl Kernel {
         fd: i32,
         attempt: impl FnOnce(&mut Kernel) -> Result,
     ) -> Result {
-        if self.model == Model::V1 {
+        if !self.model.holds_descriptions() {
             return attempt(self);
         }
         let thread = self.threads.current().id;
@@ -211,7 +210,7 @@ impl Kernel {
             Object::Log | Object::Null | Object::Stdout => Ok(0),
             Object::Stdin => self.read_stdin(id, buffer),
             Object::Random => Ok(self.fill_random(buffer)),
-            Object::Socket(_) if buffer.is_empty() && self.model != Model::V1 => Ok(0),
+            Object::Socket(_) if buffer.is_empty() && self.model.has_socket_details() => Ok(0),
             Object::Socket(_) => Ok(self.receive(fd, buffer, 0)?.length.min(buffer.len())),
             Object::File(_) | Object::Lower(_) => self.read_file(fd, buffer, None),
             Object::EventFd(0) if buffer.len() >= 8 => {

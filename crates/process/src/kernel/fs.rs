@@ -19,7 +19,6 @@ use crate::contents::Contents;
 use crate::executable::launch::is_within;
 use crate::files::{Attributes, Change, Image, Inode, Name, ROOT, Timestamp};
 use crate::packet::Bytes;
-use crate::settings::Model;
 use crate::wire::{Effect, SyncScope};
 
 /// An invariant may ask for a whole file as one slice.
@@ -144,7 +143,7 @@ impl Kernel {
 
     fn is_removed(&self, directory: u32) -> bool {
         let image = &self.fs.image;
-        self.model != Model::V1
+        self.model.checks_directories()
             && directory != ROOT
             && image.entries(directory).is_some_and(|entries| entries.is_empty())
             && image.parents(directory).next().is_none()
@@ -152,8 +151,11 @@ impl Kernel {
 
     /// Checks that two inodes are on one file system. As on many machines, `/tmp` is its own.
     fn check_same_mount(&self, from: u32, to: u32) -> Result<()> {
-        let tmp =
-            self.fs.image.child(ROOT, "tmp").filter(|_| self.model != Model::V1 && from != to);
+        let tmp = self
+            .fs
+            .image
+            .child(ROOT, "tmp")
+            .filter(|_| self.model.checks_directories() && from != to);
         let crosses = tmp.is_some_and(|tmp| self.is_within(from, tmp) != self.is_within(to, tmp));
         if crosses { errno(EXDEV) } else { Ok(()) }
     }

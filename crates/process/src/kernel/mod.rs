@@ -11,6 +11,7 @@ pub(crate) mod fs;
 mod guest;
 mod http2;
 pub(crate) mod locks;
+pub(crate) mod names;
 pub(crate) mod options;
 mod poll;
 mod processes;
@@ -32,8 +33,8 @@ use crate::executable::launch::Launch;
 use crate::files::Change;
 use crate::packet::Connection;
 use crate::random::Random;
-use crate::settings::Model;
 use crate::supervision::Task;
+use crate::versions::Model;
 use crate::wire::{
     Boot, DiskError, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP,
 };

@@ -4,7 +4,6 @@ use libc::*;
 
 use super::sockets::{Domain, Socket};
 use super::{Kernel, Result, errno, unsupported};
-use crate::settings::Model;
 
 const DEFAULT_HOP_LIMIT: i32 = 64;
 const MAX_KEEPALIVE_SECONDS: i32 = 32_767;
@@ -93,7 +92,7 @@ impl Kernel {
         let model = self.model;
         let socket = self.socket(fd)?;
         let value = match (values(option)?, value) {
-            _ if model == Model::V1 => value,
+            _ if !model.checks_socket_options() => value,
             _ if !socket.has_level(option.0) => {
                 return errno(if socket.domain == Domain::Unix { EOPNOTSUPP } else { ENOPROTOOPT });
             }
@@ -134,7 +133,7 @@ impl Kernel {
             // The JDK probes it. No packet comes from a device's queue, as on loopback.
             (SOL_SOCKET, SO_INCOMING_NAPI_ID) => 0,
             (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => buffer as i32,
-            (level, _) if model != Model::V1 && !socket.has_level(level) => {
+            (level, _) if model.checks_socket_options() && !socket.has_level(level) => {
                 return errno(EOPNOTSUPP);
             }
             (SOL_TCP, name)

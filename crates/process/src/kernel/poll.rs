@@ -5,7 +5,6 @@ use libc::*;
 use super::descriptors::{Description, Id, Object};
 use super::sockets::{Domain, State};
 use super::{Kernel, Result, errno, unsupported};
-use crate::settings::Model;
 
 /// A descriptor in an `epoll` set.
 #[derive(Clone, Copy)]
@@ -31,7 +30,7 @@ impl Kernel {
     /// Adds the events that Linux reports together with `EPOLLIN` and `EPOLLOUT` for a description.
     fn with_synonyms(&self, id: Id, events: i32) -> i32 {
         let writable = match &self.table.get(id).object {
-            _ if self.model == Model::V1 => return events,
+            _ if !self.model.has_poll_details() => return events,
             Object::EventFd(_) | Object::Timer(_) => return events,
             Object::Socket(socket) if socket.is_udp() || socket.domain == Domain::Unix => {
                 EPOLLWRNORM | EPOLLWRBAND
@@ -158,7 +157,7 @@ impl Kernel {
         ready: &mut [epoll_event],
         timeout: Option<u64>,
     ) -> Result {
-        if ready.is_empty() && self.model != Model::V1 {
+        if ready.is_empty() && self.model.has_poll_details() {
             return errno(EINVAL);
         }
         let epoll = self.table.id(fd)?;

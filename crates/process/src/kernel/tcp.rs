@@ -18,7 +18,6 @@ use super::sockets::{Domain, Socket, State};
 use super::threads::Wait;
 use super::{Kernel, Result, Stop, errno};
 use crate::packet::{Bytes, Connection, Segment, node_ip};
-use crate::settings::Model;
 use crate::wire::Effect;
 
 /// The default capacity of a pipe on Linux.
@@ -174,7 +173,7 @@ impl Kernel {
     /// Returns the other end of a connection between Unix sockets, if it is open.
     fn unix_peer(&mut self, end: Endpoint) -> Option<Id> {
         let id = *self.net.endpoints.get(&end.opposite())?;
-        (self.model != Model::V1 && self.socket_at(id).domain == Domain::Unix).then_some(id)
+        (self.model.has_socket_details() && self.socket_at(id).domain == Domain::Unix).then_some(id)
     }
 
     pub fn listen(&mut self, fd: i32) -> Result {
@@ -226,7 +225,7 @@ impl Kernel {
             }
         }
         let blocks = self.blocks(id, true);
-        let is_v1 = self.model == Model::V1;
+        let may_repeat = self.model.has_socket_details();
         let socket = self.socket_at(id);
         let State::Stream(stream) = &mut socket.state else { return errno(EISCONN) };
         match stream.phase {
@@ -236,10 +235,10 @@ impl Kernel {
                 self.wait(Wait::Io, timeout).and(errno(EINPROGRESS))
             }
             Phase::Connecting => errno(EALREADY),
-            Phase::Open if is_v1 && !is_new && !has_waited => errno(EISCONN),
+            Phase::Open if !may_repeat && !is_new && !has_waited => errno(EISCONN),
             Phase::Open => stream.attempt.take().map_or(errno(EISCONN), |_| Ok(0)),
             Phase::Broken => {
-                if !is_v1 {
+                if may_repeat {
                     socket.local = stream.attempt.ok_or(Stop::Errno(EISCONN))?.bound;
                     socket.peer = None;
                     socket.state = State::Fresh;
@@ -453,7 +452,7 @@ impl Kernel {
         let model = self.model;
         let socket = self.socket(fd)?;
         let stream = match &mut socket.state {
-            State::Udp(udp) if model != Model::V1 => {
+            State::Udp(udp) if model.has_socket_details() => {
                 // This takes effect even if the call fails.
                 udp.shut_down(how);
                 let result = socket.peer_address().map(|_| 0);

@@ -2,7 +2,7 @@
 
 use super::signals::{SignalSet, ThreadSignals};
 use super::{Kernel, Result, Stop, errno, unsupported};
-use crate::settings::Model;
+use crate::versions::Model;
 use crate::wire::ThreadName;
 
 /// The id of the process and of its first thread.
@@ -131,7 +131,7 @@ impl Thread {
 impl Threads {
     pub(super) fn new(model: Model) -> Threads {
         let all = vec![Thread { id: PID, process: PID, ..Thread::default() }];
-        let last_id = if model == Model::V1 { PID } else { MAX_REAL_PID };
+        let last_id = if model.has_distinct_thread_ids() { MAX_REAL_PID } else { PID };
         Threads { all, current: 0, last_id, polls: 0, tickets: 0, next_timer: None }
     }
 
@@ -285,7 +285,7 @@ impl Kernel {
     /// Returns the seed of the point at which to interrupt the current thread if it spins, or
     /// `None` if that would be of no use.
     pub fn spin_seed(&self) -> Option<u32> {
-        (self.model != Model::V1 && !self.has_guest() && self.threads.others_may_run())
+        (self.model.interrupts_spins() && !self.has_guest() && self.threads.others_may_run())
             .then_some(self.threads.tickets as u32)
     }
 

@@ -12,7 +12,6 @@ use super::poll::events_if;
 use super::sockets::{Received, Socket, State};
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::packet::{Bytes, Datagram, node_ip};
-use crate::settings::Model;
 use crate::wire::Effect;
 
 const MAX_IPV4_PAYLOAD: usize = 65_507;
@@ -121,7 +120,7 @@ impl Kernel {
                 to_port: to.port(),
                 bytes: Bytes(payload.to_vec()),
                 is_ipv6: to.is_ipv6(),
-                traffic_class: if self.model == Model::V1 { 0 } else { traffic_class },
+                traffic_class: if self.model.has_traffic_classes() { traffic_class } else { 0 },
             };
             if node == self.me {
                 self.queue_datagram(from.ip(), to.ip(), datagram);

@@ -30,7 +30,7 @@ use crate::packet::{Body, Connection, Segment};
 use crate::power_failure::{PowerFailure, Recovery};
 use crate::protocol::Timer;
 use crate::refusal::Refused;
-use crate::settings::{Model, Settings};
+use crate::settings::Settings;
 use crate::supervision::Task;
 use crate::transport::Transport;
 use crate::wire::{Boot, Entry, ExitReason, GuestExit, Reply, Request, Stimulus};
@@ -267,7 +267,7 @@ impl Machine {
             buffer: *buffer,
             cpu_seconds: *cpu_seconds,
             model: *model,
-            powered_on: if *model == Model::V1 { 0 } else { self.powered_on },
+            powered_on: if model.resets_uptime() { self.powered_on } else { 0 },
             restarts: self.restarts,
             has_tcp_timeouts: self.is_timed && model.has_tcp_timeouts(),
             task: self.task,

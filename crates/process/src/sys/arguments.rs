@@ -4,7 +4,6 @@
 use std::ffi::CString;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-use super::memory::Pointer;
 use super::node;
 use crate::wire::{ExitReason, Stack};
 
@@ -23,8 +22,10 @@ pub(crate) fn set_arguments(arguments: Vec<String>) {
     if arguments.len() > MAX_ARGUMENTS {
         refuse(format!("a command line with more than {MAX_ARGUMENTS} arguments"));
     }
-    // The array is on the first stack of the process, and has the name and the spare arguments.
-    let slots = &mut Pointer(ARGV.load(Relaxed)).slice_mut::<usize>(1 + MAX_ARGUMENTS)[1..];
+    // SAFETY: the array is on the first stack of the process, and has the name and the spare
+    // arguments.
+    let slots = unsafe { &mut *(ARGV.load(Relaxed) as *mut [usize; 1 + MAX_ARGUMENTS]) };
+    let slots = &mut slots[1..];
     slots.fill(0);
     for (slot, argument) in slots.iter_mut().zip(arguments) {
         let Ok(argument) = CString::new(argument) else { refuse("an argument with a NUL".into()) };

@@ -11,8 +11,8 @@
 //! - `allocator`: detects memory allocators that may read the clock.
 //! - `arguments`: the command line of a node.
 //! - `symbols`: functions of libc that this crate replaces.
-//! - `calls`: decodes system calls for the simulated kernel.
-//! - `memory`: the pointers that they pass.
+//! - `calls`: the table of system calls, which decodes them for the simulated kernel.
+//! - `pointer`: the pointers that they pass.
 //! - `guest`: runs an executable in a node. It has further invariants.
 //! - `real_files`: reads the real files that such a guest may see.
 //!
@@ -23,9 +23,9 @@
 //!    and in a node, and the statics of `node` have no concurrent access.
 //! 2. **One borrow of the kernel.** Only `node::with_node` lends it, never twice at once and never
 //!    across a switch of threads. A signal handler may read it while it is not lent.
-//! 3. **Arguments are trusted.** A pointer in a system call is valid for what the manual page says
-//!    the call does with it. A program that breaks this crashes its node instead of getting
-//!    `EFAULT`. Only `calls` and `guest` dereference arguments, and keep no reference afterwards.
+//! 3. **Valid pointers.** A guest's pointers are checked against its mappings. A linked program
+//!    shares its memory with this crate, so its pointers are trusted: each is null or valid for
+//!    what the manual page says the call does with it. Arguments may overlap.
 //! 4. **One executable.** The harness and the origin run the same file, so a function is at the
 //!    same distance from [`anchor`] in both.
 //! 5. **Closed by default.** The origin installs the filter before its first fork, and runs no node
@@ -40,9 +40,9 @@ mod calls;
 mod control;
 mod filter;
 mod guest;
-mod memory;
 mod node;
 mod origin;
+mod pointer;
 mod real_files;
 mod shared_memory;
 mod signals;

@@ -17,11 +17,10 @@ use libc::*;
 
 use super::control::Descriptors;
 use super::filter::{self, RealFd, real_syscall};
-use super::memory::Pointer;
+use super::pointer::{IGNORES_NULL, Pointer};
 use super::{allocator, anchor, calls, guest, signals, spin};
 use crate::kernel::threads::{Call, Registers};
 use crate::kernel::{self, Kernel, Stop};
-use crate::settings::Model;
 use crate::supervision::Task;
 use crate::wire::{self, Effect, Entry, ExitReason, Reply, Request, Stack, Stimulus};
 
@@ -180,6 +179,7 @@ pub(super) fn run(entry: Entry, descriptors: Descriptors) -> ! {
     let me = boot.me;
     let names = boot.names.clone();
     signals::start_timer(boot.cpu_seconds);
+    IGNORES_NULL.store(!boot.model.checks_arguments(), Relaxed);
     POWERED_ON.store(boot.powered_on, Relaxed);
     NOW.store(at, Relaxed);
     let mut kernel = Kernel::new(*boot, at);
@@ -295,7 +295,8 @@ pub(super) extern "C" fn on_trap(_: c_int, _: *mut siginfo_t, context: *mut c_vo
             // SAFETY: the floating-point state is part of that context.
             start_thread(registers, unsafe { &*context.fpregs }, arguments)
         }
-        number => calls::handle_syscall(number, arguments),
+        // SAFETY: invariant 3.
+        number => unsafe { calls::handle_service(number, arguments) },
     } as i64;
 }
 
@@ -342,7 +343,7 @@ pub(super) fn pause_if_busy(is_clock_read: bool) {
     }
     if is_clock_read
         && allocator::may_read_clock()
-        && with_kernel(|kernel| kernel.model != Model::V1)
+        && with_kernel(|kernel| kernel.model.detects_allocators())
     {
         HAS_SKIPPED_PAUSE.store(true, Relaxed);
     } else if let Some(micros) = with_kernel(Kernel::count_call) {
@@ -440,11 +441,13 @@ fn start_thread(
         &[REG_RDI, REG_RSI, REG_RDX, REG_R8, REG_R9, REG_R10, REG_RIP].map(value),
     ]
     .concat();
-    // The new stack is unused below its pointer (invariant 3).
     let stack = stack - size_of_val(&frame[..]);
-    Pointer(stack).slice_mut(frame.len()).copy_from_slice(&frame);
     let id = with_kernel(|kernel| kernel.threads.spawn(Registers { stack, tls, clear_tid: tid }));
-    Pointer(parent_tid).write(id as i32);
+    // SAFETY: both pointers are valid (invariant 3), and the new stack is unused below its pointer.
+    unsafe {
+        (stack as *mut usize).copy_from(frame.as_ptr(), frame.len());
+        (parent_tid as *mut i32).write(id as i32);
+    }
     id as isize
 }
 
@@ -453,7 +456,11 @@ pub(super) fn exit_thread() -> ! {
     let (me, has_others) = with_kernel(|kernel| {
         let me = kernel.threads.current().id;
         let tid = kernel.threads.current().registers.clear_tid;
-        Pointer(tid).write(0i32);
+        // SAFETY: the address was an argument of `clone` (invariant 3).
+        let word =
+            if kernel.has_guest() { Pointer::guest(tid) } else { unsafe { Pointer::trusted(tid) } };
+        // Linux ignores a bad address here.
+        let _ = word.write(0i32);
         calls::reconciled(kernel, |kernel| kernel.wake_futex(tid, usize::MAX));
         (me, kernel.threads.exit())
     });

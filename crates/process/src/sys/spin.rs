@@ -15,7 +15,6 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use libc::*;
 use rustc_hash::FxBuildHasher;
 
-use super::memory::Pointer;
 use super::node;
 use crate::kernel::Kernel;
 use crate::random::Random;
@@ -140,8 +139,8 @@ pub(super) fn on_step(context: &mut mcontext_t) {
         return;
     }
     // SAFETY: the kernel has saved the vector registers in the frame of this signal.
-    let vectors = unsafe { &raw const (*context.fpregs)._xmm };
-    let vectors = Pointer(vectors as usize).slice::<u8>(size_of::<[_libc_xmmreg; 16]>());
+    let vectors: &[u8; size_of::<[_libc_xmmreg; 16]>()] =
+        unsafe { &*(&raw const (*context.fpregs)._xmm).cast() };
     let state = FxBuildHasher.hash_one((&registers[..=REG_RIP as usize], vectors));
     let instruction = registers[REG_RIP as usize];
     let relative = (instruction as u64).wrapping_sub(super::anchor() as u64);
@@ -152,9 +151,10 @@ pub(super) fn on_step(context: &mut mcontext_t) {
         trace.is_eager |= ticks >= TRACED_TICKS[0].end;
         trace.last_period = trace.period();
         // This handler runs on the signal stack, which all threads share, so it cannot switch
-        // threads itself. The thread's own stack is unused below the red zone.
+        // threads itself.
         registers[REG_RSP as usize] -= (RED_ZONE + size_of::<usize>()) as i64;
-        Pointer(registers[REG_RSP as usize] as usize).write(instruction);
+        // SAFETY: the thread's own stack is unused below the red zone.
+        unsafe { (registers[REG_RSP as usize] as *mut i64).write_unaligned(instruction) };
         registers[REG_RIP as usize] = yield_and_return as *const () as i64;
     } else if trace.is_resumed && trace.period() > trace.last_period {
         // The thread has left its cycle. If it enters another, the timer finds that.

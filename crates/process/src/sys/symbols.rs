@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use libc::*;
 
-use super::memory::Pointer;
+use super::pointer::Pointer;
 use super::{calls, node, origin};
 use crate::kernel::addresses::{Address, loopback, to_ipv6, wildcard};
 
@@ -61,8 +61,12 @@ macro_rules! original {
 }
 
 /// Makes a simulated system call, and reports errors through `errno`.
-fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
-    let result = calls::handle_syscall(number, arguments);
+///
+/// # Safety
+/// The pointers among the arguments must be null or valid for the call.
+unsafe fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
+    // SAFETY: the caller vouches for the arguments.
+    let result = unsafe { calls::handle_service(number, arguments) };
     if result < 0 {
         // SAFETY: the location of `errno` is always valid.
         unsafe { *__errno_location() = -result as i32 };
@@ -83,7 +87,8 @@ macro_rules! wrappers {
             }
             let mut arguments = [a, b, c, d, e, f];
             arguments[$count..].fill(0);
-            handle_syscall($number, arguments)
+            // SAFETY: invariant 3.
+            unsafe { handle_syscall($number, arguments) }
         }
     )*
         originals!($($name)* $($other)*);
@@ -136,7 +141,8 @@ unsafe extern "C" fn syscall(
     f: usize,
 ) -> isize {
     match number as c_long {
-        SYS_futex if node::is_node() => handle_syscall(SYS_futex, [a, b, c, d, e, f]),
+        // SAFETY: invariant 3.
+        SYS_futex if node::is_node() => unsafe { handle_syscall(SYS_futex, [a, b, c, d, e, f]) },
         _ => original!(syscall(number, a, b, c, d, e, f)),
     }
 }
@@ -156,7 +162,8 @@ unsafe extern "C" fn timespec_get(time: usize, base: usize) -> isize {
     if base as c_int != TIME_UTC {
         return 0;
     }
-    handle_syscall(SYS_clock_gettime, [CLOCK_REALTIME as usize, time, 0, 0, 0, 0]);
+    // SAFETY: invariant 3.
+    unsafe { handle_syscall(SYS_clock_gettime, [CLOCK_REALTIME as usize, time, 0, 0, 0, 0]) };
     TIME_UTC as isize
 }
 
@@ -166,16 +173,26 @@ unsafe extern "C" fn clock() -> isize {
     if node::is_node() { 0 } else { original!(clock(0usize)) }
 }
 
+/// # Safety
+/// The address must be null or that of a C string.
+unsafe fn copy_text(address: usize) -> String {
+    // SAFETY: the caller vouches for the address.
+    let bytes = unsafe { Pointer::trusted(address) }.read_string();
+    String::from_utf8_lossy(&bytes.unwrap_or_default()).into()
+}
+
 /// Resolves the host names of the cluster. No resolver is asked.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getaddrinfo(name: usize, service: usize, hints: usize, list: usize) -> isize {
     if !node::is_node() {
         return original!(getaddrinfo(name, service, hints, list));
     }
-    let hints = Pointer(hints).read::<addrinfo>();
+    // SAFETY: invariant 3.
+    let (hints, text, port) = unsafe {
+        ((hints as *const addrinfo).as_ref().copied(), copy_text(name), copy_text(service))
+    };
     let (family, flags) = hints.map_or((AF_UNSPEC, 0), |hints| (hints.ai_family, hints.ai_flags));
     let wants_ipv6 = family == AF_INET6;
-    let text = Pointer(name).c_str().to_string_lossy();
     let ip = match text.parse() {
         _ if name == 0 && flags & AI_PASSIVE != 0 => Some(wildcard(wants_ipv6)),
         _ if name == 0 => Some(loopback(wants_ipv6)),
@@ -187,8 +204,7 @@ unsafe extern "C" fn getaddrinfo(name: usize, service: usize, hints: usize, list
         Err(_) => node::with_kernel(|kernel| kernel.resolve(&text, wants_ipv6)),
     };
     let Some(ip) = ip else { return EAI_NONAME as isize };
-    let port =
-        if service == 0 { Ok(0) } else { Pointer(service).c_str().to_string_lossy().parse() };
+    let port = if service == 0 { Ok(0) } else { port.parse() };
     let Ok(port) = port else { return EAI_SERVICE as isize };
     let bytes = calls::encode_address(&Address::Ip(SocketAddr::new(ip, port)));
     // glibc's `freeaddrinfo` expects the entry and its address in one allocation.
@@ -198,14 +214,18 @@ unsafe extern "C" fn getaddrinfo(name: usize, service: usize, hints: usize, list
         return EAI_MEMORY as isize;
     }
     let address = entry + size_of::<addrinfo>();
-    Pointer(address).slice_mut(bytes.len()).copy_from_slice(&bytes);
-    Pointer(entry).fill(|info: &mut addrinfo| {
+    // SAFETY: the allocation has room for both, all zeros is a valid entry, and `list` is valid
+    // (invariant 3).
+    unsafe {
+        (address as *mut u8).copy_from(bytes.as_ptr(), bytes.len());
+        let mut info: addrinfo = std::mem::zeroed();
         info.ai_family = if ip.is_ipv6() { AF_INET6 } else { AF_INET };
         info.ai_socktype = hints.map_or(SOCK_STREAM, |hints| hints.ai_socktype);
         info.ai_addr = address as _;
         info.ai_addrlen = bytes.len() as _;
-    });
-    Pointer(list).write(entry);
+        (entry as *mut addrinfo).write(info);
+        (list as *mut usize).write(entry);
+    }
     0
 }
 
@@ -223,7 +243,8 @@ unsafe extern "C" fn getpwuid_r(
     {
         return original!(getpwuid_r(id, entry, buffer, size, result));
     }
-    Pointer(result).write(0usize);
+    // SAFETY: invariant 3.
+    unsafe { (result as *mut usize).write(0) };
     if id as u32 != USER_ID {
         return 0;
     }
@@ -234,20 +255,24 @@ unsafe extern "C" fn getpwuid_r(
     let mut end = buffer;
     let [pw_name, pw_passwd, pw_gecos, pw_dir, pw_shell] = texts.map(|text| {
         let start = end;
-        Pointer(start).slice_mut(text.len()).copy_from_slice(text);
+        // SAFETY: the buffer is valid (invariant 3), and large enough.
+        unsafe { (start as *mut u8).copy_from(text.as_ptr(), text.len()) };
         end += text.len();
         start as *mut c_char
     });
-    Pointer(entry).write(passwd {
-        pw_name,
-        pw_passwd,
-        pw_uid: USER_ID,
-        pw_gid: USER_ID,
-        pw_gecos,
-        pw_dir,
-        pw_shell,
-    });
-    Pointer(result).write(entry);
+    // SAFETY: invariant 3.
+    unsafe {
+        (entry as *mut passwd).write(passwd {
+            pw_name,
+            pw_passwd,
+            pw_uid: USER_ID,
+            pw_gid: USER_ID,
+            pw_gecos,
+            pw_dir,
+            pw_shell,
+        });
+        (result as *mut usize).write(entry);
+    }
     0
 }
 
@@ -267,7 +292,9 @@ unsafe extern "C" fn __libc_start_main(
     for original in originals::ALL {
         original.resolve();
     }
-    let name: &CStr = Pointer(Pointer(arguments).read().unwrap_or(0)).c_str();
-    let main = if name == origin::NAME { origin::serve as *const () as usize } else { main };
+    // SAFETY: `arguments` is the `argv` of the process, which has `count` strings.
+    let is_origin =
+        count as c_int > 0 && unsafe { CStr::from_ptr(*(arguments as *const _)) } == origin::NAME;
+    let main = if is_origin { origin::serve as *const () as usize } else { main };
     original!(__libc_start_main(main, count, arguments, a, b, c, d))
 }

@@ -18,8 +18,8 @@ use crate::files::{Inode, ROOT};
 use crate::kernel::descriptors::Object;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::refusal::Refused;
-use crate::settings::Model;
 use crate::sys::RealFile;
+use crate::versions::Model;
 use crate::wire::Effect;
 
 /// Lower inodes are numbered from here, in the order of their first use.

@@ -6,8 +6,12 @@ use std::ops::{Index, IndexMut};
 
 use libc::*;
 
+use super::memory::accessible;
+use crate::kernel::Result;
 use crate::kernel::signals::{Delivery, SignalInfo, SignalSet};
-use crate::sys::memory::Pointer;
+use crate::sys::node;
+use crate::sys::pointer::Pointer;
+use crate::wire::{ExitReason, GuestExit};
 
 /// The bytes below the stack pointer that a function may use.
 pub(super) const RED_ZONE: usize = 128;
@@ -57,7 +61,8 @@ impl Frame {
     }
 
     fn vector_size(&self) -> usize {
-        Pointer(self.vectors + VECTOR_SIZE_OFFSET).read::<u32>().unwrap_or(0) as usize
+        // SAFETY: Linux has saved the vector state there. A frame that was reset has no handler.
+        unsafe { *((self.vectors + VECTOR_SIZE_OFFSET) as *const u32) as usize }
     }
 
     /// Copies the frame and its vector state to a stack, aligned as at the entry of a function.
@@ -68,11 +73,13 @@ impl Frame {
     pub unsafe fn copy_below<'a>(&self, top: usize) -> &'a mut Frame {
         let size = self.vector_size();
         let vectors = top.wrapping_sub(size) & !(VECTOR_ALIGNMENT - 1);
-        Pointer(vectors).slice_mut::<u8>(size).copy_from_slice(Pointer(self.vectors).slice(size));
         let start = ((vectors - size_of::<Frame>()) & !(STACK_ALIGNMENT - 1)) - size_of::<usize>();
-        Pointer(start).write(Frame { vectors, ..*self });
-        // SAFETY: the frame has just been written, and the caller vouches for its memory.
-        unsafe { &mut *(start as *mut Frame) }
+        // SAFETY: the caller vouches for the memory.
+        unsafe {
+            (vectors as *mut u8).copy_from(self.vectors as _, size);
+            (start as *mut Frame).write(Frame { vectors, ..*self });
+            &mut *(start as *mut Frame)
+        }
     }
 
     /// Gives the registers the values with which a program starts.
@@ -85,7 +92,11 @@ impl Frame {
 
     /// Saves the registers below `top`, on a stack of the guest, and directs them to its handler.
     pub fn enter_handler(&mut self, delivery: &Delivery, top: usize) {
-        // SAFETY: the guest vouches for its stacks (invariant 3). After a reset it has no handler.
+        let size = self.vector_size() + VECTOR_ALIGNMENT + size_of::<Frame>() + STACK_ALIGNMENT;
+        if accessible(top.saturating_sub(size), size, PROT_WRITE) < size {
+            node::end_abruptly(ExitReason::Guest(GuestExit::BadPointer));
+        }
+        // SAFETY: the memory is the guest's, and writable. After a reset it has no handler.
         let saved = unsafe { self.copy_below(top) };
         saved.return_address = delivery.action.restorer;
         // The real signal stack has an address of the test program.
@@ -102,14 +113,16 @@ impl Frame {
     }
 
     /// Handles the guest's `rt_sigreturn`, and returns the mask to restore.
-    pub fn leave_handler(&mut self) -> Option<SignalSet> {
-        let saved: Frame = Pointer(self[REG_RSP].wrapping_sub(Self::CONTEXT_OFFSET)).read()?;
+    pub fn leave_handler(&mut self) -> Result<SignalSet> {
+        let saved: Frame =
+            Pointer::guest(self[REG_RSP].wrapping_sub(Self::CONTEXT_OFFSET)).read()?;
         self.registers[..GENERAL_REGISTERS].copy_from_slice(&saved.registers[..GENERAL_REGISTERS]);
         let size = if saved.vectors == 0 { 0 } else { self.vector_size() };
-        Pointer(self.vectors)
-            .slice_mut::<u8>(size)
-            .copy_from_slice(Pointer(saved.vectors).slice(size));
-        Some(saved.mask)
+        Pointer::guest(saved.vectors).with_bytes(size, |bytes| {
+            // SAFETY: the frame's own vector state has this size.
+            unsafe { (self.vectors as *mut u8).copy_from(bytes.as_ptr(), size) };
+            Ok(saved.mask)
+        })
     }
 
     /// Continues the guest with these registers and the thread pointer `tls`.

@@ -12,13 +12,14 @@ use crate::contents::PAGE_SIZE;
 use crate::executable::format::{Elf, Format, MAX_INTERPRETERS};
 use crate::kernel::regions::{Backing, STACK};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
-use crate::sys::RealFile;
-use crate::sys::memory::Pointer;
+use crate::sys::calls::Outcome;
+use crate::sys::pointer::Pointer;
 use crate::sys::symbols::USER_ID;
+use crate::sys::{RealFile, node};
 
 /// The room for arguments and the environment, as on Linux.
 const MAX_STRINGS_SIZE: usize = 2 << 20;
-pub(super) const CLOCK_TICKS: usize = 100;
+pub(in crate::sys) const CLOCK_TICKS: usize = 100;
 const RANDOM_BYTES: usize = 16;
 
 type Strings = Vec<Vec<u8>>;
@@ -30,7 +31,11 @@ struct Binary {
 }
 
 /// Loads the program of the node's command.
-pub(super) fn start(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
+pub(in crate::sys) fn start(context: &mut Context<'_>) -> Outcome {
+    node::call(|kernel| load_command(kernel, context))
+}
+
+fn load_command(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
     let mut variables = launch().environment.clone();
     variables.entry("HOSTNAME".into()).or_insert_with(|| kernel.names[kernel.me.index()].clone());
     let environment = variables.iter().map(|(name, value)| format!("{name}={value}").into());
@@ -45,16 +50,25 @@ pub(super) fn start(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
     }
 }
 
-pub(super) fn handle_execve(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
-    let [path, arguments, environment, ..] = context.frame.arguments();
-    let path = Pointer(path).c_str().to_string_lossy().into_owned();
-    execute(kernel, context, &path, read_strings(arguments), read_strings(environment))
+pub(in crate::sys) fn execve(
+    context: &mut Context<'_>,
+    path: Pointer,
+    arguments: Pointer,
+    environment: Pointer,
+) -> Outcome {
+    node::call(|kernel| {
+        let path = String::from_utf8_lossy(&path.read_string()?).into_owned();
+        execute(kernel, context, &path, read_strings(arguments)?, read_strings(environment)?)
+    })
 }
 
-fn read_strings(array: usize) -> Strings {
-    let pointers = (array..).step_by(size_of::<usize>()).map_while(|slot| Pointer(slot).read());
-    let pointers = pointers.take_while(|pointer| *pointer != 0);
-    pointers.map(|pointer| Pointer(pointer).c_str().to_bytes().to_vec()).collect()
+fn read_strings(mut slot: Pointer) -> Result<Strings> {
+    let mut strings = Vec::new();
+    while let Some(address @ 1..) = slot.read_optional()? {
+        strings.push(slot.follow(address).read_string()?);
+        slot = slot.offset(size_of::<usize>());
+    }
+    Ok(strings)
 }
 
 /// Opens an ELF file. For a script, it opens the interpreter and adjusts the arguments.
@@ -114,7 +128,7 @@ fn execute(
     // The stack is all zeros, so each string is terminated.
     let mut push = |bytes: &[u8]| {
         top -= bytes.len() + 1;
-        Pointer(top).slice_mut(bytes.len()).copy_from_slice(bytes);
+        Pointer::guest(top).write_array(bytes).expect("the strings fit on the stack");
         top
     };
     let name = push(path.as_bytes());
@@ -144,7 +158,7 @@ fn execute(
     ]);
     words.extend(auxiliary.flat_map(|(key, value)| [key as usize, value]));
     let stack = (top - size_of_val(&words[..])) & !(STACK_ALIGNMENT - 1);
-    Pointer(stack).slice_mut(words.len()).copy_from_slice(&words);
+    Pointer::guest(stack).write_array(&words)?;
     let entry = linker.map_or(base + program.elf.entry, |linker| linker_base + linker.elf.entry);
     context.frame.reset(entry, stack);
     context.tls = 0;
@@ -177,7 +191,10 @@ impl Binary {
                 let backing = Backing::Real(self.file.clone(), segment.offset - padding);
                 space.map(start - padding..end, protection, backing)?;
                 if has_zeros && protection & PROT_WRITE != 0 {
-                    Pointer(end).slice_mut(end.next_multiple_of(PAGE_SIZE) - end).fill(0u8);
+                    // SAFETY: the page has just been mapped, and is writable.
+                    unsafe {
+                        (end as *mut u8).write_bytes(0, end.next_multiple_of(PAGE_SIZE) - end)
+                    };
                 }
             }
         }

@@ -10,15 +10,15 @@ use crate::kernel::regions::{Backing, HEAP, MAPPABLE, Region, Regions, STACK};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::calls::map_shared;
 use crate::sys::filter;
-use crate::sys::memory::Pointer;
+use crate::sys::pointer::Pointer;
 
-pub(super) const READ_WRITE: i32 = PROT_READ | PROT_WRITE;
+pub(in crate::sys) const READ_WRITE: i32 = PROT_READ | PROT_WRITE;
 const MAX_STACK_SIZE: usize = 1 << 30;
 const PROTECTIONS: i32 = READ_WRITE | PROT_EXEC;
 
 /// The memory of a process.
 #[derive(Clone, Default)]
-pub(super) struct Space {
+pub(in crate::sys) struct Space {
     pub id: usize,
     pub regions: Regions,
     /// The number of bytes below the break.
@@ -27,7 +27,7 @@ pub(super) struct Space {
 
 thread_local! {
     /// The space that is in place.
-    pub(super) static CURRENT: RefCell<Space> = RefCell::default();
+    pub(in crate::sys) static CURRENT: RefCell<Space> = RefCell::default();
 }
 
 /// A real failure would not repeat, so the guest never sees one.
@@ -140,9 +140,14 @@ impl Space {
         }
     }
 
-    fn handle_mmap(&mut self, kernel: &mut Kernel, arguments: [usize; 6]) -> Result {
-        let [hint, length, protection, flags, fd, offset] = arguments;
-        let [protection, flags, fd] = [protection as i32 & PROTECTIONS, flags as i32, fd as i32];
+    fn map_new(
+        &mut self,
+        kernel: &mut Kernel,
+        (hint, length): (usize, usize),
+        protection: i32,
+        flags: i32,
+        (fd, offset): (i32, usize),
+    ) -> Result {
         if length == 0 || !offset.is_multiple_of(PAGE_SIZE) {
             return errno(EINVAL);
         }
@@ -162,14 +167,15 @@ impl Space {
         let start = range.start;
         let length = range.len();
         if is_shared {
-            let flags = (MAP_SHARED | MAP_FIXED) as usize;
-            map_shared(kernel, [start, length, protection as usize, flags, fd as usize, offset])?;
+            map_shared(kernel, start, length, protection, MAP_SHARED | MAP_FIXED, fd, offset)?;
             let backing = Backing::Shared(kernel.status((fd, ""), AT_EMPTY_PATH)?.inode);
             self.regions.insert(start, Region { length, protection, was_writable, backing });
         } else {
             kernel.read_file(fd, &mut [], Some(0))?;
             self.map(range, READ_WRITE, Backing::Anonymous)?;
-            kernel.read_file(fd, Pointer(start).slice_mut(length), Some(offset))?;
+            // SAFETY: the pages have just been mapped.
+            let pages = unsafe { std::slice::from_raw_parts_mut(start as _, length) };
+            kernel.read_file(fd, pages, Some(offset))?;
             self.protect(kernel, start, length, protection)?;
         }
         Ok(start)
@@ -195,8 +201,8 @@ impl Space {
         if self.regions.covers(range.clone()) { Ok(range) } else { errno(ENOMEM) }
     }
 
-    fn remap(&mut self, [start, length, wanted, flags, ..]: [usize; 6]) -> Result {
-        if flags as i32 & !MREMAP_MAYMOVE != 0 || length == 0 {
+    fn remap(&mut self, start: usize, length: usize, wanted: usize, flags: i32) -> Result {
+        if flags & !MREMAP_MAYMOVE != 0 || length == 0 {
             return unsupported("`mremap` to a fixed address or to a second view");
         }
         let old = self.mapped(start, length).map_err(|_| Stop::Errno(EFAULT))?;
@@ -207,7 +213,7 @@ impl Space {
         if end <= old.end {
             return Ok(start);
         }
-        if flags as i32 == 0 {
+        if flags == 0 {
             return errno(ENOMEM);
         }
         let new = self.free_pages(wanted)?;
@@ -239,15 +245,41 @@ impl Space {
     }
 }
 
-/// Returns whether a mapped address belongs to a shared mapping of a file.
-pub(super) fn is_shared(address: usize) -> bool {
+/// Returns how many of the `length` bytes at `start` allow an access with `PROT_READ` or
+/// `PROT_WRITE`.
+pub(in crate::sys) fn accessible(start: usize, length: usize, protection: i32) -> usize {
+    let vdso = super::vdso::START..super::vdso::START + PAGE_SIZE;
+    if protection == PROT_READ && vdso.contains(&start) {
+        return length.min(vdso.end - start);
+    }
     CURRENT.with_borrow(|space| {
-        let last = space.regions.0.range(..=address).next_back();
-        last.is_some_and(|(_, region)| matches!(region.backing, Backing::Shared(_)))
+        let mut end = start;
+        while end - start < length
+            && let Some((first, region)) = space.regions.0.range(..=end).next_back()
+            && first + region.length > end
+            && region.protection & (protection | PROT_WRITE) != 0
+        {
+            end = first + region.length;
+        }
+        length.min(end - start)
     })
 }
 
-fn advise(start: usize, length: usize, advice: i32) -> Result {
+/// Returns the inode of the file that has a shared mapping at `address`.
+pub(in crate::sys) fn shared_file(address: usize) -> Option<u32> {
+    CURRENT.with_borrow(|space| {
+        let (start, region) = space.regions.0.range(..=address).next_back()?;
+        let Backing::Shared(inode) = region.backing else { return None };
+        (address - start < region.length).then_some(inode)
+    })
+}
+
+pub(in crate::sys) fn handle_madvise(
+    _: &mut Kernel,
+    start: usize,
+    length: usize,
+    advice: i32,
+) -> Result {
     pages(start, length)?;
     match advice {
         // With `MADV_FREE`, the real kernel would decide when a page becomes zero.
@@ -262,19 +294,53 @@ fn advise(start: usize, length: usize, advice: i32) -> Result {
     }
 }
 
-pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
-    let [a, b, c, ..] = arguments;
-    CURRENT.with_borrow_mut(|space| match number {
-        SYS_mmap => space.handle_mmap(kernel, arguments),
-        SYS_munmap => space.unmap(a, b),
-        SYS_mprotect => space.protect(kernel, a, b, c as i32 & PROTECTIONS),
-        SYS_mremap => space.remap(arguments),
-        SYS_brk => space.set_break(a),
-        SYS_madvise => advise(a, b, c as i32),
-        SYS_mincore => {
-            Pointer(c).slice_mut(space.mapped(a, b)?.len() / PAGE_SIZE).fill(1u8);
-            Ok(0)
-        }
-        _ => unreachable!("not a memory call"),
+pub(in crate::sys) fn handle_mmap(
+    kernel: &mut Kernel,
+    address: usize,
+    length: usize,
+    protection: i32,
+    flags: i32,
+    fd: i32,
+    offset: usize,
+) -> Result {
+    CURRENT.with_borrow_mut(|space| {
+        space.map_new(kernel, (address, length), protection & PROTECTIONS, flags, (fd, offset))
     })
+}
+
+pub(in crate::sys) fn handle_munmap(_: &mut Kernel, start: usize, length: usize) -> Result {
+    CURRENT.with_borrow_mut(|space| space.unmap(start, length))
+}
+
+pub(in crate::sys) fn handle_mprotect(
+    kernel: &mut Kernel,
+    start: usize,
+    length: usize,
+    protection: i32,
+) -> Result {
+    CURRENT.with_borrow_mut(|space| space.protect(kernel, start, length, protection & PROTECTIONS))
+}
+
+pub(in crate::sys) fn handle_mremap(
+    _: &mut Kernel,
+    start: usize,
+    length: usize,
+    wanted: usize,
+    flags: i32,
+) -> Result {
+    CURRENT.with_borrow_mut(|space| space.remap(start, length, wanted, flags))
+}
+
+pub(in crate::sys) fn handle_brk(_: &mut Kernel, wanted: usize) -> Result {
+    CURRENT.with_borrow_mut(|space| space.set_break(wanted))
+}
+
+pub(in crate::sys) fn handle_mincore(
+    _: &mut Kernel,
+    start: usize,
+    length: usize,
+    resident: Pointer,
+) -> Result<()> {
+    let range = CURRENT.with_borrow_mut(|space| space.mapped(start, length))?;
+    resident.write_array(&vec![1u8; range.len() / PAGE_SIZE])
 }

@@ -3,7 +3,7 @@
 //!
 //! - `loader`: does the work of `execve`.
 //! - `traps`: leaves and enters the guest; `frame` has the saved registers.
-//! - `calls`, `descriptors`, `processes`: the calls that a guest needs beyond `sys::calls`.
+//! - `calls`: passes its calls to the table in `sys::calls`; `processes` has those with registers.
 //! - `memory`: its mappings; `spaces` copies and swaps them for its processes.
 //! - `vdso`, `processor`: clocks, `rdtsc` and `cpuid`.
 //! - `trace`: prints its calls.
@@ -21,17 +21,16 @@
 //!    That of the other processes is parked above [`END`].
 
 mod calls;
-mod descriptors;
 mod frame;
-mod loader;
-mod memory;
-mod processes;
+pub(super) mod loader;
+pub(super) mod memory;
+pub(super) mod processes;
 mod processor;
 mod refusals;
 mod spaces;
 mod trace;
 mod traps;
-mod vdso;
+pub(super) mod vdso;
 
 use std::io::Write;
 use std::sync::OnceLock;
@@ -42,8 +41,10 @@ use crate::executable::launch::Launch;
 use crate::executable::streams::Converters;
 use crate::wire::{ExitReason, Stack};
 
+pub(super) use calls::SYS_START;
 pub(crate) use processor::processor_name;
 pub(super) use spaces::activate;
+pub(super) use traps::Context;
 
 /// Linux puts a position-independent program and its mappings above this address, in every layout.
 const END: usize = 0x1000_0000_0000;

@@ -1,20 +1,19 @@
-//! Decodes the calls that start, end and wait for a guest's threads and processes.
+//! Decodes the calls that start and end a guest's threads and processes, or use its registers.
 
 use libc::*;
 
 use super::spaces;
 use super::traps::{self, Context};
 use crate::executable::Failure;
-use crate::kernel::signals::SignalInfo;
-use crate::kernel::{Kernel, Result, errno, unsupported};
-use crate::sys::calls::reconciled;
-use crate::sys::memory::Pointer;
+use crate::kernel::names::{flag_names, names};
+use crate::kernel::{Kernel, unsupported};
+use crate::sys::calls::{Outcome, reconciled};
 use crate::sys::node;
-use crate::sys::symbols::USER_ID;
+use crate::sys::pointer::Pointer;
 
 const THREAD: i32 = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD;
-pub(super) const FORK: i32 = SIGCHLD;
-pub(super) const VFORK: i32 = CLONE_VM | CLONE_VFORK | SIGCHLD;
+const FORK: i32 = SIGCHLD;
+const VFORK: i32 = CLONE_VM | CLONE_VFORK | SIGCHLD;
 /// The flags that may be added to each of those.
 const OPTIONS: i32 = CLONE_SETTLS
     | CLONE_PARENT_SETTID
@@ -22,12 +21,33 @@ const OPTIONS: i32 = CLONE_SETTLS
     | CLONE_CHILD_CLEARTID
     | CLONE_SYSVSEM
     | CLONE_DETACHED;
+/// The bits of the signal that the parent gets.
+const CSIGNAL: i32 = 0xff;
+#[rustfmt::skip]
+const FLAG_NAMES: &[(i32, &str)] = names![
+    CLONE_VM, CLONE_FS, CLONE_FILES, CLONE_SIGHAND, CLONE_PIDFD, CLONE_PTRACE, CLONE_VFORK,
+    CLONE_PARENT, CLONE_THREAD, CLONE_UNTRACED, CLONE_IO, CLONE_NEWNS, CLONE_NEWCGROUP,
+    CLONE_NEWUTS, CLONE_NEWIPC, CLONE_NEWUSER, CLONE_NEWPID, CLONE_NEWNET,
+];
+const ARCH_SET_FS: i32 = 0x1002;
+const ARCH_GET_FS: i32 = 0x1003;
 
-pub(super) fn handle_clone(
-    parent: &Context<'_>,
-    [flags, stack, parent_tid, child_tid, tls, _]: [usize; 6],
-) -> std::result::Result<usize, i32> {
-    let flags = flags as i32;
+pub(in crate::sys) fn fork(parent: &mut Context<'_>) -> Outcome {
+    clone(parent, FORK, 0, 0, 0, 0)
+}
+
+pub(in crate::sys) fn vfork(parent: &mut Context<'_>) -> Outcome {
+    clone(parent, VFORK, 0, 0, 0, 0)
+}
+
+pub(in crate::sys) fn clone(
+    parent: &mut Context<'_>,
+    flags: i32,
+    stack: usize,
+    parent_tid: usize,
+    child_tid: usize,
+    tls: usize,
+) -> Outcome {
     let with = |flag, value| (flags & flag != 0).then_some(value);
     let mut frame = *parent.frame;
     frame[REG_RAX] = 0;
@@ -47,11 +67,17 @@ pub(super) fn handle_clone(
                 spaces::copy_current(space)?;
                 space
             }
-            _ => return unsupported(format!("`clone` with the flags {flags:#x}")),
+            other => {
+                return unsupported(format!(
+                    "`clone` with {}",
+                    flag_names(other & !CSIGNAL, FLAG_NAMES)
+                ));
+            }
         };
         kernel.fork(registers, space)
     })?;
-    Pointer(with(CLONE_PARENT_SETTID, parent_tid).unwrap_or(0)).write(id as i32);
+    // Linux ignores a bad address here.
+    let _ = Pointer::guest(with(CLONE_PARENT_SETTID, parent_tid).unwrap_or(0)).write(id as i32);
     if flags & CLONE_VFORK == 0 { Ok(id) } else { node::call(|kernel| kernel.await_vfork(id)) }
 }
 
@@ -67,43 +93,32 @@ pub(super) fn exit(failure: Option<Failure>) -> ! {
     node::exit_thread()
 }
 
-pub(super) fn handle_wait4(
-    kernel: &mut Kernel,
-    [id, status, flags, usage, ..]: [usize; 6],
-) -> Result {
-    let wanted = (id as i32 > 0).then_some(id as u32 as usize);
-    let Some(child) = kernel.wait_for_child(wanted, flags as i32)? else { return Ok(0) };
-    Pointer(status).write(match child.failure {
-        None => 0,
-        Some(Failure::Code(code)) => W_EXITCODE(code.into(), 0),
-        Some(Failure::Signal(signal) | Failure::ChildSignal(signal)) => W_EXITCODE(0, signal),
-    });
-    Pointer(usage).fill(|_: &mut rusage| {});
-    Ok(child.id)
+pub(in crate::sys) fn exit_thread(context: &mut Context<'_>, code: i32) -> Outcome {
+    if node::with_kernel(|kernel| kernel.threads.has_siblings()) {
+        node::exit_thread()
+    }
+    exit_group(context, code)
 }
 
-pub(super) fn handle_waitid(kernel: &mut Kernel, [kind, id, to, flags, ..]: [usize; 6]) -> Result {
-    let wanted = match kind as idtype_t {
-        P_PID => Some(id as u32 as usize),
-        P_ALL | P_PGID => None,
-        _ => return errno(EINVAL),
-    };
-    let mut info = SignalInfo::default();
-    if let Some(child) = kernel.wait_for_child(wanted, flags as i32)? {
-        let (code, status) = match child.failure {
-            None => (CLD_EXITED, 0),
-            Some(Failure::Code(code)) => (CLD_EXITED, code.into()),
-            Some(Failure::Signal(signal) | Failure::ChildSignal(signal)) => (CLD_KILLED, signal),
-        };
-        info = SignalInfo {
-            signal: SIGCHLD,
-            code,
-            status,
-            pid: child.id as i32,
-            uid: USER_ID,
-            ..info
-        };
+pub(in crate::sys) fn exit_group(_: &mut Context<'_>, code: i32) -> Outcome {
+    exit((code as u8 != 0).then_some(Failure::Code(code as u8)))
+}
+
+pub(in crate::sys) fn rt_sigreturn(context: &mut Context<'_>) -> Outcome {
+    let Ok(mask) = context.frame.leave_handler() else { exit(Some(Failure::Signal(SIGSEGV))) };
+    node::with_kernel(|kernel| kernel.set_mask(mask));
+    Ok(context.frame[REG_RAX])
+}
+
+pub(in crate::sys) fn arch_prctl(
+    context: &mut Context<'_>,
+    operation: i32,
+    argument: Pointer,
+) -> Outcome {
+    match operation {
+        ARCH_SET_FS if argument.address() < super::END => context.tls = argument.address(),
+        ARCH_GET_FS => argument.write(context.tls)?,
+        _ => return Err(EINVAL),
     }
-    Pointer(to).write(info);
     Ok(0)
 }

@@ -8,7 +8,6 @@ use libc::*;
 use super::frame::Frame;
 use crate::sys::calls::clock;
 use crate::sys::filter::real_syscall;
-use crate::sys::memory::Pointer;
 
 const ARCH_SET_CPUID: usize = 0x1012;
 const CPUID: [u8; 2] = [0x0f, 0xa2];
@@ -70,7 +69,8 @@ pub(super) fn emulate(frame: &mut Frame) -> bool {
     let start = frame[REG_RIP];
     // Comparing byte by byte reads nothing past the end of the instruction.
     let is_next = |code: &&[u8]| {
-        code.iter().zip(start..).all(|(byte, address)| Pointer(address).read() == Some(*byte))
+        // SAFETY: the processor has fetched the instruction.
+        code.iter().zip(start..).all(|(byte, address)| unsafe { *(address as *const u8) } == *byte)
     };
     let Some(code) = [&CPUID[..], &RDTSC, &RDTSCP].into_iter().find(is_next) else { return false };
     if code == CPUID {

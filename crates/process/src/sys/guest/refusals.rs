@@ -5,7 +5,7 @@ use libc::*;
 use crate::kernel::Kernel;
 use crate::kernel::regions::MAPPABLE;
 use crate::refusal::Refused;
-use crate::sys::memory::Pointer;
+use crate::sys::pointer::Pointer;
 
 /// The end of a process's addresses on Linux.
 const LINUX_END: usize = 1 << 47;
@@ -32,7 +32,7 @@ fn refused(number: c_long, arguments: [usize; 6], error: Option<i32>) -> Option<
         (_, ENOSYS) => Refused::Call(syscalls::Sysno::new(number as usize)?.name().into()),
         (SYS_prctl, EINVAL) => Refused::Prctl(a as i32),
         (SYS_setxattr..=SYS_fgetxattr, EOPNOTSUPP)
-            if Pointer(b).c_str().to_bytes().starts_with(b"user.") =>
+            if Pointer::guest(b).read_string().is_ok_and(|name| name.starts_with(b"user.")) =>
         {
             Refused::ExtendedAttributes
         }

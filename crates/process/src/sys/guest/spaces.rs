@@ -9,7 +9,6 @@ use crate::contents::{PAGE_SIZE, blocks};
 use crate::kernel::regions::{Backing, MAPPABLE, Region};
 use crate::kernel::{Kernel, Result, unsupported};
 use crate::sys::RealFile;
-use crate::sys::memory::Pointer;
 
 /// The bits of an entry in `/proc/self/pagemap`.
 const PRESENT_OR_SWAPPED: u64 = 0b11 << 62;
@@ -100,7 +99,15 @@ pub(super) fn copy_current(id: usize) -> Result<()> {
 }
 
 /// Copies the pages that may differ from a new mapping. Runtimes reserve far more than they use.
-fn copy_private_pages(page_map: &RealFile, from: usize, to: usize, length: usize) -> Result<()> {
+///
+/// # Safety
+/// The first range must be readable. The second must be writable, and hold no Rust value.
+unsafe fn copy_private_pages(
+    page_map: &RealFile,
+    from: usize,
+    to: usize,
+    length: usize,
+) -> Result<()> {
     for pages in blocks(from / PAGE_SIZE..(from + length) / PAGE_SIZE, ENTRIES_PER_READ) {
         let mut entries = vec![[0; ENTRY_SIZE]; pages.len()];
         let read = page_map.read_at(entries.as_flattened_mut(), pages.start * ENTRY_SIZE);
@@ -109,8 +116,9 @@ fn copy_private_pages(page_map: &RealFile, from: usize, to: usize, length: usize
         }
         for (page, entry) in pages.zip(entries.into_iter().map(u64::from_ne_bytes)) {
             if entry & PRESENT_OR_SWAPPED != 0 && entry & FILE_PAGE == 0 {
-                let bytes = Pointer(page * PAGE_SIZE).slice::<u8>(PAGE_SIZE);
-                Pointer(to + (page * PAGE_SIZE - from)).slice_mut(PAGE_SIZE).copy_from_slice(bytes);
+                let copy = (to + (page * PAGE_SIZE - from)) as *mut u8;
+                // SAFETY: the caller vouches for the ranges.
+                unsafe { copy.copy_from((page * PAGE_SIZE) as _, PAGE_SIZE) };
             }
         }
     }

@@ -5,8 +5,8 @@ use std::io::Write;
 use libc::*;
 
 use crate::sys::filter::RealFd;
-use crate::sys::memory::Pointer;
 use crate::sys::node;
+use crate::sys::pointer::Pointer;
 
 /// The number of bytes that are shown of a write.
 const MAX_SHOWN: usize = 400;
@@ -17,17 +17,17 @@ pub(super) fn traced(
     arguments: [usize; 6],
     call: impl FnOnce() -> Result<usize, i32>,
 ) -> Result<usize, i32> {
-    let [a, b, c, ..] = arguments;
+    let [first, second, third, ..] = arguments.map(Pointer::guest);
     let name = syscalls::Sysno::new(number as usize).map_or("unknown", |call| call.name());
     let text = match number {
         SYS_open | SYS_stat | SYS_lstat | SYS_access | SYS_readlink | SYS_mkdir | SYS_unlink
-        | SYS_rename | SYS_chdir | SYS_execve => Pointer(a).c_str().to_bytes(),
+        | SYS_rename | SYS_chdir | SYS_execve => first.read_string(),
         SYS_openat | SYS_newfstatat | SYS_statx | SYS_faccessat | SYS_readlinkat | SYS_mkdirat
-        | SYS_unlinkat | SYS_renameat => Pointer(b).c_str().to_bytes(),
-        SYS_write => Pointer(b).slice(c.min(MAX_SHOWN)),
-        _ => &[],
+        | SYS_unlinkat | SYS_renameat => second.read_string(),
+        SYS_write => second.read_array(third.address().min(MAX_SHOWN)),
+        _ => Ok(Vec::new()),
     };
-    print(&format!("{name} {arguments:x?} {}", text.escape_ascii()));
+    print(&format!("{name} {arguments:x?} {}", text.unwrap_or_default().escape_ascii()));
     let result = call();
     print(&match result {
         Ok(value) => format!("{name} = {value:#x}"),

@@ -17,8 +17,8 @@ use crate::kernel::signals::{Delivery, ERESTARTSYS};
 use crate::kernel::threads::Registers;
 use crate::kernel::{Kernel, Result};
 use crate::sys::filter::real_syscall;
-use crate::sys::memory::Pointer;
 use crate::sys::node;
+use crate::sys::pointer::Pointer;
 use crate::wire::{ExitReason, GuestExit};
 
 const TRAP_STACK_SIZE: usize = 1 << 20;
@@ -38,8 +38,8 @@ thread_local! {
 }
 
 /// The registers of a thread of the guest that is in a trap.
-pub(super) struct Context<'a> {
-    pub frame: &'a mut Frame,
+pub(in crate::sys) struct Context<'a> {
+    pub(super) frame: &'a mut Frame,
     pub tls: usize,
 }
 
@@ -181,7 +181,8 @@ pub(super) fn new_thread(
     let entry = enter_thread as *const () as usize;
     let saved = [FLOAT_CONTROL, frame, context.tls, top, set_tid, 0, 0, entry];
     let stack = frame - size_of_val(&saved);
-    Pointer(stack).write(saved);
+    // SAFETY: the trap stack is unused below the frame.
+    unsafe { std::ptr::write(stack as *mut _, saved) };
     Ok(Registers { stack, tls: OWN_TLS.load(Relaxed), clear_tid: 0 })
 }
 
@@ -191,6 +192,8 @@ unsafe extern "C" fn enter_thread() {
 }
 
 extern "C" fn begin_thread(frame: &mut Frame, tls: usize, top: usize, set_tid: usize) -> ! {
-    Pointer(set_tid).write(node::with_kernel(|kernel| kernel.threads.current().id) as i32);
+    // Linux ignores a bad address here.
+    let _ = Pointer::guest(set_tid)
+        .write(node::with_kernel(|kernel| kernel.threads.current().id) as i32);
     resume(frame, tls, top)
 }

@@ -11,7 +11,6 @@ use crate::contents::PAGE_SIZE;
 use crate::kernel::Result;
 use crate::kernel::regions::{Backing, MAPPABLE, Region};
 use crate::sys::calls::{clock, split_micros};
-use crate::sys::memory::Pointer;
 
 /// The address of the image, which takes one page. The next one has the [`Clocks`].
 pub(super) const START: usize = MAPPABLE.end;
@@ -124,7 +123,7 @@ pub(super) fn install() -> Result<()> {
         Region { length: 2 * PAGE_SIZE, protection: READ_WRITE, was_writable: true, backing };
     // SAFETY: the pages are the guest's (invariant 6), and the image is constant.
     unsafe {
-        Pointer(map_real(START, &region)?).write(splitbrain_vdso);
+        std::ptr::write(map_real(START, &region)? as *mut _, splitbrain_vdso);
         protect_real(START, PAGE_SIZE, PROT_READ | PROT_EXEC).map(drop)
     }
 }
@@ -148,7 +147,7 @@ pub(super) fn update() {
 }
 
 /// Returns the `timespec` that the vDSO would.
-pub(super) fn read_clock(id: clockid_t) -> [u64; 2] {
+pub(in crate::sys) fn read_clock(id: clockid_t) -> [u64; 2] {
     let [seconds, mut nanos] = split_micros(clock(id), NANOS_PER_MICRO);
     if id == CLOCK_REALTIME {
         update();

@@ -1,19 +1,25 @@
-//! Decodes the `fcntl` commands for byte-range locks.
+//! `flock`, and the `fcntl` commands for byte-range locks.
 
 use libc::*;
 
 use crate::kernel::locks::{Owner, RangeLock};
 use crate::kernel::threads::PID;
 use crate::kernel::{Kernel, Result, errno, unsupported};
-use crate::settings::Model;
-use crate::sys::memory::Pointer;
+use crate::sys::pointer::Pointer;
+
+pub(super) fn flock(kernel: &mut Kernel, fd: i32, operation: i32) -> Result {
+    kernel.lock(fd, operation)
+}
 
 pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: Pointer) -> Result {
-    let Some(mut lock) = argument.read::<flock>() else { return errno(EFAULT) };
+    let mut lock = argument.read::<flock>()?;
     let is_of_process = matches!(command, F_GETLK | F_SETLK | F_SETLKW);
-    if is_of_process && kernel.model == Model::V1 {
+    if is_of_process && kernel.has_guest() {
+        kernel.claim_process_locks()?;
+    }
+    if is_of_process && !kernel.model.has_process_locks() {
         if command == F_GETLK {
-            argument.write(F_UNLCK as c_short);
+            argument.write(F_UNLCK as c_short)?;
         }
         return Ok(0);
     }
@@ -46,6 +52,6 @@ pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: P
         }
         None => lock.l_type = F_UNLCK as _,
     }
-    argument.write(lock);
+    argument.write(lock)?;
     Ok(0)
 }

@@ -13,11 +13,11 @@ fn field<const N: usize>(bytes: &[u8], offset: usize) -> Result<[u8; N]> {
     bytes.get(offset..).and_then(<[u8]>::first_chunk).copied().ok_or(Stop::Errno(EINVAL))
 }
 
-pub(super) fn read_address(ptr: usize, length: socklen_t) -> Result<Address> {
+pub(super) fn read_address(ptr: Pointer, length: socklen_t) -> Result<Address> {
     if length as usize > size_of::<sockaddr_storage>() {
         return errno(EINVAL);
     }
-    let bytes: &[u8] = Pointer(ptr).slice(length as usize);
+    let bytes: &[u8] = &ptr.read_array(length as usize)?;
     let port = field(bytes, offset_of!(sockaddr_in, sin_port)).map(u16::from_be_bytes);
     Ok(match sa_family_t::from_ne_bytes(field(bytes, 0)?).into() {
         AF_INET if bytes.len() >= size_of::<sockaddr_in>() => {
@@ -69,9 +69,9 @@ pub(in crate::sys) fn encode_address(address: &Address) -> Vec<u8> {
     }
 }
 
-pub(super) fn write_address(address: Option<Address>, ptr: usize, size: usize) {
-    if ptr != 0 {
-        let bytes = address.as_ref().map(encode_address).unwrap_or_default();
-        write_truncated(&bytes, Pointer(ptr), Pointer(size));
+pub(super) fn write_address(address: Option<Address>, to: Pointer, size: Pointer) -> Result<()> {
+    if to.is_null() {
+        return Ok(());
     }
+    write_truncated(&address.as_ref().map(encode_address).unwrap_or_default(), to, size)
 }

@@ -1,0 +1,299 @@
+//! The table of system calls. A call without a row is unsupported.
+//!
+//! A row has the call, its [`Callers`], its [`Handler`] and any [`Flags`]. With `if`, it applies
+//! only to the kernel versions that have that [predicate](crate::versions). The first match counts.
+
+use libc::*;
+
+use super::handler::Handler;
+use super::*;
+use crate::kernel::unsupported;
+use crate::sys::guest::{self, SYS_START};
+use crate::sys::spin::SYS_SPIN;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Callers {
+    Executables,
+    /// Rust services, which are linked with the test program.
+    Services,
+    Both,
+}
+
+pub(super) type Flags = u8;
+/// The call may block on the descriptor in its first argument, and keeps its description open.
+pub(super) const HOLDS_DESCRIPTOR: Flags = 1;
+/// A signal ends the call with `EINTR`, even with `SA_RESTART`.
+pub(super) const NEVER_RESTARTS: Flags = 2;
+/// The call reads a clock, as an allocator may do while the kernel is borrowed.
+pub(super) const READS_CLOCK: Flags = 4;
+/// The call may come from an allocator, so it never pauses a busy thread.
+pub(super) const UNCOUNTED: Flags = 8;
+
+type Entry = fn(&Request, Option<&mut Context<'_>>) -> Outcome;
+
+macro_rules! table {
+    ($($call:pat, $callers:ident $(if $version:ident)?, $handler:path $(, $flags:expr)?;)*) => {
+        pub(super) fn find(number: c_long, caller: Callers) -> (Entry, Flags) {
+            match number {
+                $($call if (Callers::$callers == Callers::Both || Callers::$callers == caller)
+                    $(&& node::with_kernel(|kernel| kernel.model.$version()))? =>
+                {
+                    (|request, context| Handler::run($handler, request, context), 0 $(| $flags)?)
+                })*
+                _ => (|request, _| request.attempt(&|_| unknown(request.number)), 0),
+            }
+        }
+    };
+}
+
+table! {
+    // Descriptors.
+    SYS_read, Both, descriptors::read, HOLDS_DESCRIPTOR;
+    SYS_write, Both, descriptors::write, HOLDS_DESCRIPTOR;
+    SYS_readv, Both, descriptors::readv, HOLDS_DESCRIPTOR;
+    SYS_writev, Both, descriptors::writev, HOLDS_DESCRIPTOR;
+    SYS_close, Both, descriptors::close;
+    SYS_close_range, Executables, descriptors::close_range;
+    SYS_dup, Both, descriptors::dup;
+    SYS_dup2, Both, descriptors::dup2;
+    SYS_dup3, Both, descriptors::dup3;
+    SYS_pipe, Both, descriptors::pipe;
+    SYS_pipe2, Both, descriptors::pipe2;
+    SYS_eventfd2, Both, descriptors::eventfd2;
+    SYS_fcntl, Both, descriptors::fcntl, HOLDS_DESCRIPTOR;
+    SYS_ioctl, Both, descriptors::ioctl;
+
+    // The contents of files. `sync_file_range` guarantees nothing, so it is a hint.
+    SYS_open, Both, files::open;
+    SYS_openat, Both, files::openat;
+    SYS_creat, Executables, files::creat;
+    SYS_pread64, Both, files::pread64;
+    SYS_pwrite64, Both, files::pwrite64;
+    SYS_preadv, Both, files::preadv;
+    SYS_pwritev, Both, files::pwritev;
+    SYS_sendfile, Both, files::sendfile, HOLDS_DESCRIPTOR;
+    SYS_lseek, Both, files::lseek;
+    SYS_fsync, Both, files::fsync;
+    SYS_fdatasync, Both, files::fdatasync;
+    SYS_truncate, Executables, files::truncate;
+    SYS_ftruncate, Both, files::ftruncate;
+    SYS_fallocate, Both, files::fallocate;
+    SYS_fadvise64, Both, files::hint;
+    SYS_readahead, Both, files::hint;
+    SYS_sync_file_range, Both, files::hint;
+    SYS_flock, Both, locks::flock, HOLDS_DESCRIPTOR;
+    SYS_copy_file_range, Both, absent;
+    SYS_splice, Both, absent;
+    SYS_openat2, Both, absent;
+
+    // Directories and links.
+    SYS_getdents64, Both, paths::getdents64;
+    SYS_mkdir, Both, paths::mkdir;
+    SYS_mkdirat, Both, paths::mkdirat;
+    SYS_rmdir, Both, paths::rmdir;
+    SYS_unlink, Both, paths::unlink;
+    SYS_unlinkat, Both, paths::unlinkat;
+    SYS_link, Both, paths::link;
+    SYS_linkat, Both, paths::linkat;
+    SYS_symlink, Both, paths::symlink;
+    SYS_symlinkat, Both, paths::symlinkat;
+    SYS_readlink, Both, paths::readlink;
+    SYS_readlinkat, Both, paths::readlinkat;
+    SYS_rename, Both, paths::rename;
+    SYS_renameat, Both, paths::renameat;
+    SYS_renameat2, Both, paths::renameat2;
+    SYS_chdir, Both, paths::chdir;
+    SYS_fchdir, Executables, paths::fchdir;
+    SYS_getcwd, Both, paths::getcwd;
+
+    // The attributes of files.
+    SYS_stat, Both, attributes::stat;
+    SYS_lstat, Both, attributes::lstat;
+    SYS_fstat, Both, attributes::fstat;
+    SYS_newfstatat, Both, attributes::newfstatat;
+    SYS_statx, Both, attributes::statx;
+    SYS_statfs, Both, attributes::statfs;
+    SYS_fstatfs, Both, attributes::fstatfs;
+    SYS_access, Both, attributes::access;
+    SYS_faccessat, Both, attributes::faccessat;
+    SYS_faccessat2, Both, absent;
+    SYS_umask, Both, attributes::umask;
+    SYS_chmod, Both, attributes::chmod;
+    SYS_fchmod, Both, attributes::fchmod;
+    SYS_fchmodat, Both, attributes::fchmodat;
+    SYS_chown, Executables, attributes::chown;
+    SYS_fchown, Executables, attributes::fchown;
+    SYS_fchownat, Executables, attributes::fchownat;
+    SYS_utime, Both, attributes::utime;
+    SYS_utimes, Both, attributes::utimes;
+    SYS_futimesat, Both, attributes::futimesat;
+    SYS_utimensat, Both, attributes::utimensat;
+    SYS_setxattr..=SYS_fremovexattr, Executables, attributes::xattr;
+
+    // Sockets.
+    SYS_socket, Both, sockets::socket;
+    SYS_socketpair, Both, sockets::socketpair;
+    SYS_bind, Both, sockets::bind;
+    SYS_listen, Both, sockets::listen;
+    SYS_connect, Both, sockets::connect, HOLDS_DESCRIPTOR;
+    SYS_accept, Both, sockets::accept, HOLDS_DESCRIPTOR;
+    SYS_accept4, Both, sockets::accept4, HOLDS_DESCRIPTOR;
+    SYS_shutdown, Both, sockets::shutdown;
+    SYS_getsockname, Both, sockets::getsockname;
+    SYS_getpeername, Both, sockets::getpeername;
+    SYS_sendto, Both, sockets::sendto, HOLDS_DESCRIPTOR;
+    SYS_recvfrom, Both, sockets::recvfrom, HOLDS_DESCRIPTOR;
+    SYS_sendmsg, Both, sockets::messages::sendmsg, HOLDS_DESCRIPTOR;
+    SYS_recvmsg, Both, sockets::messages::recvmsg, HOLDS_DESCRIPTOR;
+    SYS_sendmmsg, Both, sockets::messages::sendmmsg;
+    SYS_recvmmsg, Both, sockets::messages::recvmmsg, HOLDS_DESCRIPTOR;
+    SYS_setsockopt, Both, sockets::options::setsockopt;
+    SYS_getsockopt, Both, sockets::options::getsockopt;
+
+    // Readiness.
+    SYS_poll, Both, poll::poll, NEVER_RESTARTS;
+    SYS_ppoll, Both, poll::ppoll, NEVER_RESTARTS;
+    SYS_select, Executables, poll::select, NEVER_RESTARTS;
+    SYS_pselect6, Executables, poll::pselect6, NEVER_RESTARTS;
+    SYS_epoll_create, Both, poll::epoll_create;
+    SYS_epoll_create1, Both, poll::epoll_create1;
+    SYS_epoll_ctl, Both, poll::epoll_ctl;
+    SYS_epoll_wait, Both, poll::epoll_wait, HOLDS_DESCRIPTOR | NEVER_RESTARTS;
+    SYS_epoll_pwait, Both, poll::epoll_pwait, HOLDS_DESCRIPTOR | NEVER_RESTARTS;
+    SYS_epoll_pwait2, Executables, absent;
+
+    // Memory. The filter passes the other calls of a linked program to the real kernel.
+    SYS_mmap, Services, mappings::mmap;
+    SYS_madvise, Services, mappings::madvise, UNCOUNTED;
+    SYS_msync, Both, mappings::msync;
+    SYS_mmap, Executables, guest::memory::handle_mmap;
+    SYS_munmap, Executables, guest::memory::handle_munmap;
+    SYS_mprotect, Executables, guest::memory::handle_mprotect;
+    SYS_mremap, Executables, guest::memory::handle_mremap;
+    SYS_madvise, Executables, guest::memory::handle_madvise;
+    SYS_brk, Executables, guest::memory::handle_brk;
+    SYS_mincore, Executables, guest::memory::handle_mincore;
+    SYS_mlock | SYS_mlock2 | SYS_mlockall, Executables, ignore;
+    SYS_munlock | SYS_munlockall, Executables, ignore;
+    SYS_memfd_create, Executables, absent;
+    SYS_get_mempolicy, Executables, absent;
+    SYS_pkey_alloc, Executables, absent;
+    SYS_membarrier, Both, absent;
+
+    // Futexes.
+    SYS_futex, Both, futexes::futex;
+    SYS_set_robust_list, Both, ignore;
+
+    // Processes and threads. `node` starts the threads of a linked program.
+    SYS_START, Executables, guest::loader::start;
+    SYS_execve, Executables, guest::loader::execve;
+    SYS_clone, Executables, guest::processes::clone;
+    SYS_fork, Executables, guest::processes::fork;
+    SYS_vfork, Executables, guest::processes::vfork;
+    SYS_exit, Executables, guest::processes::exit_thread;
+    SYS_exit_group, Executables, guest::processes::exit_group;
+    SYS_arch_prctl, Executables, guest::processes::arch_prctl;
+    SYS_clone | SYS_fork | SYS_vfork | SYS_execve, Services, processes::refuse_child;
+    SYS_exit, Services, processes::exit;
+    SYS_exit_group, Services, processes::exit_group;
+    SYS_wait4, Executables, processes::wait4;
+    SYS_waitid, Executables, processes::waitid;
+    SYS_set_tid_address, Executables, processes::set_tid_address;
+    SYS_getpid, Both, processes::getpid;
+    SYS_gettid, Both, processes::gettid;
+    SYS_getppid, Both, processes::getppid;
+    SYS_getpgrp | SYS_getpgid | SYS_getsid | SYS_setsid, Executables, processes::first_process;
+    SYS_setpgid, Executables, ignore;
+    SYS_prctl, Both, processes::prctl;
+    SYS_clone3, Both, absent;
+    SYS_pidfd_open, Both, absent;
+
+    // Signals.
+    SYS_rt_sigaction, Both, signals::rt_sigaction;
+    SYS_rt_sigprocmask, Both, signals::rt_sigprocmask;
+    SYS_rt_sigpending, Both, signals::rt_sigpending;
+    SYS_rt_sigsuspend, Both, signals::rt_sigsuspend, NEVER_RESTARTS;
+    SYS_rt_sigtimedwait, Both, signals::rt_sigtimedwait, NEVER_RESTARTS;
+    SYS_rt_sigreturn, Executables, guest::processes::rt_sigreturn;
+    SYS_sigaltstack, Both, signals::sigaltstack;
+    SYS_pause, Both, signals::pause, NEVER_RESTARTS;
+    SYS_kill, Both, signals::kill;
+    SYS_tkill, Both, signals::tkill;
+    SYS_tgkill, Executables, signals::tgkill;
+    SYS_tgkill, Services, signals::tgkill_or_abort;
+
+    // Clocks and sleeps.
+    SYS_clock_gettime, Executables, time::clock_gettime;
+    SYS_gettimeofday, Executables, time::gettimeofday;
+    SYS_time, Executables, time::time;
+    SYS_clock_gettime, Services, time::service_clock_gettime, READS_CLOCK;
+    SYS_gettimeofday, Services, time::service_gettimeofday, READS_CLOCK;
+    SYS_time, Services, time::service_time, READS_CLOCK;
+    SYS_clock_getres, Both, time::clock_getres;
+    SYS_times, Executables, time::times;
+    SYS_nanosleep, Both, time::nanosleep;
+    SYS_clock_nanosleep, Both, time::clock_nanosleep;
+
+    // Timers.
+    SYS_alarm, Executables, timers::alarm;
+    SYS_setitimer, Executables, timers::setitimer;
+    SYS_getitimer, Executables, timers::getitimer;
+    SYS_timer_create, Executables, timers::timer_create;
+    SYS_timer_settime, Executables, timers::timer_settime;
+    SYS_timer_gettime, Executables, timers::timer_gettime;
+    SYS_timer_delete, Executables, timers::timer_delete;
+    SYS_timerfd_create, Both, timers::timerfd_create;
+    SYS_timerfd_settime, Both, timers::timerfd_settime;
+    SYS_timerfd_gettime, Both, timers::timerfd_gettime;
+
+    // Scheduling.
+    SYS_sched_yield, Both, scheduling::sched_yield;
+    SYS_SPIN, Services, scheduling::spin;
+    SYS_sched_getaffinity, Both, scheduling::sched_getaffinity;
+    SYS_sched_setaffinity, Both, ignore;
+    SYS_sched_getparam, Executables, scheduling::sched_getparam;
+    SYS_sched_getscheduler, Executables, ignore;
+    SYS_sched_get_priority_min | SYS_sched_get_priority_max, Executables, ignore;
+    SYS_getpriority, Executables, scheduling::getpriority;
+    SYS_setpriority, Both, ignore;
+    SYS_getcpu, Executables, scheduling::getcpu;
+    SYS_rseq, Services, ignore;
+    SYS_rseq, Executables, absent;
+
+    // Resource limits.
+    SYS_getrlimit, Executables, limits::getrlimit;
+    SYS_setrlimit, Executables, limits::setrlimit;
+    SYS_prlimit64, Executables, limits::prlimit64;
+    SYS_prlimit64, Services, limits::fixed_prlimit64;
+    SYS_getrusage, Executables, limits::getrusage;
+
+    // Credentials.
+    SYS_getuid | SYS_geteuid | SYS_getgid | SYS_getegid, Both, credentials::getuid;
+    SYS_getresuid | SYS_getresgid, Executables, credentials::getresuid;
+    SYS_setuid | SYS_setgid, Executables, credentials::setuid;
+    SYS_getgroups, Executables, ignore;
+    SYS_capget, Executables, absent;
+
+    // The machine.
+    SYS_uname, Both, system::uname;
+    SYS_sysinfo, Both, system::sysinfo;
+    SYS_getrandom, Both, system::getrandom;
+    SYS_io_uring_setup, Executables, absent;
+}
+
+/// Answers as a kernel without the call does. Programs then fall back to calls that are simulated.
+fn absent(_: &mut Kernel) -> Result {
+    errno(ENOSYS)
+}
+
+/// Accepts a call that has no effect here.
+fn ignore(_: &mut Kernel) -> Result {
+    Ok(0)
+}
+
+fn unknown(number: c_long) -> Result {
+    match syscalls::Sysno::new(number as usize) {
+        Some(call) => unsupported(format!("the system call `{}`", call.name())),
+        None => unsupported(format!("the system call {number}")),
+    }
+}

@@ -1,0 +1,164 @@
+//! The versions of the kernel model. A saved trace replays with the version that recorded it, so
+//! each difference between them is a predicate here, and no other file compares versions.
+
+use splitbrain::data;
+
+/// The version of the kernel model. It gives the choices in a saved trace their meaning.
+#[data(Copy, Saved)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Model {
+    /// The version of files that name none. Writes survive in order and are torn at any byte, a
+    /// crash never cuts a step, and a spinning thread never yields.
+    V1,
+    /// Files have neither modes nor times, connections never time out, a small write to a pipe can
+    /// be split, and the crash of a child process is not reported.
+    V2,
+    V3,
+}
+
+/// Disks.
+impl Model {
+    /// Returns whether a power failure tears and reorders writes by sector, and skips unnamed files.
+    pub fn has_sectors(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether a crash records its time if Linux would have written changes back by then.
+    pub fn ages_writes(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether a full disk refuses all of an executable's write within one block.
+    pub fn allocates_blocks(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether nodes can be exempt from disk errors, or may stop after one.
+    pub fn exempts_nodes(self) -> bool {
+        self >= Model::V3
+    }
+}
+
+/// Files and descriptors.
+impl Model {
+    /// Returns whether a removed directory takes no entries, and `/tmp` is its own file system.
+    pub fn checks_directories(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether a blocked call keeps its description when the descriptor is closed.
+    pub fn holds_descriptions(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether `F_SETLK` takes a lock.
+    pub fn has_process_locks(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether `statx` reports when a file was created.
+    pub fn reports_birth_times(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether files have modes and times, and directories count their links.
+    pub fn stores_attributes(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether descriptors follow a copied real file, working directories follow a rename,
+    /// and input files can lie in `/proc` and `/sys`.
+    pub fn has_coherent_files(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether a write of up to `PIPE_BUF` bytes to a pipe is never split.
+    pub fn has_atomic_pipes(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether an executable can emit events through a file.
+    pub fn has_event_files(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether an executable sees the surroundings of its folders.
+    pub fn shows_surroundings(self) -> bool {
+        self >= Model::V3
+    }
+}
+
+/// Sockets.
+impl Model {
+    /// Returns whether datagrams carry their traffic class.
+    pub fn has_traffic_classes(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether polls report synonyms such as `EPOLLRDNORM`, and need room for an event.
+    pub fn has_poll_details(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether a repeated `connect`, an empty read, `shutdown` of a UDP socket and the
+    /// peer of a Unix socket behave as on Linux.
+    pub fn has_socket_details(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether the levels and values of socket options are checked.
+    pub fn checks_socket_options(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether keepalive and `TCP_USER_TIMEOUT` take effect.
+    pub fn has_tcp_timeouts(self) -> bool {
+        self >= Model::V3
+    }
+}
+
+/// Memory and threads.
+impl Model {
+    /// Returns whether a spinning thread yields.
+    pub fn interrupts_spins(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether a clock read that may be the allocator's never pauses its thread.
+    pub fn detects_allocators(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether the ids of threads differ from every real pid.
+    pub fn has_distinct_thread_ids(self) -> bool {
+        self >= Model::V2
+    }
+}
+
+/// Processes and time.
+impl Model {
+    /// Returns whether the monotonic clock starts again after a power failure.
+    pub fn resets_uptime(self) -> bool {
+        self >= Model::V2
+    }
+
+    /// Returns whether bad offsets, clocks and trailing slashes fail, and devices can seek.
+    pub fn checks_arguments(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether resource limits and `SO_PEERCRED` have their actual values.
+    pub fn reports_settings(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether the crash of a child process fails its node.
+    pub fn reports_child_crashes(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether any refusal can explain a failure, and not only a recently missed path.
+    pub fn records_refusals(self) -> bool {
+        self >= Model::V3
+    }
+}

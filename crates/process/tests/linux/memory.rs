@@ -1,0 +1,1 @@
+//! Mappings, shared memory and futexes.
