@@ -51,6 +51,31 @@ fn a_node_prepares_its_disk_once_after_its_dependencies() {
 }
 
 #[test]
+fn nodes_start_at_different_times_in_setup() {
+    let nodes = r#"[[nodes]]
+        names = ["a", "b"]
+        command = "sh -c 'date +started:%s.%N; exec sleep 100'"
+        [[clients]]"#;
+    let project = Project::new(&[PROBED, ("[[clients]]", nodes)]);
+    let output = project.command("run cluster.toml --logs").output().unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    let starts = text.split_whitespace().filter(|word| word.starts_with("started:"));
+    assert_eq!(BTreeSet::from_iter(starts).len(), 2, "{text}");
+}
+
+#[test]
+fn nodes_that_read_different_files_can_have_equal_healthchecks() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = format!(
+        "{}\nnames = ['other']\ncommand = './register serve other'\nreadable = ['{}']\n[[clients]]",
+        PROBED.1,
+        folder.path().display()
+    );
+    let project = Project::new(&[PROBED, ("[[clients]]", &node), (r#""kill""#, "")]);
+    project.expect(exit::HOLDS, "run cluster.toml --runs 1");
+}
+
+#[test]
 fn a_failure_after_setup_shrinks_and_replays_without_its_steps() {
     let project = Project::new(&[PROBED, SETUP, INITIAL, ("kill", "sigterm")]);
     project.expect(exit::HOLDS, "run cluster.toml --runs 6 --check-determinism");

@@ -74,9 +74,14 @@ fn resolve_node(
     placeholders: &Placeholders<'_>,
     folder: &Path,
 ) -> Result<Node, String> {
-    let resolve = |line| resolve_command(line, &group.env, &group.readable, placeholders, folder);
+    let resolve = |line, env| resolve_command(line, env, &group.readable, placeholders, folder);
+    // This also distinguishes the equal healthchecks of nodes that read different files.
+    let mut named = group.env.clone();
+    named.entry("HOSTNAME".into()).or_insert("{name}".into());
     let optional = |key: &str, line: Option<_>| {
-        line.map(resolve).transpose().map_err(|reason| format!("`{key}`: {reason}"))
+        line.map(|line| resolve(line, &named))
+            .transpose()
+            .map_err(|reason| format!("`{key}`: {reason}"))
     };
     let id = |name: &String| placeholders.names.iter().position(|it| it == name).map(NodeId::at);
     Ok(Node {
@@ -84,7 +89,7 @@ fn resolve_node(
         role,
         may_exit: group.may_exit || role == Role::Client,
         may_be_silent: group.may_be_silent,
-        executable: Some(resolve(&group.command)?),
+        executable: Some(resolve(&group.command, &group.env)?),
         files: files(group, placeholders)?,
         lifecycle: Lifecycle {
             depends_on: group.depends_on.iter().filter_map(id).collect(),

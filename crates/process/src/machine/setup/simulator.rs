@@ -19,6 +19,8 @@ use crate::supervision::Task;
 use crate::wire::Entry;
 
 const LATENCY: Span = Span::millis(1);
+/// The longest delay of a start that would coincide with another, in microseconds.
+const MAX_STAGGER: usize = 1_000;
 
 pub(super) struct Host {
     pub machine: Machine,
@@ -43,6 +45,7 @@ pub(super) struct Simulator<'a> {
     entry: Entry,
     decoders: Decoders,
     random: Random,
+    last_launch: Option<Span>,
     timers: BTreeMap<(NodeId, Timer), Span>,
     packets: VecDeque<InFlight>,
 }
@@ -63,11 +66,27 @@ impl<'a> Simulator<'a> {
         let hosts = images.into_iter().map(host).collect();
         let Context { entry, decoders, .. } = *context;
         let (timers, packets) = Default::default();
-        Simulator { key, now: Span::ZERO, hosts, entry, decoders, random, timers, packets }
+        Simulator {
+            key,
+            now: Span::ZERO,
+            hosts,
+            entry,
+            decoders,
+            random,
+            last_launch: None,
+            timers,
+            packets,
+        }
     }
 
     /// Starts a process for `task` on a host that has none.
     pub fn launch(&mut self, me: NodeId, task: Task) {
+        // Servers that seed their election timeouts from the clock would tie forever.
+        if self.last_launch == Some(self.now) {
+            let start = self.now + Span::micros(1 + self.random.below(MAX_STAGGER) as u64);
+            while self.step(start) {}
+        }
+        self.last_launch = Some(self.now);
         let Host { machine, log, .. } = &mut self.hosts[me.index()];
         (machine.task, machine.is_stopped, *log) = (task, false, LogTail::default());
         self.boot(me);
@@ -87,6 +106,7 @@ impl<'a> Simulator<'a> {
 
     /// Takes the next step, or else lets time pass to `limit`. Returns whether there was a step.
     pub fn step(&mut self, limit: Span) -> bool {
+        let limit = limit.max(self.now);
         let timer = self.timers.iter().map(|(timer, due)| (*due, *timer)).min();
         self.now = timer.map_or(limit, |(due, _)| due.min(limit));
         if self.packets.front().is_some_and(|packet| packet.arrival <= self.now)
