@@ -156,9 +156,12 @@ pub(crate) struct Datagram {
     /// The DSCP and ECN bits, which IPv4 calls the type of service.
     #[serde(default)]
     pub traffic_class: u8,
+    /// The time to live, unless it is the default.
+    #[serde(default)]
+    pub hop_limit: Option<u8>,
 }
 
-serialize_fields!(Datagram: from_port, to_port, bytes; optional: is_ipv6, traffic_class);
+serialize_fields!(Datagram: from_port, to_port, bytes; optional: is_ipv6, traffic_class, hop_limit);
 
 /// What a TCP packet carries besides its connection.
 #[data(Saved)]

@@ -111,6 +111,36 @@ impl Model {
         self >= Model::V2
     }
 
+    /// Returns whether options read back as on Linux, and buffer sizes and hop limits take effect.
+    pub fn has_exact_options(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether sockets can share a port, and `SO_REUSEPORT` can be read.
+    pub fn shares_ports(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether netlink, `ioctl`, `/proc` and `/sys` list the network interfaces.
+    pub fn has_interfaces(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether there are Unix datagram sockets, and a Unix stream reports its sender.
+    pub fn has_unix_datagrams(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether `F_SETFL` stores `O_ASYNC`.
+    pub fn has_sigio(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether `epoll_pwait2` exists.
+    pub fn has_epoll_pwait2(self) -> bool {
+        self >= Model::V3
+    }
+
     /// Returns whether keepalive and `TCP_USER_TIMEOUT` take effect.
     pub fn has_tcp_timeouts(self) -> bool {
         self >= Model::V3

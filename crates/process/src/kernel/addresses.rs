@@ -4,9 +4,11 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use libc::{EAFNOSUPPORT, EINVAL, ENETUNREACH};
+use libc::*;
 use splitbrain::NodeId;
 
+use super::descriptors::Id;
+use super::interfaces::{ETHERNET, Interface};
 use super::sockets::{Domain, Socket};
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::packet::node_ip;
@@ -17,6 +19,39 @@ use crate::supervision::Task;
 pub(crate) enum Address {
     Ip(SocketAddr),
     Unix(UnixName),
+    Netlink {
+        port: u32,
+        groups: u32,
+    },
+    /// `AF_UNSPEC`, with what its bytes mean in IPv4.
+    Unspecified(Option<SocketAddr>),
+}
+
+impl Address {
+    /// Returns its `sockaddr`.
+    pub fn encode(&self) -> Vec<u8> {
+        let [ipv4, ipv6, unix] =
+            [AF_INET, AF_INET6, AF_UNIX].map(|family| (family as sa_family_t).to_ne_bytes());
+        match self {
+            Address::Unspecified(_) => vec![0; size_of::<sa_family_t>()],
+            Address::Netlink { port, groups } => {
+                [AF_NETLINK as u32, *port, *groups].map(u32::to_ne_bytes).concat()
+            }
+            Address::Ip(SocketAddr::V4(address)) => {
+                let padding = [0; 8];
+                [&ipv4[..], &address.port().to_be_bytes(), &address.ip().octets(), &padding]
+                    .concat()
+            }
+            Address::Ip(SocketAddr::V6(address)) => {
+                let [flow, scope] = [address.flowinfo(), address.scope_id()].map(u32::to_ne_bytes);
+                [&ipv6[..], &address.port().to_be_bytes(), &flow, &address.ip().octets(), &scope]
+                    .concat()
+            }
+            Address::Unix(UnixName::Unnamed) => unix.to_vec(),
+            Address::Unix(UnixName::Path(path)) => [&unix[..], path.as_bytes(), b"\0"].concat(),
+            Address::Unix(UnixName::Abstract(name)) => [&unix[..], b"\0", name].concat(),
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Default)]
@@ -58,6 +93,11 @@ pub(super) fn covers(local: SocketAddr, is_dual_stack: bool, to: SocketAddr) -> 
 impl Socket {
     pub(super) fn is_bound_to(&self, to: SocketAddr) -> bool {
         self.local.is_some_and(|local| covers(local, self.is_dual_stack(), to))
+    }
+
+    /// Returns whether `SO_BINDTODEVICE` permits packets to this address.
+    pub(super) fn uses_interface_of(&self, ip: IpAddr) -> bool {
+        [0, Interface::of(ip).index as i32].contains(&self.option((SOL_SOCKET, SO_BINDTOIFINDEX)))
     }
 
     pub(super) fn unbound_address(&self) -> SocketAddr {
@@ -105,16 +145,28 @@ impl Kernel {
         ip.is_loopback() || ip == node_ip(self.me, ip.is_ipv6())
     }
 
+    pub(super) fn node_at(&self, ip: IpAddr) -> Result<NodeId> {
+        let mut nodes = (0..self.names.len()).map(NodeId::at);
+        let node = nodes.find(|node| node_ip(*node, ip.is_ipv6()) == ip);
+        node.or(ip.is_loopback().then_some(self.me)).ok_or(Stop::Errno(ENETUNREACH))
+    }
+
     /// Finds the route to `to`, and binds an ephemeral port if the socket has none. `source`
     /// overrides the address that the socket is bound to.
     pub(super) fn route(
         &mut self,
-        fd: i32,
+        id: Id,
         source: Option<IpAddr>,
         mut to: SocketAddr,
     ) -> Result<Route> {
         let is_ipv6 = to.is_ipv6();
-        if to.ip().is_multicast() || to.ip() == Ipv4Addr::BROADCAST {
+        let socket = self.socket_ref(id);
+        let is_broadcast = to.ip() == Ipv4Addr::BROADCAST
+            || to.ip() == ETHERNET.broadcast() && self.model.has_interfaces();
+        if is_broadcast && !socket.has(SOL_SOCKET, SO_BROADCAST) {
+            return errno(if socket.is_udp() { EACCES } else { ENETUNREACH });
+        }
+        if to.ip().is_multicast() || is_broadcast {
             return unsupported("multicast or broadcast");
         }
         if to.ip().is_unspecified() {
@@ -125,7 +177,6 @@ impl Kernel {
         {
             to.set_ip(node_ip(target, is_ipv6));
         }
-        let socket = self.socket(fd)?;
         let bound = socket.local.unwrap_or(socket.unbound_address()).ip();
         if is_ipv6 && bound.is_ipv4() {
             return errno(EAFNOSUPPORT);
@@ -133,13 +184,11 @@ impl Kernel {
         if !is_ipv6 && bound.is_ipv6() && !(bound.is_unspecified() && socket.is_dual_stack()) {
             return errno(ENETUNREACH);
         }
-        let (node, default_source) = if to.ip().is_loopback() {
-            (self.me, loopback(is_ipv6))
-        } else {
-            let mut nodes = (0..self.names.len()).map(NodeId::at);
-            let node = nodes.find(|node| node_ip(*node, is_ipv6) == to.ip());
-            (node.ok_or(Stop::Errno(ENETUNREACH))?, node_ip(self.me, is_ipv6))
-        };
+        let node = self.node_at(to.ip())?;
+        if !socket.uses_interface_of(to.ip()) || !bound.is_unspecified() && !self.is_local(bound) {
+            return errno(ENETUNREACH);
+        }
+        let default_source = Interface::of(to.ip()).ip(self.me, is_ipv6);
         let source = source.unwrap_or(if bound.is_unspecified() { default_source } else { bound });
         if node != self.me && source.is_loopback() {
             return if is_ipv6 {
@@ -148,6 +197,6 @@ impl Kernel {
                 errno(EINVAL)
             };
         }
-        Ok(Route { node, from: SocketAddr::new(source, self.ensure_bound(fd)?), to })
+        Ok(Route { node, from: SocketAddr::new(source, self.ensure_bound(id)?), to })
     }
 }

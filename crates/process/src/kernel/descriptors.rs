@@ -65,6 +65,8 @@ pub(super) struct Table {
     running: Option<Reference>,
     /// The references of blocked calls, which keep their descriptions open.
     blocked: Vec<Reference>,
+    /// The descriptions in the queues of Unix sockets, which keep them open too.
+    pub in_flight: Vec<Id>,
 }
 
 /// Puts `value` into the first free slot from `min` on, and returns its index.
@@ -109,6 +111,13 @@ impl Table {
             return Ok(reference.id);
         }
         self.descriptors.get(fd as usize).copied().flatten().ok_or(Stop::Errno(EBADF))
+    }
+
+    /// Counts what keeps a description open.
+    pub fn references(&self, id: Id) -> usize {
+        let descriptors = self.parked.values().chain([&self.descriptors]).flatten().flatten();
+        let calls = self.blocked.iter().chain(&self.running).map(|reference| &reference.id);
+        descriptors.chain(calls).chain(&self.in_flight).filter(|other| **other == id).count()
     }
 
     pub fn get(&self, id: Id) -> &Description {
@@ -258,19 +267,15 @@ impl Kernel {
         Ok(0)
     }
 
-    fn release_if_unused(&mut self, id: Id) {
-        let is_in_call = self.table.blocked.iter().any(|reference| reference.id == id);
-        let has_it = |descriptors: &Vec<_>| descriptors.contains(&Some(id));
-        if !is_in_call
-            && !has_it(&self.table.descriptors)
-            && !self.table.parked.values().any(has_it)
-        {
+    pub(super) fn release_if_unused(&mut self, id: Id) {
+        if self.table.references(id) == 0 {
             self.release(id);
         }
     }
 
     /// Frees a description that has no descriptor.
     pub(super) fn release(&mut self, id: Id) {
+        self.net.owners.remove(&id);
         if let Object::Socket(_) = self.table.get(id).object {
             self.close_socket(id);
         }
@@ -316,7 +321,7 @@ impl Kernel {
         const SETTABLE: i32 = O_NONBLOCK | O_APPEND;
         let description = self.table.get_mut(self.table.id(fd)?);
         description.flags = description.flags & !SETTABLE | flags & SETTABLE;
-        Ok(0)
+        self.set_async(fd, flags & libc::O_ASYNC != 0)
     }
 
     pub fn open_eventfd(&mut self, count: u64, flags: i32) -> Result {

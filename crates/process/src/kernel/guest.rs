@@ -142,6 +142,9 @@ impl Kernel {
     /// Returns the result of `FIONREAD`.
     pub fn unread(&mut self, fd: i32) -> Result {
         match &self.table.get(self.table.id(fd)?).object {
+            Object::Socket(socket) if socket.is_listening() && self.model.checks_arguments() => {
+                errno(EINVAL)
+            }
             Object::Socket(socket) => Ok(socket.unread()),
             Object::Stdin => Ok(self.guest().stdin.len()),
             Object::File(_) | Object::Lower(_) => {

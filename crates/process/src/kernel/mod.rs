@@ -5,18 +5,24 @@
 
 pub(crate) mod addresses;
 pub(crate) mod alarms;
+mod ancillary;
 pub(crate) mod control;
+mod datagrams;
 pub(crate) mod descriptors;
 pub(crate) mod fs;
 mod guest;
 mod http2;
+pub(crate) mod interfaces;
 pub(crate) mod locks;
 pub(crate) mod names;
+mod netlink;
 pub(crate) mod options;
 mod poll;
+mod ports;
 mod processes;
 mod refusals;
 pub(crate) mod regions;
+pub(crate) mod sigio;
 pub(crate) mod signals;
 pub(crate) mod sockets;
 mod tcp;
@@ -39,6 +45,8 @@ use crate::wire::{
     Boot, DiskError, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP,
 };
 
+/// The user and the group of every process.
+pub(crate) const USER_ID: u32 = 1000;
 /// The most log lines and events in one step.
 const LINES_PER_STEP: usize = 50_000;
 /// The most memory for the effects of one step, in MiB.
@@ -230,6 +238,9 @@ impl Kernel {
     }
 
     pub fn finish_step(&mut self, mut end: Option<ExitReason>) -> Reply {
+        if end.is_some() {
+            self.uncork_all();
+        }
         self.finish_log_line();
         let reads =
             self.guest.as_mut().and_then(|guest| guest.finish_step(&self.effects, &mut end));

@@ -4,7 +4,7 @@ use libc::*;
 
 use super::descriptors::{Description, Id, Object};
 use super::sockets::{Domain, State};
-use super::{Kernel, Result, errno, unsupported};
+use super::{Kernel, Result, errno};
 
 /// A descriptor in an `epoll` set.
 #[derive(Clone, Copy)]
@@ -21,6 +21,12 @@ pub(super) struct Interest {
 
 /// The cause of an edge that concerns every interest, such as the end of a connection.
 pub(super) const STATE_CHANGE: i32 = EPOLLHUP;
+
+/// The most `epoll` sets in a chain.
+const MAX_NESTING: usize = 5;
+/// The events that `EPOLLEXCLUSIVE` can be combined with.
+const EXCLUSIVE_EVENTS: i32 =
+    EPOLLIN | EPOLLOUT | EPOLLERR | EPOLLHUP | EPOLLWAKEUP | EPOLLET | EPOLLEXCLUSIVE;
 
 pub(super) fn events_if(condition: bool, events: i32) -> i32 {
     if condition { events } else { 0 }
@@ -46,8 +52,13 @@ impl Kernel {
     /// include `event`: a spurious edge would hide that a program has missed a real one.
     pub(super) fn wake(&mut self, id: Id, event: i32) {
         let event = self.with_synonyms(id, event);
-        for description in self.table.descriptions.iter_mut().flatten() {
-            let Object::Epoll(interests) = &mut description.object else { continue };
+        self.signal_owner(id, event);
+        for epoll in 0..self.table.descriptions.len() {
+            let Some(Description { object: Object::Epoll(interests), .. }) =
+                &mut self.table.descriptions[epoll]
+            else {
+                continue;
+            };
             let has_edge = |entry: &Interest| {
                 entry.id == id
                     && entry.events & EPOLLONESHOT == 0
@@ -55,15 +66,16 @@ impl Kernel {
             };
             interests.iter_mut().for_each(|entry| entry.is_armed |= has_edge(entry));
             // A one-shot interest is armed only by `epoll_ctl`.
-            let should_queue = |entry: &Interest| {
-                entry.id == id
-                    && entry.is_armed
-                    && !entry.is_queued
-                    && (entry.events | EPOLLHUP) & event != 0
+            let is_woken = |entry: &Interest| {
+                entry.id == id && entry.is_armed && (entry.events | EPOLLHUP) & event != 0
             };
+            let should_queue = |entry: &Interest| is_woken(entry) && !entry.is_queued;
             while let Some(index) = interests.iter().position(should_queue) {
                 interests[index].is_queued = true;
                 interests[index..].rotate_left(1);
+            }
+            if self.net.has_nested_sets && interests.iter().any(is_woken) {
+                self.wake(epoll, EPOLLIN);
             }
         }
         self.threads.notify();
@@ -74,7 +86,7 @@ impl Kernel {
         let events = match object {
             Object::Socket(socket) => match (&socket.state, flags & O_ACCMODE) {
                 (State::Stream(pipe), mode @ (O_RDONLY | O_WRONLY)) => pipe.pipe_readiness(mode),
-                _ => socket.readiness(),
+                _ => self.socket_readiness(socket),
             },
             Object::EventFd(0) | Object::Log | Object::Stdout => EPOLLOUT,
             Object::Stdin => {
@@ -122,18 +134,42 @@ impl Kernel {
         }
     }
 
+    /// Returns whether `id` leads to the set `outer`, or through more than `levels` sets.
+    fn nests_badly(&self, id: Id, outer: Id, levels: usize) -> bool {
+        let Object::Epoll(interests) = &self.table.get(id).object else { return false };
+        id == outer
+            || levels == 0
+            || interests.iter().any(|entry| self.nests_badly(entry.id, outer, levels - 1))
+    }
+
+    /// Handles `epoll_ctl`. An event wakes all sets with `EPOLLEXCLUSIVE`, as its manual allows.
     pub fn control_epoll(&mut self, epoll: i32, op: i32, fd: i32, event: (i32, u64)) -> Result {
         let id = self.table.id(fd)?;
         match self.table.get(id).object {
-            Object::Epoll(_) => return unsupported("an `epoll` set inside another"),
+            Object::Epoll(_) if id == self.table.id(epoll)? || event.0 & EPOLLEXCLUSIVE != 0 => {
+                return errno(EINVAL);
+            }
+            Object::Epoll(_) if self.nests_badly(id, self.table.id(epoll)?, MAX_NESTING - 1) => {
+                return errno(ELOOP);
+            }
+            Object::Epoll(_) => self.net.has_nested_sets = true,
             Object::File(_) | Object::Lower(_) | Object::Null => return errno(EPERM),
             _ => {}
         }
         let (events, token) = event;
         let mut interest = Interest { id, fd, events, token, is_armed: true, is_queued: false };
         interest.is_queued = self.pending(&interest) != 0;
-        let interests = self.interests(self.table.id(epoll)?)?;
+        let checks = self.model.checks_arguments();
+        let is_exclusive = |events: i32| checks && events & EPOLLEXCLUSIVE != 0;
+        let epoll = self.table.id(epoll)?;
+        let interests = self.interests(epoll)?;
         match (op, interests.iter().position(|entry| (entry.id, entry.fd) == (id, fd))) {
+            (EPOLL_CTL_ADD, _) if is_exclusive(events) && events & !EXCLUSIVE_EVENTS != 0 => {
+                return errno(EINVAL);
+            }
+            (EPOLL_CTL_MOD, Some(index)) if is_exclusive(events | interests[index].events) => {
+                return errno(EINVAL);
+            }
             (EPOLL_CTL_ADD, None) => interests.push(interest),
             (EPOLL_CTL_ADD, Some(_)) => return errno(EEXIST),
             (EPOLL_CTL_MOD, Some(index)) if interests[index].is_queued => {
@@ -146,6 +182,9 @@ impl Kernel {
             (EPOLL_CTL_DEL, Some(index)) => drop(interests.remove(index)),
             (EPOLL_CTL_MOD | EPOLL_CTL_DEL, None) => return errno(ENOENT),
             _ => return errno(EINVAL),
+        }
+        if self.net.has_nested_sets && interest.is_queued && op != EPOLL_CTL_DEL {
+            self.wake(epoll, EPOLLIN);
         }
         self.threads.notify();
         Ok(0)

@@ -2,6 +2,10 @@
 //!
 //! The harness delivers segments in order and once. Within a node they arrive immediately.
 
+mod delays;
+mod info;
+mod listeners;
+mod reads;
 mod timeouts;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -10,10 +14,15 @@ use std::net::SocketAddr;
 use libc::*;
 use splitbrain::NodeId;
 
-use super::addresses::{Address, Route};
-use super::descriptors::{Id, Object};
+use self::delays::Delay;
+pub(super) use self::listeners::{Listener, MAX_BACKLOG};
+pub(super) use self::timeouts::retransmission_times;
+use super::addresses::Route;
+use super::ancillary::{Ancillary, Runs};
+use super::descriptors::Id;
 use super::http2::Http2;
 use super::poll::{STATE_CHANGE, events_if};
+use super::sigio::Owner;
 use super::sockets::{Domain, Socket, State};
 use super::threads::Wait;
 use super::{Kernel, Result, Stop, errno};
@@ -42,6 +51,13 @@ impl Endpoint {
 pub(super) struct Network {
     endpoints: BTreeMap<Endpoint, Id>,
     connections: u32,
+    /// The number of sockets created so far.
+    pub sockets: u64,
+    /// The sockets that hold something back, and until when.
+    delays: BTreeMap<Id, (u64, Delay)>,
+    pub owners: BTreeMap<Id, Owner>,
+    /// Whether an `epoll` set has ever been added to another.
+    pub has_nested_sets: bool,
     pub has_stale_timeouts: bool,
     /// The number of ephemeral ports tried so far.
     pub ports: usize,
@@ -71,18 +87,32 @@ pub(super) struct Stream {
     /// Whether it is a pipe or a socket pair.
     pub is_pair: bool,
     pub inbox: VecDeque<u8>,
+    /// What came with `inbox`, if this is a Unix socket.
+    runs: Runs,
+    /// The bytes that a cork holds back.
+    unsent: Vec<u8>,
     /// The number of unread bytes that each direction holds.
     capacity: usize,
     /// The number of bytes that the peer has room for.
     window: usize,
     /// The number of bytes read that the peer has not heard of.
     consumed: usize,
+    /// The number of bytes in `inbox` that count as read, because a call waits for more.
+    freed: usize,
     has_sent_fin: bool,
     has_received_fin: bool,
     is_read_shut: bool,
     /// The length up to which a write is never split. With a smaller window, it is not writable.
     atomic_length: usize,
     liveness: timeouts::Liveness,
+    counters: info::Counters,
+}
+
+impl Socket {
+    fn stream(&mut self) -> &mut Stream {
+        let State::Stream(stream) = &mut self.state else { unreachable!("a stream") };
+        stream
+    }
 }
 
 impl Stream {
@@ -90,13 +120,18 @@ impl Stream {
         self.phase == Phase::Open && !(self.has_sent_fin && self.has_received_fin)
     }
 
-    pub fn readiness(&self) -> i32 {
+    fn is_read_closed(&self) -> bool {
+        self.phase == Phase::Broken || self.is_read_shut || self.has_received_fin
+    }
+
+    /// Returns its events, if it takes `low_water` bytes to be readable.
+    pub fn readiness(&self, low_water: usize) -> i32 {
         let is_eof = self.has_received_fin || self.is_read_shut;
         match self.phase {
             Phase::Connecting => 0,
             Phase::Broken => EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLHUP,
             Phase::Open => {
-                events_if(!self.inbox.is_empty(), EPOLLIN)
+                events_if(self.inbox.len() >= low_water.min(self.capacity.div_ceil(2)), EPOLLIN)
                     | events_if(is_eof, EPOLLIN | EPOLLRDHUP)
                     | events_if(self.window > 0 || self.has_sent_fin, EPOLLOUT)
                     | events_if(is_eof && self.has_sent_fin, EPOLLHUP)
@@ -115,7 +150,7 @@ impl Stream {
 }
 
 impl Kernel {
-    fn new_stream(end: Endpoint, phase: Phase, is_pair: bool, capacity: usize) -> Stream {
+    fn new_stream(&self, end: Endpoint, phase: Phase, is_pair: bool, capacity: usize) -> Stream {
         Stream {
             end,
             phase,
@@ -125,11 +160,19 @@ impl Kernel {
             capacity,
             window: capacity,
             consumed: 0,
+            freed: 0,
+            runs: Runs::default(),
+            unsent: Vec::new(),
             has_sent_fin: false,
             has_received_fin: false,
             is_read_shut: false,
             atomic_length: 1,
-            liveness: Default::default(),
+            liveness: timeouts::Liveness { heard: self.now, ..Default::default() },
+            counters: info::Counters {
+                last_sent: self.now,
+                last_received: self.now,
+                ..Default::default()
+            },
         }
     }
 
@@ -141,13 +184,10 @@ impl Kernel {
         Connection { client, incarnation, number, port: to.port(), is_ipv6: to.is_ipv6() }
     }
 
-    /// Opens the two ends of a socket pair or a pipe, with these flags.
+    /// Opens the two ends of a pipe, with these flags.
     pub fn open_pair(&mut self, flags: [i32; 2]) -> [i32; 2] {
-        let is_pipe = flags[0] & O_ACCMODE != O_RDWR;
-        let domain = if is_pipe { Domain::Pipe } else { Domain::Unix };
-        let ids = flags
-            .map(|flags| self.table.add_description(Socket::object(domain, State::Fresh), flags));
-        self.join_pair(ids, if is_pipe { PIPE_CAPACITY } else { self.buffer });
+        let ids = flags.map(|flags| self.add_socket(Socket::new(Domain::Pipe, SOCK_STREAM), flags));
+        self.join_pair(ids, PIPE_CAPACITY);
         ids.map(|id| self.table.attach(id) as i32)
     }
 
@@ -160,7 +200,7 @@ impl Kernel {
             Connection { client: self.me, incarnation: u64::MAX, number, port: 0, is_ipv6: false };
         for id in ids {
             let end = Endpoint { connection, is_client: id == ids[0], peer: self.me };
-            let mut stream = Self::new_stream(end, Phase::Open, true, capacity);
+            let mut stream = self.new_stream(end, Phase::Open, true, capacity);
             if self.model.has_atomic_pipes() && self.socket_at(id).domain == Domain::Pipe {
                 stream.atomic_length = PIPE_BUF;
             }
@@ -176,47 +216,37 @@ impl Kernel {
         (self.model.has_socket_details() && self.socket_at(id).domain == Domain::Unix).then_some(id)
     }
 
-    pub fn listen(&mut self, fd: i32) -> Result {
-        let socket = self.socket(fd)?;
-        match socket.state {
-            State::Fresh => {
-                if socket.domain != Domain::Unix {
-                    self.ensure_bound(fd)?;
-                } else if socket.unix.binding.is_none() {
-                    return errno(EINVAL);
-                }
-                self.socket(fd)?.state = State::Listening(VecDeque::new());
-                self.socket(fd)?.peer_pid = self.process().id;
-                Ok(0)
-            }
-            State::Listening(_) => Ok(0),
-            State::Stream(_) => errno(EINVAL),
-            State::Udp(_) => errno(EOPNOTSUPP),
+    /// Applies `SO_SNDBUF` to a Unix stream.
+    pub(super) fn resize_unix_stream(&mut self, id: Id) {
+        let socket = self.socket_ref(id);
+        if let (Some(size), State::Stream(stream)) = (socket.buffer_size(SO_SNDBUF), &socket.state)
+            && let Some(peer) = self.unix_peer(stream.end)
+        {
+            let peer = self.socket_at(peer).stream();
+            let used = peer.inbox.len() - peer.freed;
+            peer.capacity = size.max(used);
+            peer.consumed = 0;
+            self.socket_at(id).stream().window = size.saturating_sub(used);
+            self.wake(id, EPOLLOUT);
         }
     }
 
-    pub fn accept(&mut self, fd: i32, flags: i32) -> Result<(usize, Option<Address>)> {
-        let (listener, socket) = (self.table.id(fd)?, self.socket(fd)?);
-        let State::Listening(queue) = &mut socket.state else { return errno(EINVAL) };
-        let (next, timeout) = (queue.pop_front(), socket.receive_timeout);
-        let Some(id) = next else { return self.or_block(listener, (true, timeout), errno(EAGAIN)) };
-        self.table.get_mut(id).flags |= flags & O_NONBLOCK;
-        Ok((self.table.attach(id), self.socket_at(id).last_peer()))
-    }
-
-    pub(super) fn connect_stream(&mut self, fd: i32, to: SocketAddr) -> Result {
-        let id = self.table.id(fd)?;
+    pub(super) fn connect_stream(&mut self, id: Id, to: SocketAddr, may_wait: bool) -> Result {
         let has_waited = self.threads.current().call.has_waited;
-        let is_new = matches!(self.socket(fd)?.state, State::Fresh);
+        let is_new = matches!(self.socket_at(id).state, State::Fresh);
         if is_new {
             let attempt = Some(Attempt { bound: self.socket_at(id).local });
-            let Route { node: peer, from, to } = self.route(fd, None, to)?;
+            let Route { node: peer, from, to } = self.route(id, None, to)?;
             let end = Endpoint { connection: self.new_connection(to), is_client: true, peer };
-            let stream = Self::new_stream(end, Phase::Connecting, false, self.buffer);
+            let stream = self.new_stream(end, Phase::Connecting, false, self.buffer);
             let socket = self.socket_at(id);
             socket.state = State::Stream(Stream { attempt, ..stream });
             socket.local = Some(from);
             socket.peer = Some(to);
+            socket.error = 0;
+            if socket.options.contains_key(&(SOL_TCP, TCP_SYNCNT)) {
+                self.invalidate_timeouts();
+            }
             self.net.endpoints.insert(end, id);
             if peer == self.me {
                 self.handle_connect(Endpoint { is_client: false, ..end }, from, to)
@@ -224,7 +254,7 @@ impl Kernel {
                 self.transmit(end, Segment::Connect { from_port: from.port() })
             }
         }
-        let blocks = self.blocks(id, true);
+        let blocks = self.blocks(id, may_wait);
         let may_repeat = self.model.has_socket_details();
         let socket = self.socket_at(id);
         let State::Stream(stream) = &mut socket.state else { return errno(EISCONN) };
@@ -246,26 +276,6 @@ impl Kernel {
                 socket.take_error().and(errno(ECONNABORTED))
             }
         }
-    }
-
-    fn handle_connect(&mut self, end: Endpoint, from: SocketAddr, to: SocketAddr) {
-        let listener = self.find_socket(|socket| {
-            matches!(socket.state, State::Listening(_)) && socket.is_bound_to(to)
-        });
-        let Some(listener) = listener else { return self.transmit(end, Segment::Abort) };
-        let state = State::Stream(Self::new_stream(end, Phase::Open, false, self.buffer));
-        let object = self.socket_at(listener).accepted(state, [to, from]);
-        let id = self.table.add_description(object, O_RDWR);
-        self.net.endpoints.insert(end, id);
-        self.queue_connection(listener, id);
-        self.transmit(end, Segment::Accept);
-    }
-
-    pub(super) fn queue_connection(&mut self, listener: Id, id: Id) {
-        if let State::Listening(queue) = &mut self.socket_at(listener).state {
-            queue.push_back(id);
-        }
-        self.wake(listener, EPOLLIN);
     }
 
     fn transmit(&mut self, end: Endpoint, segment: Segment) {
@@ -315,6 +325,7 @@ impl Kernel {
                 Segment::Window(_) | Segment::Finish | Segment::Abort | Segment::Alive => {}
             };
         };
+        let now = self.now;
         let Socket { state: State::Stream(stream), error, .. } = self.socket_at(id) else {
             unreachable!("only streams have ends")
         };
@@ -325,14 +336,24 @@ impl Kernel {
         };
         match segment {
             Segment::Connect { .. } => unreachable!("a connection opens once"),
-            Segment::Accept => stream.phase = Phase::Open,
+            Segment::Accept => {
+                stream.phase = Phase::Open;
+                stream.counters.round_trip = now - stream.liveness.heard;
+            }
             Segment::Probe => return self.transmit(end, Segment::Alive),
-            Segment::Alive => return,
+            Segment::Alive => {
+                let counters = &mut stream.counters;
+                return counters.acknowledged =
+                    counters.probed.take().unwrap_or(counters.acknowledged);
+            }
             Segment::Data { .. } if stream.is_read_shut && stream.has_sent_fin => {
                 self.handle_segment(end, Segment::Abort);
                 return self.transmit(end, Segment::Abort);
             }
-            Segment::Data { bytes, .. } => stream.inbox.extend(bytes.0),
+            Segment::Data { bytes, .. } => {
+                stream.inbox.extend(bytes.0);
+                stream.counters.last_received = now;
+            }
             Segment::Window(bytes) => stream.window += bytes as usize,
             Segment::Finish => stream.has_received_fin = true,
             Segment::Abort => {
@@ -343,42 +364,16 @@ impl Kernel {
                     _ => ECONNRESET,
                 };
                 stream.phase = Phase::Broken;
+                stream.unsent.clear();
                 self.net.endpoints.remove(&end);
             }
+        }
+        if self.socket_at(id).awaits_accept {
+            self.end_delay(id);
         }
         if let Some(edge) = edge {
             self.wake(id, edge);
         }
-    }
-
-    pub(super) fn read_stream(&mut self, id: Id, buffer: &mut [u8], peek: bool) -> Result {
-        let socket = self.socket_at(id);
-        let State::Stream(stream) = &mut socket.state else {
-            return errno(if socket.domain == Domain::Unix { EINVAL } else { ENOTCONN });
-        };
-        if stream.inbox.is_empty() {
-            let is_closed =
-                stream.phase == Phase::Broken || stream.is_read_shut || stream.has_received_fin;
-            if stream.has_received_fin && !stream.is_pair {
-                return Ok(0);
-            }
-            socket.take_error()?;
-            return if is_closed { Ok(0) } else { errno(EAGAIN) };
-        }
-        let length = buffer.len().min(stream.inbox.len());
-        let (front, back) = stream.inbox.as_slices();
-        let first = length.min(front.len());
-        buffer[..first].copy_from_slice(&front[..first]);
-        buffer[first..length].copy_from_slice(&back[..length - first]);
-        if !peek {
-            stream.inbox.drain(..length);
-            stream.consumed += length;
-            if stream.consumed >= stream.capacity.div_ceil(2) && stream.phase == Phase::Open {
-                let (end, bytes) = (stream.end, std::mem::take(&mut stream.consumed));
-                self.transmit(end, Segment::Window(bytes as u32));
-            }
-        }
-        Ok(length)
     }
 
     /// A blocking write returns only after the last byte, an error or its timeout.
@@ -386,14 +381,16 @@ impl Kernel {
         &mut self,
         id: Id,
         bytes: &[u8],
-        wait_mode: (bool, Option<u64>),
+        flags: i32,
+        ancillary: Option<Ancillary>,
     ) -> Result {
+        let wait_mode = (flags & MSG_DONTWAIT == 0, self.socket_at(id).send_timeout);
         let mut written = self.threads.current().call.written;
         if written > 0 && self.socket_at(id).error != 0 {
             // The next call reports the error.
             return Ok(written);
         }
-        let result = self.write_stream(id, &bytes[written..]);
+        let result = self.write_stream(id, &bytes[written..], flags, ancillary);
         written += result.as_ref().unwrap_or(&0);
         self.threads.current().call.written = written;
         if written < bytes.len() {
@@ -407,12 +404,20 @@ impl Kernel {
         }
     }
 
-    fn write_stream(&mut self, id: Id, bytes: &[u8]) -> Result {
+    fn write_stream(
+        &mut self,
+        id: Id,
+        bytes: &[u8],
+        flags: i32,
+        ancillary: Option<Ancillary>,
+    ) -> Result {
         let may_split = self.table.get(id).flags & O_NONBLOCK != 0;
         let split = self.split_point(bytes.len()).filter(|_| may_split);
         let now = self.now;
         let socket = self.socket_at(id);
         let is_unix = socket.domain == Domain::Unix;
+        let is_corked = socket.is_tcp() && (flags & MSG_MORE != 0 || socket.has(SOL_TCP, TCP_CORK));
+        let min_length = if is_corked { socket.segment_size() } else { 0 };
         if !is_unix {
             socket.take_error()?;
         }
@@ -439,7 +444,20 @@ impl Kernel {
         let end = stream.end;
         let length = split.unwrap_or(bytes.len()).min(stream.window);
         stream.window -= length;
-        self.transmit(end, Segment::Data { bytes: Bytes(bytes[..length].to_vec()), note: None });
+        stream.unsent.extend(&bytes[..length]);
+        stream.counters.last_sent = now;
+        let holds_back = stream.unsent.len() < min_length && stream.window > 0;
+        if let Some(ancillary) = ancillary
+            && let Some(peer) = self.unix_peer(end)
+        {
+            let ancillary = self.pack([id, peer], ancillary);
+            self.socket_at(peer).stream().runs.push(length, ancillary);
+        }
+        if holds_back {
+            self.delay(id, Delay::Cork);
+        } else {
+            self.uncork_stream(id);
+        }
         if split.is_some() {
             // A short write means a full buffer, so the caller waits for a new edge.
             self.wake(id, EPOLLOUT);
@@ -447,27 +465,9 @@ impl Kernel {
         Ok(length)
     }
 
-    pub fn shut_down(&mut self, fd: i32, how: i32) -> Result {
-        let id = self.table.id(fd)?;
-        let model = self.model;
-        let socket = self.socket(fd)?;
-        let stream = match &mut socket.state {
-            State::Udp(udp) if model.has_socket_details() => {
-                // This takes effect even if the call fails.
-                udp.shut_down(how);
-                let result = socket.peer_address().map(|_| 0);
-                self.wake(id, STATE_CHANGE);
-                return result;
-            }
-            State::Stream(stream) if stream.is_connected() || stream.is_pair => stream,
-            // Linux ignores it, and the JDK does it before it closes any socket.
-            State::Listening(_) if how == SHUT_WR => return Ok(0),
-            State::Listening(_) => return super::unsupported("`shutdown` of a listener"),
-            _ => {
-                self.wake(id, STATE_CHANGE);
-                return errno(ENOTCONN);
-            }
-        };
+    pub(super) fn shut_down_stream(&mut self, id: Id, how: i32) {
+        self.uncork_stream(id);
+        let stream = self.socket_at(id).stream();
         stream.is_read_shut |= how != SHUT_WR;
         let end = stream.end;
         if how != SHUT_RD && !std::mem::replace(&mut stream.has_sent_fin, true) {
@@ -482,15 +482,17 @@ impl Kernel {
             self.wake(peer, STATE_CHANGE);
         }
         self.wake(id, STATE_CHANGE);
-        Ok(0)
     }
 
-    pub(super) fn close_socket(&mut self, id: Id) {
+    /// Ends the connection of a socket, or those that wait for it, and leaves it fresh.
+    pub(super) fn close_connections(&mut self, id: Id, resets: bool) {
         self.invalidate_timeouts();
-        let socket = self.socket_at(id);
-        let resets = socket.resets_on_close;
-        match std::mem::replace(&mut socket.state, State::Fresh) {
-            State::Listening(queue) => {
+        self.end_delay(id);
+        self.end_delays(
+            |_, delay| matches!(delay, Delay::Accept { listener, .. } if listener == id),
+        );
+        match std::mem::replace(&mut self.socket_at(id).state, State::Fresh) {
+            State::Listening(Listener { queue, .. }) => {
                 for waiting in queue {
                     self.socket_at(waiting).resets_on_close = true;
                     self.release(waiting);
@@ -510,34 +512,22 @@ impl Kernel {
                     self.socket_at(peer).error = ECONNRESET;
                     self.wake(peer, STATE_CHANGE);
                 }
+                self.drop_rights(stream.runs.into_rights());
             }
-            State::Fresh | State::Udp(_) => {}
+            State::Fresh | State::Datagrams(_) => {}
         }
     }
 
     /// Returns the connections to other nodes that `close_socket` would reset.
     pub(super) fn resets_on_exit(&self) -> Vec<Connection> {
-        let socket = |id: Id| match &self.table.descriptions[id].as_ref()?.object {
-            Object::Socket(socket) => Some(socket),
-            _ => None,
-        };
-        let mut resets = Vec::new();
-        let mut add = |state: &State| {
-            if let State::Stream(stream) = state
-                && stream.is_connected()
-                && stream.end.peer != self.me
-            {
-                resets.push(stream.end.connection);
-            }
-        };
-        for open in (0..self.table.descriptions.len()).filter_map(socket) {
-            if let State::Listening(queue) = &open.state {
-                queue.iter().filter_map(|id| socket(*id)).for_each(|queued| add(&queued.state));
-            } else if open.resets_on_close || open.unread() > 0 {
-                add(&open.state);
-            }
-        }
-        resets
+        let resets = self.sockets().filter_map(|(_, socket)| {
+            let State::Stream(stream) = &socket.state else { return None };
+            let resets =
+                socket.awaits_accept || socket.resets_on_close || stream.inbox.len() > stream.freed;
+            (resets && stream.is_connected() && stream.end.peer != self.me)
+                .then_some(stream.end.connection)
+        });
+        resets.collect()
     }
 
     /// Returns the effects of the step, with data split into segments and HTTP/2 decoded.

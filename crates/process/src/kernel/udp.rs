@@ -1,6 +1,5 @@
-//! UDP sockets.
+//! Sends and delivers UDP datagrams.
 
-use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 
 use libc::*;
@@ -8,8 +7,10 @@ use splitbrain::NodeId;
 
 use super::addresses::{Address, Route};
 use super::control::{ControlMessage, SendOptions};
-use super::poll::events_if;
-use super::sockets::{Received, Socket, State};
+use super::datagrams::Message;
+use super::descriptors::Id;
+use super::options::DEFAULT_HOP_LIMIT;
+use super::sockets::Socket;
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::packet::{Bytes, Datagram, node_ip};
 use crate::wire::Effect;
@@ -18,109 +19,95 @@ const MAX_IPV4_PAYLOAD: usize = 65_507;
 const MAX_IPV6_PAYLOAD: usize = 65_527;
 /// The most datagrams that `UDP_SEGMENT` makes of one payload.
 const MAX_SEGMENTS: usize = 128;
-/// About what Linux charges a receive buffer for a datagram, in addition to its payload.
-const DATAGRAM_OVERHEAD: usize = 768;
 
-struct Queued {
-    from: SocketAddr,
-    to: IpAddr,
-    traffic_class: u8,
+/// What control messages report about a received datagram.
+#[derive(Clone, Copy)]
+pub(super) struct Header {
+    pub to: SocketAddr,
+    pub traffic_class: u8,
+    pub hop_limit: i32,
+    /// The number of datagrams that the socket had dropped before.
+    pub drops: u32,
+}
+
+/// A datagram that further sends may extend.
+pub(super) struct Corked {
+    route: Route,
+    options: SendOptions,
     payload: Vec<u8>,
 }
 
-#[derive(Default)]
-pub(super) struct Udp {
-    queue: VecDeque<Queued>,
-    /// The part of the receive buffer that is in use.
-    bytes: usize,
-    is_read_shut: bool,
-    is_write_shut: bool,
-}
-
-impl Udp {
-    pub fn readiness(&self) -> i32 {
-        EPOLLOUT
-            | events_if(!self.queue.is_empty(), EPOLLIN)
-            | events_if(self.is_read_shut, EPOLLIN | EPOLLRDHUP)
-            | events_if(self.is_read_shut && self.is_write_shut, EPOLLHUP)
-    }
-
-    pub fn next_length(&self) -> usize {
-        self.queue.front().map_or(0, |next| next.payload.len())
-    }
-
-    pub fn shut_down(&mut self, how: i32) {
-        self.is_read_shut |= how != SHUT_WR;
-        self.is_write_shut |= how != SHUT_RD;
-    }
-}
-
-impl Socket {
-    fn udp(&mut self) -> &mut Udp {
-        let State::Udp(udp) = &mut self.state else { unreachable!("a UDP socket") };
-        udp
-    }
-
-    pub(super) fn read_datagram(
-        &mut self,
-        buffer: &mut [u8],
-        peek: bool,
-        blocks: bool,
-    ) -> Result<Received> {
-        let udp = self.udp();
-        let Some(&Queued { from, to, traffic_class, ref payload }) = udp.queue.front() else {
-            return if udp.is_read_shut && blocks {
-                Ok(Received::default())
-            } else {
-                errno(EAGAIN)
-            };
-        };
-        let length = payload.len();
-        let copied = length.min(buffer.len());
-        buffer[..copied].copy_from_slice(&payload[..copied]);
-        if !peek {
-            udp.queue.pop_front();
-            udp.bytes -= length + DATAGRAM_OVERHEAD;
-        }
-        let control = self.control_messages(to, traffic_class);
-        Ok(Received { length, from: Some(self.export(from)), control })
-    }
+fn check_size(length: usize, to: SocketAddr) -> Result<()> {
+    let max = if to.is_ipv6() { MAX_IPV6_PAYLOAD } else { MAX_IPV4_PAYLOAD };
+    if length > max { errno(EMSGSIZE) } else { Ok(()) }
 }
 
 impl Kernel {
     pub(super) fn send_datagrams(
         &mut self,
-        fd: i32,
+        id: Id,
         bytes: &[u8],
         to: Option<Address>,
         control: &[ControlMessage],
+        flags: i32,
     ) -> Result {
-        let socket = self.socket(fd)?;
-        let to = to.map(|to| socket.import_destination(&to)).transpose()?;
-        let to = to.or(socket.peer).ok_or(Stop::Errno(EDESTADDRREQ))?;
-        if bytes.len() > if to.is_ipv6() { MAX_IPV6_PAYLOAD } else { MAX_IPV4_PAYLOAD } {
-            return errno(EMSGSIZE);
-        }
-        let SendOptions { source, traffic_class, segment_size } =
-            socket.send_options(to.ip(), control)?;
-        if socket.udp().is_write_shut {
-            return errno(EPIPE);
-        }
-        if source.is_some_and(|source| !self.is_local(source)) {
-            return unsupported("a datagram from the address of another host");
-        }
-        let Route { node, from, to } = self.route(fd, source, to)?;
-        let size = if segment_size == 0 { usize::MAX } else { segment_size };
-        if bytes.len().div_ceil(size) > MAX_SEGMENTS {
+        let mut corked = match self.socket_at(id).datagrams().corked.take() {
+            Some(corked) => corked,
+            None => self.begin_datagram(id, bytes.len(), to, control)?,
+        };
+        let length = corked.payload.len() + bytes.len();
+        check_size(length, corked.route.to)?;
+        if length.div_ceil(corked.options.max_payload()) > MAX_SEGMENTS {
             return errno(EINVAL);
         }
-        for payload in bytes.chunks(size).chain(bytes.is_empty().then_some(bytes)) {
+        corked.payload.extend(bytes);
+        let socket = self.socket_at(id);
+        socket.datagrams().corked = Some(corked);
+        if flags & MSG_MORE == 0 && !socket.has(SOL_UDP, UDP_CORK) {
+            self.uncork_datagram(id);
+        }
+        Ok(bytes.len())
+    }
+
+    fn begin_datagram(
+        &mut self,
+        id: Id,
+        length: usize,
+        to: Option<Address>,
+        control: &[ControlMessage],
+    ) -> Result<Corked> {
+        let socket = self.socket_at(id);
+        let to = to.map(|to| socket.import_destination(&to)).transpose()?;
+        let to = to.or(socket.peer).ok_or(Stop::Errno(EDESTADDRREQ))?;
+        check_size(length, to)?;
+        let options = socket.send_options(to.ip(), control)?;
+        if socket.datagrams().is_write_shut {
+            return errno(EPIPE);
+        }
+        if options.source.is_some_and(|source| !self.is_local(source)) {
+            return unsupported("a datagram from the address of another host");
+        }
+        Ok(Corked { route: self.route(id, options.source, to)?, options, payload: Vec::new() })
+    }
+
+    pub(super) fn uncork_datagram(&mut self, id: Id) {
+        let Some(corked) = self.socket_at(id).datagrams().corked.take() else { return };
+        let Corked { route: Route { node, from, to }, options, payload } = corked;
+        let has_limit =
+            self.model.has_exact_options() && i32::from(options.hop_limit) != DEFAULT_HOP_LIMIT;
+        let empty = payload.is_empty().then_some(&payload[..]);
+        for part in payload.chunks(options.max_payload()).chain(empty) {
             let datagram = Datagram {
                 from_port: from.port(),
                 to_port: to.port(),
-                bytes: Bytes(payload.to_vec()),
+                bytes: Bytes(part.to_vec()),
                 is_ipv6: to.is_ipv6(),
-                traffic_class: if self.model.has_traffic_classes() { traffic_class } else { 0 },
+                traffic_class: if self.model.has_traffic_classes() {
+                    options.traffic_class
+                } else {
+                    0
+                },
+                hop_limit: has_limit.then_some(options.hop_limit),
             };
             if node == self.me {
                 self.queue_datagram(from.ip(), to.ip(), datagram);
@@ -128,7 +115,6 @@ impl Kernel {
                 self.report(Effect::Datagram(node, datagram));
             }
         }
-        Ok(bytes.len())
     }
 
     pub(super) fn receive_datagram(&mut self, from: NodeId, datagram: Datagram) {
@@ -137,20 +123,20 @@ impl Kernel {
     }
 
     fn queue_datagram(&mut self, from: IpAddr, to: IpAddr, datagram: Datagram) {
-        let Datagram { from_port, to_port, bytes: Bytes(payload), traffic_class, .. } = datagram;
-        let from = SocketAddr::new(from, from_port);
-        let receiver = self.find_socket(|socket| {
-            socket.is_udp()
-                && socket.is_bound_to(SocketAddr::new(to, to_port))
-                && socket.peer.is_none_or(|peer| peer == from)
-        });
-        let Some(id) = receiver else { return };
-        let capacity = self.buffer;
-        let udp = self.socket_at(id).udp();
-        if udp.bytes < capacity {
-            udp.bytes += payload.len() + DATAGRAM_OVERHEAD;
-            udp.queue.push_back(Queued { from, to, traffic_class, payload });
-            self.wake(id, EPOLLIN);
+        let Datagram { bytes: Bytes(payload), traffic_class, .. } = datagram;
+        let from = SocketAddr::new(from, datagram.from_port);
+        let to = SocketAddr::new(to, datagram.to_port);
+        let Some(id) = self.receiver([from, to], Socket::is_udp) else { return };
+        let capacity = self.socket_ref(id).buffer_size(SO_RCVBUF).unwrap_or(self.buffer);
+        let socket = self.socket_at(id);
+        let from = Some(socket.export(from));
+        let datagrams = socket.datagrams();
+        if datagrams.bytes >= capacity {
+            datagrams.drops += 1;
+            return;
         }
+        let hop_limit = datagram.hop_limit.map_or(DEFAULT_HOP_LIMIT, i32::from);
+        let header = Some(Header { to, traffic_class, hop_limit, drops: datagrams.drops });
+        self.enqueue(id, Message { from, payload, header, ..Message::default() });
     }
 }

@@ -14,7 +14,7 @@ use super::{calls, node, origin};
 use crate::kernel::addresses::{Address, loopback, to_ipv6, wildcard};
 
 /// The id of the user and of the group that a node runs as.
-pub(super) const USER_ID: u32 = 1000;
+pub(super) use crate::kernel::USER_ID;
 
 /// The next definition of a replaced function.
 struct Original {
@@ -206,7 +206,7 @@ unsafe extern "C" fn getaddrinfo(name: usize, service: usize, hints: usize, list
     let Some(ip) = ip else { return EAI_NONAME as isize };
     let port = if service == 0 { Ok(0) } else { port.parse() };
     let Ok(port) = port else { return EAI_SERVICE as isize };
-    let bytes = calls::encode_address(&Address::Ip(SocketAddr::new(ip, port)));
+    let bytes = Address::Ip(SocketAddr::new(ip, port)).encode();
     // glibc's `freeaddrinfo` expects the entry and its address in one allocation.
     // SAFETY: the call takes no pointer.
     let entry = unsafe { malloc(size_of::<addrinfo>() + bytes.len()) } as usize;

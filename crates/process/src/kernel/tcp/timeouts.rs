@@ -1,4 +1,4 @@
-//! Keepalive and `TCP_USER_TIMEOUT` between nodes. Times are in microseconds.
+//! Keepalive, `TCP_SYNCNT` and `TCP_USER_TIMEOUT` between nodes. Times are in microseconds.
 //!
 //! The harness retransmits a probe like any segment, so one stands for all of `TCP_KEEPCNT`. It
 //! also sees the acknowledgements, and reports data that has gone without one for too long.
@@ -8,19 +8,25 @@ use libc::*;
 use super::{Endpoint, Phase};
 use crate::kernel::Kernel;
 use crate::kernel::descriptors::{Id, Object};
-use crate::kernel::options::keepalive_default;
 use crate::kernel::sockets::{Socket, State};
 use crate::packet::{Connection, Segment};
 
-const MICROS_PER_MILLI: u64 = 1000;
-const MICROS_PER_SECOND: u64 = 1_000_000;
+pub(super) const MICROS_PER_MILLI: u64 = 1000;
+pub(super) const MICROS_PER_SECOND: u64 = 1_000_000;
+const MAX_BACKOFF_SECONDS: i32 = 120;
+
+/// Returns the seconds at which Linux sends a SYN, starting with 0.
+pub(in crate::kernel) fn retransmission_times() -> impl Iterator<Item = i32> {
+    let next = |time: &i32| Some(time + MAX_BACKOFF_SECONDS.min(time + 1));
+    std::iter::successors(Some(0), next).take(1 + usize::from(u8::MAX))
+}
 
 #[derive(Default)]
 pub(super) struct Liveness {
     /// When the last segment arrived.
-    heard: u64,
+    pub heard: u64,
     /// When a probe was sent, if nothing has arrived since.
-    probed: Option<u64>,
+    pub probed: Option<u64>,
     /// Since when a write has waited for the peer's window.
     pub blocked: Option<u64>,
 }
@@ -38,10 +44,7 @@ impl Socket {
     }
 
     fn next_keepalive(&self, liveness: &Liveness) -> (u64, Action) {
-        let value = |name| {
-            let value = self.options.get(&(SOL_TCP, name)).copied();
-            value.or(keepalive_default(name)).expect("an option of keepalive") as u64
-        };
+        let value = |name| self.option((SOL_TCP, name)) as u64;
         let [idle, interval] =
             [TCP_KEEPIDLE, TCP_KEEPINTVL].map(|name| value(name) * MICROS_PER_SECOND);
         let Some(probed) = liveness.probed else { return (liveness.heard + idle, Action::Probe) };
@@ -55,6 +58,11 @@ impl Socket {
 
     fn next_timeout(&self) -> Option<(u64, Action)> {
         let State::Stream(stream) = &self.state else { return None };
+        if stream.phase == Phase::Connecting {
+            let retries = *self.options.get(&(SOL_TCP, TCP_SYNCNT))? as usize;
+            let seconds = retransmission_times().nth(retries + 1)? as u64;
+            return Some((stream.liveness.heard + seconds * MICROS_PER_SECOND, Action::GiveUp));
+        }
         let keeps_alive = self.option((SOL_SOCKET, SO_KEEPALIVE)) != 0;
         let keepalive = keeps_alive.then(|| self.next_keepalive(&stream.liveness));
         let window = stream.liveness.blocked.zip(self.user_timeout());
@@ -93,13 +101,20 @@ impl Kernel {
 
     /// Makes the scheduler compute the next timeout again.
     pub(in crate::kernel) fn invalidate_timeouts(&mut self) {
-        self.net.has_stale_timeouts = self.has_tcp_timeouts;
+        self.net.has_stale_timeouts |= self.has_tcp_timeouts;
     }
 
     /// Handles the timeouts that are due, and returns the time until the next one.
     pub(in crate::kernel) fn expire_connections(&mut self) -> Option<u64> {
         let now = self.now;
+        self.end_delays(|deadline, _| deadline <= now);
         self.net.has_stale_timeouts = false;
+        let next = self.expire_watched();
+        self.net.delays.values().map(|(deadline, _)| deadline - now).chain(next).min()
+    }
+
+    fn expire_watched(&mut self) -> Option<u64> {
+        let now = self.now;
         loop {
             let timeouts = self
                 .watched()

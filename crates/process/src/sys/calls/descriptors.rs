@@ -60,6 +60,7 @@ pub(super) fn writev(kernel: &mut Kernel, fd: i32, parts: Pointer, count: u32) -
 }
 
 pub(super) fn close(kernel: &mut Kernel, fd: i32) -> Result {
+    kernel.linger(fd)?;
     kernel.close(fd)
 }
 
@@ -110,6 +111,9 @@ pub(super) fn fcntl(kernel: &mut Kernel, fd: i32, command: i32, argument: Pointe
         F_DUPFD => kernel.duplicate(fd, value).and_then(|new| opened(kernel, new, 0)),
         F_DUPFD_CLOEXEC => {
             kernel.duplicate(fd, value).and_then(|new| opened(kernel, new, O_CLOEXEC))
+        }
+        _ if sockets::OWNER_COMMANDS.contains(&command) => {
+            sockets::fcntl(kernel, fd, command, argument)
         }
         F_GETFL => Ok(flags as usize),
         F_SETFL if value & O_DIRECT != 0 => unsupported("`O_DIRECT`"),

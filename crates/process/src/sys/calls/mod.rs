@@ -31,7 +31,6 @@ use crate::kernel::{Kernel, Result, Stop, errno};
 
 pub(super) use mappings::{map_shared, reconciled};
 pub(super) use signals::run_handlers;
-pub(super) use sockets::addresses::encode_address;
 pub(super) use time::{clock, split_micros};
 
 /// The result of a call that has ended, or its error number.

@@ -155,3 +155,16 @@ pub(super) fn epoll_pwait(
     mask_call(kernel, mask)?;
     epoll_wait(kernel, epoll, events, count, millis)
 }
+
+pub(super) fn epoll_pwait2(
+    kernel: &mut Kernel,
+    epoll: i32,
+    events: Pointer,
+    count: i32,
+    timeout: Pointer,
+    mask: Pointer,
+) -> Result {
+    mask_call(kernel, mask)?;
+    let timeout = read_duration(timeout, TIMESPEC)?;
+    events.with_packed(count.max(0) as usize, |events| kernel.wait_epoll(epoll, events, timeout))
+}

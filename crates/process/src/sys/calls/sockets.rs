@@ -2,40 +2,33 @@
 
 pub(super) mod addresses;
 pub(super) mod messages;
-pub(super) mod options;
+mod requests;
 
 use libc::*;
 
 use self::addresses::{read_address, write_address};
+pub(super) use self::requests::{OWNER_COMMANDS, fcntl, ioctl};
 use super::descriptors::{opened, opened_pair};
 use super::signals::raise_sigpipe;
-use crate::kernel::names::{IOCTL_REQUESTS, name_of};
 use crate::kernel::sockets::Received;
-use crate::kernel::{Kernel, Result, errno, unsupported};
+use crate::kernel::{Kernel, Result, errno};
 use crate::sys::pointer::Pointer;
 
+/// No option that is simulated has a longer value.
+const MAX_OPTION_SIZE: i32 = 16;
+
 pub(super) fn socket(kernel: &mut Kernel, family: i32, kind: i32, protocol: i32) -> Result {
-    let is_guest = kernel.has_guest();
-    // Runtimes probe for these, and do without them. Servers look for syslog and journald.
-    match (family, kind & !(SOCK_CLOEXEC | SOCK_NONBLOCK), protocol) {
-        (AF_NETLINK, ..) if is_guest => errno(EAFNOSUPPORT),
-        (AF_UNIX, SOCK_DGRAM, _) if is_guest => errno(ESOCKTNOSUPPORT),
-        (.., IPPROTO_MPTCP) if is_guest => errno(EPROTONOSUPPORT),
-        _ => kernel.open_socket(family, kind, protocol).and_then(|fd| opened(kernel, fd, kind)),
-    }
+    kernel.open_socket(family, kind, protocol).and_then(|fd| opened(kernel, fd, kind))
 }
 
 pub(super) fn socketpair(
     kernel: &mut Kernel,
     family: i32,
     kind: i32,
-    _protocol: i32,
+    protocol: i32,
     ends: Pointer,
 ) -> Result<()> {
-    if (family, kind & 0xf) != (AF_UNIX, SOCK_STREAM) {
-        return unsupported("the system call `socketpair`");
-    }
-    let pair = kernel.open_pair([O_RDWR | kind & O_NONBLOCK; 2]);
+    let pair = kernel.open_socket_pair(family, kind, protocol)?;
     opened_pair(kernel, pair, kind, ends)
 }
 
@@ -43,8 +36,8 @@ pub(super) fn bind(kernel: &mut Kernel, fd: i32, address: Pointer, size: socklen
     kernel.bind(fd, read_address(address, size)?)
 }
 
-pub(super) fn listen(kernel: &mut Kernel, fd: i32) -> Result {
-    kernel.listen(fd)
+pub(super) fn listen(kernel: &mut Kernel, fd: i32, backlog: u32) -> Result {
+    kernel.listen(fd, backlog)
 }
 
 pub(super) fn connect(kernel: &mut Kernel, fd: i32, address: Pointer, size: socklen_t) -> Result {
@@ -100,6 +93,7 @@ pub(super) fn sendto(
     address: Option<Pointer>,
     size: socklen_t,
 ) -> Result {
+    let address = address.filter(|_| size != 0 || !kernel.model.checks_arguments());
     let to = address.map(|address| read_address(address, size)).transpose()?;
     let result = bytes.with_bytes(length, |bytes| kernel.send(fd, bytes, to, &[], flags));
     raise_sigpipe(kernel, result, flags)
@@ -117,16 +111,38 @@ pub(super) fn recvfrom(
     let Received { length, from, .. } =
         buffer.with_buffer(capacity, |buffer| kernel.receive(fd, buffer, flags))?;
     write_address(from, address, size)?;
-    Ok(length.min(capacity))
+    Ok(if flags & MSG_TRUNC != 0 { length } else { length.min(capacity) })
 }
 
-/// Handles the requests that do not apply to all descriptors.
-pub(super) fn ioctl(kernel: &mut Kernel, _fd: i32, request: c_ulong, argument: Pointer) -> Result {
-    match request {
-        // No interface is listed, so libuuid uses a random address.
-        SIOCGIFCONF if kernel.has_guest() => argument.write(0i32).map(|()| 0),
-        _ => unsupported(format!("the `ioctl` request {}", name_of(request, IOCTL_REQUESTS))),
+pub(super) fn setsockopt(
+    kernel: &mut Kernel,
+    fd: i32,
+    level: i32,
+    name: i32,
+    value: Pointer,
+    size: i32,
+) -> Result<()> {
+    kernel.socket(fd)?;
+    kernel.set_option(
+        fd,
+        (level, name),
+        &value.read_array(size.clamp(0, MAX_OPTION_SIZE) as usize)?,
+    )
+}
+
+pub(super) fn getsockopt(
+    kernel: &mut Kernel,
+    fd: i32,
+    level: i32,
+    name: i32,
+    to: Pointer,
+    size: Pointer,
+) -> Result<()> {
+    let mut value = kernel.option(fd, (level, name))?;
+    if kernel.model.has_exact_options() {
+        value.truncate(size.read::<i32>()?.try_into().or(errno(EINVAL))?);
     }
+    write_truncated(&value, to, size)
 }
 
 /// Writes as much of a value as fits in `size` bytes, and stores its full size there.

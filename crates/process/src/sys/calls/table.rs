@@ -145,21 +145,22 @@ table! {
     SYS_recvfrom, Both, sockets::recvfrom, HOLDS_DESCRIPTOR;
     SYS_sendmsg, Both, sockets::messages::sendmsg, HOLDS_DESCRIPTOR;
     SYS_recvmsg, Both, sockets::messages::recvmsg, HOLDS_DESCRIPTOR;
-    SYS_sendmmsg, Both, sockets::messages::sendmmsg;
+    SYS_sendmmsg, Both, sockets::messages::sendmmsg, HOLDS_DESCRIPTOR;
     SYS_recvmmsg, Both, sockets::messages::recvmmsg, HOLDS_DESCRIPTOR;
-    SYS_setsockopt, Both, sockets::options::setsockopt;
-    SYS_getsockopt, Both, sockets::options::getsockopt;
+    SYS_setsockopt, Both, sockets::setsockopt;
+    SYS_getsockopt, Both, sockets::getsockopt;
 
     // Readiness.
     SYS_poll, Both, poll::poll, NEVER_RESTARTS;
     SYS_ppoll, Both, poll::ppoll, NEVER_RESTARTS;
-    SYS_select, Executables, poll::select, NEVER_RESTARTS;
-    SYS_pselect6, Executables, poll::pselect6, NEVER_RESTARTS;
+    SYS_select, Both, poll::select, NEVER_RESTARTS;
+    SYS_pselect6, Both, poll::pselect6, NEVER_RESTARTS;
     SYS_epoll_create, Both, poll::epoll_create;
     SYS_epoll_create1, Both, poll::epoll_create1;
     SYS_epoll_ctl, Both, poll::epoll_ctl;
     SYS_epoll_wait, Both, poll::epoll_wait, HOLDS_DESCRIPTOR | NEVER_RESTARTS;
     SYS_epoll_pwait, Both, poll::epoll_pwait, HOLDS_DESCRIPTOR | NEVER_RESTARTS;
+    SYS_epoll_pwait2, Both if has_epoll_pwait2, poll::epoll_pwait2, HOLDS_DESCRIPTOR | NEVER_RESTARTS;
     SYS_epoll_pwait2, Executables, absent;
 
     // Memory. The filter passes the other calls of a linked program to the real kernel.

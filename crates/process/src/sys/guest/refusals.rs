@@ -23,7 +23,7 @@ pub(super) fn note_call(
 }
 
 fn refused(number: c_long, arguments: [usize; 6], error: Option<i32>) -> Option<Refused> {
-    let [a, b, c, ..] = arguments;
+    let [a, b, ..] = arguments;
     let option = |name: &str| Refused::Option(name.into());
     if number == SYS_mmap {
         return refused_mapping(arguments, error);
@@ -40,13 +40,7 @@ fn refused(number: c_long, arguments: [usize; 6], error: Option<i32>) -> Option<
         (SYS_setxattr..=SYS_fremovexattr, EOPNOTSUPP) => {
             option(syscalls::Sysno::new(number as usize)?.name())
         }
-        (SYS_socket, EAFNOSUPPORT) => Refused::Netlink,
-        (SYS_socket, ESOCKTNOSUPPORT) => Refused::UnixDatagrams,
-        (SYS_socket, EPROTONOSUPPORT) => option("IPPROTO_MPTCP"),
         (SYS_open | SYS_openat, EOPNOTSUPP) => option("O_TMPFILE"),
-        (SYS_getsockopt, ENOPROTOOPT) if (b as i32, c as i32) == (SOL_SOCKET, SO_REUSEPORT) => {
-            option("SO_REUSEPORT")
-        }
         _ => return None,
     })
 }

@@ -1,17 +1,13 @@
 //! Converts between addresses and the bytes of a `sockaddr`.
 
 use std::mem::offset_of;
-use std::net::SocketAddr;
 
 use libc::*;
 
 use super::{Pointer, write_truncated};
 use crate::kernel::addresses::{Address, UnixName};
-use crate::kernel::{Result, Stop, errno, unsupported};
-
-fn field<const N: usize>(bytes: &[u8], offset: usize) -> Result<[u8; N]> {
-    bytes.get(offset..).and_then(<[u8]>::first_chunk).copied().ok_or(Stop::Errno(EINVAL))
-}
+use crate::kernel::sockets::field;
+use crate::kernel::{Result, errno, unsupported};
 
 pub(super) fn read_address(ptr: Pointer, length: socklen_t) -> Result<Address> {
     if length as usize > size_of::<sockaddr_storage>() {
@@ -32,7 +28,14 @@ pub(super) fn read_address(ptr: Pointer, length: socklen_t) -> Result<Address> {
             Address::Unix(unix_name(&bytes[offset_of!(sockaddr_un, sun_path)..])?)
         }
         AF_INET | AF_UNIX => return errno(EINVAL),
-        AF_UNSPEC => return unsupported("a socket address of the family `AF_UNSPEC`"),
+        AF_NETLINK => Address::Netlink {
+            port: u32::from_ne_bytes(field(bytes, offset_of!(sockaddr_nl, nl_pid))?),
+            groups: u32::from_ne_bytes(field(bytes, offset_of!(sockaddr_nl, nl_groups))?),
+        },
+        AF_UNSPEC => {
+            let ip = field::<4>(bytes, offset_of!(sockaddr_in, sin_addr));
+            Address::Unspecified(ip.ok().zip(port.ok()).map(Into::into))
+        }
         _ => return errno(EAFNOSUPPORT),
     })
 }
@@ -50,28 +53,9 @@ fn unix_name(bytes: &[u8]) -> Result<UnixName> {
     }
 }
 
-pub(in crate::sys) fn encode_address(address: &Address) -> Vec<u8> {
-    let [ipv4, ipv6, unix] =
-        [AF_INET, AF_INET6, AF_UNIX].map(|family| (family as sa_family_t).to_ne_bytes());
-    match address {
-        Address::Ip(SocketAddr::V4(address)) => {
-            let padding = [0; 8];
-            [&ipv4[..], &address.port().to_be_bytes(), &address.ip().octets(), &padding].concat()
-        }
-        Address::Ip(SocketAddr::V6(address)) => {
-            let [flow, scope] = [address.flowinfo(), address.scope_id()].map(u32::to_ne_bytes);
-            [&ipv6[..], &address.port().to_be_bytes(), &flow, &address.ip().octets(), &scope]
-                .concat()
-        }
-        Address::Unix(UnixName::Unnamed) => unix.to_vec(),
-        Address::Unix(UnixName::Path(path)) => [&unix[..], path.as_bytes(), b"\0"].concat(),
-        Address::Unix(UnixName::Abstract(name)) => [&unix[..], b"\0", name].concat(),
-    }
-}
-
 pub(super) fn write_address(address: Option<Address>, to: Pointer, size: Pointer) -> Result<()> {
     if to.is_null() {
         return Ok(());
     }
-    write_truncated(&address.as_ref().map(encode_address).unwrap_or_default(), to, size)
+    write_truncated(&address.as_ref().map(Address::encode).unwrap_or_default(), to, size)
 }

@@ -4,10 +4,11 @@ use std::mem::offset_of;
 
 use libc::*;
 
-use super::{Pointer, raise_sigpipe, read_address, write_address};
+use super::{Pointer, opened, raise_sigpipe, read_address, write_address};
 use crate::kernel::control::ControlMessage;
 use crate::kernel::sockets::Received;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
+use crate::sys::calls::time::{TIMESPEC, read_duration};
 
 const HEADER_SIZE: usize = size_of::<cmsghdr>();
 const ALIGNMENT: usize = align_of::<cmsghdr>();
@@ -34,16 +35,54 @@ pub(in crate::sys) fn recvmsg(
     flags: i32,
 ) -> Result {
     let mut header = message.read::<msghdr>()?;
+    let mut length = 0;
     message.follow(header.msg_iov as usize).scatter(header.msg_iovlen, |buffer| {
-        let Received { length, from, control } = kernel.receive(fd, buffer, flags)?;
-        header.msg_flags = if length > buffer.len() { MSG_TRUNC } else { 0 };
-        write_control(&control, message, &mut header)?;
+        let mut received = kernel.receive_with_rights(fd, buffer, flags)?;
+        length = if flags & MSG_TRUNC != 0 {
+            received.length
+        } else {
+            received.length.min(buffer.len())
+        };
+        header.msg_flags = if received.length > buffer.len() { MSG_TRUNC } else { 0 };
+        if kernel.model.checks_arguments() {
+            header.msg_flags |= flags & MSG_CMSG_CLOEXEC;
+        }
+        if header.msg_control.is_null() {
+            header.msg_controllen = 0;
+        }
+        open_rights(kernel, &mut received, &mut header, flags)?;
+        write_control(&received.control, message, &mut header)?;
         message.offset(offset_of!(msghdr, msg_flags)).write(header.msg_flags)?;
         message.offset(offset_of!(msghdr, msg_controllen)).write(header.msg_controllen)?;
         let size = message.offset(offset_of!(msghdr, msg_namelen));
-        write_address(from, message.follow(header.msg_name as usize), size)?;
-        Ok(length)
-    })
+        write_address(received.from, message.follow(header.msg_name as usize), size)?;
+        Ok(if received.is_discarded { 0 } else { length })
+    })?;
+    Ok(length)
+}
+
+/// Adds `SCM_RIGHTS` to the control messages, with as many descriptors as fit after the others.
+fn open_rights(
+    kernel: &mut Kernel,
+    received: &mut Received,
+    header: &mut msghdr,
+    flags: i32,
+) -> Result<()> {
+    let sizes = received.control.iter().map(|message| HEADER_SIZE + message.data.len());
+    let used: usize = sizes.map(|size| size.next_multiple_of(ALIGNMENT)).sum();
+    let count = header.msg_controllen.saturating_sub(used + HEADER_SIZE) / size_of::<c_int>();
+    if count < received.rights.len() {
+        header.msg_flags |= MSG_CTRUNC;
+    }
+    let mut data = Vec::new();
+    for fd in kernel.accept_rights(std::mem::take(&mut received.rights), count) {
+        opened(kernel, fd, if flags & MSG_CMSG_CLOEXEC != 0 { O_CLOEXEC } else { 0 })?;
+        data.extend((fd as c_int).to_ne_bytes());
+    }
+    if !data.is_empty() {
+        received.control.push(ControlMessage { kind: (SOL_SOCKET, SCM_RIGHTS), data });
+    }
+    Ok(())
 }
 
 pub(in crate::sys) fn sendmmsg(
@@ -53,6 +92,9 @@ pub(in crate::sys) fn sendmmsg(
     count: u32,
     flags: i32,
 ) -> Result {
+    if kernel.socket(fd)?.kind == SOCK_STREAM {
+        return unsupported("`sendmmsg` on a stream");
+    }
     batch(kernel, fd, headers, count, flags | MSG_NOSIGNAL, sendmsg)
 }
 
@@ -64,9 +106,13 @@ pub(in crate::sys) fn recvmmsg(
     flags: i32,
     timeout: Pointer,
 ) -> Result {
-    if !timeout.is_null() {
-        return unsupported("`recvmmsg` with a timeout");
-    }
+    // Linux looks at the timeout only after each message.
+    let may_wait = flags & MSG_DONTWAIT == 0 && kernel.flags(fd)? & O_NONBLOCK == 0;
+    let count = match read_duration(timeout, TIMESPEC)? {
+        Some(0) => count.min(1),
+        Some(_) if may_wait => return unsupported("a blocking `recvmmsg` with a timeout"),
+        _ => count,
+    };
     batch(kernel, fd, headers, count, flags, recvmsg)
 }
 
@@ -79,9 +125,6 @@ fn batch(
     flags: i32,
     transfer: fn(&mut Kernel, i32, Pointer, i32) -> Result,
 ) -> Result {
-    if !kernel.socket(fd)?.is_udp() {
-        return unsupported("`sendmmsg` or `recvmmsg` on a stream");
-    }
     let count = count.min(UIO_MAXIOV as u32) as usize;
     // A call that has blocked continues after the messages that it has transferred.
     for index in kernel.threads.current().call.written..count {
@@ -117,7 +160,7 @@ fn read_control(message: Pointer, header: &msghdr) -> Result<Vec<ControlMessage>
 
 /// Writes as much of the messages as fits, and updates the header's length and flags.
 fn write_control(messages: &[ControlMessage], message: Pointer, header: &mut msghdr) -> Result<()> {
-    let capacity = if header.msg_control.is_null() { 0 } else { header.msg_controllen };
+    let capacity = header.msg_controllen;
     let mut used = 0;
     for &ControlMessage { kind: (cmsg_level, cmsg_type), ref data } in messages {
         let cmsg_len = (HEADER_SIZE + data.len()).min(capacity - used);
