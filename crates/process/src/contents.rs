@@ -93,6 +93,15 @@ impl Contents {
         }
     }
 
+    /// Returns the parts of `range` outside of which it has only zeros.
+    pub fn extents(&self, range: Range<usize>) -> impl Iterator<Item = Range<usize>> {
+        let pages = self.pages.range(range.start / PAGE_SIZE..range.end.div_ceil(PAGE_SIZE));
+        pages
+            .map(|(index, page)| (index * PAGE_SIZE, page.0.len()))
+            .map(move |(start, length)| range.start.max(start)..range.end.min(start + length))
+            .filter(|extent| !extent.is_empty())
+    }
+
     /// Makes the file at least `length` bytes long.
     pub fn grow(&mut self, length: usize) {
         self.resize(self.length.max(length));

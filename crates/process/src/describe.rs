@@ -58,7 +58,7 @@ pub(crate) fn split_http1(bytes: &[u8]) -> Option<(&str, &[u8])> {
 pub(crate) fn loss(target: &str, changes: &[Change], kept: usize, torn: Option<&Change>) -> String {
     let unsynced = changes.len();
     let lost = unsynced - kept;
-    if let Some(first @ Change::Relink { .. }) = changes.get(kept) {
+    if let Some(first @ (Change::Relink { .. } | Change::Exchange(_))) = changes.get(kept) {
         let later = if lost > 1 { " and all later changes to directories" } else { "" };
         return format!("to lose {}{later}: no fsync of the directory completed", change(first));
     }
@@ -100,7 +100,13 @@ pub(crate) fn change(change: &Change) -> String {
         }
         Change::Relink { remove: Some((_, name)), .. } => format!("the removal of {name}"),
         Change::Relink { add: Some(((_, name), _)), .. } => format!("the creation of {name}"),
-        Change::Relink { .. } | Change::Create { .. } => "a new file".to_string(),
+        Change::Relink { .. } | Change::Create { .. } | Change::Whiteout(_) => {
+            "a new file".to_string()
+        }
+        Change::Exchange([((_, first), _), ((_, second), _)]) => {
+            format!("the exchange of {first} and {second}")
+        }
+        Change::Extended { name, .. } => format!("a change of the attribute {name}"),
         Change::Attributes { .. } => "a change of a mode or a time".to_string(),
     }
 }

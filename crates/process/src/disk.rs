@@ -5,12 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use splitbrain::data;
 
 use crate::executable::Uncompared;
-use crate::files::{Change, Image};
+use crate::files::{Change, Image, ROOT};
 use crate::power_failure::PowerFailure;
 use crate::wire::SyncScope;
 
 /// The key of the log that all directories share. No inode has this number.
 const DIRECTORIES: u32 = 0;
+/// Marks the key of the log of an inode's extended attributes.
+const EXTENDED: u32 = 1 << 31;
+/// Takes the place of a key in a sync of all logs.
+const DISK: u32 = u32::MAX;
 /// The age at which Linux writes a change back, in microseconds.
 const WRITE_BACK_AGE: u64 = 30_000_000;
 
@@ -46,11 +50,11 @@ impl WriteBack {
 type Log = Vec<(Change, WriteBack)>;
 
 /// An `fsync` in progress.
-#[data(Copy)]
+#[data]
 struct PendingSync {
     log: u32,
-    /// The number of changes of that log that it covers.
-    covered: usize,
+    /// The number of changes that it covers, of that log and of others.
+    covered: BTreeMap<u32, usize>,
     /// The number of changes to directories that it also covers on ext4, XFS and btrfs.
     names: usize,
 }
@@ -170,21 +174,33 @@ impl Files {
 
     /// Starts an `fsync`. That of a directory covers all directory changes up to its own last one.
     pub fn start_sync(&mut self, inode: u32, scope: SyncScope) {
-        let log = if self.current.entries(inode).is_some() { DIRECTORIES } else { inode };
-        let is_covered = |change: &Change| match change {
-            Change::Relink { remove, add } => {
-                let mut names = remove.iter().chain(add.iter().map(|(name, _)| name));
-                names.any(|(directory, _)| *directory == inode)
-            }
-            _ => true,
+        let log = match scope {
+            SyncScope::Disk => DISK,
+            _ if self.current.entries(inode).is_some() => DIRECTORIES,
+            _ => inode,
         };
-        let names = self.prefix(DIRECTORIES, |change| match change {
-            Change::Relink { remove, add: Some((_, named)) } => {
-                *named == inode && (remove.is_none() || scope == SyncScope::All)
-            }
-            _ => false,
+        let is_covered = |change: &Change| {
+            log == DISK
+                || log_for(change) != Some(DIRECTORIES)
+                || change.names().any(|((directory, _), _)| *directory == inode)
+        };
+        let names = self.prefix(DIRECTORIES, |change| {
+            (matches!(change, Change::Relink { remove: None, .. }) || scope == SyncScope::All)
+                && change.names().any(|(_, named)| named == Some(inode))
         });
-        self.syncs.push(PendingSync { log, covered: self.prefix(log, is_covered), names });
+        let logs = match scope {
+            SyncScope::Data => vec![log],
+            SyncScope::All => vec![log, inode | EXTENDED],
+            SyncScope::Disk => self.unsynced.keys().copied().collect(),
+        };
+        let covered = logs.into_iter().map(|log| (log, self.prefix(log, is_covered)));
+        let covered = covered.filter(|(_, count)| *count > 0).collect();
+        self.syncs.push(PendingSync { log, covered, names });
+    }
+
+    /// Returns `false` for a `sync`, which could not report an error.
+    pub fn sync_may_fail(&self, index: usize) -> bool {
+        self.syncs[index].log != DISK
     }
 
     pub fn pending_syncs(&self) -> usize {
@@ -206,6 +222,13 @@ impl Files {
         if fails && log == DIRECTORIES {
             return;
         }
+        for (log, count) in covered {
+            self.flush(log, count, fails, sector_size);
+        }
+    }
+
+    /// Moves the first `covered` changes of a log to the disk.
+    fn flush(&mut self, log: u32, covered: usize, fails: bool, sector_size: usize) {
         let mut changes = self.unsynced.remove(&log).unwrap_or_default();
         for (change, _) in changes.drain(..covered) {
             match change {
@@ -220,8 +243,8 @@ impl Files {
             self.unsynced.insert(log, changes);
         }
         for other in &mut self.syncs {
-            if other.log == log {
-                other.covered = other.covered.saturating_sub(covered);
+            if let Some(count) = other.covered.remove(&log).filter(|count| *count > covered) {
+                other.covered.insert(log, count - covered);
             }
             if log == DIRECTORIES {
                 other.names = other.names.saturating_sub(covered);
@@ -231,7 +254,11 @@ impl Files {
 
     /// Makes everything durable. The syncs in progress then have nothing left to cover.
     pub fn sync_all(&mut self) {
-        let syncs = self.syncs.iter().map(|sync| PendingSync { covered: 0, names: 0, ..*sync });
+        let syncs = self.syncs.iter().map(|sync| PendingSync {
+            covered: BTreeMap::new(),
+            names: 0,
+            ..*sync
+        });
         *self = Files { syncs: syncs.collect(), ..Files::new(self.current.clone()) };
     }
 
@@ -241,7 +268,12 @@ impl Files {
     }
 
     pub fn name_of(&self, log: u32) -> String {
-        if log == DIRECTORIES { "directories".to_string() } else { self.current.describe(log) }
+        match log {
+            DIRECTORIES => "directories".to_string(),
+            DISK => "the whole disk".to_string(),
+            EXTENDED.. => format!("the attributes of {}", self.current.describe(log - EXTENDED)),
+            _ => self.current.describe(log),
+        }
     }
 
     pub fn lose_power(&mut self, failure: &mut PowerFailure<'_>) {
@@ -250,8 +282,8 @@ impl Files {
             self.recover(&mut durable, DIRECTORIES, changes, failure);
         }
         if failure.settings.model.has_sectors() {
-            let named: BTreeSet<u32> = durable.walk().into_values().collect();
-            self.unsynced.retain(|inode, _| named.contains(inode));
+            let named: BTreeSet<u32> = durable.walk().into_values().chain([ROOT]).collect();
+            self.unsynced.retain(|log, _| named.contains(&(log & !EXTENDED)));
         }
         for (inode, changes) in std::mem::take(&mut self.unsynced) {
             self.recover(&mut durable, inode, changes, failure);
@@ -278,6 +310,10 @@ impl Files {
 
 /// Returns the log of a change. A new inode needs none, because only its name makes it visible.
 fn log_for(change: &Change) -> Option<u32> {
-    (!matches!(change, Change::Create { .. } | Change::Attributes { .. }))
-        .then(|| change.file().unwrap_or(DIRECTORIES))
+    match change {
+        Change::Create { .. } | Change::Attributes { .. } | Change::Whiteout(_) => None,
+        Change::Write { inode, .. } | Change::Resize { inode, .. } => Some(*inode),
+        Change::Relink { .. } | Change::Exchange(_) => Some(DIRECTORIES),
+        Change::Extended { inode, .. } => Some(inode | EXTENDED),
+    }
 }

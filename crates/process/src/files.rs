@@ -20,6 +20,7 @@ pub(crate) enum Inode {
     Directory(BTreeMap<String, u32>),
     Symlink(String),
     Socket,
+    Fifo,
 }
 
 /// A time of the wall clock, as in a `timespec`.
@@ -54,7 +55,7 @@ impl Inode {
     fn default_attributes(&self) -> Attributes {
         let permissions = match self {
             Inode::File { read_only: true, .. } => 0o444,
-            Inode::File { .. } => 0o644,
+            Inode::File { .. } | Inode::Fifo => 0o644,
             Inode::Directory(_) | Inode::Socket => 0o755,
             Inode::Symlink(_) => 0o777,
         };
@@ -90,6 +91,16 @@ pub(crate) enum Change {
         inode: u32,
         attributes: Attributes,
     },
+    /// Atomically points each of two names to the other's inode, which is given with it.
+    Exchange([(Name, u32); 2]),
+    /// Sets or removes an extended attribute.
+    Extended {
+        inode: u32,
+        name: String,
+        value: Option<Bytes>,
+    },
+    /// Hides the real path of an executable, which has been copied with everything below it.
+    Whiteout(String),
 }
 
 impl Change {
@@ -101,31 +112,46 @@ impl Change {
     pub fn file(&self) -> Option<u32> {
         match self {
             Change::Write { inode, .. } | Change::Resize { inode, .. } => Some(*inode),
-            Change::Create { .. } | Change::Relink { .. } | Change::Attributes { .. } => None,
+            _ => None,
         }
+    }
+
+    /// Returns the names that change, each with its new inode.
+    pub fn names(&self) -> impl Iterator<Item = (&Name, Option<u32>)> {
+        let (removed, added) = match self {
+            Change::Relink { remove, add } => (remove.as_ref(), add.as_slice()),
+            Change::Exchange(names) => (None, &names[..]),
+            _ => (None, &[][..]),
+        };
+        let added = added.iter().map(|(name, inode)| (name, Some(*inode)));
+        removed.map(|name| (name, None)).into_iter().chain(added)
     }
 }
 
 /// The inodes of a file system, by number.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(crate) struct Image {
     inodes: BTreeMap<u32, Arc<Inode>>,
     /// Only those that differ from the default, so that equal file systems compare equal.
     attributes: BTreeMap<u32, Attributes>,
+    /// The extended attributes, by inode and name.
+    extended: BTreeMap<(u32, String), Bytes>,
+    whiteouts: BTreeSet<String>,
 }
 
 impl Serialize for Image {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let inodes = Vec::from_iter(self.inodes.iter().map(|(number, inode)| (number, &**inode)));
-        (inodes, &self.attributes).serialize(serializer)
+        (inodes, &self.attributes, &self.extended, &self.whiteouts).serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Image {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Image, D::Error> {
-        let (inodes, attributes): (Vec<(u32, Inode)>, _) = Deserialize::deserialize(deserializer)?;
+        let (inodes, attributes, extended, whiteouts): (Vec<(u32, Inode)>, _, _, _) =
+            Deserialize::deserialize(deserializer)?;
         let inodes = inodes.into_iter().map(|(number, inode)| (number, Arc::new(inode))).collect();
-        Ok(Image { inodes, attributes })
+        Ok(Image { inodes, attributes, extended, whiteouts })
     }
 }
 
@@ -134,7 +160,7 @@ impl Image {
     pub fn new(files: Vec<(String, Vec<u8>)>) -> Result<Image, String> {
         let directory = || Inode::Directory(BTreeMap::new());
         let inodes = BTreeMap::from([(ROOT, Arc::new(directory()))]);
-        let mut image = Image { inodes, attributes: BTreeMap::new() };
+        let mut image = Image { inodes, ..Image::default() };
         image.add(ROOT, "tmp", directory());
         for (path, bytes) in files {
             let names: Vec<&str> = path.split('/').collect();
@@ -193,6 +219,15 @@ impl Image {
             .unwrap_or_else(|| self.inode(inode).default_attributes())
     }
 
+    pub fn extended(&self, inode: u32) -> impl Iterator<Item = (&str, &[u8])> {
+        let own = self.extended.range((inode, String::new())..(inode + 1, String::new()));
+        own.map(|((_, name), value)| (name.as_str(), &value.0[..]))
+    }
+
+    pub fn has_whiteout(&self, path: &str) -> bool {
+        self.whiteouts.contains(path)
+    }
+
     /// Moves all attributes to another version of this file system.
     pub fn move_attributes(&mut self, to: &mut Image) {
         to.attributes = std::mem::take(&mut self.attributes);
@@ -201,14 +236,14 @@ impl Image {
     pub fn entries(&self, inode: u32) -> Option<&BTreeMap<String, u32>> {
         match self.inode(inode) {
             Inode::Directory(entries) => Some(entries),
-            Inode::File { .. } | Inode::Symlink(_) | Inode::Socket => None,
+            Inode::File { .. } | Inode::Symlink(_) | Inode::Socket | Inode::Fifo => None,
         }
     }
 
     pub fn contents(&self, inode: u32) -> Option<&Contents> {
         match self.inode(inode) {
             Inode::File { contents, .. } => Some(contents),
-            Inode::Directory(_) | Inode::Symlink(_) | Inode::Socket => None,
+            Inode::Directory(_) | Inode::Symlink(_) | Inode::Socket | Inode::Fifo => None,
         }
     }
 
@@ -218,10 +253,34 @@ impl Image {
 
     /// Returns the directories that name `inode`, once for each name.
     pub fn parents(&self, inode: u32) -> impl Iterator<Item = u32> {
-        self.inodes.keys().flat_map(move |&parent| {
-            let children = self.entries(parent).into_iter().flat_map(BTreeMap::values);
-            children.filter(move |child| **child == inode).map(move |_| parent)
+        self.names(inode).map(|(parent, _)| parent)
+    }
+
+    /// Returns the names of `inode`, each with its directory.
+    pub fn names(&self, inode: u32) -> impl Iterator<Item = (u32, &str)> {
+        let directories = self.inodes.iter().filter_map(|(number, content)| match &**content {
+            Inode::Directory(entries) => Some((*number, entries)),
+            _ => None,
+        });
+        directories.flat_map(move |(parent, entries)| {
+            let own = entries.iter().filter(move |(_, child)| **child == inode);
+            own.map(move |(name, _)| (parent, name.as_str()))
         })
+    }
+
+    /// Returns an absolute path of `inode`. That of the root is empty.
+    pub fn path(&self, mut inode: u32) -> Option<String> {
+        let mut path = String::new();
+        while inode != ROOT {
+            let (parent, name) = self.names(inode).next()?;
+            (inode, path) = (parent, format!("/{name}{path}"));
+        }
+        Some(path)
+    }
+
+    /// Returns the inode at such a path.
+    pub fn find(&self, path: &str) -> Option<u32> {
+        path.split('/').skip(1).try_fold(ROOT, |parent, name| self.child(parent, name))
     }
 
     /// Returns the absolute path and the inode of everything below the root.
@@ -246,6 +305,7 @@ impl Image {
     pub fn remove_orphans(&mut self) {
         let reachable: BTreeSet<u32> = self.walk().into_values().chain([ROOT]).collect();
         self.inodes.retain(|inode, _| reachable.contains(inode));
+        self.extended.retain(|(inode, _), _| reachable.contains(inode));
         self.attributes.retain(|inode, _| reachable.contains(inode));
     }
 
@@ -283,14 +343,22 @@ impl Image {
                     self.attributes.insert(*inode, *attributes);
                 }
             }
-            Change::Relink { remove, add } => {
-                if let Some((directory, name)) = remove {
-                    self.directory_mut(*directory).remove(name);
-                }
-                if let Some(((directory, name), inode)) = add {
-                    self.directory_mut(*directory).insert(name.clone(), *inode);
+            Change::Relink { .. } | Change::Exchange(_) => {
+                for ((directory, name), inode) in change.names() {
+                    match inode {
+                        Some(inode) => self.directory_mut(*directory).insert(name.clone(), inode),
+                        None => self.directory_mut(*directory).remove(name),
+                    };
                 }
             }
+            Change::Extended { inode, name, value } => {
+                let key = (*inode, name.clone());
+                match value {
+                    Some(value) => self.extended.insert(key, value.clone()),
+                    None => self.extended.remove(&key),
+                };
+            }
+            Change::Whiteout(path) => drop(self.whiteouts.insert(path.clone())),
         }
     }
 }

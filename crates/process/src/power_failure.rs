@@ -197,9 +197,7 @@ fn split<'a>(
                 file.write(offset, bytes);
             }
             Change::Resize { length, .. } => file.resize(length),
-            Change::Create { .. } | Change::Relink { .. } | Change::Attributes { .. } => {
-                unreachable!("not a file's change")
-            }
+            _ => unreachable!("not a file's change"),
         }
         if file.len() > old_length {
             updates.push(Update::Grow(file.len()));

@@ -72,8 +72,23 @@ impl Model {
         self >= Model::V3
     }
 
-    /// Returns whether a write of up to `PIPE_BUF` bytes to a pipe is never split.
-    pub fn has_atomic_pipes(self) -> bool {
+    /// Returns whether pipes hold pages, as on Linux. Otherwise they are socket pairs.
+    pub fn has_paged_pipes(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether an executable has the usual contents of `/dev`, `/proc` and `/sys`.
+    pub fn has_kernel_files(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether `O_PATH`, `O_TMPFILE`, `splice`, extended attributes and the like work.
+    pub fn has_optional_file_calls(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether each process has its own `F_SETLK` locks.
+    pub fn has_lock_owners(self) -> bool {
         self >= Model::V3
     }
 

@@ -90,11 +90,12 @@ pub(crate) enum DiskError {
     NoSpace,
 }
 
-/// Distinguishes `fdatasync` from `fsync`.
+/// Distinguishes `fdatasync`, `fsync` and `sync`.
 #[data(Copy, Saved)]
 pub(crate) enum SyncScope {
     Data,
     All,
+    Disk,
 }
 
 #[data(Saved)]

@@ -1,5 +1,7 @@
 //! Finds the program of a command, and the real files that it needs.
 
+mod scripts;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -10,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use super::format::{Format, MAX_INTERPRETERS};
 use super::launch::{Launch, Mounts, is_within, normalize};
 use super::surroundings::Surroundings;
-use super::{Command, FOLDER, ResolveError};
+use super::{Command, CommandLine, FOLDER, ResolveError};
 
 pub(super) const LIBRARY_CACHE: &str = "/etc/ld.so.cache";
 /// What every executable may read.
@@ -70,6 +72,10 @@ struct Discovery {
     guesses: BTreeSet<String>,
     /// The sources of Python's editable installs.
     editable: Vec<PathBuf>,
+    /// The shell scripts that `scripts` has yet to search.
+    scripts: Vec<PathBuf>,
+    /// The folders named `bin` or `sbin` that programs were found in.
+    installations: BTreeSet<PathBuf>,
 }
 
 pub(super) fn resolve(command: &Command) -> Result<Launch> {
@@ -95,22 +101,18 @@ pub(super) fn resolve(command: &Command) -> Result<Launch> {
     let start = Path::new(if command.folder.is_some() { FOLDER } else { "/" });
     let directory = start.join(line.current_dir.as_deref().unwrap_or_default());
     let directory = normalize(&to_text(&directory)?);
-    discovery.add_surroundings(&directory);
-
-    let Discovery { mounts, path, mut environment, .. } = discovery;
-    let mut folders = Vec::new();
-    for (_, folder) in path {
-        folders.push(mounts.node_path(&to_text(&folder)?));
-    }
-    folders.retain(|folder| !SYSTEM_PATH.contains(&folder.as_str()));
-    folders.extend(SYSTEM_PATH.map(String::from));
-    environment.insert("PATH".into(), folders.join(":"));
-    environment.extend(line.env.clone());
+    let earlier_environment = discovery.environment(line, usize::MAX)?;
+    discovery.add_surroundings(&directory, &program, line);
+    let mut folders = std::env::split_paths(&discovery.search_path);
+    let system = folders.position(|folder| folder == Path::new("/usr/bin"));
+    let environment = discovery.environment(line, system.unwrap_or(usize::MAX))?;
+    let mounts = discovery.mounts;
     Ok(Launch {
         id: 0,
         line: line.clone(),
         arguments: [&[mounts.node_path(&to_text(&program)?)], &line.args[..]].concat(),
         environment,
+        earlier_environment,
         directory,
         mounts,
         traces_calls: std::env::var_os("SPLITBRAIN_STRACE").is_some_and(|value| value == "1"),
@@ -143,6 +145,8 @@ impl Discovery {
             environment: DEFAULT_ENVIRONMENT.map(|(name, text)| (name.into(), text.into())).into(),
             guesses: BTreeSet::new(),
             editable: Vec::new(),
+            scripts: Vec::new(),
+            installations: BTreeSet::new(),
         };
         let settings = fs::read_dir("/etc").into_iter().flatten().flatten();
         let settings = settings
@@ -152,6 +156,23 @@ impl Discovery {
             discovery.allow(&path);
         }
         Ok(discovery)
+    }
+
+    /// Returns the variables of a node. Its `PATH` has only the folders that it needs, so that a
+    /// counterexample replays from another shell. The system's are at the place `system`.
+    fn environment(&self, line: &CommandLine, system: usize) -> Result<BTreeMap<String, String>> {
+        let mut folders = Vec::new();
+        for (place, folder) in &self.path {
+            folders.push((*place, self.mounts.node_path(&to_text(folder)?)));
+        }
+        folders.retain(|(_, folder)| !SYSTEM_PATH.contains(&folder.as_str()));
+        folders.push((system, SYSTEM_PATH.join(":")));
+        folders.sort();
+        let path = Vec::from_iter(folders.into_iter().map(|(_, folder)| folder)).join(":");
+        let mut environment = self.environment.clone();
+        environment.insert("PATH".into(), path);
+        environment.extend(line.env.clone());
+        Ok(environment)
     }
 
     /// Makes an absolute path readable, with the links on the way to it, if it exists.
@@ -233,7 +254,9 @@ impl Discovery {
     }
 
     fn add_installation(&mut self, programs: &Path) {
-        if ["bin", "sbin"].contains(&file_name(programs)) {
+        if ["bin", "sbin"].contains(&file_name(programs))
+            && self.installations.insert(programs.into())
+        {
             self.allow(programs);
             INSTALLATION.iter().for_each(|name| self.allow(&programs.with_file_name(name)));
         }
@@ -258,12 +281,13 @@ impl Discovery {
         // A script imports the files beside it.
         self.allow(parent(script));
         if SHELLS.contains(&file_name(&interpreter)) {
+            self.scripts.push(script.into());
             self.guess_programs(&read_script(script).unwrap_or_default());
         }
         Ok(())
     }
 
-    /// Adds the programs that a shell script is likely to run. A node reports any other as missing.
+    /// Adds the programs that a shell script runs in every kernel model.
     fn guess_programs(&mut self, script: &str) {
         let lines = script.lines().filter(|line| !line.trim_start().starts_with('#'));
         let words = lines.flat_map(|line| line.split([' ', '\t', '"', '\'', ';', '=', '(', ')']));
@@ -294,11 +318,12 @@ impl Discovery {
         }
     }
 
-    /// Adds what lies near the folder, and the editable installs, which earlier kernel models must
-    /// not see either.
-    fn add_surroundings(&mut self, directory: &str) {
+    /// Adds what earlier kernel models must not see: what lies near the folder, the other programs
+    /// of scripts, and editable installs.
+    fn add_surroundings(&mut self, directory: &str, program: &Path, line: &CommandLine) {
         let mut surroundings = Surroundings::new(&self.mounts, directory);
         let before = self.mounts.clone();
+        self.add_started_programs(program, line);
         std::mem::take(&mut self.editable).iter().for_each(|path| self.allow(path));
         let added = self.mounts.readable.difference(&before.readable);
         surroundings.mounts.extend(added.map(|path| (path.clone(), path.clone())));

@@ -82,7 +82,10 @@ impl<P: Program> Process<P> {
     fn launches(&self) -> Result<Vec<Launch>, String> {
         let mut launches = registry::launches(&registry::executables(&self.program))?;
         if !self.settings.model.shows_surroundings() {
-            launches.iter_mut().for_each(|launch| launch.mounts.surroundings = Default::default());
+            for launch in &mut launches {
+                launch.mounts.surroundings = Default::default();
+                launch.environment.clone_from(&launch.earlier_environment);
+            }
         }
         Ok(launches)
     }

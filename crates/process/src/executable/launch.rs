@@ -18,6 +18,8 @@ pub(crate) struct Launch {
     /// The path of the program in the node, and its arguments.
     pub arguments: Vec<String>,
     pub environment: BTreeMap<String, String>,
+    /// The environment in the kernel models before V3, which find fewer programs.
+    pub earlier_environment: BTreeMap<String, String>,
     pub directory: String,
     pub mounts: Mounts,
     pub traces_calls: bool,

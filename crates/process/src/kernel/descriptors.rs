@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use libc::{
-    EAGAIN, EBADF, EINVAL, EPOLLIN, O_ACCMODE, O_APPEND, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY,
-};
+use libc::*;
 
 use super::fs::OpenFile;
+use super::fs::inotify::Inotify;
 use super::fs::lower::LowerFile;
 use super::locks::{LockTable, Owner};
+use super::pipes::Pipes;
 use super::poll::Interest;
 use super::sockets::Socket;
 use super::threads::Wait;
 use super::timers::TimerFd;
-use super::{Kernel, Result, Stop, errno, unsupported};
+use super::{Kernel, Result, Stop, errno};
 
 /// The limit on descriptors.
 pub(crate) const MAX_OPEN_FILES: usize = 1 << 16;
@@ -25,10 +25,17 @@ pub(super) enum Object {
     /// stdout or stderr.
     Log,
     Null,
+    Zero,
+    Full,
     Random,
+    /// An end of the pipe with this inode.
+    Pipe(u32),
+    Inotify(Box<Inotify>),
     Epoll(Vec<Interest>),
-    /// An `eventfd`.
-    EventFd(u64),
+    EventFd {
+        count: u64,
+        is_semaphore: bool,
+    },
     Timer(TimerFd),
     Socket(Box<Socket>),
     File(OpenFile),
@@ -61,6 +68,7 @@ pub(super) struct Table {
     parked: BTreeMap<usize, Vec<Option<Id>>>,
     pub descriptions: Vec<Option<Description>>,
     pub locks: LockTable,
+    pub pipes: Pipes,
     /// The reference of the call that is running.
     running: Option<Reference>,
     /// The references of blocked calls, which keep their descriptions open.
@@ -93,6 +101,11 @@ impl Table {
 
     pub fn copy_descriptors(&mut self, child: usize) {
         self.parked.insert(child, self.descriptors.clone());
+    }
+
+    /// Returns the descriptors of a process.
+    pub fn descriptors_of(&self, process: usize) -> &[Option<Id>] {
+        self.parked.get(&process).unwrap_or(&self.descriptors)
     }
 
     pub fn attach(&mut self, id: Id) -> usize {
@@ -146,11 +159,22 @@ impl Kernel {
         (0..).zip(&self.table.descriptors).filter_map(|(fd, id)| id.and(Some(fd))).collect()
     }
 
+    /// Keeps a description without a descriptor open while the current call blocks.
+    pub(super) fn hold_description(&mut self, id: Id) {
+        let (thread, flags) = (self.threads.current().id, self.table.get(id).flags);
+        self.table.blocked.push(Reference { thread, fd: -1, id, flags });
+    }
+
+    /// Takes the description that the blocked call of a thread keeps open.
+    pub(super) fn take_description(&mut self, thread: usize) -> Option<Id> {
+        let index = self.table.blocked.iter().position(|reference| reference.thread == thread)?;
+        Some(self.table.blocked.swap_remove(index).id)
+    }
+
     /// Forgets the description of a blocked call that will not be repeated.
     pub(super) fn cancel_reference(&mut self, thread: usize) {
-        let blocked = &mut self.table.blocked;
-        if let Some(index) = blocked.iter().position(|reference| reference.thread == thread) {
-            let id = blocked.swap_remove(index).id;
+        self.table.locks.waiters.remove(&thread);
+        if let Some(id) = self.take_description(thread) {
             self.release_if_unused(id);
         }
     }
@@ -207,9 +231,14 @@ impl Kernel {
         result
     }
 
+    /// Returns the description of `fd`, unless it only names a path.
+    pub fn usable(&self, fd: i32) -> Result<Id> {
+        if self.flags(fd)? & O_PATH == 0 { self.table.id(fd) } else { errno(EBADF) }
+    }
+
     /// Returns the description of `fd`, unless its access mode is `forbidden`.
     pub(super) fn accessible(&self, fd: i32, forbidden: i32) -> Result<Id> {
-        let id = self.table.id(fd)?;
+        let id = self.usable(fd)?;
         if self.table.get(id).flags & O_ACCMODE == forbidden { errno(EBADF) } else { Ok(id) }
     }
 
@@ -222,11 +251,28 @@ impl Kernel {
             Object::Socket(_) if buffer.is_empty() && self.model.has_socket_details() => Ok(0),
             Object::Socket(_) => Ok(self.receive(fd, buffer, 0)?.length.min(buffer.len())),
             Object::File(_) | Object::Lower(_) => self.read_file(fd, buffer, None),
-            Object::EventFd(0) if buffer.len() >= 8 => {
+            Object::Zero | Object::Full => {
+                buffer.fill(0);
+                Ok(buffer.len())
+            }
+            Object::Pipe(_) => {
+                let length = self.peek_pipe(id, buffer, true)?;
+                self.consume_pipe(id, length)
+            }
+            Object::Inotify(inotify) => {
+                let result = inotify.read(buffer);
+                self.or_block(id, (true, None), result)
+            }
+            Object::EventFd { count: 0, .. } if buffer.len() >= 8 => {
                 self.or_block(id, (true, None), errno(EAGAIN))
             }
-            Object::EventFd(count) if buffer.len() >= 8 => {
-                buffer[..8].copy_from_slice(&std::mem::take(count).to_ne_bytes());
+            Object::EventFd { count, is_semaphore } if buffer.len() >= 8 => {
+                let amount = if *is_semaphore { 1 } else { *count };
+                *count -= amount;
+                buffer[..8].copy_from_slice(&amount.to_ne_bytes());
+                if self.model.checks_arguments() {
+                    self.wake(id, EPOLLOUT);
+                }
                 Ok(8)
             }
             Object::Timer(_) => {
@@ -235,7 +281,7 @@ impl Kernel {
                 *count = self.or_block(id, (true, None), result)?.to_ne_bytes();
                 Ok(count.len())
             }
-            Object::EventFd(_) | Object::Epoll(_) => errno(EINVAL),
+            Object::EventFd { .. } | Object::Epoll(_) => errno(EINVAL),
         }
     }
 
@@ -244,16 +290,27 @@ impl Kernel {
         match (&mut self.table.get_mut(id).object, bytes.first_chunk()) {
             (Object::Log, _) => self.log(bytes),
             (Object::Stdout, _) => self.write_stdout(bytes),
-            (Object::Stdin | Object::Lower(_), _) => return errno(EBADF),
-            (Object::Null | Object::Random, _) => {}
+            (Object::Stdin | Object::Inotify(_), _) => return errno(EBADF),
+            (Object::Lower(_), _) => return self.write_thread_name(fd, bytes),
+            (Object::Full, _) => return errno(ENOSPC),
+            (Object::Pipe(_), _) => return self.write_pipe(id, bytes),
+            (Object::Null | Object::Zero | Object::Random, _) => {}
             (Object::Socket(_), _) => return self.send(fd, bytes, None, &[], 0),
             (Object::File(_), _) => return self.write_file(fd, bytes, None),
-            (Object::EventFd(count), Some(amount)) => {
-                *count = count.saturating_add(u64::from_ne_bytes(*amount));
+            (&mut Object::EventFd { count, is_semaphore }, Some(amount)) => {
+                let amount = u64::from_ne_bytes(*amount);
+                if !self.eventfd_accepts(count, amount) {
+                    let error = if amount == u64::MAX { EINVAL } else { EAGAIN };
+                    return self.or_block(id, (true, None), errno(error));
+                }
+                let count = count.saturating_add(amount);
+                self.table.get_mut(id).object = Object::EventFd { count, is_semaphore };
                 self.wake(id, EPOLLIN);
                 return Ok(8);
             }
-            (Object::EventFd(_) | Object::Epoll(_) | Object::Timer(_), _) => return errno(EINVAL),
+            (Object::EventFd { .. } | Object::Epoll(_) | Object::Timer(_), _) => {
+                return errno(EINVAL);
+            }
         }
         Ok(bytes.len())
     }
@@ -262,7 +319,8 @@ impl Kernel {
         let id = self.table.id(fd)?;
         self.table.descriptors[fd as usize] = None;
         // Closing any descriptor of a file releases the locks that the process has on it.
-        self.unlock_ranges(id, Owner::Process);
+        let owner = self.process_owner();
+        self.unlock(id, owner);
         self.release_if_unused(id);
         Ok(0)
     }
@@ -279,7 +337,11 @@ impl Kernel {
         if let Object::Socket(_) = self.table.get(id).object {
             self.close_socket(id);
         }
-        self.unlock_ranges(id, Owner::Description(id));
+        self.close_pipe(id);
+        self.unlock(id, Owner::Description(id));
+        self.table.locks.whole.remove(&id);
+        let writes = self.table.get(id).flags & O_ACCMODE != O_RDONLY;
+        self.notify_description(id, if writes { IN_CLOSE_WRITE } else { IN_CLOSE_NOWRITE });
         if let Some(Description { object: Object::Timer(_), .. }) =
             self.table.descriptions[id].take()
         {
@@ -308,6 +370,9 @@ impl Kernel {
         if fd == target {
             return Ok(fd as usize);
         }
+        if target as usize >= MAX_OPEN_FILES && self.model.checks_arguments() {
+            return errno(EBADF);
+        }
         // The target need not be open.
         let _ = self.close(target);
         self.duplicate(fd, target)
@@ -318,16 +383,21 @@ impl Kernel {
     }
 
     pub fn set_flags(&mut self, fd: i32, flags: i32) -> Result {
-        const SETTABLE: i32 = O_NONBLOCK | O_APPEND;
-        let description = self.table.get_mut(self.table.id(fd)?);
+        const SETTABLE: i32 = O_NONBLOCK | O_APPEND | O_DIRECT;
+        if flags & O_DIRECT != 0 && !matches!(self.descriptor_status(fd)?.kind, S_IFREG | S_IFIFO) {
+            return errno(EINVAL);
+        }
+        let description = self.table.get_mut(self.usable(fd)?);
         description.flags = description.flags & !SETTABLE | flags & SETTABLE;
         self.set_async(fd, flags & libc::O_ASYNC != 0)
     }
 
     pub fn open_eventfd(&mut self, count: u64, flags: i32) -> Result {
-        if flags & libc::EFD_SEMAPHORE != 0 {
-            return unsupported("an `eventfd` as a semaphore");
-        }
-        Ok(self.table.open(Object::EventFd(count), O_RDWR | flags & O_NONBLOCK))
+        let object = Object::EventFd { count, is_semaphore: flags & EFD_SEMAPHORE != 0 };
+        Ok(self.table.open(object, O_RDWR | flags & O_NONBLOCK))
+    }
+
+    pub(super) fn eventfd_accepts(&self, count: u64, amount: u64) -> bool {
+        count.saturating_add(amount) < u64::MAX || !self.model.checks_arguments()
     }
 }

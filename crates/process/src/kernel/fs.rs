@@ -1,28 +1,41 @@
 //! Paths and open files.
 
 mod attributes;
+mod devices;
+pub(crate) mod encoding;
 mod errors;
+mod extended;
 mod generated;
+pub(super) mod inotify;
 pub(super) mod lower;
 mod mappings;
 pub(super) mod overlay;
+mod proc;
+mod transfers;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use libc::*;
 
-use super::descriptors::Object;
+use self::devices::Device;
+use super::descriptors::{Id, Object};
 use super::locks::RangeLock;
+use super::pipes::is_fifo;
 use super::threads::PendingSync;
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::contents::Contents;
-use crate::executable::launch::is_within;
-use crate::files::{Attributes, Change, Image, Inode, Name, ROOT, Timestamp};
+use crate::executable::launch::is_kernel_path;
+use crate::files::{Attributes, Change, Image, Inode, Name, ROOT};
 use crate::packet::Bytes;
 use crate::wire::{Effect, SyncScope};
 
 /// An invariant may ask for a whole file as one slice.
 pub(crate) const MAX_FILE_SIZE: usize = 1 << 30;
+/// What offsets and lengths are multiples of with `O_DIRECT`.
+const DIRECT_ALIGNMENT: usize = 512;
+/// The flags of `open` that a description keeps.
+const STATUS_FLAGS: i32 = O_ACCMODE | O_APPEND | O_NONBLOCK | O_SYNC | O_DIRECT | O_PATH;
 /// The most symbolic links that Linux follows in one path.
 const MAX_SYMLINKS: u32 = 40;
 
@@ -37,6 +50,11 @@ pub(super) struct FileSystem {
     syncing: Vec<(u64, u32)>,
     pub errors: errors::DiskErrors,
     mapped: BTreeMap<u32, mappings::MappedFile>,
+    /// The files of `O_TMPFILE` that may get a name, with their directories.
+    linkable: BTreeMap<u32, u32>,
+    /// Whether there has been an `inotify` watch, and the number of renames since.
+    is_watched: bool,
+    moves: u32,
 }
 
 impl FileSystem {
@@ -48,6 +66,9 @@ impl FileSystem {
             syncing: Vec::new(),
             errors: Default::default(),
             mapped: BTreeMap::new(),
+            linkable: BTreeMap::new(),
+            is_watched: false,
+            moves: 0,
         }
     }
 
@@ -63,26 +84,27 @@ impl FileSystem {
 pub(super) struct OpenFile {
     pub inode: u32,
     offset: usize,
-    /// In a directory, the rank and name last listed. Unlike an index, they survive removals.
-    last_listed: Option<(u64, String)>,
-    /// `LOCK_SH`, `LOCK_EX` or `LOCK_UN`.
-    lock: i32,
+    /// In a directory, the ranks and names listed so far. Unlike indices, they survive removals.
+    listed: Vec<(u64, String)>,
     /// The number of the file's failed syncs that this description need not report.
     reported_errors: u32,
 }
 
 impl OpenFile {
     fn new(inode: u32, offset: usize, reported_errors: u32) -> OpenFile {
-        OpenFile { inode, offset, last_listed: None, lock: LOCK_UN, reported_errors }
+        OpenFile { inode, offset, listed: Vec::new(), reported_errors }
     }
 }
 
+#[derive(Clone)]
 pub(crate) struct Status {
     pub inode: u32,
     /// The `S_IFMT` bits of the mode.
     pub kind: u32,
     pub links: usize,
     pub size: usize,
+    /// The major and minor number of a device.
+    pub device: [u32; 2],
     pub attributes: Attributes,
 }
 
@@ -108,7 +130,12 @@ impl ResolvedPath {
 impl Kernel {
     fn change(&mut self, change: Change) {
         self.invalidate_mapping(&change);
+        let old = change
+            .names()
+            .last()
+            .and_then(|((parent, name), _)| self.fs.image.child(*parent, name));
         let changes = self.apply_with_times(vec![change]);
+        self.notify_change(&changes[0], old);
         self.report(Effect::Changes(changes));
     }
 
@@ -135,10 +162,7 @@ impl Kernel {
     }
 
     fn is_event_file(&self, inode: u32) -> bool {
-        self.event_file().is_some_and(|path| {
-            let mut names = path.split('/').skip(1);
-            names.try_fold(ROOT, |parent, name| self.fs.image.child(parent, name)) == Some(inode)
-        })
+        self.event_file().is_some_and(|path| self.fs.image.find(path) == Some(inode))
     }
 
     fn is_removed(&self, directory: u32) -> bool {
@@ -218,7 +242,9 @@ impl Kernel {
                     inode: image.parents(directory).next().or(Some(ROOT)),
                 },
                 _ if directory == start && self.is_removed(start) => return errno(ENOENT),
-                _ if name.len() > 255 => return errno(ENAMETOOLONG),
+                _ if name.len() > 255 && encoding::encode(name).len() > 255 => {
+                    return errno(ENAMETOOLONG);
+                }
                 _ => ResolvedPath {
                     name: Some((directory, name.into())),
                     inode: image.child(directory, name),
@@ -231,7 +257,7 @@ impl Kernel {
                 if *links > MAX_SYMLINKS {
                     return errno(ELOOP);
                 }
-                if device(target).is_some() {
+                if self.unlisted_device(target).is_some() {
                     return unsupported("a symbolic link to a device");
                 }
                 let start = if target.starts_with('/') { ROOT } else { directory };
@@ -245,14 +271,18 @@ impl Kernel {
     }
 
     /// Creates an inode whose permissions are `mode` without the bits of the umask.
-    fn create(&mut self, resolved: ResolvedPath, content: Inode, mode: u32) -> Result<u32> {
+    fn create(&mut self, resolved: ResolvedPath, content: Inode, mut mode: u32) -> Result<u32> {
         let ResolvedPath { name: Some(name), inode: None } = resolved else { return errno(EEXIST) };
         self.check_access(name.0, S_IWUSR | S_IXUSR)?;
+        if let Inode::Directory(_) = content {
+            mode |= self.fs.image.attributes(name.0).permissions & S_ISGID;
+        }
         let umask = if let Inode::Symlink(_) = content { 0 } else { self.process().umask };
         let attributes =
             Attributes::new(mode & attributes::PERMISSION_BITS & !umask, self.timestamp());
         let (inode, changes) = self.creation(name, content, attributes);
         let changes = self.apply_with_times(changes);
+        changes.iter().for_each(|change| self.notify_change(change, None));
         // The file for events is as if it had always existed.
         let effect = if self.is_event_file(inode) { Effect::CopyUp } else { Effect::Changes };
         self.report(effect(changes));
@@ -271,21 +301,57 @@ impl Kernel {
     }
 
     pub fn open(&mut self, path: Path<'_>, flags: i32, mode: u32) -> Result {
-        let status_flags = flags & (O_ACCMODE | O_APPEND | O_NONBLOCK | O_SYNC);
-        if flags & O_DIRECT != 0 {
-            return unsupported("`O_DIRECT`");
+        let thread = self.threads.current().id;
+        let flags = match flags & O_PATH {
+            _ if !self.model.has_optional_file_calls() => flags & !O_PATH,
+            0 => flags,
+            _ => flags & (O_PATH | O_DIRECTORY | O_NOFOLLOW),
+        };
+        let fd = match self.take_description(thread) {
+            Some(fifo) => self.await_peer(fifo)?,
+            None => self.open_path(path, flags, mode)?,
+        };
+        self.notify_description(self.table.id(fd as i32)?, IN_OPEN);
+        Ok(fd)
+    }
+
+    /// Creates a file without a name, on the file system of a directory.
+    fn open_unnamed(&mut self, directory: Path<'_>, flags: i32, mode: u32) -> Result {
+        if !self.model.has_optional_file_calls() {
+            return errno(EOPNOTSUPP);
         }
+        if flags & O_ACCMODE == O_RDONLY || flags & O_CREAT != 0 {
+            return errno(EINVAL);
+        }
+        let directory = self.follow_path(directory, flags & O_NOFOLLOW == 0)?.existing()?;
+        if !self.is_directory(directory) {
+            return errno(ENOTDIR);
+        }
+        self.check_access(directory, S_IWUSR | S_IXUSR)?;
+        let permissions = mode & attributes::PERMISSION_BITS & !self.process().umask;
+        let attributes = Attributes::new(permissions, self.timestamp());
+        let content = Inode::File { contents: Contents::default(), read_only: false };
+        let inode = self.fs.image.next_inode();
+        let changes =
+            vec![Change::Create { inode, content }, Change::Attributes { inode, attributes }];
+        let changes = self.apply_with_times(changes);
+        self.report(Effect::Changes(changes));
+        self.fs.linkable.extend((flags & O_EXCL == 0).then_some((inode, directory)));
+        Ok(self.table.open(Object::File(OpenFile::new(inode, 0, 0)), flags & STATUS_FLAGS))
+    }
+
+    fn open_path(&mut self, path: Path<'_>, flags: i32, mode: u32) -> Result {
+        let status_flags = flags & STATUS_FLAGS;
         if self.has_guest()
             && let Some(fd) = self.open_lower(path, flags)?
         {
             return Ok(fd);
         }
-        if let Some(device) = device(path.1) {
+        if let Some(device) = self.unlisted_device(path.1) {
             return Ok(self.table.open(device, status_flags));
         }
-        // A file system may refuse this, so callers have a fallback.
         if flags & O_TMPFILE == O_TMPFILE {
-            return errno(EOPNOTSUPP);
+            return self.open_unnamed(path, flags, mode);
         }
         let creates = flags & O_CREAT != 0;
         let is_exclusive = creates && flags & O_EXCL != 0;
@@ -301,15 +367,10 @@ impl Kernel {
                 mode,
             )?,
         };
-        if self.link_target(inode).is_some() && flags & O_DIRECTORY == 0 {
-            return if flags & O_PATH == 0 {
-                errno(ELOOP)
-            } else {
-                unsupported("`O_PATH` on a symbolic link")
-            };
-        }
-        if *self.fs.image.inode(inode) == Inode::Socket && flags & O_DIRECTORY == 0 {
-            return errno(ENXIO);
+        match (self.fs.image.inode(inode), flags & (O_DIRECTORY | O_PATH)) {
+            (Inode::Symlink(_), 0) => return errno(ELOOP),
+            (Inode::Socket, 0) => return errno(ENXIO),
+            _ => {}
         }
         let writes = flags & O_ACCMODE != O_RDONLY || flags & O_TRUNC != 0;
         match self.is_directory(inode) {
@@ -322,7 +383,10 @@ impl Kernel {
             let read = if flags & O_ACCMODE == O_WRONLY { 0 } else { S_IRUSR };
             self.check_access(inode, read | S_IWUSR)?;
         }
-        if flags & O_TRUNC != 0 {
+        if *self.fs.image.inode(inode) == Inode::Fifo && flags & O_PATH == 0 {
+            return self.open_fifo(inode, status_flags);
+        }
+        if flags & O_TRUNC != 0 && !is_new {
             self.resize(inode, 0)?;
         }
         let file = OpenFile::new(inode, 0, self.fs.errors.failed_syncs(inode));
@@ -330,10 +394,18 @@ impl Kernel {
     }
 
     pub fn read_file(&mut self, fd: i32, buffer: &mut [u8], position: Option<usize>) -> Result {
-        self.accessible(fd, O_WRONLY)?;
-        if let Some(file) = self.lower_file(fd) {
-            return file.read(buffer, position);
+        let id = self.accessible(fd, O_WRONLY)?;
+        let length = match self.lower_file(fd) {
+            Some(_) => self.read_lower(fd, buffer, position)?,
+            None => self.read_upper(fd, buffer, position)?,
+        };
+        if length > 0 {
+            self.notify_description(id, IN_ACCESS);
         }
+        Ok(length)
+    }
+
+    fn read_upper(&mut self, fd: i32, buffer: &mut [u8], position: Option<usize>) -> Result {
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         if self.restarts > 0 && !self.is_read_only(inode) {
             self.refusals.note_input();
@@ -342,6 +414,26 @@ impl Kernel {
         let length = contents.read(position.unwrap_or(offset), buffer);
         self.file(fd)?.offset += if position.is_none() { length } else { 0 };
         Ok(length)
+    }
+
+    /// Checks the range of a read or a write, if the file has `O_DIRECT`.
+    fn check_direct(
+        &mut self,
+        fd: i32,
+        position: Option<usize>,
+        length: usize,
+        reads: bool,
+    ) -> Result<()> {
+        if self.flags(fd)? & O_DIRECT != 0
+            && let Status { kind: S_IFREG, size, .. } = self.descriptor_status(fd)?
+            && let offset = position.map_or_else(|| self.seek(fd, 0, SEEK_CUR), Ok)?
+            && length > 0
+            && (!reads || offset < size)
+            && !(offset | length).is_multiple_of(DIRECT_ALIGNMENT)
+        {
+            return errno(EINVAL);
+        }
+        Ok(())
     }
 
     pub fn write_file(&mut self, fd: i32, mut bytes: &[u8], position: Option<usize>) -> Result {
@@ -356,7 +448,10 @@ impl Kernel {
             let offset =
                 if flags & O_APPEND != 0 { self.size(inode) } else { position.unwrap_or(offset) };
             check_size(offset.saturating_add(bytes.len()))?;
-            bytes = &bytes[..self.admit_write(inode, offset, bytes.len())?];
+            self.check_direct(fd, Some(offset), bytes.len(), false)?;
+            let unit = if flags & O_DIRECT == 0 { 1 } else { DIRECT_ALIGNMENT };
+            bytes = &bytes[..self.admit_write(inode, offset, bytes.len())?.next_multiple_of(unit)];
+            self.notify_inode(inode, IN_MODIFY);
             self.change(Change::Write { inode, offset, bytes: Bytes(bytes.to_vec()) });
             if position.is_none() {
                 self.file(fd)?.offset = offset + bytes.len();
@@ -366,35 +461,31 @@ impl Kernel {
         if flags & O_DSYNC != 0 { self.sync(fd, scope, bytes.len()) } else { Ok(bytes.len()) }
     }
 
-    /// Writes up to `max` bytes of the file `from` to `to`. If the write blocks, the repeated call
-    /// reads the same range again.
-    pub fn send_file(&mut self, to: i32, from: i32, position: Option<usize>, max: usize) -> Result {
-        self.accessible(from, O_WRONLY)?;
-        // A file system may refuse this, so callers have a fallback.
-        if self.lower_file(from).is_some() {
-            return errno(EINVAL);
-        }
-        let Ok(&mut OpenFile { inode, offset, .. }) = self.file(from) else {
-            return unsupported("`sendfile` from something other than a file");
-        };
-        if self.flags(to)? & O_APPEND != 0 || self.is_directory(inode) {
-            return errno(EINVAL);
-        }
-        let start = position.unwrap_or(offset);
-        let mut bytes = vec![0; max.min(self.size(inode).saturating_sub(start))];
-        self.read_file(from, &mut bytes, Some(start))?;
-        // The file may have shrunk while the call waited.
-        let written = self.threads.current().call.written;
-        let sent = if bytes.len() <= written { written } else { self.write(to, &bytes)? };
-        self.file(from)?.offset += if position.is_none() { sent } else { 0 };
-        Ok(sent)
+    /// Makes one attempt at a call as if `fd` had these flags too.
+    pub fn with_flags(
+        &mut self,
+        fd: i32,
+        flags: i32,
+        attempt: impl FnOnce(&mut Kernel) -> Result,
+    ) -> Result {
+        let (id, old) = (self.table.id(fd)?, self.flags(fd)?);
+        self.table.get_mut(id).flags |= flags;
+        let result = attempt(self);
+        self.table.get_mut(id).flags = old;
+        result
+    }
+
+    /// Blocks until all earlier changes are durable.
+    pub fn sync_disk(&mut self) -> Result {
+        self.start_sync(ROOT, SyncScope::Disk, 0);
+        self.await_sync()
     }
 
     /// Blocks until the harness has made the file durable, and then returns `result`. A crash can
     /// come in between.
     pub fn sync(&mut self, fd: i32, scope: SyncScope, result: usize) -> Result {
         if self.threads.current().call.sync.is_none() {
-            self.table.id(fd)?;
+            self.usable(fd)?;
             let inode = match self.lower_file(fd).map(|file| file.entry.clone()) {
                 Some(entry) => self.upper_inode(&entry)?,
                 None => Some(self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode),
@@ -433,32 +524,40 @@ impl Kernel {
     }
 
     pub fn seek(&mut self, fd: i32, distance: isize, whence: i32) -> Result {
+        self.usable(fd)?;
+        if self.is_seekable_device(fd)? {
+            return Ok(0);
+        }
+        // As the manual allows, the only hole of a file is at its end.
+        if matches!(whence, SEEK_DATA | SEEK_HOLE) && self.model.has_optional_file_calls() {
+            self.seek(fd, 0, SEEK_CUR)?;
+            let size = self.descriptor_status(fd)?.size as isize;
+            if !(0..size).contains(&distance) {
+                return errno(ENXIO);
+            }
+            return self.seek(fd, if whence == SEEK_DATA { distance } else { size }, SEEK_SET);
+        }
         if let Some(file) = self.lower_file(fd) {
             return file.seek(distance, whence);
-        }
-        if self.model.checks_arguments()
-            && let Object::Null | Object::Random = self.table.get(self.table.id(fd)?).object
-        {
-            return Ok(0);
         }
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         let base = match whence {
             SEEK_SET => 0,
             SEEK_CUR => offset,
             SEEK_END => self.size(inode),
-            _ => return unsupported("`lseek` to data or a hole"),
+            _ => return errno(EINVAL),
         };
         let offset = base.checked_add_signed(distance).ok_or(Stop::Errno(EINVAL))?;
-        if self.is_directory(inode) && (distance, whence) != (0, SEEK_SET) {
-            return unsupported("`lseek` within a directory");
+        if self.is_directory(inode) && offset > self.file(fd)?.listed.len() {
+            return unsupported("`lseek` to a part of a directory that has not been read");
         }
-        let file = self.file(fd)?;
-        (file.offset, file.last_listed) = (offset, None);
+        self.file(fd)?.offset = offset;
         Ok(offset)
     }
 
     fn resize(&mut self, inode: u32, length: usize) -> Result<()> {
         check_size(length)?;
+        self.notify_inode(inode, IN_MODIFY);
         if length != self.size(inode) {
             self.change(Change::Resize { inode, length });
         } else if let Some(change) = self.touch(inode, true) {
@@ -468,6 +567,10 @@ impl Kernel {
     }
 
     pub fn truncate(&mut self, fd: i32, length: isize) -> Result {
+        let is_file = matches!(self.table.get(self.usable(fd)?).object, Object::File(_));
+        if !is_file && self.model.checks_arguments() {
+            return errno(EINVAL);
+        }
         let (inode, flags) = (self.file(fd)?.inode, self.flags(fd)?);
         if length < 0 || flags & O_ACCMODE == O_RDONLY {
             return errno(EINVAL);
@@ -475,44 +578,42 @@ impl Kernel {
         self.resize(inode, length as usize).map(|()| 0)
     }
 
-    pub fn allocate(&mut self, fd: i32, mode: i32, end: usize) -> Result {
+    pub fn allocate(&mut self, fd: i32, mode: i32, range: Range<usize>) -> Result {
         self.accessible(fd, O_RDONLY)?;
         let inode = self.file(fd)?.inode;
-        match mode {
-            0 => self.resize(inode, end.max(self.size(inode))).map(|()| 0),
-            FALLOC_FL_KEEP_SIZE => Ok(0),
-            _ => unsupported(format!("`fallocate` with the mode {mode:#x}")),
+        let keeps_size = mode & FALLOC_FL_KEEP_SIZE != 0;
+        match mode & !FALLOC_FL_KEEP_SIZE {
+            0 => {}
+            FALLOC_FL_PUNCH_HOLE if !keeps_size => return errno(EOPNOTSUPP),
+            FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE => self.zero(inode, range.clone()),
+            FALLOC_FL_COLLAPSE_RANGE => return unsupported("`FALLOC_FL_COLLAPSE_RANGE`"),
+            FALLOC_FL_INSERT_RANGE => return unsupported("`FALLOC_FL_INSERT_RANGE`"),
+            _ => return errno(EOPNOTSUPP),
         }
-    }
-
-    pub fn lock(&mut self, fd: i32, operation: i32) -> Result {
-        let (request, file) = (operation & !LOCK_NB, self.file(fd)?);
-        let inode = file.inode;
-        if std::mem::replace(&mut file.lock, LOCK_UN) != LOCK_UN {
-            self.threads.notify();
-        }
-        let conflicts = self.table.descriptions.iter().flatten().any(|other| {
-            matches!(&other.object, Object::File(it) if it.inode == inode
-                && it.lock != LOCK_UN && [it.lock, request].contains(&LOCK_EX))
-        });
-        match request {
-            LOCK_SH | LOCK_EX if conflicts && operation & LOCK_NB != 0 => {
-                return errno(EWOULDBLOCK);
-            }
-            LOCK_SH | LOCK_EX if conflicts => return self.wait_for_io(),
-            LOCK_SH | LOCK_EX | LOCK_UN => self.file(fd)?.lock = request,
-            _ => return errno(EINVAL),
+        if !keeps_size {
+            self.resize(inode, range.end.max(self.size(inode)))?;
         }
         Ok(0)
     }
 
+    /// Overwrites a range with zeros, which a power failure treats like any other write.
+    fn zero(&mut self, inode: u32, range: Range<usize>) {
+        let mut extents = self.fs.image.contents(inode).expect("a writable file").extents(range);
+        let (first, last) = (extents.next(), extents.last());
+        if let Some(first) = first {
+            let bytes = Bytes(vec![0; last.map_or(first.end, |last| last.end) - first.start]);
+            self.change(Change::Write { inode, offset: first.start, bytes });
+        }
+        self.notify_inode(inode, IN_MODIFY);
+    }
+
     /// Converts a `struct flock` to a request with absolute offsets.
     pub fn range_request(&mut self, fd: i32, lock: &flock) -> Result<RangeLock> {
-        let OpenFile { inode, offset, .. } = *self.file(fd)?;
+        self.lockable_inode(fd)?;
         let base = match lock.l_whence.into() {
             SEEK_SET => 0,
-            SEEK_CUR => offset,
-            SEEK_END => self.size(inode),
+            SEEK_CUR => self.seek(fd, 0, SEEK_CUR).unwrap_or(0),
+            SEEK_END => self.descriptor_status(fd)?.size,
             _ => return errno(EINVAL),
         };
         let start = lock.l_start.checked_add(base as i64).ok_or(Stop::Errno(EOVERFLOW))?;
@@ -537,48 +638,65 @@ impl Kernel {
     /// Returns the status of a path, or of its descriptor if the path is empty and `flags` allow
     /// it.
     pub fn status(&mut self, path: Path<'_>, flags: i32) -> Result<Status> {
-        // grep prints nothing if its output has the inode of /dev/null.
-        let id = self.table.id(path.0).ok().filter(|_| self.has_guest());
-        let inode = id.map_or(0, |id| u32::MAX - id as u32);
-        let attributes = Attributes::new(0o666, Timestamp::START);
-        let special = |kind| Ok(Status { inode, kind, links: 1, size: 0, attributes });
-        let inode = match path {
-            (fd @ 0.., "") if flags & AT_EMPTY_PATH != 0 => {
-                match &self.table.get(self.table.id(fd)?).object {
-                    Object::File(file) => file.inode,
-                    Object::Lower(file) => return Ok(self.merged_status(&file.entry)),
-                    Object::Stdin | Object::Stdout => return special(S_IFIFO),
-                    Object::Socket(socket) if socket.local_address().is_err() => {
-                        return special(if self.flags(fd)? & O_RDWR == 0 {
-                            S_IFIFO
-                        } else {
-                            S_IFSOCK
-                        });
-                    }
-                    Object::Socket(_) => return special(S_IFSOCK),
-                    _ => return special(S_IFCHR),
-                }
+        let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
+        match path {
+            (fd, "")
+                if flags & AT_EMPTY_PATH != 0 && (fd >= 0 || self.model.checks_arguments()) =>
+            {
+                if fd == AT_FDCWD { self.status((fd, "."), 0) } else { self.descriptor_status(fd) }
             }
-            (_, name) if device(name).is_some() => return special(S_IFCHR),
-            _ => {
-                let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
-                if let Some(entry) = self.lower_entry(path, follows)? {
-                    return Ok(self.merged_status(&entry));
-                }
-                self.follow_path(path, follows)?.existing()?
+            (base, name) if self.unlisted_device(name).is_some() => {
+                let inode = self.table.id(base).map_or(0, |id| self.anonymous_inode(id));
+                Ok(Status::special(inode, S_IFCHR))
             }
-        };
-        Ok(self.inode_status(inode))
+            _ => match self.lower_entry(path, follows)? {
+                Some(entry) => Ok(self.merged_status(&entry)),
+                None => self
+                    .follow_path(path, follows)?
+                    .existing()
+                    .map(|inode| self.inode_status(inode)),
+            },
+        }
+    }
+
+    /// grep prints nothing if its output has the inode of `/dev/null`, so these differ.
+    fn anonymous_inode(&self, id: Id) -> u32 {
+        if self.has_guest() { u32::MAX - id as u32 } else { 0 }
+    }
+
+    pub fn descriptor_status(&self, fd: i32) -> Result<Status> {
+        Ok(self.description_status(self.table.id(fd)?))
+    }
+
+    fn description_status(&self, id: Id) -> Status {
+        let special = |kind| Status::special(self.anonymous_inode(id), kind);
+        match &self.table.get(id).object {
+            Object::File(file) => self.inode_status(file.inode),
+            Object::Lower(file) => self.merged_status(&file.entry),
+            Object::Pipe(inode) if is_fifo(*inode) => self.inode_status(*inode),
+            Object::Pipe(inode) => Status::special(*inode, S_IFIFO),
+            Object::Stdin | Object::Stdout => special(S_IFIFO),
+            Object::Socket(_) if self.table.get(id).flags & O_RDWR == 0 => special(S_IFIFO),
+            Object::Socket(_) => special(S_IFSOCK),
+            other => Device::of(other)
+                .filter(|_| self.has_kernel_files())
+                .map_or(special(S_IFCHR), Device::status),
+        }
+    }
+
+    fn kind_and_size(&self, inode: u32) -> (u32, usize) {
+        match self.fs.image.inode(inode) {
+            Inode::File { .. } => (S_IFREG, self.size(inode)),
+            Inode::Directory(_) => (S_IFDIR, 0),
+            Inode::Symlink(target) => (S_IFLNK, encoding::encode(target).len()),
+            Inode::Socket => (S_IFSOCK, 0),
+            Inode::Fifo => (S_IFIFO, 0),
+        }
     }
 
     fn inode_status(&self, inode: u32) -> Status {
         let image = &self.fs.image;
-        let (kind, size) = match image.inode(inode) {
-            Inode::File { contents, .. } => (S_IFREG, contents.len()),
-            Inode::Directory(_) => (S_IFDIR, 0),
-            Inode::Symlink(target) => (S_IFLNK, target.len()),
-            Inode::Socket => (S_IFSOCK, 0),
-        };
+        let (kind, size) = self.kind_and_size(inode);
         let links = match image.entries(inode) {
             None => image.parents(inode).count(),
             Some(_) if !self.model.stores_attributes() => 1,
@@ -587,45 +705,54 @@ impl Kernel {
                 2 + entries.values().filter(|child| self.is_directory(**child)).count()
             }
         };
-        Status { inode, kind, links, size, attributes: image.attributes(inode) }
+        Status { inode, kind, links, size, device: [0; 2], attributes: image.attributes(inode) }
     }
 
     /// Passes the next entries of a directory to `add`, until it returns `false`.
     pub fn list(&mut self, fd: i32, mut add: impl FnMut(&str, u32, u8) -> bool) -> Result<()> {
+        self.notify_description(self.usable(fd)?, IN_ACCESS);
         if self.lower_file(fd).is_some() {
             return self.list_merged(fd, add);
         }
         let file = self.file(fd)?;
         let inode = file.inode;
-        let mut dots = file.offset;
-        let mut last_listed = file.last_listed.clone();
+        file.listed.truncate(file.offset);
+        let dots = [".", ".."].into_iter().skip(file.offset).map(|name| (0, name, inode));
+        let last = file.listed.iter().skip(2).next_back().cloned().unwrap_or_default();
         let entries = self.fs.image.entries(inode).ok_or(Stop::Errno(ENOTDIR))?;
-        while dots < 2 && add([".", ".."][dots], inode, DT_DIR) {
-            dots += 1;
-        }
-        let mut entries: Vec<_> = entries.iter().map(|it| (self.rank(it.0), it.0, it.1)).collect();
+        let mut entries =
+            Vec::from_iter(entries.iter().map(|it| (self.rank(it.0), &it.0[..], *it.1)));
+        entries.retain(|(rank, name, _)| (*rank, *name) > (last.0, &last.1));
         entries.sort_unstable();
-        for (rank, name, child) in entries {
-            if dots == 2 && last_listed.as_ref().is_none_or(|last| (rank, name) > (last.0, &last.1))
-            {
-                let kind = match self.fs.image.inode(*child) {
-                    Inode::File { .. } => DT_REG,
-                    Inode::Directory(_) => DT_DIR,
-                    Inode::Symlink(_) => DT_LNK,
-                    Inode::Socket => DT_SOCK,
-                };
-                if !add(name, *child, kind) {
-                    break;
-                }
-                last_listed = Some((rank, name.clone()));
-            }
-        }
+        let added = dots.chain(entries).take_while(|(_, name, child)| {
+            add(name, *child, entry_type(self.kind_and_size(*child).0))
+        });
+        let added = Vec::from_iter(added.map(|(rank, name, _)| (rank, name.to_string())));
         let file = self.file(fd)?;
-        (file.offset, file.last_listed) = (dots, last_listed);
+        file.offset += added.len();
+        file.listed.extend(added);
         Ok(())
     }
 
+    pub fn make_node(&mut self, path: Path<'_>, mode: u32) -> Result {
+        let content = match mode & S_IFMT {
+            0 | S_IFREG => Inode::File { contents: Contents::default(), read_only: false },
+            S_IFIFO => Inode::Fifo,
+            S_IFSOCK => Inode::Socket,
+            S_IFCHR | S_IFBLK | S_IFDIR => return errno(EPERM),
+            _ => return errno(EINVAL),
+        };
+        let resolved = self.resolve_path(path)?;
+        if resolved.inode.is_none() && path.1.ends_with('/') {
+            return errno(ENOENT);
+        }
+        self.create(resolved, content, mode).map(|_| 0)
+    }
+
     pub fn make_directory(&mut self, path: Path<'_>, mode: u32) -> Result {
+        if self.has_kernel_files() && is_kernel_path(path.1) && self.locate(path, false).is_ok() {
+            return errno(EEXIST);
+        }
         let resolved = self.resolve_path(path)?;
         self.create(resolved, Inode::Directory(BTreeMap::new()), mode & !(S_ISUID | S_ISGID))
             .map(|_| 0)
@@ -645,18 +772,22 @@ impl Kernel {
     }
 
     pub fn read_link(&mut self, path: Path<'_>, buffer: &mut [u8]) -> Result {
-        if device(path.1).is_some() || buffer.is_empty() {
+        if self.unlisted_device(path.1).is_some() || buffer.is_empty() {
             return errno(EINVAL);
         }
         let location;
-        let target = if self.has_guest() {
-            location = self.locate(path, false)?;
-            self.link_at(&location)
-        } else {
-            let inode = self.follow_path(path, false)?.existing()?;
-            self.link_target(inode)
-        };
-        let target = target.ok_or(Stop::Errno(EINVAL))?.as_bytes();
+        let target =
+            if path.1.is_empty() && self.flags(path.0).is_ok_and(|flags| flags & O_PATH != 0) {
+                location = self.location_of(self.table.id(path.0)?);
+                Some(self.link_at(&location).ok_or(Stop::Errno(ENOENT))?)
+            } else if self.has_guest() {
+                location = self.locate(path, false)?;
+                self.link_at(&location)
+            } else {
+                let inode = self.follow_path(path, false)?.existing()?;
+                self.link_target(inode)
+            };
+        let target = encoding::encode(target.ok_or(Stop::Errno(EINVAL))?);
         let length = target.len().min(buffer.len());
         buffer[..length].copy_from_slice(&target[..length]);
         Ok(length)
@@ -674,7 +805,7 @@ impl Kernel {
     }
 
     pub fn remove(&mut self, path: Path<'_>, as_directory: bool) -> Result {
-        self.check_not_lower(path)?;
+        self.detach(path, Some(if as_directory { ENOTEMPTY } else { EISDIR }))?;
         let resolved = self.resolve_path(path)?;
         self.check_removal(resolved.existing()?, as_directory)?;
         let name = resolved.name.ok_or(Stop::Errno(EINVAL))?;
@@ -682,15 +813,24 @@ impl Kernel {
     }
 
     pub fn link(&mut self, from: Path<'_>, to: Path<'_>, flags: i32) -> Result {
-        let inode = self.follow_path(from, flags & AT_SYMLINK_FOLLOW != 0)?.existing()?;
+        let inode = match from {
+            (_, "") if flags & AT_EMPTY_PATH != 0 && self.model.has_optional_file_calls() => {
+                self.stored_inode(from, flags)?.ok_or(Stop::Errno(EXDEV))?
+            }
+            _ => self.follow_path(from, flags & AT_SYMLINK_FOLLOW != 0)?.existing()?,
+        };
         let ResolvedPath { name: Some(name), inode: None } = self.resolve_path(to)? else {
             return errno(EEXIST);
         };
-        self.check_same_mount(inode, name.0)?;
+        let place =
+            self.fs.linkable.get(&inode).copied().or(self.fs.image.path(inode).and(Some(inode)));
+        self.check_same_mount(place.ok_or(Stop::Errno(ENOENT))?, name.0)?;
         if self.is_directory(inode) {
             return errno(EPERM);
         }
-        self.relink(None, Some((name, inode)))
+        self.relink(None, Some((name, inode)))?;
+        self.fs.linkable.remove(&inode);
+        Ok(0)
     }
 
     fn is_within(&self, directory: u32, ancestor: u32) -> bool {
@@ -699,10 +839,26 @@ impl Kernel {
     }
 
     pub fn rename(&mut self, from: Path<'_>, to: Path<'_>, flags: u32) -> Result {
-        if flags & !RENAME_NOREPLACE != 0 {
-            return unsupported("`renameat2` with `RENAME_EXCHANGE` or `RENAME_WHITEOUT`");
+        if flags & RENAME_WHITEOUT != 0 {
+            return unsupported("`RENAME_WHITEOUT`");
         }
-        self.check_not_lower(from)?;
+        if !matches!(flags, 0 | RENAME_NOREPLACE | RENAME_EXCHANGE) {
+            return errno(EINVAL);
+        }
+        self.detach(from, None)?;
+        // An exchange moves a real target, and a real directory must not show through another.
+        if self.has_guest()
+            && self.model.has_coherent_files()
+            && flags != RENAME_NOREPLACE
+            && self.locate(to, false).is_ok()
+        {
+            let error = if self.status(from, AT_SYMLINK_NOFOLLOW)?.kind == S_IFDIR {
+                ENOTEMPTY
+            } else {
+                EISDIR
+            };
+            self.detach(to, (flags == 0).then_some(error))?;
+        }
         let needs_directory = self.model.checks_arguments() && to.1.ends_with('/');
         let from = self.resolve_path(from)?;
         let to = self.resolve_path(to)?;
@@ -710,6 +866,9 @@ impl Kernel {
         let (Some(old), Some(new)) = (from.name, to.name) else { return errno(EBUSY) };
         self.check_same_mount(old.0, new.0)?;
         match to.inode {
+            other if flags == RENAME_EXCHANGE => {
+                return self.exchange([(old, other.ok_or(Stop::Errno(ENOENT))?), (new, inode)]);
+            }
             Some(_) if flags != 0 => return errno(EEXIST),
             _ if needs_directory && !self.is_directory(inode) => return errno(ENOTDIR),
             _ if self.is_within(new.0, inode) => return errno(EINVAL),
@@ -719,24 +878,47 @@ impl Kernel {
             Some(target) => self.check_removal(target, self.is_directory(inode))?,
             None => {}
         }
-        // The working directories of a guest are paths.
-        let moves_processes =
-            self.has_guest() && self.model.has_coherent_files() && self.is_directory(inode);
-        let old_path = moves_processes.then(|| self.path_to(inode)).transpose()?;
-        self.relink(Some(old), Some((new, inode)))?;
-        if let Some(old_path) = old_path {
-            let new_path = self.path_to(inode)?;
-            for process in &mut self.processes.all {
-                if is_within(&process.directory, &old_path) {
-                    process.directory.replace_range(..old_path.len(), &new_path);
-                }
+        self.keep_directories(|kernel| kernel.relink(Some(old), Some((new, inode))))
+    }
+
+    fn exchange(&mut self, names: [(Name, u32); 2]) -> Result {
+        for ((directory, _), inode) in &names {
+            if self.is_within(*directory, *inode) {
+                return errno(EINVAL);
+            }
+            if self.is_read_only(*inode) {
+                return errno(EACCES);
+            }
+            self.check_access(*directory, S_IWUSR | S_IXUSR)?;
+        }
+        self.keep_directories(|kernel| {
+            kernel.change(Change::Exchange(names));
+            Ok(0)
+        })
+    }
+
+    /// Lets the working directories of a guest, which are paths, follow a rename.
+    fn keep_directories(&mut self, rename: impl FnOnce(&mut Kernel) -> Result) -> Result {
+        if !self.has_guest() || !self.model.has_coherent_files() {
+            return rename(self);
+        }
+        let inodes =
+            Vec::from_iter(self.processes.all.iter().map(|it| self.fs.image.find(&it.directory)));
+        rename(self)?;
+        for (process, inode) in self.processes.all.iter_mut().zip(inodes) {
+            let moved = inode.filter(|_| inode != self.fs.image.find(&process.directory));
+            if let Some(path) = moved.and_then(|inode| self.fs.image.path(inode)) {
+                process.directory = path;
             }
         }
         Ok(0)
     }
 
-    pub fn change_directory(&mut self, path: &str) -> Result {
-        let inode = self.follow_path((AT_FDCWD, path), true)?.existing()?;
+    pub fn change_directory(&mut self, path: Path<'_>) -> Result {
+        if self.has_guest() {
+            return self.enter_directory(path);
+        }
+        let inode = self.follow_path(path, true)?.existing()?;
         if !self.is_directory(inode) {
             return errno(ENOTDIR);
         }
@@ -746,6 +928,9 @@ impl Kernel {
 
     pub fn working_directory(&mut self) -> Result<String> {
         if self.has_guest() {
+            if self.model.has_coherent_files() {
+                self.locate((AT_FDCWD, "."), true)?;
+            }
             Ok(self.process().directory.clone())
         } else {
             self.path_to(self.fs.directory)
@@ -753,19 +938,17 @@ impl Kernel {
     }
 
     fn path_to(&self, directory: u32) -> Result<String> {
-        let mut paths = self.fs.image.walk().into_iter().chain([("/".to_string(), ROOT)]);
-        let found = paths.find(|(_, inode)| *inode == directory);
-        found.map(|(path, _)| path).ok_or(Stop::Errno(ENOENT))
+        if directory == ROOT {
+            Ok("/".into())
+        } else {
+            self.fs.image.path(directory).ok_or(Stop::Errno(ENOENT))
+        }
     }
 }
 
-fn device(path: &str) -> Option<Object> {
-    match path {
-        "/dev/null" => Some(Object::Null),
-        "/dev/random" | "/dev/urandom" => Some(Object::Random),
-        "/dev/stdout" | "/dev/stderr" => Some(Object::Log),
-        _ => None,
-    }
+/// Returns the `d_type` for the `S_IFMT` bits of a mode.
+fn entry_type(kind: u32) -> u8 {
+    (kind >> S_IFMT.trailing_zeros()) as u8
 }
 
 fn check_size(length: usize) -> Result<()> {

@@ -146,6 +146,8 @@ impl Kernel {
                 errno(EINVAL)
             }
             Object::Socket(socket) => Ok(socket.unread()),
+            Object::Pipe(inode) => Ok(self.table.pipes.unread(*inode)),
+            Object::Inotify(inotify) => Ok(inotify.unread()),
             Object::Stdin => Ok(self.guest().stdin.len()),
             Object::File(_) | Object::Lower(_) => {
                 let size = self.status((fd, ""), AT_EMPTY_PATH)?.size;

@@ -1,22 +1,53 @@
-//! Byte-range locks, of the process (`F_SETLK`) and of open file descriptions (`F_OFD_SETLK`).
+//! The locks of processes (`F_SETLK`) and of open file descriptions (`F_OFD_SETLK` and `flock`).
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use libc::{EAGAIN, F_UNLCK, F_WRLCK, O_RDONLY, O_WRONLY};
+use libc::*;
 
-use super::descriptors::{Id, Object};
+use super::descriptors::Id;
+use super::threads::PID;
 use super::{Kernel, Result, errno};
 
 /// The holder of a lock. Only the locks of different owners conflict.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Owner {
-    Process,
+    Process(usize),
     Description(Id),
 }
 
-/// The locks on each inode.
-pub(super) type LockTable = BTreeMap<(u32, Owner), RangeLocks>;
+#[derive(Default)]
+pub(super) struct LockTable {
+    /// The byte-range locks on each inode.
+    ranges: BTreeMap<(u32, Owner), RangeLocks>,
+    /// The inode and the operation of each `flock`.
+    pub whole: BTreeMap<Id, (u32, i32)>,
+    /// The inode and the range for which each thread waits on behalf of its process.
+    pub waiters: BTreeMap<usize, (u32, Owner, RangeLock)>,
+}
+
+impl LockTable {
+    fn conflict(
+        &self,
+        inode: u32,
+        owner: Owner,
+        request: &RangeLock,
+    ) -> Option<(Owner, RangeLock)> {
+        let mut others =
+            self.ranges.iter().filter(|((file, holder), _)| *file == inode && *holder != owner);
+        others.find_map(|((_, holder), locks)| Some((*holder, locks.conflict(request)?.clone())))
+    }
+
+    /// Returns whether `holder` waits for `owner`, perhaps through other processes.
+    fn waits_for(&self, holder: Owner, owner: Owner) -> bool {
+        let chain = std::iter::successors(Some(holder), |waiter| {
+            let (inode, _, request) =
+                self.waiters.values().find(|(_, other, _)| other == waiter)?;
+            Some(self.conflict(*inode, *waiter, request)?.0)
+        });
+        chain.take(self.waiters.len() + 1).any(|next| next == owner)
+    }
+}
 
 /// A lock, or a request for one.
 #[derive(Clone)]
@@ -62,6 +93,14 @@ impl RangeLocks {
 }
 
 impl Kernel {
+    pub fn process_owner(&mut self) -> Owner {
+        Owner::Process(if self.model.has_lock_owners() {
+            self.threads.current().process
+        } else {
+            PID
+        })
+    }
+
     pub fn description_owner(&self, fd: i32) -> Result<Owner> {
         self.table.id(fd).map(Owner::Description)
     }
@@ -73,14 +112,8 @@ impl Kernel {
         owner: Owner,
         request: &RangeLock,
     ) -> Result<Option<(Owner, RangeLock)>> {
-        let inode = self.file(fd)?.inode;
-        let mut others = self
-            .table
-            .locks
-            .iter()
-            .filter(|((file, holder), _)| *file == inode && *holder != owner);
-        Ok(others
-            .find_map(|((_, holder), locks)| Some((*holder, locks.conflict(request)?.clone()))))
+        let inode = self.lockable_inode(fd)?;
+        Ok(self.table.locks.conflict(inode, owner, request))
     }
 
     pub fn lock_range(
@@ -93,20 +126,52 @@ impl Kernel {
         if request.kind != F_UNLCK {
             self.accessible(fd, if request.kind == F_WRLCK { O_RDONLY } else { O_WRONLY })?;
         }
-        if self.range_conflict(fd, owner, &request)?.is_some() {
-            return if blocking { self.wait_for_io() } else { errno(EAGAIN) };
+        let (inode, thread) = (self.lockable_inode(fd)?, self.threads.current().id);
+        let locks = &mut self.table.locks;
+        locks.waiters.remove(&thread);
+        if let Some((holder, _)) = locks.conflict(inode, owner, &request) {
+            match owner {
+                _ if !blocking => return errno(EAGAIN),
+                Owner::Process(_) if locks.waits_for(holder, owner) => return errno(EDEADLK),
+                Owner::Process(_) => drop(locks.waiters.insert(thread, (inode, owner, request))),
+                Owner::Description(_) => {}
+            }
+            return self.wait_for_io();
         }
-        let inode = self.file(fd)?.inode;
-        self.table.locks.entry((inode, owner)).or_default().set(request);
+        locks.ranges.entry((inode, owner)).or_default().set(request);
         self.threads.notify();
         Ok(0)
     }
 
-    /// Releases the locks of `owner` on the file of a description.
-    pub(super) fn unlock_ranges(&mut self, id: Id, owner: Owner) {
-        if let Object::File(file) = &self.table.get(id).object
-            && let inode = file.inode
-            && self.table.locks.remove(&(inode, owner)).is_some()
+    /// Handles `flock`.
+    pub fn lock(&mut self, fd: i32, operation: i32) -> Result {
+        let (request, id, inode) =
+            (operation & !LOCK_NB, self.usable(fd)?, self.lockable_inode(fd)?);
+        let locks = &mut self.table.locks.whole;
+        if locks.remove(&id).is_some() {
+            self.threads.notify();
+        }
+        let conflicts = locks
+            .values()
+            .any(|(file, held)| *file == inode && [*held, request].contains(&LOCK_EX));
+        match request {
+            LOCK_SH | LOCK_EX if conflicts && operation & LOCK_NB != 0 => {
+                return errno(EWOULDBLOCK);
+            }
+            LOCK_SH | LOCK_EX if conflicts => return self.wait_for_io(),
+            LOCK_SH | LOCK_EX => drop(locks.insert(id, (inode, request))),
+            LOCK_UN => {}
+            _ => return errno(EINVAL),
+        }
+        Ok(0)
+    }
+
+    /// Releases the byte-range locks of `owner` on the file of a description.
+    pub(super) fn unlock(&mut self, id: Id, owner: Owner) {
+        if !self.table.locks.ranges.is_empty()
+            && self.table.get(id).flags & O_PATH == 0
+            && let inode = self.identity(id)
+            && self.table.locks.ranges.remove(&(inode, owner)).is_some()
         {
             self.threads.notify();
         }

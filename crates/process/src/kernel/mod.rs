@@ -17,6 +17,7 @@ pub(crate) mod locks;
 pub(crate) mod names;
 mod netlink;
 pub(crate) mod options;
+mod pipes;
 mod poll;
 mod ports;
 mod processes;
@@ -98,6 +99,8 @@ pub(crate) struct Kernel {
     pub task: Task,
     pub refusals: refusals::Refusals,
     has_tcp_timeouts: bool,
+    /// The time from which the monotonic clock counts.
+    powered_on: u64,
     incarnation: u64,
     seed: u32,
     /// The seed of the order of directory entries, which never changes.
@@ -141,6 +144,7 @@ impl Kernel {
             task: boot.task,
             refusals: Default::default(),
             has_tcp_timeouts: boot.has_tcp_timeouts,
+            powered_on: boot.powered_on,
             incarnation: boot.incarnation,
             seed: boot.seed,
             listing_seed: boot.seed,

@@ -37,7 +37,7 @@ impl Kernel {
     fn with_synonyms(&self, id: Id, events: i32) -> i32 {
         let writable = match &self.table.get(id).object {
             _ if !self.model.has_poll_details() => return events,
-            Object::EventFd(_) | Object::Timer(_) => return events,
+            Object::EventFd { .. } | Object::Timer(_) => return events,
             Object::Socket(socket) if socket.is_udp() || socket.domain == Domain::Unix => {
                 EPOLLWRNORM | EPOLLWRBAND
             }
@@ -88,7 +88,13 @@ impl Kernel {
                 (State::Stream(pipe), mode @ (O_RDONLY | O_WRONLY)) => pipe.pipe_readiness(mode),
                 _ => self.socket_readiness(socket),
             },
-            Object::EventFd(0) | Object::Log | Object::Stdout => EPOLLOUT,
+            Object::Pipe(inode) => self.table.pipes.readiness(*inode, id, *flags),
+            Object::Inotify(inotify) => events_if(inotify.unread() > 0, EPOLLIN),
+            Object::EventFd { count, .. } => {
+                events_if(*count > 0, EPOLLIN)
+                    | events_if(self.eventfd_accepts(*count, 1), EPOLLOUT)
+            }
+            Object::Log | Object::Stdout => EPOLLOUT,
             Object::Stdin => {
                 events_if(self.guest.as_ref().is_some_and(|guest| !guest.stdin.is_empty()), EPOLLIN)
             }
@@ -96,7 +102,8 @@ impl Kernel {
             Object::Epoll(interests) => {
                 events_if(interests.iter().any(|entry| self.pending(entry) != 0), EPOLLIN)
             }
-            Object::EventFd(_)
+            Object::Zero
+            | Object::Full
             | Object::Null
             | Object::Random
             | Object::File(_)
@@ -153,7 +160,9 @@ impl Kernel {
                 return errno(ELOOP);
             }
             Object::Epoll(_) => self.net.has_nested_sets = true,
-            Object::File(_) | Object::Lower(_) | Object::Null => return errno(EPERM),
+            Object::File(_) | Object::Lower(_) | Object::Null | Object::Zero | Object::Full => {
+                return errno(EPERM);
+            }
             _ => {}
         }
         let (events, token) = event;

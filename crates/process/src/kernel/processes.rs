@@ -22,6 +22,8 @@ pub(crate) struct Process {
     pub space: usize,
     /// The path of a guest's ELF file.
     pub program: String,
+    /// The path that was passed to `execve`, its arguments, and its environment, with NULs.
+    pub invocation: std::rc::Rc<[String; 3]>,
     pub is_go: bool,
     /// The limit on the stack, if a guest has set one.
     pub stack_limit: usize,

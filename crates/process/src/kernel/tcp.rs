@@ -200,10 +200,7 @@ impl Kernel {
             Connection { client: self.me, incarnation: u64::MAX, number, port: 0, is_ipv6: false };
         for id in ids {
             let end = Endpoint { connection, is_client: id == ids[0], peer: self.me };
-            let mut stream = self.new_stream(end, Phase::Open, true, capacity);
-            if self.model.has_atomic_pipes() && self.socket_at(id).domain == Domain::Pipe {
-                stream.atomic_length = PIPE_BUF;
-            }
+            let stream = self.new_stream(end, Phase::Open, true, capacity);
             self.socket_at(id).state = State::Stream(stream);
             self.socket_at(id).peer_pid = self.process().id;
             self.net.endpoints.insert(end, id);

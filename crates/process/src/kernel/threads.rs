@@ -91,7 +91,7 @@ pub(crate) struct Thread {
     pub signals: ThreadSignals,
     pub registers: Registers,
     pub call: Call,
-    wait: Option<Wait>,
+    pub(super) wait: Option<Wait>,
     /// Orders the threads by when they began to wait.
     ticket: u64,
     /// The number of calls since the thread last waited of its own accord.
@@ -161,6 +161,10 @@ impl Threads {
             ..Thread::default()
         });
         self.last_id
+    }
+
+    pub(super) fn of_process(&self, id: usize) -> impl Iterator<Item = &Thread> {
+        self.all.iter().filter(move |thread| thread.process == id)
     }
 
     pub fn next_id(&self) -> usize {

@@ -46,6 +46,7 @@ impl Machine {
     /// Returns whether the pending `fsync` with this index fails.
     pub(super) fn choose_sync_error(&mut self, index: usize, context: &mut Context<'_>) -> bool {
         let fails = self.may_fail(context)
+            && self.files.sync_may_fail(index)
             && self.considers_fault(context.choices)
             && context.choices.choose(2) == 1;
         if fails {

@@ -1,1 +1,76 @@
 //! Files and descriptors.
+
+use std::fs;
+use std::path::Path;
+
+use splitbrain_process::executable::Command;
+use tempfile::tempdir;
+
+use crate::{compare, simulate};
+
+#[test]
+fn pipes_and_transfers() {
+    compare("pipes");
+}
+
+#[test]
+fn contents_attributes_and_names() {
+    compare("paths");
+}
+
+#[test]
+fn locks_between_processes() {
+    compare("locks");
+}
+
+#[test]
+fn inotify() {
+    compare("inotify");
+}
+
+#[test]
+fn proc_and_dev() {
+    compare("proc");
+}
+
+fn shell(script: &str) -> Command {
+    Command::new("sh").args(["-c", script])
+}
+
+fn real_shell(folder: &Path, script: &str) -> Vec<String> {
+    let output = std::process::Command::new("sh").args(["-c", script]).current_dir(folder).output();
+    String::from_utf8(output.unwrap().stdout).unwrap().lines().map(String::from).collect()
+}
+
+#[test]
+fn real_paths_are_removed_and_renamed_only_in_the_host() {
+    let folder = tempdir().unwrap();
+    real_shell(folder.path(), "mkdir -p a/b c/d e; echo 1 >a/b/f; echo 2 >g; echo 3 >c/d/h");
+    let state = || real_shell(folder.path(), "find . -printf '%p %C@\n'");
+    let before = state();
+    let script = "exec 3<g; rm g; cat <&3; rmdir a || mv -T c a || echo full; mv -T a e; mkdir a
+        rm -r c; mkfifo c; cat e/b/f; find . -printf '%p %y\n' | LC_ALL=C sort";
+    let simulated = simulate(shell(script).folder(folder.path())).unwrap();
+    assert_eq!(state(), before);
+    assert_eq!(simulated, real_shell(folder.path(), script));
+}
+
+#[test]
+fn locks_attributes_fifos_and_processes_of_the_test_are_not_reached() {
+    let folder = tempdir().unwrap();
+    real_shell(folder.path(), "echo old >file; mkfifo fifo");
+    let file = fs::File::open(folder.path().join("file")).unwrap();
+    file.lock().unwrap();
+    let state = || real_shell(folder.path(), "find . -printf '%p %C@\n'; cat file");
+    let before = state();
+    let script = "import fcntl, os
+fd = os.open('file', os.O_RDONLY)
+fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+os.setxattr(fd, 'user.a', b'1')
+os.copy_file_range(fd, os.open(f'/proc/self/fd/{fd}', os.O_WRONLY), 1, 0, 1)
+os.mkfifo('fifo')
+print(os.read(fd, 3), [int(id) - os.getpid() for id in os.listdir('/proc') if id.isdigit()])";
+    let command = Command::new("python3").args(["-S", "-c", script]).folder(folder.path());
+    assert_eq!(simulate(command).unwrap(), ["b'ood' [0]"]);
+    assert_eq!(state(), before);
+}

@@ -3,10 +3,11 @@
 
 use libc::*;
 
-use super::{Path, device};
+use super::Path;
 use crate::executable::launch::is_kernel_path;
 use crate::files::{Attributes, Change, Timestamp};
-use crate::kernel::descriptors::Object;
+use crate::kernel::descriptors::{Id, Object};
+use crate::kernel::pipes::is_fifo;
 use crate::kernel::{Kernel, Result, errno};
 
 const MICROS_PER_SECOND: i64 = 1_000_000;
@@ -39,12 +40,18 @@ impl Kernel {
         let mut touched = Vec::new();
         for change in &changes {
             touched.extend(change.file().map(|inode| (inode, true)));
-            if let Change::Relink { remove, add } = change {
-                for (directory, name) in remove.iter().chain(add.iter().map(|(name, _)| name)) {
-                    touched.push((*directory, true));
-                    touched.extend(image.child(*directory, name).map(|inode| (inode, false)));
-                }
-                touched.extend(add.iter().map(|(_, inode)| (*inode, false)));
+            for ((directory, name), new) in change.names() {
+                touched.push((*directory, true));
+                touched.extend(
+                    image
+                        .child(*directory, name)
+                        .into_iter()
+                        .chain(new)
+                        .map(|inode| (inode, false)),
+                );
+            }
+            if let Change::Extended { inode, .. } = change {
+                touched.push((*inode, false));
             }
             image.apply(change);
         }
@@ -89,6 +96,16 @@ impl Kernel {
         })
     }
 
+    /// Handles a `chown` to the present owner.
+    pub fn keep_owner(&mut self, path: Path<'_>, flags: i32) -> Result {
+        let cleared = match self.status(path, flags)? {
+            status if status.kind == S_IFDIR => 0,
+            status if status.mode() & S_IXGRP == 0 => S_ISUID,
+            _ => S_ISUID | S_ISGID,
+        };
+        self.edit_attributes(path, flags, |attributes| attributes.permissions &= !cleared)
+    }
+
     /// Sets the times of access and modification, except those that are `None`.
     pub fn set_times(
         &mut self,
@@ -111,27 +128,61 @@ impl Kernel {
         self.status(path, flags)?;
         if self.model.stores_attributes()
             && let Some(inode) = self.stored_inode(path, flags)?
-            && let Some(change) = self.edited(inode, edit)
         {
-            self.change(change);
+            if let Some(change) = self.edited(inode, edit) {
+                self.change(change);
+            }
+            self.notify_inode(inode, IN_ATTRIB);
         }
         Ok(0)
     }
 
     /// Returns the inode of an existing path or descriptor, after copying it to the simulated disk.
     /// Devices, pipes and sockets have none.
-    fn stored_inode(&mut self, path: Path<'_>, flags: i32) -> Result<Option<u32>> {
+    pub(super) fn stored_inode(&mut self, path: Path<'_>, flags: i32) -> Result<Option<u32>> {
+        let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
         match path {
+            (AT_FDCWD, "") => self.stored_inode((AT_FDCWD, "."), 0),
             (fd, "") => match &self.table.get(self.table.id(fd)?).object {
-                Object::File(file) => Ok(Some(file.inode)),
                 Object::Lower(file) if !is_kernel_path(&file.entry.path) => {
-                    let path = format!("/{}", file.entry.path);
-                    self.stored_inode((AT_FDCWD, &path), 0)
+                    let path = if file.entry.path.is_empty() {
+                        "/".into()
+                    } else {
+                        file.entry.path.clone()
+                    };
+                    self.stored_inode((AT_FDCWD, &path), AT_SYMLINK_NOFOLLOW)
                 }
-                _ => Ok(None),
+                _ => Ok(self.disk_inode(self.table.id(fd)?)),
             },
-            (_, name) if device(name).is_some() => Ok(None),
-            _ => Ok(self.follow_path(path, flags & AT_SYMLINK_NOFOLLOW == 0)?.inode),
+            (_, name) if self.unlisted_device(name).is_some() => Ok(None),
+            _ if self.lower_entry(path, follows)?.is_some_and(|entry| entry.is_special()) => {
+                Ok(None)
+            }
+            _ => Ok(self.follow_path(path, follows)?.inode),
         }
+    }
+
+    /// Returns the inode of a description, if the simulated disk has one.
+    pub(super) fn disk_inode(&self, id: Id) -> Option<u32> {
+        match &self.table.get(id).object {
+            Object::File(file) => Some(file.inode),
+            Object::Lower(file) => self.fs.image.find(&file.entry.path),
+            Object::Pipe(inode) if is_fifo(*inode) => Some(*inode),
+            _ => None,
+        }
+    }
+
+    /// Returns the inode that has the locks of a description.
+    pub(in crate::kernel) fn identity(&self, id: Id) -> u32 {
+        self.disk_inode(id).unwrap_or_else(|| self.description_status(id).inode)
+    }
+
+    /// Returns that inode for a new lock. A real file is copied first, which changes its inode.
+    pub(in crate::kernel) fn lockable_inode(&mut self, fd: i32) -> Result<u32> {
+        if !self.model.has_lock_owners() {
+            return Ok(self.file(fd)?.inode);
+        }
+        let id = self.usable(fd)?;
+        self.stored_inode((fd, ""), AT_EMPTY_PATH).map(|_| self.identity(id))
     }
 }

@@ -5,9 +5,10 @@ use std::rc::Rc;
 use libc::*;
 
 use super::overlay::{Entry, Kind};
-use super::{OpenFile, Path, Status, check_size};
+use super::{OpenFile, Path, STATUS_FLAGS, Status, check_size, entry_type};
 use crate::contents::Contents;
-use crate::files::{Attributes, ROOT, Timestamp};
+use crate::executable::launch::{is_kernel_path, is_within};
+use crate::files::{Attributes, Timestamp};
 use crate::kernel::descriptors::Object;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::RealFile;
@@ -21,18 +22,21 @@ pub(in crate::kernel) struct LowerFile {
     names: Vec<(String, u8)>,
 }
 
-impl Status {
-    /// Returns the `d_type` of a directory entry.
-    pub(super) fn entry_type(&self) -> u8 {
-        (self.kind >> S_IFMT.trailing_zeros()) as u8
-    }
-}
-
 impl Entry {
+    /// Returns whether it is a device, a pipe or the like.
+    pub(super) fn is_special(&self) -> bool {
+        matches!(self.kind, Kind::Device(_) | Kind::Open(..))
+    }
+
     pub(super) fn status(&self) -> Status {
         let (mode, size, modified) = match self.kind {
             Kind::Directory => (S_IFDIR | 0o755, 0, None),
-            Kind::Symlink(ref target) => (S_IFLNK | 0o777, target.len(), None),
+            Kind::Device(device) => return device.status(),
+            Kind::Open(_, ref status) => return status.clone(),
+            Kind::Current(_) => (S_IFREG | 0o444, 0, None),
+            Kind::Symlink(ref target) | Kind::Descriptor(_, ref target) => {
+                (S_IFLNK | 0o777, target.len(), None)
+            }
             Kind::Generated(ref text) => (S_IFREG | 0o644, text.len(), None),
             Kind::Real { size, is_executable, modified, .. } => {
                 (S_IFREG | if is_executable { 0o755 } else { 0o644 }, size, modified)
@@ -42,7 +46,14 @@ impl Entry {
         let time = modified.map_or(Timestamp::START, |seconds| Timestamp { seconds, nanos: 0 });
         let attributes =
             Attributes { created: Timestamp::START, ..Attributes::new(permissions, time) };
-        Status { inode: self.inode, kind: mode & S_IFMT, links: 1, size, attributes }
+        Status {
+            inode: self.inode,
+            kind: mode & S_IFMT,
+            links: 1,
+            size,
+            device: [0; 2],
+            attributes,
+        }
     }
 }
 
@@ -51,7 +62,7 @@ impl LowerFile {
         let offset = position.unwrap_or(self.offset);
         let length = match (&self.real, &self.entry.kind) {
             (Some(real), _) => real.read_at(buffer, offset).map_err(Stop::Errno)?,
-            (None, Kind::Generated(text)) => {
+            (None, Kind::Generated(text) | Kind::Current(text)) => {
                 let rest = text.as_bytes().get(offset..).unwrap_or_default();
                 let length = rest.len().min(buffer.len());
                 buffer[..length].copy_from_slice(&rest[..length]);
@@ -83,6 +94,27 @@ impl Kernel {
         }
     }
 
+    pub(super) fn is_generated(&mut self, fd: i32) -> bool {
+        self.lower_file(fd).is_some_and(|file| is_kernel_path(&file.entry.path))
+    }
+
+    /// A file of `/proc` is generated again whenever it is read from its start.
+    pub(super) fn read_lower(
+        &mut self,
+        fd: i32,
+        buffer: &mut [u8],
+        position: Option<usize>,
+    ) -> Result {
+        let file = self.lower_file(fd).expect("a lower descriptor");
+        let mut entry = file.entry.clone();
+        if matches!(entry.kind, Kind::Current(_)) && position.unwrap_or(file.offset) == 0 {
+            entry = self.proc_entry(&entry.path).ok_or(Stop::Errno(ESRCH))?;
+        }
+        let file = self.lower_file(fd).expect("a lower descriptor");
+        file.entry = entry;
+        file.read(buffer, position)
+    }
+
     /// Returns the real file of a descriptor for `mmap`, if it has one.
     pub fn map_real_file(&mut self, fd: i32, is_shared: bool) -> Option<Rc<RealFile>> {
         let file = self.lower_file(fd)?;
@@ -99,9 +131,8 @@ impl Kernel {
     pub(super) fn merged_status(&self, entry: &Entry) -> Status {
         let image = &self.fs.image;
         let mut status = entry.status();
-        let mut names = entry.path.split('/').skip(1);
         if status.kind == S_IFDIR
-            && let Some(upper) = names.try_fold(ROOT, |parent, name| image.child(parent, name))
+            && let Some(upper) = image.find(&entry.path)
         {
             status.attributes = image.attributes(upper);
         }
@@ -121,7 +152,9 @@ impl Kernel {
             if let Object::Lower(file) = &description.object
                 && file.entry.inode == entry.inode
             {
-                description.object = Object::File(OpenFile::new(copy, file.offset, 0));
+                // The copy of a directory has another order, so it is listed from its start.
+                let offset = if let Kind::Directory = entry.kind { 0 } else { file.offset };
+                description.object = Object::File(OpenFile::new(copy, offset, 0));
             }
         }
         let mut shared = self.guest().overlay.shared.iter();
@@ -151,24 +184,36 @@ impl Kernel {
 
     /// Handles a guest's `open`, unless it is one for the simulated disk or a device.
     pub(super) fn open_lower(&mut self, path: Path<'_>, flags: i32) -> Result<Option<usize>> {
-        if let Some(fd) = named_descriptor(path.1) {
+        if let Some(fd) = named_descriptor(path.1).filter(|_| !self.has_kernel_files()) {
             return self.duplicate(fd, 0).map(Some);
         }
-        if flags & (O_ACCMODE | O_CREAT | O_TRUNC) != 0 || super::device(path.1).is_some() {
+        let writes = flags & (O_ACCMODE | O_CREAT | O_TRUNC) != 0;
+        if writes && !self.has_kernel_files() || self.unlisted_device(path.1).is_some() {
             return Ok(None);
         }
-        let Some(entry) = self.lower_entry(path, flags & O_NOFOLLOW == 0)? else { return Ok(None) };
-        if flags & O_DIRECTORY != 0 && !matches!(entry.kind, Kind::Directory) {
-            return errno(ENOTDIR);
-        }
-        if let Kind::Symlink(_) = entry.kind {
-            return errno(ELOOP);
+        let entry = match self.lower_entry(path, flags & O_NOFOLLOW == 0) {
+            Ok(Some(entry)) if !writes || entry.is_special() || entry.named_thread().is_some() => {
+                entry
+            }
+            Err(error) if !writes => return Err(error),
+            _ => return Ok(None),
+        };
+        let kept = flags & if self.has_kernel_files() { STATUS_FLAGS } else { O_NONBLOCK };
+        match entry.kind {
+            Kind::Directory => {}
+            _ if flags & O_DIRECTORY != 0 => return errno(ENOTDIR),
+            _ if flags & O_PATH != 0 => {}
+            _ if !flags & (O_CREAT | O_EXCL) == 0 => return errno(EEXIST),
+            Kind::Symlink(_) | Kind::Descriptor(..) => return errno(ELOOP),
+            Kind::Device(device) => return Ok(Some(self.table.open(device.object(), kept))),
+            Kind::Open(id, _) => return self.reopen(id, kept).map(Some),
+            Kind::Generated(_) | Kind::Current(_) | Kind::Real { .. } => {}
         }
         if entry.path == "/etc/hosts" {
             self.refusals.note_name_lookup();
         }
         let file = Box::new(self.open_entry(entry)?);
-        Ok(Some(self.table.open(Object::Lower(file), flags & O_NONBLOCK)))
+        Ok(Some(self.table.open(Object::Lower(file), kept)))
     }
 
     /// Opens a file for `execve`, and returns its path without links.
@@ -216,12 +261,16 @@ impl Kernel {
         Ok(())
     }
 
-    fn merged_names(&mut self, directory: &Entry) -> Result<Vec<(String, u8)>> {
+    pub(super) fn merged_names(&mut self, directory: &Entry) -> Result<Vec<(String, u8)>> {
         let mut names = self.guest().overlay.list(&directory.path);
+        names.retain(|name, _| !self.fs.image.has_whiteout(&format!("{}/{name}", directory.path)));
+        if self.has_kernel_files() && is_within(&directory.path, "/proc") {
+            names.extend(self.proc_names(&directory.path));
+        }
         names.extend([".", ".."].map(|name| (name.to_string(), DT_DIR)));
         let upper = self.upper_inode(directory)?.and_then(|inode| self.fs.image.entries(inode));
         for (name, inode) in upper.into_iter().flatten() {
-            names.insert(name.clone(), self.inode_status(*inode).entry_type());
+            names.insert(name.clone(), entry_type(self.kind_and_size(*inode).0));
         }
         let mut names = Vec::from_iter(names);
         if upper.is_some() {

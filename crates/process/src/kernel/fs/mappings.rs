@@ -72,9 +72,7 @@ impl Kernel {
         file.stale.push(match change {
             Change::Write { offset, bytes, .. } => size.min(*offset)..offset + bytes.0.len(),
             Change::Resize { length, .. } => size.min(*length)..size.max(*length),
-            Change::Create { .. } | Change::Relink { .. } | Change::Attributes { .. } => {
-                unreachable!("not a file's change")
-            }
+            _ => unreachable!("not a file's change"),
         });
     }
 

@@ -9,13 +9,14 @@ use std::rc::{Rc, Weak};
 
 use libc::*;
 
-use super::{MAX_SYMLINKS, Path, ResolvedPath};
+use super::devices::Device;
+use super::{MAX_SYMLINKS, Path, ResolvedPath, Status, entry_type};
 use crate::executable::FOLDER;
 use crate::executable::launch::{
     KERNEL_FOLDERS, Launch, Mounts, is_kernel_path, is_within, normalize,
 };
-use crate::files::{Inode, ROOT};
-use crate::kernel::descriptors::Object;
+use crate::files::{Change, Inode, ROOT};
+use crate::kernel::descriptors::{Id, Object};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::refusal::Refused;
 use crate::sys::RealFile;
@@ -24,6 +25,14 @@ use crate::wire::Effect;
 
 /// Lower inodes are numbered from here, in the order of their first use.
 const FIRST_INODE: u32 = 1 << 31;
+/// The most bytes of real files that one rename copies.
+const MAX_RENAMED_SIZE: usize = 1 << 30;
+const DEVICE_LINKS: [(&str, &str); 4] = [
+    ("/dev/fd", "/proc/self/fd"),
+    ("/dev/stdin", "/proc/self/fd/0"),
+    ("/dev/stdout", "/proc/self/fd/1"),
+    ("/dev/stderr", "/proc/self/fd/2"),
+];
 const OWN_PROGRAM: &str = "/proc/self/exe";
 
 #[derive(Clone)]
@@ -31,7 +40,19 @@ pub(super) enum Kind {
     Directory,
     Symlink(String),
     Generated(String),
-    Real { path: String, size: usize, is_executable: bool, modified: Option<i64> },
+    /// A file of `/proc` that changes, with its latest text.
+    Current(String),
+    Device(Device),
+    /// A link in `/proc` that leads to a description, whatever its text says.
+    Descriptor(Id, String),
+    /// The end of such a link, if it has no path.
+    Open(Id, Status),
+    Real {
+        path: String,
+        size: usize,
+        is_executable: bool,
+        modified: Option<i64>,
+    },
 }
 
 /// A file, a directory or a link of the lower layer.
@@ -66,20 +87,32 @@ pub(super) struct Location {
 }
 
 impl Overlay {
-    pub fn new(launch: &Launch, files: BTreeMap<&str, String>, model: Model) -> Overlay {
+    pub fn new(launch: &Launch, files: BTreeMap<String, String>, model: Model) -> Overlay {
         let mounts = launch.mounts.clone();
         let mut generated = BTreeMap::new();
         let leaves = mounts.readable.iter().chain(&mounts.folder).map(String::as_str);
         let leaves = leaves.chain(mounts.surroundings.mounts.keys().map(String::as_str));
-        let leaves = leaves.chain(files.keys().copied()).chain(KERNEL_FOLDERS).chain(["/dev/shm"]);
+        let leaves = leaves
+            .chain(files.keys().map(String::as_str))
+            .chain(KERNEL_FOLDERS)
+            .chain(["/dev/shm"]);
         let leaves = leaves.filter(|path| mounts.folder.is_none() || !is_within(path, FOLDER));
         for path in leaves.chain([&*launch.directory]).chain(mounts.folder.iter().map(|_| FOLDER)) {
             let parents = path.match_indices('/').map(|(index, _)| &path[..index]);
             let paths = parents.chain([path.trim_end_matches('/')]);
             generated.extend(paths.map(|path| (path.to_string(), Kind::Directory)));
         }
-        generated
-            .extend(files.into_iter().map(|(path, text)| (path.into(), Kind::Generated(text))));
+        generated.extend(files.into_iter().map(|(path, text)| (path, Kind::Generated(text))));
+        if model.has_kernel_files() {
+            generated
+                .extend(Device::ALL.map(|device| (device.path().into(), Kind::Device(device))));
+            generated
+                .extend(DEVICE_LINKS.map(|(path, to)| (path.into(), Kind::Symlink(to.into()))));
+            generated.extend(
+                ["/run", "/sys/block", "/var", "/var/tmp"]
+                    .map(|path| (path.into(), Kind::Directory)),
+            );
+        }
         // Virtual environments and libraries refer to the folder by its real path.
         if let Some(real) = mounts.folder.as_ref().filter(|real| !is_within(real, FOLDER)) {
             generated.insert(real.clone(), Kind::Symlink(FOLDER.into()));
@@ -162,7 +195,7 @@ impl Overlay {
             if matches!(*kind, DT_REG | DT_DIR | DT_LNK) {
                 return self.mounts.real_path(&path).is_some();
             }
-            self.entry(&path).map(|entry| *kind = entry.status().entry_type()).is_some()
+            self.entry(&path).map(|entry| *kind = entry_type(entry.status().kind)).is_some()
         });
         names
     }
@@ -202,7 +235,11 @@ impl Kernel {
     fn child_location(&mut self, parent: &Location, name: &str) -> Location {
         let path = format!("{}/{name}", parent.path);
         let upper = parent.upper.and_then(|directory| self.fs.image.child(directory, name));
-        let lower = if path == OWN_PROGRAM {
+        let lower = if self.fs.image.has_whiteout(&path) {
+            None
+        } else if self.has_kernel_files() && path.starts_with("/proc/") {
+            self.proc_entry(&path).or_else(|| self.guest().overlay.entry(&path))
+        } else if path == OWN_PROGRAM {
             let kind = Kind::Symlink(self.process().program.clone());
             Some(Rc::new(Entry { path: path.clone(), inode: FIRST_INODE, kind, is_private: false }))
         } else {
@@ -238,15 +275,15 @@ impl Kernel {
                     let child = self.child_location(&current, name);
                     let after = || names[index + 1..].join("/");
                     if !child.exists() {
-                        let missing = normalize(&format!("{}/{}", child.path, after()));
-                        if !self.guest().overlay.is_listed(&missing) {
-                            for near in
-                                self.guest().overlay.mounts.surroundings.candidates(&missing)
-                            {
-                                self.note_refusal(Refused::Path(near));
-                            }
-                            self.note_refusal(Refused::Path(missing));
-                        }
+                        self.note_missing(normalize(&format!("{}/{}", child.path, after())));
+                    } else if let Some(Entry { kind: Kind::Descriptor(id, _), .. }) =
+                        child.lower.as_deref()
+                        && follows
+                        && index + 1 == names.len()
+                        && let end = self.location_of(*id)
+                        && end.lower.as_ref().is_none_or(|entry| entry.is_special())
+                    {
+                        return Ok((Vec::new(), end));
                     } else if let Some(target) = self.link_at(&child)
                         && (follows || index + 1 < names.len())
                     {
@@ -265,10 +302,49 @@ impl Kernel {
         errno(ELOOP)
     }
 
+    fn note_missing(&mut self, mut path: String) {
+        if self.has_kernel_files() && path.starts_with("/proc/") {
+            path = path.replacen(
+                &format!("/proc/{}/", self.threads.current().process),
+                "/proc/self/",
+                1,
+            );
+        }
+        if !self.guest().overlay.is_listed(&path) {
+            for near in self.guest().overlay.mounts.surroundings.candidates(&path) {
+                self.note_refusal(Refused::Path(near));
+            }
+            self.note_refusal(Refused::Path(path));
+        }
+    }
+
+    /// Returns what a description refers to.
+    pub(super) fn location_of(&self, id: Id) -> Location {
+        let (path, upper) = (self.description_path(id), self.disk_inode(id));
+        let lower = match &self.table.get(id).object {
+            Object::Lower(file) => Some(file.entry.clone()),
+            _ if upper.is_some() => None,
+            object => {
+                let open = Kind::Open(id, self.description_status(id));
+                let kind = Device::of(object).map_or(open, Kind::Device);
+                Some(Rc::new(Entry {
+                    path: path.clone(),
+                    inode: FIRST_INODE,
+                    kind,
+                    is_private: false,
+                }))
+            }
+        };
+        Location { path, upper, lower }
+    }
+
     pub(super) fn link_at<'a>(&'a self, location: &'a Location) -> Option<&'a str> {
         match (location.upper, location.lower.as_deref()) {
             (Some(inode), _) => self.link_target(inode),
-            (None, Some(Entry { kind: Kind::Symlink(target), .. })) => Some(target),
+            (
+                None,
+                Some(Entry { kind: Kind::Symlink(target) | Kind::Descriptor(_, target), .. }),
+            ) => Some(target),
             (None, _) => None,
         }
     }
@@ -297,8 +373,21 @@ impl Kernel {
     /// Copies what exists of a path to the simulated disk, and resolves it there.
     pub(super) fn copy_up(&mut self, path: Path<'_>, follows: bool) -> Result<ResolvedPath> {
         let (ancestors, end) = self.descend(path, follows)?;
+        if ancestors.is_empty() {
+            // It is the root, or a descriptor has led to it.
+            return Ok(ResolvedPath {
+                name: None,
+                inode: Some(end.upper.ok_or(Stop::Errno(EXDEV))?),
+            });
+        }
         let is_input = self.model.has_coherent_files() && end.upper.is_some();
         if is_kernel_path(&end.path) && !is_input {
+            if self.has_kernel_files()
+                && end.path != "/dev/ptmx"
+                && !is_within(&end.path, "/dev/shm")
+            {
+                return errno(if end.path == "/dev/tty" { ENXIO } else { EACCES });
+            }
             // Shells look for a terminal, and runtimes try to tune the kernel.
             if end.path == "/dev/tty" || !is_within(&end.path, "/dev") {
                 return errno(EACCES);
@@ -310,9 +399,7 @@ impl Kernel {
             let content = match &entry.kind {
                 Kind::Directory => Inode::Directory(BTreeMap::new()),
                 Kind::Symlink(target) => Inode::Symlink(target.clone()),
-                Kind::Generated(_) | Kind::Real { .. } => {
-                    Inode::File { contents: self.read_entry(entry)?, read_only: false }
-                }
+                _ => Inode::File { contents: self.read_entry(entry)?, read_only: false },
             };
             let resolved = self.walk_path(ROOT, &location.path, false, &mut 0)?;
             let name = resolved.name.expect("the root is in the upper layer");
@@ -326,18 +413,45 @@ impl Kernel {
         self.walk_path(ROOT, &end.path, false, &mut 0)
     }
 
-    /// Checks that removing a name would not reveal a lower entry.
-    pub(super) fn check_not_lower(&mut self, path: Path<'_>) -> Result<()> {
-        match self.has_guest().then(|| self.locate(path, false)).transpose()? {
-            Some(Location { path, lower: Some(_), .. }) => {
-                unsupported(format!("the removal or renaming of the real path {path}"))
-            }
-            _ => Ok(()),
+    /// Replaces a real path with its copy, which can then be removed or renamed like any other.
+    /// A directory that has entries is copied with them, unless there is an `error` for that case.
+    pub(super) fn detach(&mut self, path: Path<'_>, error: Option<i32>) -> Result<()> {
+        let location = self.has_guest().then(|| self.locate(path, false)).transpose()?;
+        let Some(top @ Location { lower: Some(_), .. }) = location else { return Ok(()) };
+        if top.path.is_empty() || is_kernel_path(&top.path) {
+            return errno(if top.path.is_empty() { EBUSY } else { EACCES });
         }
+        let (mut entries, mut stack) = (Vec::new(), vec![top.clone()]);
+        while let Some(location) = stack.pop() {
+            let Some(entry) = location.lower.clone() else { continue };
+            if location.has_lower_directory() && self.is_directory_at(&location) {
+                for (name, _) in self.merged_names(&entry)? {
+                    if name != "." && name != ".." {
+                        error.map_or(Ok(()), errno)?;
+                        stack.push(self.child_location(&location, &name));
+                    }
+                }
+            }
+            entries.push(entry);
+        }
+        if entries.iter().map(|entry| entry.status().size).sum::<usize>() > MAX_RENAMED_SIZE {
+            return unsupported(format!(
+                "a copy of the real path {}, which exceeds 1 GiB",
+                top.path
+            ));
+        }
+        for entry in entries {
+            let copy = self.copy_up((AT_FDCWD, &entry.path), false)?.existing()?;
+            self.redirect_readers(&entry, copy)?;
+        }
+        let whiteout = Change::Whiteout(top.path);
+        self.fs.image.apply(&whiteout);
+        self.report(Effect::CopyUp(vec![whiteout]));
+        Ok(())
     }
 
     /// Handles a guest's `chdir` and `fchdir`.
-    pub fn enter_directory(&mut self, path: Path<'_>) -> Result {
+    pub(super) fn enter_directory(&mut self, path: Path<'_>) -> Result {
         let location = self.locate(path, true)?;
         self.is_directory_at(&location).then_some(()).ok_or(Stop::Errno(ENOTDIR))?;
         self.process().directory = normalize(&location.path);

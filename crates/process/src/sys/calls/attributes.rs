@@ -9,6 +9,9 @@ use crate::kernel::{Kernel, Result, errno};
 use crate::sys::pointer::Pointer;
 use crate::versions::Model;
 
+const PATH_FLAGS: i32 = AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH;
+/// The user and the group that own every file.
+const OWNER: u32 = 1000;
 const BLOCK_SIZE: usize = 4096;
 /// The blocks and the inodes that every file system reports. Half of each are free.
 const CAPACITY: u64 = 1 << 26;
@@ -66,7 +69,22 @@ pub(super) fn access(kernel: &mut Kernel, path: PathName, mode: u32) -> Result {
 }
 
 pub(super) fn faccessat(kernel: &mut Kernel, directory: i32, path: PathName, mode: u32) -> Result {
-    let status = kernel.status(path.at(directory), 0)?;
+    faccessat2(kernel, directory, path, mode, 0)
+}
+
+pub(super) fn faccessat2(
+    kernel: &mut Kernel,
+    directory: i32,
+    path: PathName,
+    mode: u32,
+    flags: i32,
+) -> Result {
+    if (mode > S_IRWXO || flags & !(PATH_FLAGS | AT_EACCESS) != 0)
+        && kernel.model.checks_arguments()
+    {
+        return errno(EINVAL);
+    }
+    let status = kernel.status(path.at(directory), flags)?;
     if mode << 6 & !status.mode() == 0 { Ok(0) } else { errno(EACCES) }
 }
 
@@ -79,29 +97,56 @@ pub(super) fn chmod(kernel: &mut Kernel, path: PathName, mode: u32) -> Result {
 }
 
 pub(super) fn fchmod(kernel: &mut Kernel, fd: i32, mode: u32) -> Result {
-    kernel.flags(fd).and_then(|_| kernel.set_mode((fd, ""), AT_EMPTY_PATH, mode))
+    kernel.usable(fd).and_then(|_| kernel.set_mode((fd, ""), AT_EMPTY_PATH, mode))
 }
 
 pub(super) fn fchmodat(kernel: &mut Kernel, directory: i32, path: PathName, mode: u32) -> Result {
     kernel.set_mode(path.at(directory), 0, mode)
 }
 
-/// Owners are not stored.
-pub(super) fn chown(kernel: &mut Kernel, path: PathName) -> Result<()> {
-    fchownat(kernel, AT_FDCWD, path)
+pub(super) fn fchmodat2(
+    kernel: &mut Kernel,
+    directory: i32,
+    path: PathName,
+    mode: u32,
+    flags: i32,
+) -> Result {
+    match kernel.status(path.at(directory), flags)?.kind {
+        _ if flags & !PATH_FLAGS != 0 => errno(EINVAL),
+        S_IFLNK => errno(EOPNOTSUPP),
+        _ => kernel.set_mode(path.at(directory), flags, mode),
+    }
 }
 
-pub(super) fn fchown(kernel: &mut Kernel, fd: i32) -> Result<()> {
-    kernel.flags(fd).map(drop)
+pub(super) fn chown(kernel: &mut Kernel, path: PathName, user: u32, group: u32) -> Result {
+    fchownat(kernel, AT_FDCWD, path, user, group, 0)
 }
 
-pub(super) fn fchownat(kernel: &mut Kernel, directory: i32, path: PathName) -> Result<()> {
-    kernel.status(path.at(directory), 0).map(drop)
+pub(super) fn lchown(kernel: &mut Kernel, path: PathName, user: u32, group: u32) -> Result {
+    fchownat(kernel, AT_FDCWD, path, user, group, AT_SYMLINK_NOFOLLOW)
 }
 
-/// Extended attributes are not stored.
-pub(super) fn xattr(_: &mut Kernel) -> Result {
-    errno(EOPNOTSUPP)
+pub(super) fn fchown(kernel: &mut Kernel, fd: i32, user: u32, group: u32) -> Result {
+    kernel.usable(fd).and_then(|_| set_owner(kernel, (fd, ""), [user, group], AT_EMPTY_PATH))
+}
+
+pub(super) fn fchownat(
+    kernel: &mut Kernel,
+    directory: i32,
+    path: PathName,
+    user: u32,
+    group: u32,
+    flags: i32,
+) -> Result {
+    let flags = if kernel.model.stores_attributes() { flags } else { 0 };
+    set_owner(kernel, path.at(directory), [user, group], flags)
+}
+
+fn set_owner(kernel: &mut Kernel, path: Path<'_>, ids: [u32; 2], flags: i32) -> Result {
+    if kernel.model.stores_attributes() && ids.iter().any(|id| ![OWNER, u32::MAX].contains(id)) {
+        return kernel.status(path, flags).and(errno(EPERM));
+    }
+    kernel.keep_owner(path, flags)
 }
 
 pub(super) fn utime(kernel: &mut Kernel, path: PathName, times: Pointer) -> Result {
@@ -162,8 +207,9 @@ fn set_times(kernel: &mut Kernel, path: Path<'_>, times: Option<Times>, flags: i
 fn write_stat(status: &Status, dest: Pointer) -> Result<()> {
     dest.fill(|it: &mut stat| {
         (it.st_dev, it.st_ino, it.st_mode) = (1, status.inode.into(), status.mode());
-        (it.st_nlink, it.st_uid, it.st_gid) = (status.links as _, 1000, 1000);
+        (it.st_nlink, it.st_uid, it.st_gid) = (status.links as _, OWNER, OWNER);
         (it.st_size, it.st_blksize) = (status.size as _, BLOCK_SIZE as _);
+        it.st_rdev = makedev(status.device[0], status.device[1]);
         it.st_blocks = status.size.div_ceil(512) as _;
         let Attributes { accessed, modified, changed, .. } = status.attributes;
         let times = [accessed, modified, changed];
@@ -187,8 +233,9 @@ fn write_statx(status: &Status, dest: Pointer, model: Model) -> Result<()> {
     dest.fill(|it: &mut statx| {
         (it.stx_mask, it.stx_dev_minor) = (STATX_BASIC_STATS, 1);
         (it.stx_ino, it.stx_mode) = (status.inode.into(), status.mode() as _);
-        (it.stx_nlink, it.stx_uid, it.stx_gid) = (status.links as _, 1000, 1000);
+        (it.stx_nlink, it.stx_uid, it.stx_gid) = (status.links as _, OWNER, OWNER);
         (it.stx_size, it.stx_blksize) = (status.size as _, BLOCK_SIZE as _);
+        [it.stx_rdev_major, it.stx_rdev_minor] = status.device;
         it.stx_blocks = status.size.div_ceil(512) as _;
         let set = |field: &mut statx_timestamp, time: Timestamp| {
             (field.tv_sec, field.tv_nsec) = (time.seconds, time.nanos);

@@ -42,7 +42,7 @@ fn set_close_on_exec(kernel: &mut Kernel, fd: i32, closes: bool) -> Result {
 }
 
 pub(super) fn read(kernel: &mut Kernel, fd: i32, buffer: Pointer, length: usize) -> Result {
-    buffer.with_buffer(length, |buffer| kernel.read(fd, buffer))
+    buffer.with_buffer(length, |buffer| kernel.read_at((fd, None), buffer))
 }
 
 pub(super) fn write(kernel: &mut Kernel, fd: i32, bytes: Pointer, length: usize) -> Result {
@@ -51,7 +51,7 @@ pub(super) fn write(kernel: &mut Kernel, fd: i32, bytes: Pointer, length: usize)
 }
 
 pub(super) fn readv(kernel: &mut Kernel, fd: i32, parts: Pointer, count: u32) -> Result {
-    parts.scatter(count as usize, |buffer| kernel.read(fd, buffer))
+    parts.scatter(count as usize, |buffer| kernel.read_at((fd, None), buffer))
 }
 
 pub(super) fn writev(kernel: &mut Kernel, fd: i32, parts: Pointer, count: u32) -> Result {
@@ -66,6 +66,16 @@ pub(super) fn close(kernel: &mut Kernel, fd: i32) -> Result {
 
 pub(super) fn close_range(kernel: &mut Kernel, first: u32, last: u32, flags: u32) -> Result {
     let range = first..=last;
+    let is_valid = !range.is_empty() && flags & !(CLOSE_RANGE_CLOEXEC | CLOSE_RANGE_UNSHARE) == 0;
+    if !is_valid && kernel.model.checks_arguments() {
+        return errno(EINVAL);
+    }
+    if flags & CLOSE_RANGE_UNSHARE != 0
+        && kernel.threads.has_siblings()
+        && kernel.model.checks_arguments()
+    {
+        return unsupported("`CLOSE_RANGE_UNSHARE` in a process with several threads");
+    }
     for fd in kernel.open_descriptors().into_iter().filter(|fd| range.contains(&(*fd as u32))) {
         if flags & CLOSE_RANGE_CLOEXEC == 0 {
             kernel.close(fd)?;
@@ -85,6 +95,9 @@ pub(super) fn dup2(kernel: &mut Kernel, fd: i32, target: i32) -> Result {
 }
 
 pub(super) fn dup3(kernel: &mut Kernel, fd: i32, target: i32, flags: i32) -> Result {
+    if (fd == target || flags & !O_CLOEXEC != 0) && kernel.model.checks_arguments() {
+        return errno(EINVAL);
+    }
     kernel.duplicate_onto(fd, target).and_then(|new| opened(kernel, new, flags))
 }
 
@@ -93,11 +106,18 @@ pub(super) fn pipe(kernel: &mut Kernel, ends: Pointer) -> Result<()> {
 }
 
 pub(super) fn pipe2(kernel: &mut Kernel, ends: Pointer, flags: i32) -> Result<()> {
-    if flags & O_DIRECT != 0 {
-        return unsupported("`O_DIRECT`");
-    }
-    let pair = kernel.open_pair([O_RDONLY, O_WRONLY].map(|mode| mode | flags & O_NONBLOCK));
+    let pair = if !kernel.model.has_paged_pipes() && flags & O_DIRECT == 0 {
+        kernel.open_pair([O_RDONLY, O_WRONLY].map(|mode| mode | flags & O_NONBLOCK))
+    } else if flags & !(O_CLOEXEC | O_NONBLOCK | O_DIRECT) == 0 {
+        kernel.open_pipe(flags)
+    } else {
+        return errno(EINVAL);
+    };
     opened_pair(kernel, pair, flags, ends)
+}
+
+pub(super) fn eventfd(kernel: &mut Kernel, count: u32) -> Result {
+    eventfd2(kernel, count, 0)
 }
 
 pub(super) fn eventfd2(kernel: &mut Kernel, count: u32, flags: i32) -> Result {
@@ -116,7 +136,11 @@ pub(super) fn fcntl(kernel: &mut Kernel, fd: i32, command: i32, argument: Pointe
             sockets::fcntl(kernel, fd, command, argument)
         }
         F_GETFL => Ok(flags as usize),
-        F_SETFL if value & O_DIRECT != 0 => unsupported("`O_DIRECT`"),
+        F_GETPIPE_SZ => kernel.pipe_size(fd, None),
+        F_SETPIPE_SZ => kernel.pipe_size(fd, Some(value as u32)),
+        F_GETLEASE => Ok(F_UNLCK as usize),
+        F_SETLEASE => unsupported("`F_SETLEASE`"),
+        F_NOTIFY => unsupported("`F_NOTIFY`"),
         F_SETFL => kernel.set_flags(fd, value),
         // A linked program has no `execve`.
         F_GETFD => Ok((!kernel.has_guest() || kernel.process().close_on_exec.contains(&fd)).into()),
@@ -138,9 +162,14 @@ pub(super) fn ioctl(kernel: &mut Kernel, fd: i32, request: u32, argument: Pointe
         FIONREAD => argument.write(kernel.unread(fd)? as i32).map(|()| 0),
         FIOCLEX => set_close_on_exec(kernel, fd, true),
         FIONCLEX if kernel.has_guest() => set_close_on_exec(kernel, fd, false),
-        TCGETS | TCGETS2 | TIOCGWINSZ => flags.and(errno(ENOTTY)),
-        TIOCGPGRP => errno(ENOTTY),
-        FICLONE => errno(EOPNOTSUPP),
+        TIOCGPGRP if !kernel.model.checks_arguments() => errno(ENOTTY),
+        // No descriptor is a terminal.
+        TCGETS..=TIOCSPGRP | TCGETS2 | TIOCGWINSZ | TIOCSWINSZ | TIOCNOTTY | TIOCGSID => {
+            flags.and(errno(ENOTTY))
+        }
+        FICLONE | FICLONERANGE => errno(EOPNOTSUPP),
+        // As on a file system without inode flags.
+        FS_IOC_GETFLAGS | FS_IOC_SETFLAGS | BLKSSZGET | BLKPBSZGET => flags.and(errno(ENOTTY)),
         request => flags.and_then(|_| sockets::ioctl(kernel, fd, request, argument)),
     }
 }

@@ -3,7 +3,6 @@
 use libc::*;
 
 use crate::kernel::locks::{Owner, RangeLock};
-use crate::kernel::threads::PID;
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::sys::pointer::Pointer;
 
@@ -14,7 +13,7 @@ pub(super) fn flock(kernel: &mut Kernel, fd: i32, operation: i32) -> Result {
 pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: Pointer) -> Result {
     let mut lock = argument.read::<flock>()?;
     let is_of_process = matches!(command, F_GETLK | F_SETLK | F_SETLKW);
-    if is_of_process && kernel.has_guest() {
+    if is_of_process && kernel.has_guest() && !kernel.model.has_lock_owners() {
         kernel.claim_process_locks()?;
     }
     if is_of_process && !kernel.model.has_process_locks() {
@@ -23,7 +22,8 @@ pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: P
         }
         return Ok(0);
     }
-    let owner = if is_of_process { Owner::Process } else { kernel.description_owner(fd)? };
+    let owner =
+        if is_of_process { kernel.process_owner() } else { kernel.description_owner(fd)? };
     let l_pid = if is_of_process { 0 } else { lock.l_pid };
     let request = kernel.range_request(fd, &flock { l_pid, ..lock })?;
     match (command, request.kind) {
@@ -47,7 +47,7 @@ pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: P
                 l_whence: SEEK_SET as _,
                 l_start: bytes.start as _,
                 l_len: if bytes.end == u64::MAX { 0 } else { (bytes.end - bytes.start) as _ },
-                l_pid: if holder == Owner::Process { PID as _ } else { -1 },
+                l_pid: if let Owner::Process(id) = holder { id as _ } else { -1 },
             };
         }
         None => lock.l_type = F_UNLCK as _,

@@ -19,6 +19,7 @@ mod system;
 mod table;
 mod time;
 mod timers;
+mod xattrs;
 
 use libc::{EINTR, c_long};
 

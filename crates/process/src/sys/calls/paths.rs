@@ -2,9 +2,10 @@
 
 use libc::*;
 
+use super::descriptors::opened;
 use super::handler::Argument;
-use crate::kernel::fs::Path;
-use crate::kernel::{Kernel, Result, errno, unsupported};
+use crate::kernel::fs::{Path, encoding};
+use crate::kernel::{Kernel, Result, errno};
 use crate::sys::pointer::Pointer;
 
 /// The JVM would map a file of counters here, and change it at every step.
@@ -16,7 +17,7 @@ pub(in crate::sys) struct PathName(pub String);
 impl Argument for PathName {
     fn decode(register: Pointer) -> Result<Self> {
         let bytes = if register.is_null() { Vec::new() } else { register.read_string()? };
-        String::from_utf8(bytes).map(PathName).or_else(|_| unsupported("a path that is not UTF-8"))
+        Ok(PathName(encoding::decode(bytes)))
     }
 }
 
@@ -38,7 +39,10 @@ pub(super) fn getdents64(kernel: &mut Kernel, fd: i32, buffer: Pointer, length: 
 fn list(kernel: &mut Kernel, fd: i32, buffer: &mut [u8]) -> Result {
     const NAME_OFFSET: usize = 19;
     let (mut used, mut is_full) = (0, false);
+    let has_offsets = kernel.model.has_optional_file_calls();
+    let mut offset = kernel.seek(fd, 0, SEEK_CUR).unwrap_or(0);
     kernel.list(fd, |name, inode, kind| {
+        let name = encoding::encode(name);
         let length = (NAME_OFFSET + name.len() + 1).next_multiple_of(8);
         let Some(record) = buffer.get_mut(used..used + length) else {
             is_full = true;
@@ -46,9 +50,13 @@ fn list(kernel: &mut Kernel, fd: i32, buffer: &mut [u8]) -> Result {
         };
         record.fill(0);
         record[..4].copy_from_slice(&inode.to_le_bytes());
+        offset += 1;
+        if has_offsets {
+            record[8..16].copy_from_slice(&offset.to_le_bytes());
+        }
         record[16..18].copy_from_slice(&(length as u16).to_le_bytes());
         record[18] = kind;
-        record[NAME_OFFSET..NAME_OFFSET + name.len()].copy_from_slice(name.as_bytes());
+        record[NAME_OFFSET..NAME_OFFSET + name.len()].copy_from_slice(&name);
         used += length;
         true
     })?;
@@ -64,6 +72,14 @@ pub(super) fn mkdir(kernel: &mut Kernel, path: PathName, mode: u32) -> Result {
 
 pub(super) fn mkdirat(kernel: &mut Kernel, directory: i32, path: PathName, mode: u32) -> Result {
     kernel.make_directory(path.at(directory), mode)
+}
+
+pub(super) fn mknod(kernel: &mut Kernel, path: PathName, mode: u32) -> Result {
+    kernel.make_node(path.in_cwd(), mode)
+}
+
+pub(super) fn mknodat(kernel: &mut Kernel, directory: i32, path: PathName, mode: u32) -> Result {
+    kernel.make_node(path.at(directory), mode)
 }
 
 pub(super) fn rmdir(kernel: &mut Kernel, path: PathName) -> Result {
@@ -151,21 +167,37 @@ pub(super) fn renameat2(
 }
 
 pub(super) fn chdir(kernel: &mut Kernel, path: PathName) -> Result {
-    if kernel.has_guest() {
-        kernel.enter_directory(path.in_cwd())
-    } else {
-        kernel.change_directory(&path.0)
-    }
+    kernel.change_directory(path.in_cwd())
 }
 
 pub(super) fn fchdir(kernel: &mut Kernel, fd: i32) -> Result {
-    kernel.enter_directory((fd, "."))
+    kernel.change_directory((fd, "."))
 }
 
 pub(super) fn getcwd(kernel: &mut Kernel, buffer: Pointer, length: usize) -> Result {
-    let path = kernel.working_directory()? + "\0";
+    let path = encoding::encode(&(kernel.working_directory()? + "\0"));
     if path.len() > length {
         return errno(ERANGE);
     }
-    buffer.write_array(path.as_bytes()).map(|()| path.len())
+    buffer.write_array(&path).map(|()| path.len())
+}
+
+pub(super) fn inotify_init(kernel: &mut Kernel) -> Result {
+    inotify_init1(kernel, 0)
+}
+
+pub(super) fn inotify_init1(kernel: &mut Kernel, flags: i32) -> Result {
+    if flags & !(IN_CLOEXEC | IN_NONBLOCK) != 0 {
+        return errno(EINVAL);
+    }
+    let fd = kernel.open_inotify(flags);
+    opened(kernel, fd, flags)
+}
+
+pub(super) fn inotify_add_watch(kernel: &mut Kernel, fd: i32, path: PathName, mask: u32) -> Result {
+    kernel.add_watch(fd, path.in_cwd(), mask)
+}
+
+pub(super) fn inotify_rm_watch(kernel: &mut Kernel, fd: i32, watch: i32) -> Result {
+    kernel.remove_watch(fd, watch)
 }

@@ -6,6 +6,7 @@
 use libc::*;
 
 use super::handler::Handler;
+use super::xattrs::{DESCRIPTOR, LINK, PATH};
 use super::*;
 use crate::kernel::unsupported;
 use crate::sys::guest::{self, SYS_START};
@@ -53,36 +54,44 @@ table! {
     SYS_readv, Both, descriptors::readv, HOLDS_DESCRIPTOR;
     SYS_writev, Both, descriptors::writev, HOLDS_DESCRIPTOR;
     SYS_close, Both, descriptors::close;
-    SYS_close_range, Executables, descriptors::close_range;
+    SYS_close_range, Both, descriptors::close_range;
     SYS_dup, Both, descriptors::dup;
     SYS_dup2, Both, descriptors::dup2;
     SYS_dup3, Both, descriptors::dup3;
     SYS_pipe, Both, descriptors::pipe;
     SYS_pipe2, Both, descriptors::pipe2;
+    SYS_eventfd, Both, descriptors::eventfd;
     SYS_eventfd2, Both, descriptors::eventfd2;
     SYS_fcntl, Both, descriptors::fcntl, HOLDS_DESCRIPTOR;
     SYS_ioctl, Both, descriptors::ioctl;
 
-    // The contents of files. `sync_file_range` guarantees nothing, so it is a hint.
+    // The contents of files.
     SYS_open, Both, files::open;
     SYS_openat, Both, files::openat;
-    SYS_creat, Executables, files::creat;
+    SYS_creat, Both, files::creat;
     SYS_pread64, Both, files::pread64;
     SYS_pwrite64, Both, files::pwrite64;
     SYS_preadv, Both, files::preadv;
     SYS_pwritev, Both, files::pwritev;
+    SYS_preadv2, Both, files::preadv2, HOLDS_DESCRIPTOR;
+    SYS_pwritev2, Both, files::pwritev2, HOLDS_DESCRIPTOR;
+    SYS_tee, Both, files::tee, HOLDS_DESCRIPTOR;
     SYS_sendfile, Both, files::sendfile, HOLDS_DESCRIPTOR;
     SYS_lseek, Both, files::lseek;
+    SYS_sync, Both, files::sync;
+    SYS_syncfs, Both, files::syncfs;
     SYS_fsync, Both, files::fsync;
     SYS_fdatasync, Both, files::fdatasync;
-    SYS_truncate, Executables, files::truncate;
+    SYS_truncate, Both, files::truncate;
     SYS_ftruncate, Both, files::ftruncate;
     SYS_fallocate, Both, files::fallocate;
-    SYS_fadvise64, Both, files::hint;
-    SYS_readahead, Both, files::hint;
-    SYS_sync_file_range, Both, files::hint;
+    SYS_fadvise64, Both, files::fadvise64;
+    SYS_readahead, Both, files::readahead;
+    SYS_sync_file_range, Both, files::sync_file_range;
     SYS_flock, Both, locks::flock, HOLDS_DESCRIPTOR;
+    SYS_copy_file_range, Both if has_optional_file_calls, files::copy_file_range;
     SYS_copy_file_range, Both, absent;
+    SYS_splice, Both if has_optional_file_calls, files::splice, HOLDS_DESCRIPTOR;
     SYS_splice, Both, absent;
     SYS_openat2, Both, absent;
 
@@ -90,6 +99,8 @@ table! {
     SYS_getdents64, Both, paths::getdents64;
     SYS_mkdir, Both, paths::mkdir;
     SYS_mkdirat, Both, paths::mkdirat;
+    SYS_mknod, Both, paths::mknod;
+    SYS_mknodat, Both, paths::mknodat;
     SYS_rmdir, Both, paths::rmdir;
     SYS_unlink, Both, paths::unlink;
     SYS_unlinkat, Both, paths::unlinkat;
@@ -102,8 +113,12 @@ table! {
     SYS_rename, Both, paths::rename;
     SYS_renameat, Both, paths::renameat;
     SYS_renameat2, Both, paths::renameat2;
+    SYS_inotify_init, Both, paths::inotify_init;
+    SYS_inotify_init1, Both, paths::inotify_init1;
+    SYS_inotify_add_watch, Both, paths::inotify_add_watch;
+    SYS_inotify_rm_watch, Both, paths::inotify_rm_watch;
     SYS_chdir, Both, paths::chdir;
-    SYS_fchdir, Executables, paths::fchdir;
+    SYS_fchdir, Both, paths::fchdir;
     SYS_getcwd, Both, paths::getcwd;
 
     // The attributes of files.
@@ -116,19 +131,34 @@ table! {
     SYS_fstatfs, Both, attributes::fstatfs;
     SYS_access, Both, attributes::access;
     SYS_faccessat, Both, attributes::faccessat;
+    SYS_faccessat2, Both if has_optional_file_calls, attributes::faccessat2;
     SYS_faccessat2, Both, absent;
     SYS_umask, Both, attributes::umask;
     SYS_chmod, Both, attributes::chmod;
     SYS_fchmod, Both, attributes::fchmod;
     SYS_fchmodat, Both, attributes::fchmodat;
-    SYS_chown, Executables, attributes::chown;
-    SYS_fchown, Executables, attributes::fchown;
-    SYS_fchownat, Executables, attributes::fchownat;
+    SYS_fchmodat2, Both, attributes::fchmodat2;
+    SYS_lchown, Both, attributes::lchown;
+    SYS_chown, Both, attributes::chown;
+    SYS_fchown, Both, attributes::fchown;
+    SYS_fchownat, Both, attributes::fchownat;
     SYS_utime, Both, attributes::utime;
     SYS_utimes, Both, attributes::utimes;
     SYS_futimesat, Both, attributes::futimesat;
     SYS_utimensat, Both, attributes::utimensat;
-    SYS_setxattr..=SYS_fremovexattr, Executables, attributes::xattr;
+    SYS_setxattr, Both if has_optional_file_calls, xattrs::set::<PATH>;
+    SYS_lsetxattr, Both if has_optional_file_calls, xattrs::set::<LINK>;
+    SYS_fsetxattr, Both if has_optional_file_calls, xattrs::set::<DESCRIPTOR>;
+    SYS_getxattr, Both if has_optional_file_calls, xattrs::get::<PATH>;
+    SYS_lgetxattr, Both if has_optional_file_calls, xattrs::get::<LINK>;
+    SYS_fgetxattr, Both if has_optional_file_calls, xattrs::get::<DESCRIPTOR>;
+    SYS_listxattr, Both if has_optional_file_calls, xattrs::list::<PATH>;
+    SYS_llistxattr, Both if has_optional_file_calls, xattrs::list::<LINK>;
+    SYS_flistxattr, Both if has_optional_file_calls, xattrs::list::<DESCRIPTOR>;
+    SYS_removexattr, Both if has_optional_file_calls, xattrs::remove::<PATH>;
+    SYS_lremovexattr, Both if has_optional_file_calls, xattrs::remove::<LINK>;
+    SYS_fremovexattr, Both if has_optional_file_calls, xattrs::remove::<DESCRIPTOR>;
+    SYS_setxattr..=SYS_fremovexattr, Executables, xattrs::refuse;
 
     // Sockets.
     SYS_socket, Both, sockets::socket;

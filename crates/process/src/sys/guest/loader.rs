@@ -10,6 +10,7 @@ use super::traps::Context;
 use super::{launch, spaces, vdso};
 use crate::contents::PAGE_SIZE;
 use crate::executable::format::{Elf, Format, MAX_INTERPRETERS};
+use crate::kernel::fs::encoding::decode;
 use crate::kernel::regions::{Backing, STACK};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::calls::Outcome;
@@ -57,7 +58,7 @@ pub(in crate::sys) fn execve(
     environment: Pointer,
 ) -> Outcome {
     node::call(|kernel| {
-        let path = String::from_utf8_lossy(&path.read_string()?).into_owned();
+        let path = decode(path.read_string()?);
         execute(kernel, context, &path, read_strings(arguments)?, read_strings(environment)?)
     })
 }
@@ -112,6 +113,8 @@ fn execute(
     // From here on, there is no program to return an error to.
     kernel.replace_program(program.path.clone());
     spaces::activate(kernel);
+    let join = |list: &Strings| list.iter().map(|text| decode(text.clone()) + "\0").collect();
+    kernel.process().invocation = Rc::new([path.into(), join(&arguments), join(&environment)]);
     kernel.process().is_go = program.elf.is_go;
     let execution = if program.elf.has_executable_stack { PROT_EXEC } else { 0 };
     let bases = CURRENT.with_borrow_mut(|space| -> Result<_> {
