@@ -58,6 +58,11 @@ impl Contents {
         &rest[..rest.len().min(block.len())]
     }
 
+    /// Returns the offset and the bytes of each of the [extents](Contents::extents).
+    pub fn pieces(&self, range: Range<usize>) -> impl Iterator<Item = (usize, &[u8])> {
+        self.extents(range).map(|extent| (extent.start, self.stored(&extent)))
+    }
+
     /// Fills `buffer` from `offset` up to the end of the file, and returns the number of bytes.
     pub fn read(&self, offset: usize, buffer: &mut [u8]) -> usize {
         let offset = offset.min(self.length);

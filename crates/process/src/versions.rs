@@ -164,6 +164,32 @@ impl Model {
 
 /// Memory and threads.
 impl Model {
+    /// Returns whether each process has its own addresses for new mappings, out of 42 TiB.
+    pub fn has_address_slots(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether the calls for mappings check their arguments, follow all advice, and grow a
+    /// mapping in place.
+    pub fn has_mapping_details(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether there are files in `/dev/shm` and from `memfd_create`.
+    pub fn has_volatile_files(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether futexes can be shared or robust, and their arguments are checked.
+    pub fn has_futex_details(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether `rdrand` and `rdseed` return simulated entropy.
+    pub fn emulates_rdrand(self) -> bool {
+        self >= Model::V3
+    }
+
     /// Returns whether a spinning thread yields.
     pub fn interrupts_spins(self) -> bool {
         self >= Model::V2

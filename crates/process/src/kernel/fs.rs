@@ -12,6 +12,7 @@ mod mappings;
 pub(super) mod overlay;
 mod proc;
 mod transfers;
+mod volatile;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -36,6 +37,8 @@ pub(crate) const MAX_FILE_SIZE: usize = 1 << 30;
 const DIRECT_ALIGNMENT: usize = 512;
 /// The flags of `open` that a description keeps.
 const STATUS_FLAGS: i32 = O_ACCMODE | O_APPEND | O_NONBLOCK | O_SYNC | O_DIRECT | O_PATH;
+/// The limit for a guest, whose mappings of files are sparse too.
+const MAX_SPARSE_SIZE: usize = 8 << 30;
 /// The most symbolic links that Linux follows in one path.
 const MAX_SYMLINKS: u32 = 40;
 
@@ -55,6 +58,7 @@ pub(super) struct FileSystem {
     /// Whether there has been an `inotify` watch, and the number of renames since.
     is_watched: bool,
     moves: u32,
+    volatile: BTreeMap<u32, volatile::VolatileInode>,
 }
 
 impl FileSystem {
@@ -69,6 +73,7 @@ impl FileSystem {
             linkable: BTreeMap::new(),
             is_watched: false,
             moves: 0,
+            volatile: BTreeMap::new(),
         }
     }
 
@@ -181,7 +186,11 @@ impl Kernel {
             .child(ROOT, "tmp")
             .filter(|_| self.model.checks_directories() && from != to);
         let crosses = tmp.is_some_and(|tmp| self.is_within(from, tmp) != self.is_within(to, tmp));
-        if crosses { errno(EXDEV) } else { Ok(()) }
+        if crosses || self.is_volatile(from) != self.is_volatile(to) {
+            errno(EXDEV)
+        } else {
+            Ok(())
+        }
     }
 
     fn is_read_only(&self, inode: u32) -> bool {
@@ -332,6 +341,9 @@ impl Kernel {
         let attributes = Attributes::new(permissions, self.timestamp());
         let content = Inode::File { contents: Contents::default(), read_only: false };
         let inode = self.fs.image.next_inode();
+        if self.is_volatile(directory) {
+            self.mark_volatile(inode, F_SEAL_SEAL);
+        }
         let changes =
             vec![Change::Create { inode, content }, Change::Attributes { inode, attributes }];
         let changes = self.apply_with_times(changes);
@@ -411,7 +423,10 @@ impl Kernel {
             self.refusals.note_input();
         }
         let contents = self.fs.image.contents(inode).ok_or(Stop::Errno(EISDIR))?;
-        let length = contents.read(position.unwrap_or(offset), buffer);
+        let length = match self.volatile_memory(inode) {
+            Some(memory) => memory.read(position.unwrap_or(offset).min(contents.len()), buffer),
+            None => contents.read(position.unwrap_or(offset), buffer),
+        };
         self.file(fd)?.offset += if position.is_none() { length } else { 0 };
         Ok(length)
     }
@@ -447,10 +462,14 @@ impl Kernel {
             // On Linux, `O_APPEND` overrides even the offset of `pwrite`.
             let offset =
                 if flags & O_APPEND != 0 { self.size(inode) } else { position.unwrap_or(offset) };
-            check_size(offset.saturating_add(bytes.len()))?;
+            let length = offset.saturating_add(bytes.len()).max(self.size(inode));
+            self.check_change(inode, true, length)?;
             self.check_direct(fd, Some(offset), bytes.len(), false)?;
             let unit = if flags & O_DIRECT == 0 { 1 } else { DIRECT_ALIGNMENT };
-            bytes = &bytes[..self.admit_write(inode, offset, bytes.len())?.next_multiple_of(unit)];
+            if !self.is_volatile(inode) {
+                bytes =
+                    &bytes[..self.admit_write(inode, offset, bytes.len())?.next_multiple_of(unit)];
+            }
             self.notify_inode(inode, IN_MODIFY);
             self.change(Change::Write { inode, offset, bytes: Bytes(bytes.to_vec()) });
             if position.is_none() {
@@ -490,7 +509,9 @@ impl Kernel {
                 Some(entry) => self.upper_inode(&entry)?,
                 None => Some(self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode),
             };
-            let Some(inode) = inode.filter(|inode| !self.is_event_file(*inode)) else {
+            let Some(inode) =
+                inode.filter(|inode| !self.is_event_file(*inode) && !self.is_volatile(*inode))
+            else {
                 return Ok(result);
             };
             self.start_sync(inode, scope, result);
@@ -555,8 +576,19 @@ impl Kernel {
         Ok(offset)
     }
 
+    /// Checks that a file may get this length, and new bytes if the call `writes`.
+    fn check_change(&self, inode: u32, writes: bool, length: usize) -> Result<()> {
+        if !self.has_guest() {
+            check_size(length)
+        } else if length > MAX_SPARSE_SIZE && !self.is_volatile(inode) {
+            unsupported("a file of more than 8 GiB")
+        } else {
+            self.check_seals(inode, writes, length)
+        }
+    }
+
     fn resize(&mut self, inode: u32, length: usize) -> Result<()> {
-        check_size(length)?;
+        self.check_change(inode, false, length)?;
         self.notify_inode(inode, IN_MODIFY);
         if length != self.size(inode) {
             self.change(Change::Resize { inode, length });
@@ -585,7 +617,10 @@ impl Kernel {
         match mode & !FALLOC_FL_KEEP_SIZE {
             0 => {}
             FALLOC_FL_PUNCH_HOLE if !keeps_size => return errno(EOPNOTSUPP),
-            FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE => self.zero(inode, range.clone()),
+            FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE => {
+                self.check_seals(inode, true, self.size(inode))?;
+                self.zero(inode, range.clone());
+            }
             FALLOC_FL_COLLAPSE_RANGE => return unsupported("`FALLOC_FL_COLLAPSE_RANGE`"),
             FALLOC_FL_INSERT_RANGE => return unsupported("`FALLOC_FL_INSERT_RANGE`"),
             _ => return errno(EOPNOTSUPP),
@@ -598,6 +633,9 @@ impl Kernel {
 
     /// Overwrites a range with zeros, which a power failure treats like any other write.
     fn zero(&mut self, inode: u32, range: Range<usize>) {
+        if let Some(memory) = self.volatile_memory(inode) {
+            memory.clear(range.clone());
+        }
         let mut extents = self.fs.image.contents(inode).expect("a writable file").extents(range);
         let (first, last) = (extents.next(), extents.last());
         if let Some(first) = first {

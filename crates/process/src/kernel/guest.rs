@@ -70,6 +70,9 @@ impl Kernel {
             log: VecDeque::new(),
             stream_error: None,
         }));
+        if self.model.has_volatile_files() {
+            self.mount_volatile();
+        }
         std::mem::take(&mut self.inputs).iter().for_each(|input| self.feed_stdin(input));
     }
 

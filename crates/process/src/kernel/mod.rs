@@ -13,6 +13,7 @@ pub(crate) mod fs;
 mod guest;
 mod http2;
 pub(crate) mod interfaces;
+pub(crate) mod ipc;
 pub(crate) mod locks;
 pub(crate) mod names;
 mod netlink;
@@ -31,6 +32,7 @@ pub(crate) mod threads;
 mod timers;
 mod udp;
 mod unix;
+pub(crate) mod views;
 
 use std::collections::VecDeque;
 
@@ -90,6 +92,9 @@ pub(crate) struct Kernel {
     /// How far the wall clock is ahead, in microseconds.
     pub clock_offset: i64,
     pub threads: threads::Threads,
+    /// Returns the text of `/proc/self/maps` for an address space.
+    pub memory_map: fn(usize) -> String,
+    pub ipc: ipc::Ipc,
     pub processes: processes::Processes,
     /// The executables that the linked program may run.
     pub launches: Vec<Launch>,
@@ -136,6 +141,8 @@ impl Kernel {
             now,
             clock_offset: 0,
             threads: threads::Threads::new(boot.model),
+            memory_map: |_| String::new(),
+            ipc: ipc::Ipc::default(),
             processes: processes::Processes::new(),
             launches: boot.launches,
             guest: None,
@@ -283,6 +290,8 @@ impl Kernel {
 
     pub fn report(&mut self, effect: Effect) {
         let payload = match &effect {
+            // They were to volatile files.
+            Effect::Changes(changes) if changes.is_empty() => return,
             Effect::Event(json) => json.len(),
             Effect::Datagram(_, datagram) => datagram.bytes.0.len(),
             Effect::Changes(changes) | Effect::Stores(changes) => {

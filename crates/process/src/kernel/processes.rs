@@ -25,6 +25,8 @@ pub(crate) struct Process {
     /// The path that was passed to `execve`, its arguments, and its environment, with NULs.
     pub invocation: std::rc::Rc<[String; 3]>,
     pub is_go: bool,
+    /// The end of the stack of a guest's first thread.
+    pub stack_end: usize,
     /// The limit on the stack, if a guest has set one.
     pub stack_limit: usize,
     /// The soft and hard limits that a guest has set, by resource.
@@ -145,6 +147,7 @@ impl Kernel {
     /// Ends the current process, which is not the first. The caller then removes its thread.
     pub fn end_child(&mut self, failure: Option<Failure>) {
         self.end_other_threads();
+        self.undo_semaphores();
         for fd in self.open_descriptors() {
             let _ = self.close(fd);
         }

@@ -1,100 +1,74 @@
-//! The map of a guest's address space. It depends only on the guest's own calls.
+//! Where the regions of a guest's processes lie. That depends only on the guest's own calls.
+//!
+//! Each `execve` and each `fork` gets a *slot* of addresses for its new mappings, so that they can
+//! stay in place while other processes run. What lies below the slots is common to all: fixed
+//! addresses, hints and very large reservations. That range and each slot is a *zone*.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
-use std::rc::Rc;
 
-use crate::sys::RealFile;
+const GIB: usize = 1 << 30;
+const SLOT_SIZE: usize = 64 * GIB;
+const FIRST_SLOT: usize = 0x2000_0000_0000;
+/// The number of zones. The first is the common one.
+pub(crate) const ZONES: usize = 1 + (MAPPABLE.end - FIRST_SLOT) / SLOT_SIZE;
 
-/// The addresses that a guest may map.
-pub(crate) const MAPPABLE: Range<usize> = 0x1_0000..0x0fff_0000_0000;
-/// The range of `brk`.
-pub(crate) const HEAP: Range<usize> = 0x07f0_0000_0000..0x07ff_0000_0000;
-/// The stack of the first thread.
+/// The addresses that a guest may map, except for [`VDSO`].
+pub(crate) const MAPPABLE: Range<usize> = 0x1_0000..0x2a00_0000_0000;
+pub(crate) const VDSO: Range<usize> = 0x0fff_0000_0000..0x1000_0000_0000;
+/// Where mappings go that do not fit into a slot.
+pub(crate) const LARGE: [Range<usize>; 2] = [VDSO.end..FIRST_SLOT, 0x0100_0000_0000..VDSO.start];
+/// Where `MAP_32BIT` puts them.
+pub(crate) const LOW: Range<usize> = GIB..2 * GIB;
+/// The stack of the first thread, in kernels without slots.
 pub(crate) const STACK: Range<usize> = 0x07ff_ff00_0000..0x07ff_ff80_0000;
-/// The start of the addresses that `mmap` chooses.
-const ARENA: usize = 0x0800_0000_0000;
-/// Their alignment. It is coarse, so that a file that has grown a little moves no other mapping.
-const ALIGNMENT: usize = 256 << 10;
 
-#[derive(Clone)]
-pub(crate) enum Backing {
-    Anonymous,
-    /// Anonymous memory that the guest wants to share with its children.
-    SharedAnonymous,
-    /// A private mapping of a real file, from this offset.
-    Real(Rc<RealFile>, usize),
-    /// A shared mapping of the simulated file with this inode.
-    Shared(u32),
+pub(crate) fn zone_of(address: usize) -> usize {
+    address.checked_sub(FIRST_SLOT).map_or(0, |distance| 1 + distance / SLOT_SIZE)
 }
 
-/// Pages that lie within one mapping of the real kernel, so that `mremap` can move them.
-#[derive(Clone)]
-pub(crate) struct Region {
-    pub length: usize,
-    pub protection: i32,
-    /// Whether the pages may differ from their backing.
-    pub was_writable: bool,
-    pub backing: Backing,
+pub(crate) fn zone_range(zone: usize) -> Range<usize> {
+    let end = FIRST_SLOT + zone * SLOT_SIZE;
+    if zone == 0 { 0..end } else { end - SLOT_SIZE..end }
 }
 
-/// The regions by address. They are split, but never merged.
+/// The addresses that the kernel chooses for a process.
 #[derive(Clone, Default)]
-pub(crate) struct Regions(pub BTreeMap<usize, Region>);
+pub(crate) struct Layout {
+    /// The range of `brk`.
+    pub heap: Range<usize>,
+    /// The end of the first thread's stack.
+    pub stack_end: usize,
+    /// Where private anonymous mappings go. Without a slot, they are among the others.
+    pub anonymous: Option<Range<usize>>,
+    pub files: Range<usize>,
+}
 
-impl Regions {
-    pub fn is_free(&self, range: &Range<usize>) -> bool {
-        let last = self.0.range(..range.end).next_back();
-        last.is_none_or(|(start, region)| start + region.length <= range.start)
-    }
-
-    /// Returns the lowest free address of the arena for `length` bytes.
-    pub fn find_free(&self, length: usize) -> Option<usize> {
-        let mut free = ARENA;
-        for (&start, region) in &self.0 {
-            if start >= free.checked_add(length)? {
-                break;
-            }
-            free = free.max((start + region.length).next_multiple_of(ALIGNMENT));
+impl Layout {
+    pub fn new(zone: usize) -> Layout {
+        if zone == 0 {
+            return Layout {
+                heap: 0x07f0_0000_0000..0x07ff_0000_0000,
+                stack_end: STACK.end,
+                anonymous: None,
+                files: 0x0800_0000_0000..VDSO.start,
+            };
         }
-        (free.checked_add(length)? <= MAPPABLE.end).then_some(free)
-    }
-
-    fn split(&mut self, address: usize) {
-        if let Some((start, first)) = self.0.range_mut(..address).next_back()
-            && start + first.length > address
-        {
-            let mut second = first.clone();
-            first.length = address - start;
-            second.length -= first.length;
-            if let Backing::Real(_, offset) = &mut second.backing {
-                *offset += first.length;
-            }
-            self.0.insert(address, second);
+        let Range { start, end } = zone_range(zone);
+        // The stack shares a page table with the files, which saves freeing one when it moves.
+        let stack_end = start + 50 * GIB + GIB / 4;
+        Layout {
+            anonymous: Some(start + GIB..start + 39 * GIB),
+            heap: start + 40 * GIB..start + 48 * GIB,
+            stack_end,
+            files: stack_end + GIB / 4..end,
         }
     }
 
-    /// Returns the parts of the regions that lie in `range`.
-    pub fn within(&mut self, range: Range<usize>) -> impl Iterator<Item = &mut Region> {
-        self.split(range.start);
-        self.split(range.end);
-        self.0.range_mut(range).map(|(_, region)| region)
+    pub fn has_slot(&self) -> bool {
+        self.anonymous.is_some()
     }
 
-    pub fn covers(&mut self, range: Range<usize>) -> bool {
-        range.len() == self.within(range).map(|region| region.length).sum::<usize>()
-    }
-
-    pub fn remove(&mut self, range: Range<usize>) {
-        self.split(range.start);
-        self.split(range.end);
-        while let Some((&start, _)) = self.0.range(range.clone()).next() {
-            self.0.remove(&start);
-        }
-    }
-
-    pub fn insert(&mut self, start: usize, region: Region) {
-        self.remove(start..start + region.length);
-        self.0.insert(start, region);
+    pub fn mappable(&self) -> Range<usize> {
+        if self.has_slot() { MAPPABLE } else { MAPPABLE.start..VDSO.start }
     }
 }

@@ -1,7 +1,9 @@
 //! Decides which thread runs. Exactly one does, until it waits or is preempted at a system call.
 
+pub(crate) mod futexes;
+
 use super::signals::{SignalSet, ThreadSignals};
-use super::{Kernel, Result, Stop, errno, unsupported};
+use super::{Kernel, Result, Stop, unsupported};
 use crate::versions::Model;
 use crate::wire::ThreadName;
 
@@ -45,7 +47,8 @@ const MAX_STRETCHED_BACK_OFF: u64 = 5000;
 pub(crate) enum Wait {
     /// For any change to a descriptor, an input or an `fsync`. The repeated call checks which.
     Io,
-    Futex(usize),
+    /// For one of the thread's `futexes`.
+    Futex,
     Time,
     /// For another thread to run, which may end the loop that this one spins in.
     Spin,
@@ -69,7 +72,9 @@ pub(crate) struct Registers {
 pub(crate) struct Call {
     pub has_waited: bool,
     pub deadline: Option<u64>,
-    is_woken: bool,
+    /// The index of the futex that has been woken.
+    pub woken_by: Option<usize>,
+    pub semop: Option<super::ipc::Progress>,
     /// Whether a signal has ended the wait, so that a futex may have been woken unnoticed.
     is_interrupted: bool,
     /// The number of bytes that a write to a stream has copied.
@@ -92,6 +97,10 @@ pub(crate) struct Thread {
     pub registers: Registers,
     pub call: Call,
     pub(super) wait: Option<Wait>,
+    /// What it has last waited for, each with its bit set.
+    pub futexes: Vec<(futexes::Futex, u32)>,
+    /// The address of its list of robust futexes.
+    pub robust_list: usize,
     /// Orders the threads by when they began to wait.
     ticket: u64,
     /// The number of calls since the thread last waited of its own accord.
@@ -231,7 +240,7 @@ impl Threads {
     /// Returns whether another thread of the program may ever run without the current one's help.
     fn others_may_run(&self) -> bool {
         self.all.iter().enumerate().any(|(index, thread)| {
-            let is_parked = matches!(thread.wait, Some(Wait::Futex(_) | Wait::Time))
+            let is_parked = matches!(thread.wait, Some(Wait::Futex | Wait::Time))
                 && thread.call.deadline.is_none();
             index != self.current && !thread.is_internal && !is_parked
         })
@@ -250,25 +259,6 @@ impl Threads {
 }
 
 impl Kernel {
-    /// Wakes up to `max` waiters. Seed 0 takes those that have waited longest, as Linux usually
-    /// does. Other seeds take any, as its manual allows.
-    pub fn wake_futex(&mut self, address: usize, max: usize) -> usize {
-        let process = self.threads.current().process;
-        let all = self.threads.all.iter_mut().filter(|thread| thread.process == process);
-        let mut waiting: Vec<_> = all.filter(|it| it.wait == Some(Wait::Futex(address))).collect();
-        waiting.sort_by_key(|it| it.ticket);
-        if self.seed != 0 && waiting.len() > max {
-            let first = self.decisions.below(waiting.len());
-            waiting.rotate_left(first);
-        }
-        waiting.truncate(max);
-        for thread in &mut waiting {
-            thread.wait = None;
-            thread.call.is_woken = true;
-        }
-        waiting.len()
-    }
-
     /// Counts a call of the current thread. Returns the length of a pause if one is due.
     pub fn count_call(&mut self) -> Option<u64> {
         let calls = &mut self.threads.current().calls;
@@ -403,25 +393,5 @@ impl Kernel {
         self.wait_in_poll(Some(0))?;
         // The thread stays runnable, and lets the others go first.
         if had_waited { Ok(()) } else { Err(Stop::Blocked) }
-    }
-
-    /// `is_unchanged` says whether the futex still has the expected value.
-    pub fn wait_futex(
-        &mut self,
-        address: usize,
-        is_unchanged: bool,
-        timeout: Option<u64>,
-    ) -> Result {
-        let call = self.threads.current().call;
-        if call.is_woken || call.is_interrupted && self.next_signal().is_none() {
-            return Ok(0);
-        }
-        if !call.has_waited && !is_unchanged {
-            return errno(libc::EAGAIN);
-        }
-        // Ruby waits again until the clock is past its deadline, and not only at it.
-        let timeout = timeout.map(|micros| micros.max(self.has_guest().into()));
-        self.wait(Wait::Futex(address), timeout)?;
-        errno(libc::ETIMEDOUT)
     }
 }

@@ -197,7 +197,9 @@ impl Descriptors {
             return None;
         }
         self.close();
-        if !shared_memory::unshare(&views, kernel.into_iter().flat_map(Kernel::mapped_blocks)) {
+        if !shared_memory::unshare(&views, kernel.into_iter().flat_map(Kernel::mapped_blocks))
+            || kernel.is_some_and(Kernel::has_guest) && !super::guest::spaces::unshare()
+        {
             filter::exit();
         }
         copy.announce(origin);

@@ -16,12 +16,18 @@ const MARK: u64 = 0x7370_6c69_7462_726e;
 
 /// `mmap` has no spare argument, so its mark is in the upper half of the descriptor.
 const UPPER_HALF: u64 = !0 << u32::BITS;
-/// The only flags with which a real file can be opened, and mapped.
+/// The only flags with which a real file can be opened.
 pub(super) const OPEN_FLAGS: c_int = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
-const MAP_FLAGS: c_int = MAP_PRIVATE | MAP_FIXED;
 
-/// The calls that pass if they have the mark. None of them opens a file or a socket.
-const HARNESS_CALLS: [c_long; 18] = [
+/// The calls that pass if they have the mark. None of them opens a socket or a file with a name, so
+/// those that write reach only pipes to the harness and memory.
+const HARNESS_CALLS: [c_long; 24] = [
+    SYS_memfd_create,
+    SYS_ftruncate,
+    SYS_fallocate,
+    SYS_lseek,
+    SYS_sendfile,
+    SYS_pwrite64,
     SYS_pread64,
     SYS_lstat,
     SYS_readlink,
@@ -65,8 +71,16 @@ pub(super) fn install() -> Result<(), Box<dyn Error>> {
     let equals = |argument, value| SeccompCondition::new(argument, Qword, SeccompCmpOp::Eq, value);
     let marked =
         SeccompCondition::new(4, Qword, SeccompCmpOp::MaskedEq(UPPER_HALF), MARK & UPPER_HALF)?;
-    let file = SeccompRule::new(vec![marked, equals(3, MAP_FLAGS as u64)?])?;
-    rules.insert(SYS_mmap, vec![rule(3, SeccompCmpOp::MaskedEq(anonymous), anonymous)?, file]);
+    let file =
+        |sharing| SeccompRule::new(vec![marked.clone(), equals(3, (sharing | MAP_FIXED) as u64)?]);
+    rules.insert(
+        SYS_mmap,
+        vec![
+            rule(3, SeccompCmpOp::MaskedEq(anonymous), anonymous)?,
+            file(MAP_PRIVATE)?,
+            file(MAP_SHARED)?,
+        ],
+    );
     let open = SeccompRule::new(vec![equals(5, MARK)?, equals(1, OPEN_FLAGS as u64)?])?;
     rules.insert(SYS_open, vec![open]);
     let filter =
@@ -92,7 +106,7 @@ pub(super) fn trap_calls_below(end: usize) -> bool {
     unsafe { real_syscall(SYS_prctl, arguments) == 0 }
 }
 
-/// Maps a real file privately. An error is negative.
+/// Maps a real file with `MAP_PRIVATE` or `MAP_SHARED`. An error is negative.
 ///
 /// # Safety
 /// No Rust value may live in the range.
@@ -100,14 +114,22 @@ pub(super) unsafe fn map_file(
     start: usize,
     length: usize,
     protection: c_int,
+    sharing: c_int,
     file: RealFd,
     offset: usize,
 ) -> isize {
     let fd = MARK & UPPER_HALF | file.0 as u64;
     // SAFETY: the caller vouches for the range. Linux ignores the upper half of the descriptor.
     unsafe {
-        syscall(SYS_mmap, start, length, protection as usize, MAP_FLAGS as usize, fd, offset)
-            as isize
+        syscall(
+            SYS_mmap,
+            start,
+            length,
+            protection as usize,
+            (sharing | MAP_FIXED) as usize,
+            fd,
+            offset,
+        ) as isize
     }
 }
 

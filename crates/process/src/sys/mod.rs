@@ -14,6 +14,7 @@
 //! - `calls`: the table of system calls, which decodes them for the simulated kernel.
 //! - `pointer`: the pointers that they pass.
 //! - `guest`: runs an executable in a node. It has further invariants.
+//! - `memory_files`: the memory that its processes share.
 //! - `real_files`: reads the real files that such a guest may see.
 //!
 //! # Invariants
@@ -40,6 +41,7 @@ mod calls;
 mod control;
 mod filter;
 mod guest;
+mod memory_files;
 mod node;
 mod origin;
 mod pointer;
@@ -52,6 +54,7 @@ mod symbols;
 pub(crate) use arguments::set_arguments;
 pub(crate) use control::Control;
 pub(crate) use guest::{exec, processor_name};
+pub(crate) use memory_files::MemoryFile;
 pub(crate) use node::{mark_internal_thread, next_input, report, restarts, task};
 pub(crate) use origin::spawn;
 pub(crate) use real_files::RealFile;

@@ -461,7 +461,7 @@ pub(super) fn exit_thread() -> ! {
             if kernel.has_guest() { Pointer::guest(tid) } else { unsafe { Pointer::trusted(tid) } };
         // Linux ignores a bad address here.
         let _ = word.write(0i32);
-        calls::reconciled(kernel, |kernel| kernel.wake_futex(tid, usize::MAX));
+        calls::reconciled(kernel, |kernel| calls::announce_exit(kernel, word));
         (me, kernel.threads.exit())
     });
     if has_others {

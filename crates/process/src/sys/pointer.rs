@@ -67,7 +67,7 @@ impl Pointer {
         if is_lent || address < PAGE_SIZE {
             0
         } else if is_guest {
-            guest::memory::accessible(address, length, protection)
+            guest::spaces::accessible(address, length, protection)
         } else {
             length
         }
@@ -82,7 +82,19 @@ impl Pointer {
         }
     }
 
+    /// Returns a copy of `count` writable values, if that saves switching to their process.
+    fn peek<T>(self, count: usize) -> Option<Vec<u8>> {
+        if !self.is_guest || LENT[1].load(Relaxed) != 0 {
+            return None;
+        }
+        guest::spaces::peek(self.address, count.checked_mul(size_of::<T>())?)
+    }
+
     pub fn read<T: Copy>(self) -> Result<T> {
+        if let Some(copy) = self.peek::<T>(1) {
+            // SAFETY: the copy has the size of a `T`.
+            return Ok(unsafe { copy.as_ptr().cast::<T>().read_unaligned() });
+        }
         // SAFETY: the memory is readable and not lent (invariant 3).
         Ok(unsafe { self.checked::<T>(1, PROT_READ)?.read_unaligned() })
     }
@@ -93,7 +105,11 @@ impl Pointer {
     }
 
     pub fn read_array<T: Copy>(self, count: usize) -> Result<Vec<T>> {
-        let start = self.checked::<T>(count, PROT_READ)?;
+        let mut copy = self.peek::<T>(count);
+        let start = match &mut copy {
+            Some(copy) => copy.as_mut_ptr().cast(),
+            None => self.checked::<T>(count, PROT_READ)?,
+        };
         let mut values = Vec::<T>::with_capacity(count);
         // SAFETY: the memory is readable and not lent (invariant 3), and the vector has the room.
         unsafe {
@@ -132,6 +148,12 @@ impl Pointer {
     }
 
     pub fn write_array<T: Copy>(self, values: &[T]) -> Result<()> {
+        if let Some(old) = self.peek::<T>(values.len())
+            // SAFETY: both are readable for this length.
+            && unsafe { libc::memcmp(old.as_ptr().cast(), values.as_ptr().cast(), old.len()) } == 0
+        {
+            return Ok(());
+        }
         let start = self.checked::<T>(values.len(), PROT_WRITE)?;
         // SAFETY: the memory is writable and not lent (invariant 3).
         unsafe { start.cast::<u8>().copy_from(values.as_ptr().cast(), size_of_val(values)) };
@@ -179,6 +201,12 @@ impl Pointer {
         write: impl FnOnce(&mut [T]) -> Result<R>,
     ) -> Result<R> {
         const { assert!(align_of::<T>() == 1) };
+        if let Some(mut copy) = self.peek::<T>(count) {
+            // SAFETY: the copy has the size of `count` values.
+            let values = unsafe { std::slice::from_raw_parts_mut(copy.as_mut_ptr().cast(), count) };
+            let result = self.lend(size_of_val(values), || write(values));
+            return self.write_array(&copy).and(result);
+        }
         let count = self.capacity::<T>(count)?;
         let start = if count == 0 { std::ptr::dangling_mut() } else { self.address as *mut T };
         // SAFETY: the memory is writable, the program is suspended, and no pointer can access it.

@@ -1,4 +1,4 @@
-//! Separates the shared mappings of a copy from those of its original.
+//! Separates the shared mappings of a linked program's copy from those of its original.
 //!
 //! Only the real kernel knows where the views of a mapped file are, because `munmap`, `mremap` and
 //! `mprotect` pass the filter. So the harness reads them from `/proc`, and sends them to the node.
@@ -24,8 +24,12 @@ pub(super) type Views = [View; MAX_VIEWS];
 pub(super) fn list(pid: u32) -> io::Result<Views> {
     let maps = std::fs::read_to_string(format!("/proc/{pid}/maps"))?;
     let is_shared = |line: &&str| line.split(' ').nth(1).is_some_and(|mode| mode.ends_with('s'));
+    // A guest knows its own views.
+    let label = super::memory_files::LABEL.to_string_lossy();
     let mut views = Views::default();
-    for (index, line) in maps.lines().filter(is_shared).enumerate() {
+    for (index, line) in
+        maps.lines().filter(is_shared).filter(|line| !line.contains(&*label)).enumerate()
+    {
         *views.get_mut(index).ok_or(io::ErrorKind::Unsupported)? =
             parse(line).ok_or(io::ErrorKind::InvalidData)?;
     }

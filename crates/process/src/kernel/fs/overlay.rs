@@ -381,11 +381,9 @@ impl Kernel {
             });
         }
         let is_input = self.model.has_coherent_files() && end.upper.is_some();
-        if is_kernel_path(&end.path) && !is_input {
-            if self.has_kernel_files()
-                && end.path != "/dev/ptmx"
-                && !is_within(&end.path, "/dev/shm")
-            {
+        let is_volatile = self.model.has_volatile_files() && is_within(&end.path, "/dev/shm");
+        if is_kernel_path(&end.path) && !is_input && !is_volatile {
+            if self.has_kernel_files() && end.path != "/dev/ptmx" {
                 return errno(if end.path == "/dev/tty" { ENXIO } else { EACCES });
             }
             // Shells look for a terminal, and runtimes try to tune the kernel.

@@ -11,7 +11,6 @@ use super::overlay::{Entry, Kind};
 use crate::contents::PAGE_SIZE;
 use crate::kernel::descriptors::{Id, Object};
 use crate::kernel::processes::Process;
-use crate::kernel::regions::STACK;
 use crate::kernel::threads::{Thread, thread_name};
 use crate::kernel::{Kernel, Result, Stop, errno};
 use crate::random::Random;
@@ -145,9 +144,7 @@ impl Kernel {
             ["comm"] => command_name(process, thread) + "\n",
             ["cgroup"] => "0::/\n".into(),
             ["oom_score_adj"] => "0\n".into(),
-            ["maps"] => {
-                format!("{:x}-{:x} rw-p 00000000 00:00 0 [stack]\n", STACK.start, STACK.end)
-            }
+            ["maps"] => (self.memory_map)(process.space),
             ["mounts"] => MOUNTS.map(|mount| mount.join(" ") + " rw,noatime 0 0\n").concat(),
             ["mountinfo"] => {
                 String::from_iter((1..).zip(MOUNTS).map(|(id, [source, path, kind])| {
@@ -175,7 +172,7 @@ impl Kernel {
              {ignored} {caught} 0 0 0 {SIGCHLD} 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n",
             20 + nice,
             PROCESS_MEMORY / PAGE_SIZE,
-            STACK.end - PAGE_SIZE,
+            process.stack_end - PAGE_SIZE,
         )
     }
 

@@ -145,6 +145,8 @@ pub(super) fn fcntl(kernel: &mut Kernel, fd: i32, command: i32, argument: Pointe
         // A linked program has no `execve`.
         F_GETFD => Ok((!kernel.has_guest() || kernel.process().close_on_exec.contains(&fd)).into()),
         F_SETFD => set_close_on_exec(kernel, fd, value & FD_CLOEXEC != 0),
+        F_GET_SEALS => kernel.seals(fd),
+        F_ADD_SEALS => kernel.add_seals(fd, value),
         F_GETLK | F_SETLK | F_SETLKW | F_OFD_GETLK | F_OFD_SETLK | F_OFD_SETLKW => {
             locks::lock_range(kernel, fd, command, argument)
         }

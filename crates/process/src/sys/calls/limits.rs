@@ -4,7 +4,7 @@ use libc::*;
 
 use crate::kernel::descriptors::MAX_OPEN_FILES;
 use crate::kernel::{Kernel, Result, errno, unsupported};
-use crate::sys::guest::memory;
+use crate::sys::guest::spaces::with_space;
 use crate::sys::pointer::Pointer;
 
 /// The default of `fs.nr_open`.
@@ -66,7 +66,7 @@ pub(super) fn prlimit64(
     }
     if resource == RLIMIT_STACK {
         kernel.process().stack_limit = soft;
-        memory::CURRENT.with_borrow_mut(|space| space.grow_stack(soft, memory::READ_WRITE))?;
+        with_space(|space| space.grow_stack(soft, PROT_READ | PROT_WRITE))?;
     }
     Ok(())
 }

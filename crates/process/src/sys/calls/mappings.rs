@@ -1,4 +1,4 @@
-//! Mappings of files.
+//! A linked program's mappings of files, and `memfd_create`.
 //!
 //! Each shared file has one block of shared anonymous memory, and each mapping is a view of it, so
 //! the real kernel keeps mappings coherent and handles `munmap`, `mremap` and `mprotect`. The block
@@ -14,7 +14,7 @@ use crate::contents::PAGE_SIZE;
 use crate::kernel::fs::MAX_FILE_SIZE;
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::sys::filter::real_syscall;
-use crate::sys::guest;
+use crate::sys::pointer::Pointer;
 
 /// Runs `f` with the files and their memory in agreement, before and afterwards.
 pub(in crate::sys) fn reconciled<T>(kernel: &mut Kernel, f: impl FnOnce(&mut Kernel) -> T) -> T {
@@ -81,7 +81,7 @@ pub(super) fn madvise(_: &Request, address: usize, length: usize, advice: i32) -
     Ok(0)
 }
 
-pub(in crate::sys) fn map_shared(
+fn map_shared(
     kernel: &mut Kernel,
     address: usize,
     length: usize,
@@ -118,12 +118,7 @@ pub(super) fn msync(kernel: &mut Kernel, address: usize, length: usize, flags: i
     if flags & MS_SYNC == 0 || length == 0 {
         return Ok(0);
     }
-    let found = if kernel.has_guest() {
-        guest::memory::shared_file(address)
-    } else {
-        viewed_file(kernel, address)
-    };
-    match found {
+    match viewed_file(kernel, address) {
         Some(inode) => kernel.sync_mapped(inode),
         None => unsupported("`msync` of memory that a shared `mmap` of a file did not return"),
     }
@@ -161,4 +156,13 @@ fn is_view(address: usize, original: usize) -> bool {
         original.write_volatile(byte);
         changed != view.read_volatile()
     }
+}
+
+pub(super) fn memfd_create(kernel: &mut Kernel, name: Pointer, flags: u32) -> Result {
+    const MAX_NAME: usize = 249;
+    if name.read_string()?.len() > MAX_NAME {
+        return errno(EINVAL);
+    }
+    let fd = kernel.open_memfd(flags)?;
+    super::descriptors::opened(kernel, fd, if flags & MFD_CLOEXEC == 0 { 0 } else { O_CLOEXEC })
 }

@@ -6,6 +6,7 @@ mod descriptors;
 mod files;
 mod futexes;
 mod handler;
+mod ipc;
 mod limits;
 mod locks;
 mod mappings;
@@ -30,7 +31,8 @@ use super::pointer::Pointer;
 use crate::kernel::signals::ERESTARTSYS;
 use crate::kernel::{Kernel, Result, Stop, errno};
 
-pub(super) use mappings::{map_shared, reconciled};
+pub(super) use futexes::{announce_exit, release_robust_locks};
+pub(super) use mappings::reconciled;
 pub(super) use signals::run_handlers;
 pub(super) use time::{clock, split_micros};
 

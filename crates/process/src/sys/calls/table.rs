@@ -196,24 +196,45 @@ table! {
     // Memory. The filter passes the other calls of a linked program to the real kernel.
     SYS_mmap, Services, mappings::mmap;
     SYS_madvise, Services, mappings::madvise, UNCOUNTED;
-    SYS_msync, Both, mappings::msync;
-    SYS_mmap, Executables, guest::memory::handle_mmap;
-    SYS_munmap, Executables, guest::memory::handle_munmap;
-    SYS_mprotect, Executables, guest::memory::handle_mprotect;
-    SYS_mremap, Executables, guest::memory::handle_mremap;
-    SYS_madvise, Executables, guest::memory::handle_madvise;
-    SYS_brk, Executables, guest::memory::handle_brk;
-    SYS_mincore, Executables, guest::memory::handle_mincore;
+    SYS_msync, Services, mappings::msync;
+    SYS_msync, Executables, guest::mappings::msync;
+    SYS_mmap, Executables, guest::mappings::mmap;
+    SYS_munmap, Executables, guest::mappings::munmap;
+    SYS_mprotect, Executables, guest::mappings::mprotect;
+    SYS_mremap, Executables, guest::mappings::mremap;
+    SYS_madvise, Executables, guest::mappings::madvise;
+    SYS_brk, Executables, guest::mappings::brk;
+    SYS_mincore, Executables, guest::mappings::mincore;
+    SYS_mlock | SYS_mlock2 | SYS_munlock, Executables if has_mapping_details, guest::mappings::mlock;
     SYS_mlock | SYS_mlock2 | SYS_mlockall, Executables, ignore;
     SYS_munlock | SYS_munlockall, Executables, ignore;
+    SYS_memfd_create, Executables if has_volatile_files, mappings::memfd_create;
     SYS_memfd_create, Executables, absent;
-    SYS_get_mempolicy, Executables, absent;
-    SYS_pkey_alloc, Executables, absent;
+    SYS_get_mempolicy | SYS_set_mempolicy | SYS_mbind, Executables, absent;
+    SYS_migrate_pages | SYS_move_pages | SYS_userfaultfd, Executables, absent;
+    SYS_pkey_alloc | SYS_pkey_mprotect | SYS_pkey_free, Executables, absent;
     SYS_membarrier, Both, absent;
 
     // Futexes.
     SYS_futex, Both, futexes::futex;
+    SYS_futex_waitv, Both, futexes::futex_waitv;
+    SYS_get_robust_list, Both if has_futex_details, futexes::get_robust_list;
+    SYS_set_robust_list, Both if has_futex_details, futexes::set_robust_list;
     SYS_set_robust_list, Both, ignore;
+
+    // System V IPC.
+    SYS_shmget, Executables, Kernel::open_segment;
+    SYS_shmat, Executables, guest::mappings::shmat;
+    SYS_shmdt, Executables, guest::mappings::shmdt;
+    SYS_shmctl, Executables, ipc::shmctl;
+    SYS_semget, Executables, Kernel::open_semaphores;
+    SYS_semop, Executables, ipc::semop, NEVER_RESTARTS;
+    SYS_semtimedop, Executables, ipc::semtimedop, NEVER_RESTARTS;
+    SYS_semctl, Executables, ipc::semctl;
+    SYS_msgget, Executables, Kernel::open_queue;
+    SYS_msgsnd, Executables, ipc::msgsnd, NEVER_RESTARTS;
+    SYS_msgrcv, Executables, ipc::msgrcv, NEVER_RESTARTS;
+    SYS_msgctl, Executables, ipc::msgctl;
 
     // Processes and threads. `node` starts the threads of a linked program.
     SYS_START, Executables, guest::loader::start;

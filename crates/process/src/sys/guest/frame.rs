@@ -6,7 +6,7 @@ use std::ops::{Index, IndexMut};
 
 use libc::*;
 
-use super::memory::accessible;
+use super::spaces::accessible;
 use crate::kernel::Result;
 use crate::kernel::signals::{Delivery, SignalInfo, SignalSet};
 use crate::sys::node;

@@ -5,15 +5,16 @@ use std::rc::Rc;
 use libc::*;
 
 use super::frame::STACK_ALIGNMENT;
-use super::memory::{CURRENT, READ_WRITE, Space};
+use super::pages::READ_WRITE;
+use super::region::Backing;
+use super::spaces::{Space, with_space};
 use super::traps::Context;
-use super::{launch, spaces, vdso};
+use super::{launch, rdrand, spaces, vdso};
 use crate::contents::PAGE_SIZE;
 use crate::executable::format::{Elf, Format, MAX_INTERPRETERS};
 use crate::kernel::fs::encoding::decode;
-use crate::kernel::regions::{Backing, STACK};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
-use crate::sys::calls::Outcome;
+use crate::sys::calls::{Outcome, release_robust_locks};
 use crate::sys::pointer::Pointer;
 use crate::sys::symbols::USER_ID;
 use crate::sys::{RealFile, node};
@@ -111,15 +112,19 @@ fn execute(
     }
 
     // From here on, there is no program to return an error to.
+    release_robust_locks(kernel, Pointer::guest(0), true);
     kernel.replace_program(program.path.clone());
     spaces::activate(kernel);
     let join = |list: &Strings| list.iter().map(|text| decode(text.clone()) + "\0").collect();
     kernel.process().invocation = Rc::new([path.into(), join(&arguments), join(&environment)]);
     kernel.process().is_go = program.elf.is_go;
     let execution = if program.elf.has_executable_stack { PROT_EXEC } else { 0 };
-    let bases = CURRENT.with_borrow_mut(|space| -> Result<_> {
+    let bases = with_space(|space| -> Result<_> {
         space.grow_stack(kernel.process().stack_limit, READ_WRITE | execution)?;
-        Ok([program.map(space)?, linker.as_ref().map_or(Ok(0), |linker| linker.map(space))?])
+        Ok([
+            program.map(kernel, space)?,
+            linker.as_ref().map_or(Ok(0), |linker| linker.map(kernel, space))?,
+        ])
     });
     let Ok([base, linker_base]) = bases else {
         return unsupported(format!("the memory layout of {path}"));
@@ -127,7 +132,8 @@ fn execute(
     let mut random = [0; RANDOM_BYTES];
     kernel.fill_random(&mut random);
 
-    let mut top = STACK.end - size_of::<usize>();
+    kernel.process().stack_end = with_space(|space| space.layout.stack_end);
+    let mut top = kernel.process().stack_end - size_of::<usize>();
     // The stack is all zeros, so each string is terminated.
     let mut push = |bytes: &[u8]| {
         top -= bytes.len() + 1;
@@ -170,9 +176,9 @@ fn execute(
 
 impl Binary {
     /// Maps the segments, and returns the distance from their addresses in the file.
-    fn map(&self, space: &mut Space) -> Result {
+    fn map(&self, kernel: &Kernel, space: &mut Space) -> Result {
         let size = self.elf.loads().map(|segment| segment.address + segment.memory_size).max();
-        let free = space.free_pages(size.unwrap_or(0) + self.elf.alignment)?;
+        let free = space.free_pages(size.unwrap_or(0) + self.elf.alignment, 0)?;
         let base = if self.elf.is_relocatable {
             free.start.next_multiple_of(self.elf.alignment)
         } else {
@@ -193,6 +199,10 @@ impl Binary {
                 let end = start + segment.file_size;
                 let backing = Backing::Real(self.file.clone(), segment.offset - padding);
                 space.map(start - padding..end, protection, backing)?;
+                // Go's library does not use these instructions, and its programs are large.
+                if !self.elf.is_go {
+                    rdrand::intercept(kernel, space, start..end, None)?;
+                }
                 if has_zeros && protection & PROT_WRITE != 0 {
                     // SAFETY: the page has just been mapped, and is writable.
                     unsafe {

@@ -4,8 +4,9 @@
 //! - `loader`: does the work of `execve`.
 //! - `traps`: leaves and enters the guest; `frame` has the saved registers.
 //! - `calls`: passes its calls to the table in `sys::calls`; `processes` has those with registers.
-//! - `memory`: its mappings; `spaces` copies and swaps them for its processes.
-//! - `vdso`, `processor`: clocks, `rdtsc` and `cpuid`.
+//! - `mappings`: the calls for its memory; `memory` has the map that they change.
+//! - `spaces`: copies and swaps that for its processes, one `region` at a time, with `pages`.
+//! - `vdso`, `processor`, `rdrand`: clocks, and the instructions that would not repeat.
 //! - `trace`: prints its calls.
 //!
 //! # Invariants
@@ -17,17 +18,21 @@
 //! 7. **Own stacks and storage.** Each thread of the guest has a trap stack, on which this crate
 //!    runs with the thread-local storage of the thread that called [`exec`]. Until `traps` has
 //!    restored that storage, and in the handler of `SIGPROF`, nothing uses it or allocates.
-//! 8. **One space in place.** The memory of the current thread's process is at its own addresses.
-//!    That of the other processes is parked above [`END`].
+//! 8. **One space in place.** While the guest runs, and while a call changes its memory, the memory
+//!    of the current thread's process is at its own addresses. What was in its way is above [`END`].
 
 mod calls;
 mod frame;
 pub(super) mod loader;
-pub(super) mod memory;
+pub(super) mod mappings;
+mod memory;
+mod pages;
 pub(super) mod processes;
 mod processor;
+mod rdrand;
 mod refusals;
-mod spaces;
+mod region;
+pub(super) mod spaces;
 mod trace;
 mod traps;
 pub(super) mod vdso;
@@ -47,7 +52,7 @@ pub(super) use spaces::activate;
 pub(super) use traps::Context;
 
 /// Linux puts a position-independent program and its mappings above this address, in every layout.
-const END: usize = 0x1000_0000_0000;
+const END: usize = crate::kernel::regions::MAPPABLE.end;
 
 static LAUNCH: OnceLock<Launch> = OnceLock::new();
 
@@ -72,13 +77,15 @@ pub(crate) fn exec(executable: &Executable, mut converters: Converters) -> ! {
         launch.environment.insert(name.to_string(), value.to_string());
     }
     // Some allocators, such as mimalloc, ask for low addresses.
-    if anchor().min(launch.arguments.as_ptr() as usize) < END {
+    let own = [anchor(), launch.arguments.as_ptr() as usize];
+    if own.iter().any(|address| *address < END || pages::PARKING.contains(address)) {
         refuse("an executable in a test program with fixed addresses or such an allocator");
     }
     if !node::has_fsgsbase() || !filter::trap_calls_below(END) {
         refuse("an executable on a machine without FSGSBASE (Linux 5.9) or seccomp filters");
     }
     node::with_kernel(|kernel| kernel.start_guest(LAUNCH.get_or_init(|| launch), converters));
+    node::with_kernel(|kernel| kernel.memory_map = spaces::memory_map);
     traps::enter()
 }
 

@@ -7,7 +7,7 @@ use super::traps::{self, Context};
 use crate::executable::Failure;
 use crate::kernel::names::{flag_names, names};
 use crate::kernel::{Kernel, unsupported};
-use crate::sys::calls::{Outcome, reconciled};
+use crate::sys::calls::{Outcome, reconciled, release_robust_locks};
 use crate::sys::node;
 use crate::sys::pointer::Pointer;
 
@@ -89,6 +89,7 @@ pub(super) fn exit(failure: Option<Failure>) -> ! {
             reconciled(kernel, |kernel| kernel.end_guest(crash.or(failure)))
         }));
     }
+    node::with_kernel(|kernel| release_robust_locks(kernel, Pointer::guest(0), true));
     node::with_kernel(|kernel| reconciled(kernel, |kernel| kernel.end_child(failure)));
     node::exit_thread()
 }

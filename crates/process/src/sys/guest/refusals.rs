@@ -3,7 +3,7 @@
 use libc::*;
 
 use crate::kernel::Kernel;
-use crate::kernel::regions::MAPPABLE;
+use crate::kernel::regions::{MAPPABLE, VDSO};
 use crate::refusal::Refused;
 use crate::sys::pointer::Pointer;
 
@@ -50,7 +50,9 @@ fn refused_mapping(
     error: Option<i32>,
 ) -> Option<Refused> {
     let has = |flag| flags as i32 & flag != 0;
-    let is_outside = (MAPPABLE.end + 1..LINUX_END).contains(&address.saturating_add(length));
+    let is_outside = [VDSO.start + 1..VDSO.end, MAPPABLE.end + 1..LINUX_END]
+        .iter()
+        .any(|range| range.contains(&address.saturating_add(length)));
     // Linux does not commit terabytes either, so a `malloc` of a garbage length is a bug.
     let commits = protection as i32 & PROT_WRITE != 0 && !has(MAP_NORESERVE | MAP_SHARED);
     match error {

@@ -1,130 +1,284 @@
-//! Several address spaces in one real process. Switching between them moves page tables with
-//! `mremap`, and copies no memory.
+//! Several address spaces in one real process.
+//!
+//! One space at a time occupies each [zone](crate::kernel::regions). The current space takes its
+//! zones only when its code runs or a call changes its memory. So a blocked call that is repeated
+//! in vain moves nothing.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
-use super::memory::{CURRENT, READ_WRITE, Space, map_real, move_real, protect_real, reserve};
-use crate::contents::{PAGE_SIZE, blocks};
-use crate::kernel::regions::{Backing, MAPPABLE, Region};
-use crate::kernel::{Kernel, Result, unsupported};
-use crate::sys::RealFile;
+use libc::{PROT_EXEC, PROT_READ, PROT_WRITE};
 
-/// The bits of an entry in `/proc/self/pagemap`.
-const PRESENT_OR_SWAPPED: u64 = 0b11 << 62;
-const FILE_PAGE: u64 = 1 << 61;
-const ENTRY_SIZE: usize = size_of::<u64>();
-const ENTRIES_PER_READ: usize = 4096;
+use super::pages::no_page_map;
+use super::region::Region;
+use crate::contents::{PAGE_SIZE, blocks};
+use crate::kernel::regions::{Layout, VDSO, ZONES, zone_range};
+use crate::kernel::views::View;
+use crate::kernel::{Kernel, Result};
+use crate::sys::{RealFile, memory_files};
+
+/// Copying more than this is slower than putting a space in place.
+const MAX_PEEKED: usize = 128 << 10;
+const MOVES: &str = "the real kernel moves the memory of a process";
+
+/// The memory of a process.
+#[derive(Default)]
+pub(in crate::sys) struct Space {
+    id: usize,
+    pub(super) regions: BTreeMap<usize, Region>,
+    pub layout: Layout,
+    /// The number of bytes below the break.
+    pub heap: usize,
+    /// The zones in which it may have regions.
+    zones: Vec<usize>,
+}
 
 thread_local! {
-    /// The spaces that are not in place, by id, with the address at which their regions follow
-    /// each other.
-    static PARKED: RefCell<BTreeMap<usize, (Space, usize)>> = RefCell::default();
+    /// The space of the current thread's process, and whether it occupies all its zones.
+    static CURRENT: RefCell<Space> = RefCell::default();
+    static IS_IN_PLACE: Cell<bool> = const { Cell::new(true) };
+    /// The other spaces, by id.
+    static OTHERS: RefCell<BTreeMap<usize, Space>> = RefCell::default();
+    /// The id of the space that has last occupied each zone. It may have ended.
+    static OCCUPANTS: RefCell<[usize; ZONES]> = const { RefCell::new([0; ZONES]) };
 }
 
 impl Space {
-    fn size(&self) -> usize {
-        self.regions.0.values().map(|region| region.length).sum()
+    /// Returns the region that contains an address, with its start.
+    pub(super) fn find(&self, address: usize) -> Option<(usize, &Region)> {
+        let (&start, region) = self.regions.range(..=address).next_back()?;
+        (address - start < region.length).then_some((start, region))
     }
 
-    /// Returns each region with its own address, and its address when it is parked at `base`.
-    fn layout(&self, mut base: usize) -> impl Iterator<Item = (usize, usize, &Region)> {
-        self.regions.0.iter().map(move |(start, region)| {
-            base += region.length;
-            (*start, base - region.length, region)
+    fn describe(&self) -> String {
+        let Layout { heap, stack_end, .. } = &self.layout;
+        let mut text = String::new();
+        let mut end = 0;
+        for (&start, region) in &self.regions {
+            let name;
+            (end, name) = match start {
+                _ if start < end => continue,
+                // glibc takes the size of the stack from one line.
+                _ if (heap.end..*stack_end).contains(&start) => (*stack_end, "[stack]"),
+                _ => (start + region.length, if heap.contains(&start) { "[heap]" } else { "" }),
+            };
+            let [read, write, execute] = [(PROT_READ, 'r'), (PROT_WRITE, 'w'), (PROT_EXEC, 'x')]
+                .map(|(right, letter)| if region.protection & right == 0 { '-' } else { letter });
+            let sharing = region.view().map_or('p', |_| 's');
+            text += &format!(
+                "{start:08x}-{end:08x} {read}{write}{execute}{sharing} 00000000 00:00 0 {name}\n"
+            );
+        }
+        text
+    }
+
+    /// Makes a zone one of the current space's.
+    pub(super) fn claim(&mut self, zone: usize) -> Result<()> {
+        if !self.zones.contains(&zone) {
+            self.zones.push(zone);
+        }
+        let occupant = OCCUPANTS.with_borrow(|occupants| occupants[zone]);
+        if occupant == self.id {
+            return Ok(());
+        }
+        OTHERS.with_borrow_mut(|others| {
+            self.take_over(zone, others.get_mut(&occupant).unwrap_or(&mut Space::default()), true)
         })
     }
-}
 
-/// Puts the descriptors and the memory of the current thread's process in place (invariant 8).
-pub(in crate::sys) fn activate(kernel: &mut Kernel) {
-    kernel.switch_descriptors();
-    let wanted = kernel.process().space;
-    let old = CURRENT.with_borrow(|space| space.id);
-    if old != wanted {
-        let is_used = kernel.processes.all.iter().any(|process| process.space == old);
-        switch(wanted, is_used).expect("the real kernel moves the memory of a process");
-    }
-}
-
-fn switch(id: usize, keeps_old: bool) -> Result<()> {
-    let mut old = CURRENT.replace(Space { id, ..Space::default() });
-    if keeps_old {
-        let base = reserve(old.size())?;
-        for (start, parked, region) in old.layout(base) {
-            // SAFETY: one range is the guest's (invariant 6), and the other has just been reserved.
-            unsafe { move_real(start, region.length, parked..parked + region.length)? };
-        }
-        PARKED.with_borrow_mut(|spaces| spaces.insert(old.id, (old, base)));
-    } else {
-        old.unmap(MAPPABLE.start, MAPPABLE.len())?;
-    }
-    if let Some((new, base)) = PARKED.with_borrow_mut(|spaces| spaces.remove(&id)) {
-        for (start, parked, region) in new.layout(base) {
-            // SAFETY: only this space uses the parked range, and the other is the guest's.
-            unsafe { move_real(parked, region.length, start..start + region.length)? };
-        }
-        CURRENT.set(new);
-    }
-    Ok(())
-}
-
-/// Parks a copy of the current space under a new id.
-pub(super) fn copy_current(id: usize) -> Result<()> {
-    let copy = Space { id, ..CURRENT.with_borrow(Space::clone) };
-    let Ok(page_map) = RealFile::open("/proc/self/pagemap") else { return no_page_map() };
-    let base = reserve(copy.size())?;
-    for (start, parked, region) in copy.layout(base) {
-        let Region { length, protection, .. } = *region;
-        // SAFETY: one range is the guest's (invariant 6), and the other has just been reserved.
-        unsafe {
-            match region.backing {
-                Backing::SharedAnonymous => {
-                    return unsupported("anonymous memory that is shared with a child process");
-                }
-                Backing::Shared(_) => move_real(start, 0, parked..parked + length)?,
-                _ if !region.was_writable => map_real(parked, region)?,
-                _ => {
-                    map_real(parked, &Region { protection: READ_WRITE, ..region.clone() })?;
-                    protect_real(start, length, protection | libc::PROT_READ)?;
-                    copy_private_pages(&page_map, start, parked, length)?;
-                    protect_real(start, length, protection)?;
-                    protect_real(parked, length, protection)?
-                }
-            };
-        }
-    }
-    PARKED.with_borrow_mut(|spaces| spaces.insert(id, (copy, base)));
-    Ok(())
-}
-
-/// Copies the pages that may differ from a new mapping. Runtimes reserve far more than they use.
-///
-/// # Safety
-/// The first range must be readable. The second must be writable, and hold no Rust value.
-unsafe fn copy_private_pages(
-    page_map: &RealFile,
-    from: usize,
-    to: usize,
-    length: usize,
-) -> Result<()> {
-    for pages in blocks(from / PAGE_SIZE..(from + length) / PAGE_SIZE, ENTRIES_PER_READ) {
-        let mut entries = vec![[0; ENTRY_SIZE]; pages.len()];
-        let read = page_map.read_at(entries.as_flattened_mut(), pages.start * ENTRY_SIZE);
-        if read != Ok(pages.len() * ENTRY_SIZE) {
-            return no_page_map();
-        }
-        for (page, entry) in pages.zip(entries.into_iter().map(u64::from_ne_bytes)) {
-            if entry & PRESENT_OR_SWAPPED != 0 && entry & FILE_PAGE == 0 {
-                let copy = (to + (page * PAGE_SIZE - from)) as *mut u8;
-                // SAFETY: the caller vouches for the ranges.
-                unsafe { copy.copy_from((page * PAGE_SIZE) as _, PAGE_SIZE) };
+    /// Replaces the regions that `old` has in a zone. They are lost unless it `returns`.
+    fn take_over(&mut self, zone: usize, old: &mut Space, returns: bool) -> Result<()> {
+        let mut incoming = self.regions.range_mut(zone_range(zone));
+        let mut next = incoming.next();
+        let mut missing = Vec::new();
+        for (&start, region) in old.regions.range_mut(zone_range(zone)) {
+            while matches!(next, Some((&other, _)) if other < start) {
+                missing.extend(std::mem::replace(&mut next, incoming.next()));
+            }
+            if let Some((other, successor)) = &mut next
+                && **other == start
+                && region.hand_over(start, successor)?
+            {
+                next = incoming.next();
+            } else {
+                region.evict(start, returns)?;
             }
         }
+        OCCUPANTS.with_borrow_mut(|occupants| occupants[zone] = self.id);
+        missing
+            .into_iter()
+            .chain(next)
+            .chain(incoming)
+            .try_for_each(|(&start, region)| region.install(start))
     }
-    Ok(())
+
+    /// Frees the memory. Relatives take over its zones, so what they share stays mapped.
+    fn end(mut self, others: &mut BTreeMap<usize, Space>) -> Result<()> {
+        for zone in std::mem::take(&mut self.zones) {
+            if OCCUPANTS.with_borrow(|occupants| occupants[zone]) == self.id {
+                let heir = others.values_mut().find(|other| other.zones.contains(&zone));
+                heir.unwrap_or(&mut Space::default()).take_over(zone, &mut self, false)?;
+            }
+        }
+        Ok(())
+    }
 }
 
-fn no_page_map() -> Result<()> {
-    unsupported("`fork` on a machine without /proc/self/pagemap")
+/// Returns the slot that the fewest spaces use.
+fn free_slot<'a>(spaces: impl Iterator<Item = &'a Space>) -> usize {
+    let mut users = [0; ZONES];
+    spaces.flat_map(|space| &space.zones).for_each(|zone| users[*zone] += 1);
+    (1..ZONES).min_by_key(|zone| users[*zone]).expect("there are slots")
+}
+
+/// Selects the descriptors and the memory of the current thread's process.
+pub(in crate::sys) fn activate(kernel: &mut Kernel) {
+    kernel.switch_descriptors();
+    let id = kernel.process().space;
+    if CURRENT.with_borrow(|space| space.id) == id {
+        return;
+    }
+    OTHERS.with_borrow_mut(|others| {
+        let old = CURRENT.take();
+        if kernel.processes.all.iter().any(|process| process.space == old.id) {
+            others.insert(old.id, old);
+        } else {
+            old.end(others).expect(MOVES);
+        }
+        CURRENT.set(others.remove(&id).unwrap_or_else(|| {
+            let zone =
+                if kernel.model.has_address_slots() { free_slot(others.values()) } else { 0 };
+            Space { id, layout: Layout::new(zone), zones: vec![zone], ..Space::default() }
+        }));
+    });
+    IS_IN_PLACE.set(false);
+}
+
+/// Puts the current space at its addresses (invariant 8).
+pub(super) fn put_in_place() {
+    if !IS_IN_PLACE.replace(true) {
+        CURRENT.with_borrow_mut(|space| {
+            (0..space.zones.len())
+                .try_for_each(|index| space.claim(space.zones[index]))
+                .expect(MOVES)
+        });
+    }
+}
+
+/// Lends the current space, in place. Meanwhile, no `Pointer` can be used.
+pub(in crate::sys) fn with_space<T>(f: impl FnOnce(&mut Space) -> T) -> T {
+    put_in_place();
+    CURRENT.with_borrow_mut(f)
+}
+
+/// Adds a copy of the current space under a new id.
+pub(super) fn copy_current(id: usize) -> Result<()> {
+    let Ok(page_map) = RealFile::open("/proc/self/pagemap") else { return no_page_map() };
+    with_space(|parent| {
+        let inherited = parent.regions.iter_mut().filter(|(_, region)| !region.skips_fork);
+        let regions = inherited.map(|(&start, region)| Ok((start, region.fork(start, &page_map)?)));
+        let regions = regions.collect::<Result<_>>()?;
+        let (mut layout, mut zones) = (parent.layout.clone(), parent.zones.clone());
+        OTHERS.with_borrow_mut(|others| {
+            if layout.has_slot() {
+                let slot = free_slot(others.values().chain([&*parent]));
+                zones.push(slot);
+                layout =
+                    Layout { heap: layout.heap, stack_end: layout.stack_end, ..Layout::new(slot) };
+            }
+            others.insert(id, Space { id, regions, layout, heap: parent.heap, zones });
+        });
+        Ok(())
+    })
+}
+
+/// Prepares an access with `PROT_READ` or `PROT_WRITE` to the `length` bytes at `start`, and
+/// returns how many of them allow it.
+pub(in crate::sys) fn accessible(start: usize, length: usize, protection: i32) -> usize {
+    let vdso = VDSO.start..VDSO.start + PAGE_SIZE;
+    if protection == PROT_READ && vdso.contains(&start) {
+        return length.min(vdso.end - start);
+    }
+    with_space(|space| {
+        let mut end = start;
+        while end - start < length
+            && let Some((first, region)) = space.find(end)
+            && region.protection & (protection | PROT_WRITE) != 0
+        {
+            let part = end..(first + region.length).min(start.saturating_add(length));
+            end = part.end;
+            if protection == PROT_WRITE {
+                region.allow_stores(first, part).expect("the real kernel protects pages");
+            }
+        }
+        end - start
+    })
+}
+
+/// Copies writable bytes of a space that is not in place, if that is cheap.
+pub(in crate::sys) fn peek(address: usize, length: usize) -> Option<Vec<u8>> {
+    if IS_IN_PLACE.get() || !(1..=MAX_PEEKED).contains(&length) {
+        return None;
+    }
+    CURRENT.with_borrow(|space| {
+        let (start, region) = space.find(address)?;
+        if region.protection & PROT_WRITE == 0
+            || region.view().is_some()
+            || address + length > start + region.length
+        {
+            return None;
+        }
+        let mut bytes = Vec::with_capacity(length);
+        for part in blocks(address..address + length, PAGE_SIZE) {
+            let source = region.locate(start, part.start - start)?;
+            // SAFETY: the part lies within a readable page, and the guest is suspended.
+            bytes.extend_from_slice(unsafe { std::slice::from_raw_parts(source, part.len()) });
+        }
+        Some(bytes)
+    })
+}
+
+/// Returns the shared memory from `address` on, if there is any.
+pub(in crate::sys) fn view_at(address: usize) -> Option<View> {
+    CURRENT.with_borrow(|space| {
+        let (start, region) = space.find(address)?;
+        region.view().map(|view| View { offset: view.offset + (address - start), ..view.clone() })
+    })
+}
+
+/// Describes a space as `/proc/self/maps` does.
+pub(super) fn memory_map(id: usize) -> String {
+    OTHERS.with_borrow(|others| {
+        others.get(&id).map_or_else(|| CURRENT.with_borrow(Space::describe), Space::describe)
+    })
+}
+
+/// Handles a fault of a store, and returns whether the guest can repeat it.
+pub(super) fn track_store(address: usize) -> bool {
+    with_space(|space| space.find(address).is_some_and(|(_, region)| region.tracks_stores()))
+        && accessible(address, 1, PROT_WRITE) == 1
+}
+
+/// Visits the shared regions that have real mappings, in all spaces.
+fn for_each_view(visit: impl Fn(usize, &mut Region) -> Result) -> Result<()> {
+    let mut visit_space = |space: &mut Space| {
+        let regions = space.regions.iter_mut();
+        let mut views = regions.filter(|(_, region)| region.is_resident && region.view().is_some());
+        views.try_for_each(|(start, region)| visit(*start, region).map(drop))
+    };
+    CURRENT.with_borrow_mut(&mut visit_space)?;
+    OTHERS.with_borrow_mut(|others| others.values_mut().try_for_each(visit_space))
+}
+
+/// Makes the next store to each chunk of a file on the disk fault again.
+pub(super) fn protect_files() {
+    for_each_view(|start, region| {
+        if region.tracks_stores() { region.protect(start, region.protection) } else { Ok(0) }
+    })
+    .expect("the real kernel protects pages");
+}
+
+/// Gives the copy of a node its own shared memory, and returns whether that has succeeded.
+pub(in crate::sys) fn unshare() -> bool {
+    memory_files::unshare_all() && for_each_view(|start, region| region.map(start)).is_ok()
 }

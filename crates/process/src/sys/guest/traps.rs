@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use libc::*;
 
 use super::frame::{Frame, RED_ZONE};
-use super::{END, calls, memory, processes, processor, refuse, vdso};
+use super::{END, calls, pages, processes, processor, rdrand, refuse, spaces, vdso};
 use crate::contents::PAGE_SIZE;
 use crate::executable::Failure;
 use crate::kernel::signals::{Delivery, ERESTARTSYS};
@@ -75,9 +75,9 @@ fn allocate_stack(kernel: &mut Kernel, id: usize) -> Result {
         let top = match stacks.iter().position(|(_, user)| kernel.threads.find(*user).is_none()) {
             Some(index) => stacks.swap_remove(index).0,
             None => {
-                let bottom = memory::reserve(PAGE_SIZE + TRAP_STACK_SIZE)? + PAGE_SIZE;
+                let bottom = pages::reserve(PAGE_SIZE + TRAP_STACK_SIZE)? + PAGE_SIZE;
                 // SAFETY: the memory has just been reserved. Its first page stays a guard.
-                unsafe { memory::protect_real(bottom, TRAP_STACK_SIZE, memory::READ_WRITE)? };
+                unsafe { pages::protect_real(bottom, TRAP_STACK_SIZE, pages::READ_WRITE)? };
                 bottom + TRAP_STACK_SIZE
             }
         };
@@ -126,15 +126,40 @@ extern "C" fn on_trap(frame: &mut Frame, tls: usize, top: usize) -> ! {
     let mut context = Context { frame, tls };
     if info.signal == SIGSYS {
         on_call(&mut context);
+    } else if repair(context.frame) {
+        // SAFETY: the frame is at the top of this trap stack, and there is nothing to drop.
+        unsafe { context.frame.resume(tls) }
     } else {
         deliver(context.frame, &node::with_kernel(|kernel| kernel.take_fault(info)));
     }
     resume(context.frame, context.tls, top)
 }
 
+/// Handles a fault that this crate has arranged, and returns whether it was one.
+fn repair(frame: &mut Frame) -> bool {
+    const PAGE_FAULT: usize = 14;
+    const WRITE_ACCESS: usize = 2;
+    match frame.info.signal {
+        SIGILL => node::with_kernel(|kernel| rdrand::emulate(kernel, frame)).is_some(),
+        SIGSEGV if frame[REG_TRAPNO] == PAGE_FAULT && frame[REG_ERR] & WRITE_ACCESS != 0 => {
+            spaces::track_store(frame[REG_CR2])
+        }
+        _ => false,
+    }
+}
+
+/// Returns whether the call waits for a lock with priority inheritance, which no signal ends.
+fn always_restarts(frame: &Frame) -> bool {
+    frame[REG_RAX] == SYS_futex as usize
+        && matches!(frame[REG_RSI] as i32 & FUTEX_CMD_MASK, FUTEX_LOCK_PI | FUTEX_LOCK_PI2)
+}
+
 fn on_call(context: &mut Context<'_>) {
     match calls::handle(context) {
         Ok(value) => context.frame[REG_RAX] = value,
+        Err(EINTR | ERESTARTSYS) if always_restarts(context.frame) => {
+            context.frame[REG_RIP] -= SYSCALL_LENGTH
+        }
         Err(ERESTARTSYS) => {
             let delivery = node::with_kernel(Kernel::take_signal).expect("a signal is due");
             if delivery.action.has(SA_RESTART) {
@@ -162,6 +187,7 @@ extern "C" fn resume(frame: &mut Frame, tls: usize, top: usize) -> ! {
     while let Some(delivery) = node::with_kernel(Kernel::take_signal) {
         deliver(frame, &delivery);
     }
+    spaces::put_in_place();
     vdso::update();
     TRAP_STACK.store(top, Relaxed);
     // SAFETY: the frame is at the top of this trap stack, and no caller has anything to drop.

@@ -6,14 +6,14 @@ use std::mem::offset_of;
 use libc::*;
 use object::elf::{DT_HASH, DT_STRTAB, DT_SYMTAB, DT_VERDEF, DT_VERSYM, STB_GLOBAL, STT_FUNC};
 
-use super::memory::{READ_WRITE, map_real, protect_real};
+use super::pages::{READ_WRITE, map_zeros, protect_real};
 use crate::contents::PAGE_SIZE;
 use crate::kernel::Result;
-use crate::kernel::regions::{Backing, MAPPABLE, Region};
+use crate::kernel::regions::VDSO;
 use crate::sys::calls::{clock, split_micros};
 
 /// The address of the image, which takes one page. The next one has the [`Clocks`].
-pub(super) const START: usize = MAPPABLE.end;
+pub(super) const START: usize = VDSO.start;
 const CLOCKS: usize = START + PAGE_SIZE;
 /// The address of a `syscall` instruction.
 pub(super) const SYSCALL: usize = START + PAGE_SIZE / 2;
@@ -118,12 +118,9 @@ fn with_clocks<T>(f: impl FnOnce(&mut Clocks) -> T) -> T {
 }
 
 pub(super) fn install() -> Result<()> {
-    let backing = Backing::Anonymous;
-    let region =
-        Region { length: 2 * PAGE_SIZE, protection: READ_WRITE, was_writable: true, backing };
     // SAFETY: the pages are the guest's (invariant 6), and the image is constant.
     unsafe {
-        std::ptr::write(map_real(START, &region)? as *mut _, splitbrain_vdso);
+        std::ptr::write(map_zeros(START, 2 * PAGE_SIZE, READ_WRITE)? as *mut _, splitbrain_vdso);
         protect_real(START, PAGE_SIZE, PROT_READ | PROT_EXEC).map(drop)
     }
 }
