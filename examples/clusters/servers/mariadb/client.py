@@ -3,7 +3,7 @@
 import sys
 
 import history
-import pymysql
+import pymysql  # type: ignore[import-untyped]
 
 
 def query(server: str, statement: str) -> tuple[int]:
