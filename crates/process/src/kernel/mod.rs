@@ -290,8 +290,7 @@ impl Kernel {
 
     pub fn report(&mut self, effect: Effect) {
         let payload = match &effect {
-            // They were to volatile files.
-            Effect::Changes(changes) if changes.is_empty() => return,
+            Effect::Changes(changes) if self.are_volatile(changes) => return,
             Effect::Event(json) => json.len(),
             Effect::Datagram(_, datagram) => datagram.bytes.0.len(),
             Effect::Changes(changes) | Effect::Stores(changes) => {

@@ -33,10 +33,9 @@ impl Kernel {
         }
     }
 
-    /// Applies changes, and returns them with the changes of times that they cause, unless they are
-    /// to volatile files.
+    /// Applies changes, and returns them with the changes of times that they cause.
     pub(super) fn apply_with_times(&mut self, mut changes: Vec<Change>) -> Vec<Change> {
-        let is_volatile = self.divert_volatile(&mut changes);
+        self.divert_volatile(&mut changes);
         let image = &mut self.fs.image;
         // Each inode, and whether its contents change.
         let mut touched = Vec::new();
@@ -63,7 +62,7 @@ impl Kernel {
                 changes.push(change);
             }
         }
-        if is_volatile { Vec::new() } else { changes }
+        changes
     }
 
     /// Returns the change that brings the times of an inode up to date, unless they are.

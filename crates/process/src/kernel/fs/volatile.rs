@@ -79,23 +79,26 @@ impl Kernel {
         Ok(self.table.open(Object::File(OpenFile::new(inode, 0, 0)), O_RDWR))
     }
 
-    /// Returns whether a group of changes is to volatile files. If so, it applies them to shared
-    /// memory, and leaves what the image needs.
-    pub(super) fn divert_volatile(&mut self, changes: &mut [Change]) -> bool {
-        let is_volatile = changes.iter().any(|change| match change {
-            Change::Relink { remove, add } => remove
-                .iter()
-                .chain(add.iter().map(|(name, _)| name))
-                .any(|(directory, _)| self.is_volatile(*directory)),
-            Change::Whiteout(_) => false,
-            Change::Exchange([(_, inode), _])
-            | Change::Extended { inode, .. }
-            | Change::Create { inode, .. }
+    /// Returns whether a group of changes is to volatile files.
+    pub(in crate::kernel) fn are_volatile(&self, changes: &[Change]) -> bool {
+        changes.iter().any(|change| match change {
+            Change::Relink { .. } | Change::Exchange(_) | Change::Whiteout(_) => {
+                change.names().any(|((directory, _), _)| self.is_volatile(*directory))
+            }
+            Change::Create { inode, .. }
             | Change::Write { inode, .. }
             | Change::Resize { inode, .. }
-            | Change::Attributes { inode, .. } => self.is_volatile(*inode),
-        });
-        for change in changes.iter_mut().filter(|_| is_volatile) {
+            | Change::Attributes { inode, .. }
+            | Change::Extended { inode, .. } => self.is_volatile(*inode),
+        })
+    }
+
+    /// Applies changes of volatile files to shared memory, and leaves what the image needs.
+    pub(super) fn divert_volatile(&mut self, changes: &mut [Change]) {
+        if !self.are_volatile(changes) {
+            return;
+        }
+        for change in changes {
             match (&*change, change.file().and_then(|inode| self.volatile_memory(inode))) {
                 (Change::Create { inode, .. }, _) => self.mark_volatile(*inode, F_SEAL_SEAL),
                 (Change::Resize { length, .. }, Some(memory)) => memory.resize(*length),
@@ -109,7 +112,6 @@ impl Kernel {
                 _ => {}
             }
         }
-        is_volatile
     }
 
     /// Returns the bytes of a file, if they are not in the image.

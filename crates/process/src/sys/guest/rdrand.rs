@@ -67,12 +67,24 @@ fn ends_in_instruction(code: &[u8]) -> bool {
 
 /// Returns the offsets of the bytes to replace.
 fn find(code: &[u8]) -> Vec<usize> {
-    let opcodes = memchr::memmem::find_iter(code, &[ESCAPE, OPCODE]).map(|escape| escape + 1);
-    opcodes
-        .filter(|at| {
-            code.get(at + 1) >= Some(&FIRST_OPERAND) && ends_in_instruction(&code[..at + 2])
-        })
-        .collect()
+    let (mut found, mut next) = (Vec::new(), 1);
+    while next + 1 < code.len() {
+        // SAFETY: the bytes are within `code`. Unlike a loop, the call is fast in a debug build.
+        let hit =
+            unsafe { memchr(code.as_ptr().add(next).cast(), OPCODE.into(), code.len() - next - 1) };
+        if hit.is_null() {
+            break;
+        }
+        let at = hit as usize - code.as_ptr() as usize;
+        if code[at - 1] == ESCAPE
+            && code[at + 1] >= FIRST_OPERAND
+            && ends_in_instruction(&code[..at + 2])
+        {
+            found.push(at);
+        }
+        next = at + 1;
+    }
+    found
 }
 
 /// Replaces the instructions in a new private mapping, if it is executable. The range must not
