@@ -105,9 +105,16 @@ fn check_guest(exit: &GuestExit, effects: &[Effect], survived: &BTreeSet<Refused
              handler; SPLITBRAIN_STRACE=1 prints its calls"
         ),
         GuestExit::Stream(what) => format!("{host} was stopped because it has {what}"),
-        GuestExit::Unsupported(what) => format!(
-            "{host} needs {what}, which is not simulated; turn off the feature that uses it \
-             (SPLITBRAIN_STRACE=1 prints the calls before it){log}"
+        GuestExit::Unsupported(list) if list.len() > 1 => format!(
+            "{host} needs {} things that are not simulated: {}; turn off the features that use \
+             them (SPLITBRAIN_STRACE=1 prints the calls before the first){log}",
+            list.len(),
+            list.join(", ")
+        ),
+        GuestExit::Unsupported(list) => format!(
+            "{host} needs {}, which is not simulated; turn off the feature that uses it \
+             (SPLITBRAIN_STRACE=1 prints the calls before it){log}",
+            list[0]
         ),
     })
 }

@@ -11,8 +11,10 @@ pub(crate) enum Refused {
     Path(String),
     /// The system call with this name, with `ENOSYS`.
     Call(String),
-    /// The `prctl` operation with this number.
-    Prctl(i32),
+    /// The `prctl` operation with this name.
+    Prctl(String),
+    /// The system call with this name, which root could make.
+    Privilege(String),
     Netlink,
     /// A mapping of this many bytes.
     Reservation(usize),
@@ -34,6 +36,7 @@ impl Refused {
         match self {
             Refused::Path(path) => vec![path],
             Refused::Call(_) => vec!["unction not implemented", "ENOSYS"],
+            Refused::Privilege(_) => vec!["peration not permitted", "EPERM"],
             Refused::Prctl(_) => vec!["prctl"],
             Refused::Netlink => {
                 vec!["family not supported", "EAFNOSUPPORT", "uv_interface_addresses"]
@@ -51,6 +54,7 @@ impl fmt::Display for Refused {
         match self {
             Refused::Path(path) => f.write_str(path),
             Refused::Call(name) | Refused::Option(name) => write!(f, "`{name}`"),
+            Refused::Privilege(call) => write!(f, "root's right to `{call}`"),
             Refused::Prctl(operation) => write!(f, "the `prctl` operation {operation}"),
             Refused::Netlink => f.write_str("a netlink socket"),
             Refused::Reservation(bytes) => {

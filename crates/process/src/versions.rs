@@ -223,6 +223,27 @@ impl Model {
         self >= Model::V3
     }
 
+    /// Returns whether processes have groups, sessions and descriptors (`pidfd`).
+    pub fn has_process_groups(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether signals name their senders, real-time signals queue, and a linked program
+    /// can get `SIGPIPE`.
+    pub fn has_signal_details(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether priorities, affinities, capabilities and the settings of `prctl` are kept.
+    pub fn has_task_settings(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether timers on CPU time can be read, and the CPU clocks of other tasks stand still.
+    pub fn has_cpu_timers(self) -> bool {
+        self >= Model::V3
+    }
+
     /// Returns whether the crash of a child process fails its node.
     pub fn reports_child_crashes(self) -> bool {
         self >= Model::V3

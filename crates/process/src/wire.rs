@@ -179,7 +179,8 @@ pub(crate) enum GuestExit {
     BadPointer,
     /// It has too much output, or an input that nothing receives. Holds a noun phrase.
     Stream(String),
-    Unsupported(String),
+    /// It needs these things, which are not simulated. Each is a noun phrase.
+    Unsupported(Vec<String>),
 }
 
 #[derive(Serialize, Deserialize, Debug, Default)]

@@ -56,8 +56,8 @@ const OPTIONAL_CALLS: &[&str] = &[
     "rseq",
     "splice",
 ];
-/// Likewise, `PR_CAPBSET_READ`, `PR_SET_THP_DISABLE`, `PR_GET_THP_DISABLE` and `PR_GET_AUXV`.
-const OPTIONAL_PRCTLS: [i32; 4] = [23, 41, 42, 0x4155_5856];
+/// Likewise, the `prctl` operations.
+const OPTIONAL_PRCTLS: [&str; 1] = ["`PR_GET_AUXV`"];
 
 /// Returns the possible causes, latest first. `log` has the lines of the last step.
 ///
@@ -104,7 +104,8 @@ fn is_routine(Refusal { what, runtime, has_resolved_since, .. }: &Refusal) -> bo
             OPTIONAL_CALLS.contains(&name.as_str())
                 || name == "io_uring_setup" && *runtime == Runtime::Node
         }
-        Refused::Prctl(operation) => OPTIONAL_PRCTLS.contains(operation),
+        Refused::Prctl(operation) => OPTIONAL_PRCTLS.contains(&operation.as_str()),
+        Refused::Privilege(_) => true,
         // glibc's `getaddrinfo` asks for the interfaces, and then goes on.
         Refused::Netlink => *runtime != Runtime::Go && *has_resolved_since,
         Refused::AddressHint => *runtime != Runtime::Other,

@@ -1,30 +1,84 @@
 //! Timers that send a signal: `alarm`, `setitimer` and `timer_create`. Times are in microseconds.
 
-use libc::{EINVAL, SIGALRM};
+use libc::*;
 
+use super::signals::{SignalInfo, Target};
 use super::threads::INFINITE_TIMEOUT;
 use super::{Kernel, Result, Stop};
 
-/// The id of `ITIMER_REAL`, which every process has.
+/// The id of `ITIMER_REAL`, which every process has. Those of the other two are below it.
 pub(crate) const INTERVAL_TIMER: i32 = -1;
 
 #[derive(Clone, Copy)]
-pub(super) struct Alarm {
-    signal: i32,
+pub(crate) struct Alarm {
+    pub clock: clockid_t,
+    notice: Option<(Target, SignalInfo)>,
     next: Option<u64>,
     interval: u64,
+    /// The expirations that were merged into the last signal that was taken.
+    pub overruns: u32,
+}
+
+/// Returns whether a clock measures CPU time. Computing takes no time, so it stays at 0.
+pub(crate) fn is_cpu_clock(clock: clockid_t) -> bool {
+    matches!(clock, clockid_t::MIN..0 | CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID)
+}
+
+impl Alarm {
+    fn new(clock: clockid_t, notice: Option<(Target, SignalInfo)>) -> Alarm {
+        Alarm { clock, notice, next: None, interval: 0, overruns: 0 }
+    }
 }
 
 impl Kernel {
-    pub fn create_alarm(&mut self, signal: i32) -> i32 {
+    /// Creates a timer that sends a signal with `value`, or else with its id.
+    pub fn create_alarm(
+        &mut self,
+        clock: clockid_t,
+        signal: Option<(Target, i32)>,
+        value: Option<usize>,
+    ) -> i32 {
         let alarms = &mut self.process().alarms;
-        let id = alarms.last_key_value().map_or(0, |(last, _)| last + 1);
-        alarms.insert(id, Alarm { signal, next: None, interval: 0 });
+        let id = alarms.last_key_value().map_or(0, |(last, _)| (last + 1).max(0));
+        let info = SignalInfo { code: SI_TIMER, pid: id, ..Default::default() }
+            .with_value(value.unwrap_or(id as usize));
+        alarms.insert(
+            id,
+            Alarm::new(
+                clock,
+                signal.map(|(target, signal)| (target, SignalInfo { signal, ..info })),
+            ),
+        );
         id
     }
 
+    /// Returns a timer of `timer_create`.
+    pub fn alarm(&mut self, id: i32) -> Result<&mut Alarm> {
+        self.process()
+            .alarms
+            .get_mut(&id)
+            .filter(|_| id > INTERVAL_TIMER)
+            .ok_or(Stop::Errno(EINVAL))
+    }
+
+    /// Returns the id of a timer of `setitimer`.
+    pub fn interval_timer(&mut self, which: i32) -> Result<i32> {
+        let process = self.process();
+        let alarm = match which {
+            ITIMER_REAL => Alarm::new(
+                CLOCK_MONOTONIC,
+                Some((Target::Process(process.id), SignalInfo::from_kernel(SIGALRM))),
+            ),
+            ITIMER_VIRTUAL | ITIMER_PROF => Alarm::new(CLOCK_PROCESS_CPUTIME_ID, None),
+            _ => return Err(Stop::Errno(EINVAL)),
+        };
+        process.alarms.entry(INTERVAL_TIMER - which).or_insert(alarm);
+        Ok(INTERVAL_TIMER - which)
+    }
+
     pub fn delete_alarm(&mut self, id: i32) -> Result {
-        self.process().alarms.remove(&id).ok_or(Stop::Errno(EINVAL))?;
+        self.alarm(id)?;
+        self.process().alarms.remove(&id);
         self.update_timers();
         Ok(0)
     }
@@ -33,9 +87,8 @@ impl Kernel {
     /// means that the timer is stopped.
     pub fn set_alarm(&mut self, id: i32, new: Option<[u64; 2]>) -> Result<[u64; 2]> {
         let now = self.now;
-        let alarms = &mut self.process().alarms;
-        alarms.entry(INTERVAL_TIMER).or_insert(Alarm { signal: SIGALRM, next: None, interval: 0 });
-        let alarm = alarms.get_mut(&id).ok_or(Stop::Errno(EINVAL))?;
+        let alarm = self.process().alarms.get_mut(&id).ok_or(Stop::Errno(EINVAL))?;
+        let now = if is_cpu_clock(alarm.clock) { 0 } else { now };
         let old = [alarm.interval, alarm.next.map_or(0, |next| next.saturating_sub(now))];
         if let Some([interval, delay]) = new {
             alarm.interval = interval;
@@ -51,16 +104,21 @@ impl Kernel {
         let mut shortest = INFINITE_TIMEOUT;
         let mut due = Vec::new();
         for process in &mut self.processes.all {
-            for alarm in process.alarms.values_mut() {
+            for alarm in process.alarms.values_mut().filter(|alarm| !is_cpu_clock(alarm.clock)) {
                 if let Some(late) = alarm.next.and_then(|next| now.checked_sub(next)) {
-                    due.push((process.id, alarm.signal));
+                    due.extend(alarm.notice.map(|(target, mut info)| {
+                        if info.code == SI_TIMER {
+                            info.uid = late.checked_div(alarm.interval).unwrap_or(0) as u32;
+                        }
+                        (target, info)
+                    }));
                     let phase = late.checked_rem(alarm.interval);
                     alarm.next = phase.map(|phase| (now - phase).saturating_add(alarm.interval));
                 }
                 shortest = alarm.next.map_or(shortest, |next| shortest.min(next - now));
             }
         }
-        due.into_iter().for_each(|(process, signal)| self.signal_process(process, signal));
+        due.into_iter().for_each(|(target, info)| self.send_signal(target, info));
         shortest
     }
 }

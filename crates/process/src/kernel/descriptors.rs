@@ -13,6 +13,7 @@ use super::poll::Interest;
 use super::sockets::Socket;
 use super::threads::Wait;
 use super::timers::TimerFd;
+use super::watches::Watch;
 use super::{Kernel, Result, Stop, errno};
 
 /// The limit on descriptors.
@@ -37,6 +38,7 @@ pub(super) enum Object {
         is_semaphore: bool,
     },
     Timer(TimerFd),
+    Watch(Watch),
     Socket(Box<Socket>),
     File(OpenFile),
     /// A real or generated file of a guest.
@@ -275,6 +277,7 @@ impl Kernel {
                 }
                 Ok(8)
             }
+            &mut Object::Watch(watch) => self.read_watch(id, watch, buffer),
             Object::Timer(_) => {
                 let count = buffer.first_chunk_mut().ok_or(Stop::Errno(EINVAL))?;
                 let result = self.read_timer(fd);
@@ -308,7 +311,10 @@ impl Kernel {
                 self.wake(id, EPOLLIN);
                 return Ok(8);
             }
-            (Object::EventFd { .. } | Object::Epoll(_) | Object::Timer(_), _) => {
+            (
+                Object::EventFd { .. } | Object::Epoll(_) | Object::Timer(_) | Object::Watch(_),
+                _,
+            ) => {
                 return errno(EINVAL);
             }
         }

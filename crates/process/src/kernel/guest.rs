@@ -60,6 +60,7 @@ impl Kernel {
         self.threads.renumber(pid);
         self.table.owner = pid;
         self.processes.all[0].id = pid;
+        self.processes.all[0].group = pid;
         self.process().directory.clone_from(&launch.directory);
         self.guest = Some(Box::new(Guest {
             id: launch.id,
@@ -199,7 +200,7 @@ impl Guest {
         if let Some(error) = self.stream_error.take() {
             *end = Some(ExitReason::Guest(GuestExit::Stream(error)));
         } else if let Some(ExitReason::Unsupported { what, .. }) = end {
-            *end = Some(ExitReason::Guest(GuestExit::Unsupported(std::mem::take(what))));
+            *end = Some(ExitReason::Guest(GuestExit::Unsupported(vec![std::mem::take(what)])));
         }
         self.log.extend(effects.iter().filter_map(Effect::log_line).map(String::from));
         self.log.drain(..self.log.len().saturating_sub(KEPT_LOG_LINES));

@@ -10,6 +10,7 @@ pub(crate) mod control;
 mod datagrams;
 pub(crate) mod descriptors;
 pub(crate) mod fs;
+mod groups;
 mod guest;
 mod http2;
 pub(crate) mod interfaces;
@@ -21,9 +22,10 @@ pub(crate) mod options;
 mod pipes;
 mod poll;
 mod ports;
-mod processes;
+pub(crate) mod processes;
 mod refusals;
 pub(crate) mod regions;
+pub(crate) mod scheduling;
 pub(crate) mod sigio;
 pub(crate) mod signals;
 pub(crate) mod sockets;
@@ -33,6 +35,8 @@ mod timers;
 mod udp;
 mod unix;
 pub(crate) mod views;
+pub(crate) mod waits;
+pub(crate) mod watches;
 
 use std::collections::VecDeque;
 

@@ -98,6 +98,7 @@ impl Kernel {
             Object::Stdin => {
                 events_if(self.guest.as_ref().is_some_and(|guest| !guest.stdin.is_empty()), EPOLLIN)
             }
+            Object::Watch(watch) => events_if(self.has_fired(*watch), EPOLLIN),
             Object::Timer(timer) => events_if(timer.has_expired, EPOLLIN),
             Object::Epoll(interests) => {
                 events_if(interests.iter().any(|entry| self.pending(entry) != 0), EPOLLIN)

@@ -5,19 +5,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use libc::*;
 
 use super::alarms::Alarm;
-use super::signals::{Action, SignalSet};
-use super::threads::{PID, Registers, Wait};
-use super::{Kernel, Result, errno, unsupported};
+use super::signals::{Action, Pending, SignalSet};
+use super::threads::{MAX_REAL_PID, PID, Registers, Thread, Wait};
+use super::waits::{Change, Zombie};
+use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::executable::Failure;
 
 /// The parent of the first process and of orphans.
-const INIT: usize = 1;
+pub(super) const INIT: usize = 1;
+/// The id of the user and of the group that a node runs as.
+pub(crate) const USER_ID: u32 = 1000;
 const MAX_PROCESSES: usize = 128;
 
 #[derive(Clone, Default)]
 pub(crate) struct Process {
     pub id: usize,
     pub parent: usize,
+    pub group: usize,
+    pub session: usize,
+    pub ties: Ties,
+    /// The values that `prctl` has set and that children inherit, by operation.
+    pub settings: BTreeMap<i32, usize>,
     /// The number of its address space, which the child of a `vfork` shares.
     pub space: usize,
     /// The path of a guest's ELF file.
@@ -36,24 +44,38 @@ pub(crate) struct Process {
     pub directory: String,
     pub close_on_exec: BTreeSet<i32>,
     pub(super) actions: BTreeMap<i32, Action>,
-    pub(super) pending: SignalSet,
+    pub(super) pending: Pending,
     /// The signals that other processes have sent to it.
     pub(super) received: SignalSet,
     pub(super) alarms: BTreeMap<i32, Alarm>,
 }
 
-/// A process that has ended, and that its parent has not waited for.
-#[derive(Clone, Copy)]
-pub(crate) struct Zombie {
-    pub id: usize,
-    parent: usize,
-    pub failure: Option<Failure>,
+/// How a process relates to its parent and its children. A fork inherits none of this.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Ties {
+    /// The thread that has forked it, and the signal that it gets when that ends.
+    pub(super) parent_thread: usize,
+    pub parent_death_signal: i32,
+    /// The signal that its own end sends to the parent.
+    pub exit_signal: i32,
+    /// Whether it adopts the orphans among its descendants.
+    pub is_subreaper: bool,
+    pub(super) has_executed: bool,
+    /// A stop or a continuation that the parent has not waited for.
+    pub(super) unreported: Option<Change>,
+}
+
+impl Process {
+    /// Returns the limit that the program has set on a resource, or else infinity.
+    pub fn soft_limit(&self, resource: u32) -> usize {
+        self.limits.get(&resource).map_or(usize::MAX, |[soft, _]| *soft)
+    }
 }
 
 pub(crate) struct Processes {
     /// The node ends with the first one.
     pub all: Vec<Process>,
-    zombies: Vec<Zombie>,
+    pub(super) zombies: Vec<Zombie>,
     last_space: usize,
     /// The process that has last used the byte-range locks that belong to a process.
     lock_user: usize,
@@ -63,16 +85,20 @@ pub(crate) struct Processes {
 
 impl Processes {
     pub(super) fn new() -> Processes {
-        let all = vec![Process { id: PID, parent: INIT, umask: 0o022, ..Process::default() }];
+        // Like a job of a shell, it leads a group but no session.
+        let all = vec![Process {
+            id: PID,
+            group: PID,
+            session: INIT,
+            parent: INIT,
+            umask: 0o022,
+            ..Process::default()
+        }];
         Processes { all, zombies: Vec::new(), last_space: 0, lock_user: 0, was_terminated: false }
     }
 
-    pub(super) fn find(&mut self, id: usize) -> Option<&mut Process> {
+    pub fn find(&mut self, id: usize) -> Option<&mut Process> {
         self.all.iter_mut().find(|process| process.id == id)
-    }
-
-    pub(super) fn is_zombie(&self, id: usize) -> bool {
-        self.zombies.iter().any(|zombie| zombie.id == id)
     }
 
     pub fn new_space(&mut self) -> usize {
@@ -85,6 +111,19 @@ impl Kernel {
     /// Returns the process of the current thread.
     pub fn process(&mut self) -> &mut Process {
         self.processes.find(self.threads.current().process).expect("a thread has a process")
+    }
+
+    /// Returns the thread that the program knows by `id`.
+    pub fn named_thread(&mut self, id: usize) -> Result<&mut Thread> {
+        // In a linked program, glibc knows the first thread by a real id.
+        let is_real = !self.has_guest() && id <= MAX_REAL_PID && self.threads.find(id).is_none();
+        self.threads.find(if is_real { PID } else { id }).ok_or(Stop::Errno(ESRCH))
+    }
+
+    /// Checks that `RLIMIT_NPROC` allows another thread or process.
+    pub fn check_task_limit(&mut self) -> Result<()> {
+        let tasks = self.threads.iter_mut().count() + self.processes.zombies.len();
+        if tasks < self.process().soft_limit(RLIMIT_NPROC) { Ok(()) } else { errno(EAGAIN) }
     }
 
     pub fn is_first_process(&mut self) -> bool {
@@ -102,9 +141,18 @@ impl Kernel {
         thread.process = id;
         thread.signals.stack = stack;
         let parent = self.process().clone();
+        let ties = Ties { parent_thread: self.threads.current().id, ..Ties::default() };
         let alarms = BTreeMap::new();
-        let child =
-            Process { id, parent: parent.id, space, pending: 0, received: 0, alarms, ..parent };
+        let child = Process {
+            id,
+            parent: parent.id,
+            space,
+            ties,
+            pending: Pending::default(),
+            received: 0,
+            alarms,
+            ..parent
+        };
         self.processes.all.push(child);
         self.table.copy_descriptors(id);
         Ok(id)
@@ -130,9 +178,18 @@ impl Kernel {
         let process = self.process();
         process.space = space;
         process.program = program;
+        process.ties.has_executed = true;
+        process.ties.exit_signal = SIGCHLD;
+        process
+            .settings
+            .retain(|operation, _| ![PR_SET_DUMPABLE, PR_SET_KEEPCAPS].contains(operation));
         process.actions.retain(|_, action| action.handler == SIG_IGN);
-        process.alarms.retain(|id, _| *id == super::alarms::INTERVAL_TIMER);
+        process.alarms.retain(|id, _| *id <= super::alarms::INTERVAL_TIMER);
+        let keeps_names = self.model.has_task_settings();
         let thread = self.threads.current();
+        if keeps_names {
+            thread.name = None;
+        }
         thread.signals.stack = None;
         thread.registers.clear_tid = 0;
         self.threads.wake_all(Wait::Child);
@@ -151,33 +208,7 @@ impl Kernel {
         for fd in self.open_descriptors() {
             let _ = self.close(fd);
         }
-        let Process { id, parent, .. } = *self.process();
-        let Processes { all, zombies, .. } = &mut self.processes;
-        all.retain(|process| process.id != id);
-        all.iter_mut().filter(|child| child.parent == id).for_each(|child| child.parent = INIT);
-        zombies.retain(|zombie| zombie.parent != id);
-        if let Some(process) = self.processes.find(parent) {
-            let action = process.action(SIGCHLD);
-            if action.handler != SIG_IGN && !action.has(SA_NOCLDWAIT) {
-                self.processes.zombies.push(Zombie { id, parent, failure });
-            }
-            self.signal_process(parent, SIGCHLD);
-        }
-        self.threads.wake_all(Wait::Child);
-    }
-
-    /// Waits for the end of the child `wanted`, or of any. Returns `None` only with `WNOHANG`.
-    pub fn wait_for_child(&mut self, wanted: Option<usize>, flags: i32) -> Result<Option<Zombie>> {
-        let me = self.process().id;
-        let matches = |id, parent| parent == me && wanted.is_none_or(|wanted| wanted == id);
-        let Processes { all, zombies, .. } = &mut self.processes;
-        match zombies.iter().position(|zombie| matches(zombie.id, zombie.parent)) {
-            Some(index) if flags & WNOWAIT != 0 => Ok(Some(zombies[index])),
-            Some(index) => Ok(Some(zombies.remove(index))),
-            None if !all.iter().any(|child| matches(child.id, child.parent)) => errno(ECHILD),
-            None if flags & WNOHANG != 0 => self.wait_in_poll(Some(0)).map(|()| None),
-            None => self.wait(Wait::Child, None).map(|()| None),
-        }
+        self.retire_process(failure);
     }
 
     /// Checks that no other process uses `F_SETLK`, since those locks have one owner in a node.

@@ -1,19 +1,26 @@
 //! Simulated signals. A thread takes one at the end of a system call, which it may interrupt.
 
+mod pending;
+mod sending;
+
 use std::ops::Range;
 
 use libc::*;
 
-use super::processes::Process;
-use super::threads::{MAX_REAL_PID, PID, Wait};
-use super::{Kernel, Result, Stop, errno, unsupported};
+use super::processes::{INIT, Process};
+use super::threads::Wait;
+use super::{Kernel, Result, Stop, errno};
 use crate::executable::Failure;
+
+pub(crate) use pending::{Pending, SignalInfo};
+pub(crate) use sending::Target;
 
 /// The error of an interrupted call that `SA_RESTART` repeats. Programs never see it.
 pub(crate) const ERESTARTSYS: i32 = 512;
 /// Shells and the JVM exit with this code plus the number of a fatal signal.
 const SIGNAL_EXIT_CODE: i32 = 128;
-const UNBLOCKABLE: SignalSet = bit(SIGKILL) | bit(SIGSTOP);
+const STOPS: SignalSet = bit(SIGSTOP) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
+pub(super) const UNBLOCKABLE: SignalSet = bit(SIGKILL) | bit(SIGSTOP);
 /// The signals that indicate a bug.
 const CRASHES: SignalSet = bit(SIGSEGV) | bit(SIGABRT) | bit(SIGBUS) | bit(SIGILL) | bit(SIGFPE);
 
@@ -46,27 +53,13 @@ impl Action {
 #[derive(Default)]
 pub(crate) struct ThreadSignals {
     pub mask: SignalSet,
-    pub(super) pending: SignalSet,
+    pub(super) pending: Pending,
     /// The signals that `sigtimedwait` waits for.
     pub(super) awaited: SignalSet,
     /// The mask to restore after a call that has its own, such as `sigsuspend`.
     pub(super) saved_mask: Option<SignalSet>,
     /// The stack of `sigaltstack`.
     pub stack: Option<Range<usize>>,
-}
-
-/// A `siginfo_t`.
-#[derive(Clone, Copy, Default)]
-#[repr(C, align(8))]
-pub(crate) struct SignalInfo {
-    pub signal: i32,
-    pub errno: i32,
-    pub code: i32,
-    pub padding: i32,
-    pub pid: i32,
-    pub uid: u32,
-    pub status: i32,
-    pub rest: [i32; 25],
 }
 
 /// A signal that the current thread has taken. If its action is the default, it is fatal.
@@ -100,13 +93,22 @@ impl Kernel {
         let process = self.process();
         let old = process.action(signal);
         process.actions.extend(new.map(|action| (signal, action)));
+        let id = process.id;
+        if new.is_some() && process.ignores(signal) && self.model.has_signal_details() {
+            self.discard_signals(id, bit(signal));
+        }
         Ok(old)
+    }
+
+    /// Returns whether `SIGPIPE` is still ignored, as it is when a Rust program starts.
+    pub fn inherits_ignored_sigpipe(&mut self) -> bool {
+        !self.has_guest() && !self.process().actions.contains_key(&SIGPIPE)
     }
 
     pub fn set_mask(&mut self, mask: SignalSet) {
         self.threads.current().signals.mask = mask & !UNBLOCKABLE;
         // Another thread has to take what this one now blocks.
-        let Process { id, pending, .. } = *self.process();
+        let Process { id, pending: Pending { set: pending, .. }, .. } = *self.process();
         if pending & mask != 0 {
             self.threads.interrupt_one(id, pending & mask);
         }
@@ -119,14 +121,18 @@ impl Kernel {
         self.set_mask(mask);
     }
 
-    pub fn pending_signals(&mut self) -> SignalSet {
-        self.threads.current().signals.pending | self.process().pending
+    pub fn pending_signals(&self) -> SignalSet {
+        let thread = self.threads.running();
+        let process = self.processes.all.iter().find(|process| process.id == thread.process);
+        thread.signals.pending.set | process.map_or(0, |process| process.pending.set)
     }
 
     /// Sends the harness's `SIGTERM` to the first process.
     pub(super) fn terminate(&mut self) {
         self.processes.was_terminated = true;
-        self.signal_process(self.processes.all[0].id, SIGTERM);
+        let info =
+            SignalInfo { signal: SIGTERM, code: SI_USER, pid: INIT as i32, ..Default::default() };
+        self.send_signal(Target::Process(self.processes.all[0].id), info);
     }
 
     /// Returns whether a process that ends like this has only obeyed that signal.
@@ -143,75 +149,39 @@ impl Kernel {
             .then_some(Failure::ChildSignal(signal))
     }
 
-    fn note_sender(&mut self, target: usize, signal: i32) {
-        if target != self.process().id
-            && let Some(process) = self.processes.find(target)
-        {
-            process.received |= bit(signal);
-        }
-    }
-
-    pub(super) fn signal_process(&mut self, id: usize, signal: i32) {
-        if let Some(process) = self.processes.find(id) {
-            process.pending |= bit(signal);
-            self.threads.interrupt_one(id, bit(signal));
-        }
-    }
-
-    /// Handles `kill`. All processes of a node are in one group.
-    pub fn kill(&mut self, target: i32, signal: i32) -> Result {
-        let id = target as usize;
-        if target <= 0 {
-            return unsupported("a signal to a process group");
-        }
-        if self.processes.find(id).is_none() && !self.processes.is_zombie(id) {
-            return errno(ESRCH);
-        }
-        if signal != 0 {
-            check_sendable(signal)?;
-            self.signal_process(id, signal);
-            self.note_sender(id, signal);
-        }
-        Ok(0)
-    }
-
-    pub fn kill_thread(&mut self, id: usize, signal: i32) -> Result {
-        // In a linked program, glibc knows the first thread by a real id.
-        let is_real = !self.has_guest() && id <= MAX_REAL_PID && self.threads.find(id).is_none();
-        let thread = self.threads.find(if is_real { PID } else { id }).ok_or(Stop::Errno(ESRCH))?;
-        if signal != 0 {
-            check_sendable(signal)?;
-            thread.signals.pending |= bit(signal);
-            thread.interrupt();
-            let target = thread.process;
-            self.note_sender(target, signal);
-        }
-        Ok(0)
-    }
-
     /// Removes the lowest pending signal of `set`.
-    fn dequeue(&mut self, set: SignalSet) -> Option<SignalInfo> {
+    pub(super) fn dequeue(&mut self, set: SignalSet) -> Option<SignalInfo> {
         let signal = lowest(self.pending_signals() & set)?;
-        let own = &mut self.threads.current().signals.pending;
-        let code = if *own & bit(signal) != 0 {
-            *own &= !bit(signal);
-            SI_TKILL
-        } else {
-            self.process().pending &= !bit(signal);
-            SI_USER
-        };
-        Some(SignalInfo { signal, code, pid: self.process().id as i32, ..SignalInfo::default() })
+        let own = self.threads.current().signals.pending.take(signal);
+        let info = own.or_else(|| self.process().pending.take(signal))?;
+        if !self.model.has_signal_details() {
+            let code = if own.is_some() { SI_TKILL } else { SI_USER };
+            return Some(SignalInfo { uid: 0, ..self.own_signal(signal, code) });
+        }
+        if info.code == SI_TIMER
+            && let Ok(alarm) = self.alarm(info.pid)
+        {
+            alarm.overruns = info.uid;
+        }
+        Some(info)
     }
 
-    /// Discards ignored signals, and returns the next one that the current thread has to take.
+    /// Discards ignored signals, obeys those that stop the process, and returns the next one that
+    /// the current thread has to take.
     pub(super) fn next_signal(&mut self) -> Option<i32> {
-        loop {
+        while !self.threads.current().is_stopped {
             let signal = lowest(self.pending_signals() & !self.threads.current().signals.mask)?;
-            if !self.process().ignores(signal) {
+            let stops =
+                bit(signal) & STOPS != 0 && self.process().action(signal).handler == SIG_DFL;
+            if !stops && !self.process().ignores(signal) {
                 return Some(signal);
             }
             self.dequeue(bit(signal));
+            if stops {
+                self.stop_process(signal);
+            }
         }
+        None
     }
 
     /// Handles `sigtimedwait`.
@@ -280,11 +250,4 @@ impl Kernel {
 
 fn lowest(set: SignalSet) -> Option<i32> {
     (set != 0).then(|| set.trailing_zeros() as i32 + 1)
-}
-
-fn check_sendable(signal: i32) -> Result<()> {
-    if matches!(signal, SIGSTOP | SIGTSTP | SIGTTIN | SIGTTOU) {
-        return unsupported("a signal that stops a process");
-    }
-    check_signal(signal)
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod futexes;
 
+use super::scheduling::Scheduling;
 use super::signals::{SignalSet, ThreadSignals};
 use super::{Kernel, Result, Stop, unsupported};
 use crate::versions::Model;
@@ -94,6 +95,9 @@ pub(crate) struct Thread {
     pub id: usize,
     pub process: usize,
     pub signals: ThreadSignals,
+    pub scheduling: Scheduling,
+    /// Whether a signal has stopped its process.
+    pub is_stopped: bool,
     pub registers: Registers,
     pub call: Call,
     pub(super) wait: Option<Wait>,
@@ -162,7 +166,9 @@ impl Threads {
         self.last_id += 1;
         let process = self.current().process;
         let signals = ThreadSignals { mask: self.current().signals.mask, ..Default::default() };
+        let scheduling = self.current().scheduling.inherited();
         self.all.push(Thread {
+            scheduling,
             id: self.last_id,
             process,
             signals,
@@ -174,6 +180,19 @@ impl Threads {
 
     pub(super) fn of_process(&self, id: usize) -> impl Iterator<Item = &Thread> {
         self.all.iter().filter(move |thread| thread.process == id)
+    }
+
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Thread> {
+        self.all.iter_mut()
+    }
+
+    /// Returns the thread that runs, or that has run last.
+    pub(super) fn running(&self) -> &Thread {
+        &self.all[self.current]
+    }
+
+    pub fn awaits_sync(&self) -> bool {
+        self.all.iter().any(|thread| thread.call.sync.is_some() && !thread.is_stopped)
     }
 
     pub fn next_id(&self) -> usize {
@@ -221,7 +240,8 @@ impl Threads {
     }
 
     pub(super) fn deadline(&self) -> Option<u64> {
-        self.all.iter().filter_map(|thread| thread.call.deadline).chain(self.next_timer).min()
+        let running = self.all.iter().filter(|thread| !thread.is_stopped);
+        running.filter_map(|thread| thread.call.deadline).chain(self.next_timer).min()
     }
 
     /// Lets the other spinning threads try again if the thread `id` has blocked or ended.
@@ -313,10 +333,13 @@ impl Kernel {
         let Threads { all, current, .. } = &mut self.threads;
         let count = all.len();
         let offset = if self.seed == 0 || count == 1 { 1 } else { self.decisions.below(count) };
-        let next = (0..count).map(|k| (*current + offset + k) % count).find(|index| {
-            all[*index].wait.is_none()
-                || all[*index].call.deadline.is_some_and(|deadline| deadline <= self.now)
-        });
+        let next = (0..count)
+            .map(|k| (*current + offset + k) % count)
+            .filter(|index| !all[*index].is_stopped)
+            .find(|index| {
+                all[*index].wait.is_none()
+                    || all[*index].call.deadline.is_some_and(|deadline| deadline <= self.now)
+            });
         let idler = || all.iter().position(|thread| thread.wait == Some(Wait::Idle));
         let Some(next) = next.or_else(idler) else { return false };
         *current = next;

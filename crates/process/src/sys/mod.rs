@@ -15,6 +15,7 @@
 //! - `pointer`: the pointers that they pass.
 //! - `guest`: runs an executable in a node. It has further invariants.
 //! - `memory_files`: the memory that its processes share.
+//! - `survey`: lets a guest go on after an unsupported call, to find the next ones.
 //! - `real_files`: reads the real files that such a guest may see.
 //!
 //! # Invariants
@@ -49,6 +50,7 @@ mod real_files;
 mod shared_memory;
 mod signals;
 mod spin;
+mod survey;
 mod symbols;
 
 pub(crate) use arguments::set_arguments;

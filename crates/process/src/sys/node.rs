@@ -18,7 +18,8 @@ use libc::*;
 use super::control::Descriptors;
 use super::filter::{self, RealFd, real_syscall};
 use super::pointer::{IGNORES_NULL, Pointer};
-use super::{allocator, anchor, calls, guest, signals, spin};
+use super::{allocator, anchor, calls, guest, signals, spin, survey};
+use crate::kernel::signals::Delivery;
 use crate::kernel::threads::{Call, Registers};
 use crate::kernel::{self, Kernel, Stop};
 use crate::supervision::Task;
@@ -229,6 +230,7 @@ pub(crate) fn mark_internal_thread() {
 
 /// Reports the effects of the step and why the process ends, and exits.
 pub(super) fn end(end: ExitReason) -> ! {
+    end_survey();
     if NODE.load(Relaxed).is_null() {
         // The simulated kernel itself has panicked, which says nothing about the program.
         let what = format!("something on which splitbrain-process fails ({end:?})");
@@ -243,6 +245,7 @@ pub(super) fn end(end: ExitReason) -> ! {
 
 /// Reports why the process ends without the kernel, and without allocating.
 pub(super) fn end_abruptly(end: ExitReason) -> ! {
+    end_survey();
     let mut buffer = [0; 4096];
     let reply = Reply { end: Some(end), now: now(), ..Reply::default() };
     let length = postcard::to_slice(&reply, &mut buffer[4..]).map_or(0, |bytes| bytes.len());
@@ -251,6 +254,14 @@ pub(super) fn end_abruptly(end: ExitReason) -> ! {
         let _ = RealFd(REPLIES.load(Relaxed)).write_all(&buffer[..4 + length]);
     }
     filter::exit()
+}
+
+/// Ends the process if it has gone on only for a [survey].
+fn end_survey() {
+    if let Some(reply) = survey::final_reply() {
+        let _ = RealFd(REPLIES.load(Relaxed)).write_all(reply);
+        filter::exit()
+    }
 }
 
 /// Returns the return addresses that lie in the executable, relative to the anchor.
@@ -301,7 +312,18 @@ pub(super) extern "C" fn on_trap(_: c_int, _: *mut siginfo_t, context: *mut c_vo
 }
 
 /// Runs a call of the simulated kernel, and other threads for as long as it blocks.
-pub(super) fn call<T>(mut attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>) -> Result<T, i32> {
+pub(super) fn call<T>(attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>) -> Result<T, i32> {
+    call_with_fallback(None, attempt)
+}
+
+/// Does the same. If the call is unsupported, a guest goes on with the error `fallback`.
+pub(super) fn call_with_fallback<T>(
+    fallback: Option<i32>,
+    mut attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>,
+) -> Result<T, i32> {
+    if survey::is_over(now()) {
+        end_survey();
+    }
     if with_kernel(Kernel::should_preempt) {
         reschedule(with_kernel(|kernel| kernel.threads.current().id));
     }
@@ -319,6 +341,13 @@ pub(super) fn call<T>(mut attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>)
             Ok(value) => return Ok(value),
             Err(Stop::Errno(number)) => return Err(number),
             Err(Stop::Blocked) => reschedule(me),
+            Err(Stop::Unsupported(what)) if guest::may_survey() => {
+                with_node(|Node { kernel, link }| {
+                    let _ = link.replies.flush();
+                    survey::record(kernel, what);
+                });
+                return Err(fallback.unwrap_or_else(|| end(ExitReason::Exited)));
+            }
             Err(Stop::Unsupported(what)) => end(ExitReason::Unsupported { what, stack: stack() }),
         }
     }
@@ -361,6 +390,19 @@ pub(crate) fn next_input() -> Vec<u8> {
     }
 }
 
+/// Returns the next signal that a thread of a guest takes. It waits while its process is stopped.
+pub(super) fn take_signal() -> Option<Delivery> {
+    loop {
+        let (delivery, stopped) = with_kernel(|kernel| {
+            let delivery = kernel.take_signal();
+            let thread = kernel.threads.current();
+            (delivery, thread.is_stopped.then_some(thread.id))
+        });
+        let Some(me) = stopped else { return delivery };
+        reschedule(me);
+    }
+}
+
 /// Runs other threads, and further steps, until it is the turn of thread `me`.
 fn reschedule(me: usize) {
     let mut discarded = 0;
@@ -368,8 +410,12 @@ fn reschedule(me: usize) {
         kernel.threads.wake_spinners(me, kernel.now);
         while !kernel.pick_thread() {
             if !kernel.continue_step() {
-                link.send(&kernel.finish_step(None));
-                let request = link.receive(Some(kernel));
+                let request = if survey::final_reply().is_some() {
+                    survey::next_step(kernel).unwrap_or_else(|| end(ExitReason::Exited))
+                } else {
+                    link.send(&kernel.finish_step(None));
+                    link.receive(Some(kernel))
+                };
                 // The function of `Streams::stdin` may read the clock.
                 NOW.store(kernel.now.max(request.at), Relaxed);
                 kernel.begin_step(request);

@@ -13,8 +13,7 @@ use super::pointer::Pointer;
 use super::{calls, node, origin};
 use crate::kernel::addresses::{Address, loopback, to_ipv6, wildcard};
 
-/// The id of the user and of the group that a node runs as.
-pub(super) use crate::kernel::USER_ID;
+pub(super) use crate::kernel::processes::USER_ID;
 
 /// The next definition of a replaced function.
 struct Original {

@@ -10,8 +10,9 @@ use crate::sys::pointer::Pointer;
 /// The default of `fs.nr_open`.
 const MAX_FILE_LIMIT: usize = 1 << 20;
 
-fn default_limits(resource: u32) -> [usize; 2] {
+fn default_limits(kernel: &Kernel, resource: u32) -> [usize; 2] {
     match resource {
+        RLIMIT_NICE | RLIMIT_RTPRIO if kernel.model.has_task_settings() => [0; 2],
         RLIMIT_NOFILE => [MAX_OPEN_FILES; 2],
         RLIMIT_STACK => [8 << 20, usize::MAX],
         _ => [usize::MAX; 2],
@@ -20,13 +21,13 @@ fn default_limits(resource: u32) -> [usize; 2] {
 
 /// Reports a limit to a linked program, which can change only that on core dumps.
 pub(super) fn fixed_prlimit64(
-    _: &mut Kernel,
+    kernel: &mut Kernel,
     _process: i32,
     resource: u32,
     new: Pointer,
     old: Pointer,
 ) -> Result<()> {
-    let limits = default_limits(resource);
+    let limits = default_limits(kernel, resource);
     if resource != RLIMIT_CORE
         && new.read_optional::<usize>()?.is_some_and(|soft| soft != limits[0])
     {
@@ -45,24 +46,40 @@ pub(super) fn setrlimit(kernel: &mut Kernel, resource: u32, new: Pointer) -> Res
 
 pub(super) fn prlimit64(
     kernel: &mut Kernel,
-    _process: i32,
+    id: u32,
     resource: u32,
     new: Pointer,
     old: Pointer,
 ) -> Result<()> {
     let new = new.read_optional::<[usize; 2]>()?;
-    old.write_optional(
-        *kernel.process().limits.get(&resource).unwrap_or(&default_limits(resource)),
-    )?;
+    let stores_limits = kernel.model.reports_settings();
+    if resource > RLIMIT_RTTIME && stores_limits {
+        return errno(EINVAL);
+    }
+    let me = kernel.process().id;
+    let id = if id == 0 || !stores_limits { me } else { kernel.named_thread(id as usize)?.process };
+    let default = default_limits(kernel, resource);
+    let limits = &mut kernel.processes.find(id).expect("a thread has a process").limits;
+    let current = *limits.get(&resource).unwrap_or(&default);
+    old.write_optional(current)?;
     let Some([soft, hard]) = new else { return Ok(()) };
-    if kernel.model.reports_settings() {
+    if stores_limits {
+        // Many machines allow more descriptors than a node reports at first.
+        let ceiling = if resource == RLIMIT_NOFILE && current[1] >= default[1] {
+            MAX_FILE_LIMIT
+        } else {
+            current[1]
+        };
         if soft > hard {
             return errno(EINVAL);
         }
-        if resource == RLIMIT_NOFILE && hard > MAX_FILE_LIMIT {
+        if hard > ceiling {
             return errno(EPERM);
         }
-        kernel.process().limits.insert(resource, [soft, hard]);
+        if resource == RLIMIT_STACK && id != me {
+            return unsupported("a change of another process's `RLIMIT_STACK`");
+        }
+        limits.insert(resource, [soft, hard]);
     }
     if resource == RLIMIT_STACK {
         kernel.process().stack_limit = soft;
@@ -71,6 +88,9 @@ pub(super) fn prlimit64(
     Ok(())
 }
 
-pub(super) fn getrusage(_: &mut Kernel, _who: i32, usage: Pointer) -> Result<()> {
+pub(super) fn getrusage(kernel: &mut Kernel, who: i32, usage: Pointer) -> Result<()> {
+    if !(RUSAGE_CHILDREN..=RUSAGE_THREAD).contains(&who) && kernel.model.checks_arguments() {
+        return errno(EINVAL);
+    }
     usage.fill(|_: &mut rusage| {})
 }

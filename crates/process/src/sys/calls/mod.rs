@@ -12,6 +12,7 @@ mod locks;
 mod mappings;
 mod paths;
 mod poll;
+mod prctl;
 mod processes;
 mod scheduling;
 mod signals;
@@ -20,20 +21,22 @@ mod system;
 mod table;
 mod time;
 mod timers;
+mod waits;
 mod xattrs;
 
 use libc::{EINTR, c_long};
 
 use self::table::{Callers, Flags, HOLDS_DESCRIPTOR, NEVER_RESTARTS, READS_CLOCK, UNCOUNTED};
 use super::guest::Context;
-use super::node;
 use super::pointer::Pointer;
+use super::{node, survey};
 use crate::kernel::signals::ERESTARTSYS;
 use crate::kernel::{Kernel, Result, Stop, errno};
 
 pub(super) use futexes::{announce_exit, release_robust_locks};
 pub(super) use mappings::reconciled;
-pub(super) use signals::run_handlers;
+pub(super) use processes::pidfd_open;
+pub(super) use signals::{exchange_stack, run_handlers};
 pub(super) use time::{clock, split_micros};
 
 /// The result of a call that has ended, or its error number.
@@ -82,7 +85,10 @@ impl Request {
     /// runs the handlers of the signals that are due.
     fn attempt(&self, attempt: &dyn Fn(&mut Kernel) -> Result) -> Outcome {
         loop {
-            let outcome = node::call(|kernel| self.attempt_once(kernel, attempt));
+            let outcome =
+                node::call_with_fallback(Some(survey::missing_feature(self.number)), |kernel| {
+                    self.attempt_once(kernel, attempt)
+                });
             if self.caller == Callers::Executables {
                 return outcome;
             }

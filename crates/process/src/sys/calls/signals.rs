@@ -2,11 +2,13 @@
 
 use libc::*;
 
+use super::descriptors::opened;
 use super::time::{TIMESPEC, read_duration};
 use super::{Outcome, Request};
 use crate::executable::Failure;
-use crate::kernel::signals::{Delivery, SignalInfo, SignalSet};
+use crate::kernel::signals::{Delivery, SignalInfo, SignalSet, Target};
 use crate::kernel::threads::Wait;
+use crate::kernel::watches::Watch;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::node;
 use crate::sys::pointer::Pointer;
@@ -18,9 +20,10 @@ pub(super) fn rt_sigaction(
     new: Pointer,
     old: Pointer,
 ) -> Result<()> {
-    // Rust programs start with this signal ignored. By default, it would kill the process.
-    if signal == SIGPIPE && !kernel.has_guest() {
-        if new.read_optional()? == Some(SIG_DFL) {
+    if signal == SIGPIPE && kernel.inherits_ignored_sigpipe() {
+        if kernel.model.has_signal_details() {
+            kernel.set_action(signal, new.read_optional()?)?;
+        } else if new.read_optional()? == Some(SIG_DFL) {
             return unsupported("the default action of `SIGPIPE`");
         }
         return old.write_optional([SIG_IGN, 0, 0, 0]);
@@ -69,11 +72,38 @@ pub(super) fn rt_sigtimedwait(
 }
 
 pub(super) fn sigaltstack(kernel: &mut Kernel, new: Pointer, old: Pointer) -> Result<()> {
+    exchange_stack(kernel, new, old, 0)
+}
+
+/// Handles `sigaltstack` for a thread that has this stack pointer.
+pub(in crate::sys) fn exchange_stack(
+    kernel: &mut Kernel,
+    new: Pointer,
+    old: Pointer,
+    stack_pointer: usize,
+) -> Result<()> {
+    const SS_AUTODISARM: i32 = 1 << 31;
+    let has_details = kernel.model.has_signal_details();
     let stack = &mut kernel.threads.current().signals.stack;
     let new = new.read_optional::<stack_t>()?;
+    let is_in_use =
+        has_details && stack.as_ref().is_some_and(|stack| stack.contains(&stack_pointer));
+    match new.filter(|_| has_details).map(|new| (new.ss_flags, new.ss_size)) {
+        Some(_) if is_in_use => return errno(EPERM),
+        Some((0 | SS_ONSTACK, 0..MINSIGSTKSZ)) => return errno(ENOMEM),
+        None | Some((0 | SS_ONSTACK | SS_DISABLE, _)) => {}
+        Some((SS_AUTODISARM, _)) => return unsupported("`SS_AUTODISARM`"),
+        Some(_) => return errno(EINVAL),
+    }
     old.write_optional(stack_t {
         ss_sp: stack.as_ref().map_or(0, |stack| stack.start) as _,
-        ss_flags: if stack.is_some() { 0 } else { SS_DISABLE },
+        ss_flags: if is_in_use {
+            SS_ONSTACK
+        } else if stack.is_some() {
+            0
+        } else {
+            SS_DISABLE
+        },
         ss_size: stack.as_ref().map_or(0, |stack| stack.len()),
     })?;
     if let Some(stack_t { ss_sp, ss_flags, ss_size }) = new {
@@ -91,7 +121,10 @@ pub(super) fn tkill(kernel: &mut Kernel, thread: u32, signal: i32) -> Result {
     kernel.kill_thread(thread as usize, signal)
 }
 
-pub(super) fn tgkill(kernel: &mut Kernel, _process: u32, thread: u32, signal: i32) -> Result {
+pub(super) fn tgkill(kernel: &mut Kernel, process: u32, thread: u32, signal: i32) -> Result {
+    if kernel.model.has_signal_details() {
+        thread_of(kernel, process, thread)?;
+    }
     // Go preempts with this signal. Its target is in a system call, where Go would ignore it.
     if signal == SIGURG && kernel.process().is_go { Ok(0) } else { tkill(kernel, thread, signal) }
 }
@@ -108,6 +141,88 @@ pub(super) fn tgkill_or_abort(
     request.attempt(&|kernel| tkill(kernel, thread, signal))
 }
 
+fn thread_of(kernel: &mut Kernel, process: u32, thread: u32) -> Result<Target> {
+    if process as i32 <= 0 || thread as i32 <= 0 {
+        return errno(EINVAL);
+    }
+    let thread = kernel.named_thread(thread as usize)?;
+    if thread.process == process as usize { Ok(Target::Thread(thread.id)) } else { errno(ESRCH) }
+}
+
+pub(super) fn rt_sigqueueinfo(
+    kernel: &mut Kernel,
+    process: u32,
+    signal: i32,
+    info: Pointer,
+) -> Result {
+    queue(kernel, Target::Process(process as usize), signal, info)
+}
+
+pub(super) fn rt_tgsigqueueinfo(
+    kernel: &mut Kernel,
+    process: u32,
+    thread: u32,
+    signal: i32,
+    info: Pointer,
+) -> Result {
+    thread_of(kernel, process, thread).and_then(|target| queue(kernel, target, signal, info))
+}
+
+fn queue(kernel: &mut Kernel, target: Target, signal: i32, info: Pointer) -> Result {
+    let info = SignalInfo { signal, ..info.read()? };
+    // Only to itself may a thread pose as the kernel or as `kill`.
+    let me = kernel.threads.current().id;
+    if (info.code >= 0 || info.code == SI_TKILL)
+        && !matches!(target, Target::Thread(id) | Target::Process(id) if id == me)
+    {
+        return errno(EPERM);
+    }
+    kernel.send_own_signal(target, info)
+}
+
+pub(super) fn pidfd_send_signal(
+    kernel: &mut Kernel,
+    fd: i32,
+    signal: i32,
+    info: Pointer,
+    flags: u32,
+) -> Result {
+    if flags != 0 {
+        return errno(EINVAL);
+    }
+    kernel.flags(fd)?;
+    if kernel.status((fd, ""), AT_EMPTY_PATH)?.mode() & S_IFMT == S_IFDIR {
+        return unsupported("`pidfd_send_signal` with a directory of /proc");
+    }
+    let id = kernel.watched_process(fd)?;
+    match info.read_optional::<i32>()? {
+        None => kernel.kill(id as i32, signal),
+        Some(other) if other != signal => errno(EINVAL),
+        Some(_) => queue(kernel, Target::Process(id), signal, info),
+    }
+}
+
+pub(super) fn signalfd(kernel: &mut Kernel, fd: i32, set: Pointer, size: usize) -> Result {
+    signalfd4(kernel, fd, set, size, 0)
+}
+
+pub(super) fn signalfd4(
+    kernel: &mut Kernel,
+    fd: i32,
+    set: Pointer,
+    size: usize,
+    flags: i32,
+) -> Result {
+    if size != size_of::<SignalSet>() || flags & !(SFD_CLOEXEC | SFD_NONBLOCK) != 0 {
+        return errno(EINVAL);
+    }
+    if fd != -1 {
+        return kernel.set_watched_signals(fd, set.read()?).map(|()| fd as usize);
+    }
+    let fd = kernel.open_watch(Watch::Signals(set.read()?), flags);
+    opened(kernel, fd, flags)
+}
+
 /// Applies a mask, unless the pointer is null, to the current call.
 pub(super) fn mask_call(kernel: &mut Kernel, mask: Pointer) -> Result<()> {
     if let Some(mask) = mask.read_optional()? {
@@ -118,10 +233,13 @@ pub(super) fn mask_call(kernel: &mut Kernel, mask: Pointer) -> Result<()> {
 
 /// Passes on the result of a write with the `flags` of `send`, and sends `SIGPIPE` if it is due.
 pub(super) fn raise_sigpipe(kernel: &mut Kernel, result: Result, flags: i32) -> Result {
-    if matches!(result, Err(Stop::Errno(EPIPE))) && flags & MSG_NOSIGNAL == 0 && kernel.has_guest()
+    if matches!(result, Err(Stop::Errno(EPIPE)))
+        && flags & MSG_NOSIGNAL == 0
+        && !kernel.inherits_ignored_sigpipe()
     {
         let thread = kernel.threads.current().id;
-        kernel.kill_thread(thread, SIGPIPE)?;
+        let info = kernel.own_signal(SIGPIPE, SI_USER);
+        kernel.send_signal(Target::Thread(thread), info);
     }
     result
 }

@@ -41,7 +41,7 @@ macro_rules! table {
                 {
                     (|request, context| Handler::run($handler, request, context), 0 $(| $flags)?)
                 })*
-                _ => (|request, _| request.attempt(&|_| unknown(request.number)), 0),
+                _ => (|request, _| unknown(request.number), 0),
             }
         }
     };
@@ -248,16 +248,24 @@ table! {
     SYS_clone | SYS_fork | SYS_vfork | SYS_execve, Services, processes::refuse_child;
     SYS_exit, Services, processes::exit;
     SYS_exit_group, Services, processes::exit_group;
-    SYS_wait4, Executables, processes::wait4;
-    SYS_waitid, Executables, processes::waitid;
+    SYS_wait4, Executables, waits::wait4;
+    SYS_waitid, Executables, waits::waitid;
     SYS_set_tid_address, Executables, processes::set_tid_address;
     SYS_getpid, Both, processes::getpid;
     SYS_gettid, Both, processes::gettid;
     SYS_getppid, Both, processes::getppid;
+    SYS_getpgrp, Executables if has_process_groups, processes::getpgrp;
+    SYS_getpgid, Executables if has_process_groups, processes::getpgid;
+    SYS_getsid, Executables if has_process_groups, processes::getsid;
+    SYS_setpgid, Executables if has_process_groups, processes::setpgid;
+    SYS_setsid, Executables if has_process_groups, processes::setsid;
     SYS_getpgrp | SYS_getpgid | SYS_getsid | SYS_setsid, Executables, processes::first_process;
     SYS_setpgid, Executables, ignore;
-    SYS_prctl, Both, processes::prctl;
+    SYS_prctl, Both if has_task_settings, prctl::prctl;
+    SYS_prctl, Both, prctl::names_only;
+    SYS_personality, Executables, processes::personality;
     SYS_clone3, Both, absent;
+    SYS_pidfd_open, Executables if has_process_groups, processes::pidfd_open;
     SYS_pidfd_open, Both, absent;
 
     // Signals.
@@ -267,9 +275,15 @@ table! {
     SYS_rt_sigsuspend, Both, signals::rt_sigsuspend, NEVER_RESTARTS;
     SYS_rt_sigtimedwait, Both, signals::rt_sigtimedwait, NEVER_RESTARTS;
     SYS_rt_sigreturn, Executables, guest::processes::rt_sigreturn;
-    SYS_sigaltstack, Both, signals::sigaltstack;
+    SYS_sigaltstack, Executables, guest::processes::sigaltstack;
+    SYS_sigaltstack, Services, signals::sigaltstack;
     SYS_pause, Both, signals::pause, NEVER_RESTARTS;
     SYS_kill, Both, signals::kill;
+    SYS_rt_sigqueueinfo, Both, signals::rt_sigqueueinfo;
+    SYS_rt_tgsigqueueinfo, Both, signals::rt_tgsigqueueinfo;
+    SYS_signalfd, Both, signals::signalfd;
+    SYS_signalfd4, Both, signals::signalfd4;
+    SYS_pidfd_send_signal, Executables, signals::pidfd_send_signal;
     SYS_tkill, Both, signals::tkill;
     SYS_tgkill, Executables, signals::tgkill;
     SYS_tgkill, Services, signals::tgkill_or_abort;
@@ -282,6 +296,10 @@ table! {
     SYS_gettimeofday, Services, time::service_gettimeofday, READS_CLOCK;
     SYS_time, Services, time::service_time, READS_CLOCK;
     SYS_clock_getres, Both, time::clock_getres;
+    SYS_adjtimex, Executables, time::adjtimex;
+    SYS_clock_adjtime, Executables, time::clock_adjtime;
+    SYS_clock_settime, Executables, time::clock_settime;
+    SYS_settimeofday, Executables, credentials::forbid;
     SYS_times, Executables, time::times;
     SYS_nanosleep, Both, time::nanosleep;
     SYS_clock_nanosleep, Both, time::clock_nanosleep;
@@ -293,6 +311,7 @@ table! {
     SYS_timer_create, Executables, timers::timer_create;
     SYS_timer_settime, Executables, timers::timer_settime;
     SYS_timer_gettime, Executables, timers::timer_gettime;
+    SYS_timer_getoverrun, Executables, timers::timer_getoverrun;
     SYS_timer_delete, Executables, timers::timer_delete;
     SYS_timerfd_create, Both, timers::timerfd_create;
     SYS_timerfd_settime, Both, timers::timerfd_settime;
@@ -302,12 +321,21 @@ table! {
     SYS_sched_yield, Both, scheduling::sched_yield;
     SYS_SPIN, Services, scheduling::spin;
     SYS_sched_getaffinity, Both, scheduling::sched_getaffinity;
-    SYS_sched_setaffinity, Both, ignore;
-    SYS_sched_getparam, Executables, scheduling::sched_getparam;
-    SYS_sched_getscheduler, Executables, ignore;
-    SYS_sched_get_priority_min | SYS_sched_get_priority_max, Executables, ignore;
-    SYS_getpriority, Executables, scheduling::getpriority;
-    SYS_setpriority, Both, ignore;
+    SYS_sched_setaffinity, Both if has_task_settings, scheduling::sched_setaffinity;
+    SYS_setpriority, Both if has_task_settings, scheduling::setpriority;
+    SYS_sched_setaffinity | SYS_setpriority, Both, ignore;
+    SYS_getpriority, Both, scheduling::getpriority;
+    SYS_sched_getscheduler, Both, scheduling::sched_getscheduler;
+    SYS_sched_setscheduler, Both, scheduling::sched_setscheduler;
+    SYS_sched_getparam, Both, scheduling::sched_getparam;
+    SYS_sched_setparam, Both, scheduling::sched_setparam;
+    SYS_sched_getattr, Both, scheduling::sched_getattr;
+    SYS_sched_setattr, Both, scheduling::sched_setattr;
+    SYS_sched_get_priority_min, Both, scheduling::sched_get_priority_min;
+    SYS_sched_get_priority_max, Both, scheduling::sched_get_priority_max;
+    SYS_sched_rr_get_interval, Both, scheduling::sched_rr_get_interval;
+    SYS_ioprio_get, Both, scheduling::ioprio_get;
+    SYS_ioprio_set, Both, scheduling::ioprio_set;
     SYS_getcpu, Executables, scheduling::getcpu;
     SYS_rseq, Services, ignore;
     SYS_rseq, Executables, absent;
@@ -323,14 +351,22 @@ table! {
     SYS_getuid | SYS_geteuid | SYS_getgid | SYS_getegid, Both, credentials::getuid;
     SYS_getresuid | SYS_getresgid, Executables, credentials::getresuid;
     SYS_setuid | SYS_setgid, Executables, credentials::setuid;
-    SYS_getgroups, Executables, ignore;
+    SYS_setreuid | SYS_setregid, Executables, credentials::setreuid;
+    SYS_setresuid | SYS_setresgid, Executables, credentials::setresuid;
+    SYS_setfsuid | SYS_setfsgid, Executables, credentials::getuid;
+    SYS_setgroups, Executables, credentials::forbid;
+    SYS_getgroups, Executables, credentials::getgroups;
+    SYS_capset, Executables, credentials::capset;
+    SYS_capget, Executables if has_task_settings, credentials::capget;
     SYS_capget, Executables, absent;
 
     // The machine.
     SYS_uname, Both, system::uname;
     SYS_sysinfo, Both, system::sysinfo;
     SYS_getrandom, Both, system::getrandom;
-    SYS_io_uring_setup, Executables, absent;
+    SYS_io_uring_setup..=SYS_io_uring_register, Executables, absent;
+    SYS_io_setup..=SYS_io_cancel, Executables, absent;
+    SYS_perf_event_open | SYS_seccomp | SYS_landlock_create_ruleset, Executables, absent;
 }
 
 /// Answers as a kernel without the call does. Programs then fall back to calls that are simulated.
@@ -343,9 +379,9 @@ fn ignore(_: &mut Kernel) -> Result {
     Ok(0)
 }
 
-fn unknown(number: c_long) -> Result {
-    match syscalls::Sysno::new(number as usize) {
+fn unknown(number: c_long) -> Outcome {
+    node::call_with_fallback(Some(ENOSYS), |_| match syscalls::Sysno::new(number as usize) {
         Some(call) => unsupported(format!("the system call `{}`", call.name())),
         None => unsupported(format!("the system call {number}")),
-    }
+    })
 }

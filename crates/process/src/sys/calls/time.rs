@@ -4,8 +4,9 @@ use libc::*;
 
 use super::{Outcome, Request};
 use crate::files::Timestamp;
+use crate::kernel::alarms::is_cpu_clock;
 use crate::kernel::threads::Wait;
-use crate::kernel::{Kernel, Result, Stop, errno};
+use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::guest::loader::CLOCK_TICKS;
 use crate::sys::guest::vdso;
 use crate::sys::node;
@@ -56,13 +57,22 @@ pub(super) fn read_valid_duration(time: Pointer, units: u64) -> Result<u64> {
     read_duration(time, units)?.filter(|_| is_valid).ok_or(Stop::Errno(EINVAL))
 }
 
-fn check_clock(kernel: &Kernel, id: clockid_t) -> Result<()> {
-    if is_clock(id) || !kernel.model.checks_arguments() { Ok(()) } else { errno(EINVAL) }
+pub(super) fn check_clock(kernel: &mut Kernel, id: clockid_t) -> Result<()> {
+    // The low three bits of a negative id are its kind, and the others are the inverted task.
+    let exists = match !(id >> 3) {
+        task @ 1.. => kernel.named_thread(task as usize).is_ok(),
+        _ => is_clock(id),
+    };
+    if exists || !kernel.model.checks_arguments() { Ok(()) } else { errno(EINVAL) }
 }
 
 pub(super) fn clock_gettime(kernel: &mut Kernel, id: clockid_t, time: Pointer) -> Result<()> {
     check_clock(kernel, id)?;
-    time.write(vdso::read_clock(id))
+    time.write(if is_cpu_clock(id) && kernel.model.has_cpu_timers() {
+        [0; 2]
+    } else {
+        vdso::read_clock(id)
+    })
 }
 
 pub(super) fn service_clock_gettime(_: &Request, id: clockid_t, time: Pointer) -> Outcome {
@@ -101,6 +111,28 @@ pub(super) fn clock_getres(kernel: &mut Kernel, id: clockid_t, resolution: Point
     resolution.write_optional(split_micros(1, TIMESPEC))
 }
 
+/// Reports a synchronized clock.
+pub(super) fn adjtimex(_: &mut Kernel, state: Pointer) -> Result<()> {
+    if ![0, ADJ_OFFSET_SS_READ].contains(&state.read()?) {
+        return errno(EPERM);
+    }
+    state.fill(|state: &mut timex| {
+        [state.time.tv_sec, state.time.tv_usec] =
+            split_micros(clock(CLOCK_REALTIME), TIMEVAL).map(|part| part as i64);
+        state.precision = 1;
+        state.tick = MICROS_PER_SECOND as i64 / CLOCK_TICKS as i64;
+    })
+}
+
+pub(super) fn clock_adjtime(kernel: &mut Kernel, id: clockid_t, state: Pointer) -> Result<()> {
+    check_clock(kernel, id)?;
+    if id == CLOCK_REALTIME { adjtimex(kernel, state) } else { errno(EOPNOTSUPP) }
+}
+
+pub(super) fn clock_settime(_: &mut Kernel, id: clockid_t) -> Result {
+    errno(if id <= CLOCK_REALTIME { EPERM } else { EINVAL })
+}
+
 pub(super) fn times(_: &mut Kernel, used: Pointer) -> Result {
     used.write_optional([0u8; size_of::<tms>()])?;
     Ok((clock(CLOCK_MONOTONIC) * CLOCK_TICKS as u64 / MICROS_PER_SECOND) as usize)
@@ -123,6 +155,9 @@ pub(super) fn clock_nanosleep(
     rest: Option<Pointer>,
 ) -> Result<()> {
     check_clock(kernel, id)?;
+    if is_cpu_clock(id) && kernel.model.has_cpu_timers() {
+        return unsupported("a sleep on a clock of CPU time");
+    }
     let (start, rest) = if flags == TIMER_ABSTIME { (clock(id), None) } else { (0, rest) };
     let micros = read_valid_duration(time, TIMESPEC)?.saturating_sub(start);
     kernel.wait(Wait::Time, Some(micros)).or_else(|_| interrupt_sleep(kernel, rest))

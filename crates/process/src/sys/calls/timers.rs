@@ -4,11 +4,12 @@ use libc::*;
 
 use super::descriptors::opened;
 use super::time::{
-    MICROS_PER_SECOND, TIMESPEC, TIMEVAL, clock, read_duration, read_valid_duration, split_micros,
+    MICROS_PER_SECOND, TIMESPEC, TIMEVAL, check_clock, clock, read_duration, read_valid_duration,
+    split_micros,
 };
-use crate::kernel::alarms::INTERVAL_TIMER;
-use crate::kernel::signals::check_signal;
-use crate::kernel::{Kernel, Result, errno, unsupported};
+use crate::kernel::alarms::is_cpu_clock;
+use crate::kernel::signals::{Target, check_signal};
+use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::pointer::Pointer;
 
 /// Reads the interval and the value of an `itimerspec` or an `itimerval`.
@@ -22,30 +23,35 @@ fn write_setting(dest: Pointer, setting: [u64; 2], units: u64) -> Result<()> {
 }
 
 /// Reads the setting of a timer that sends a signal, unless the pointer is null.
-fn read_alarm(setting: Pointer, units: u64) -> Result<Option<[u64; 2]>> {
+fn read_alarm(kernel: &Kernel, setting: Pointer, units: u64) -> Result<Option<[u64; 2]>> {
+    if !setting.is_null() && kernel.model.checks_arguments() {
+        return read_setting(setting, units)
+            .map(|[interval, value]| Some([if value == 0 { 0 } else { interval }, value]));
+    }
     let Some(interval) = read_duration(setting, units)? else { return Ok(None) };
     Ok(read_duration(setting.offset(size_of::<timespec>()), units)?.map(|value| [interval, value]))
 }
 
 pub(super) fn alarm(kernel: &mut Kernel, seconds: u32) -> Result {
     let new = [0, u64::from(seconds) * MICROS_PER_SECOND];
-    let [_, left] = kernel.set_alarm(INTERVAL_TIMER, Some(new))?;
+    let id = kernel.interval_timer(ITIMER_REAL)?;
+    let [_, left] = kernel.set_alarm(id, Some(new))?;
     Ok(left.div_ceil(MICROS_PER_SECOND) as usize)
 }
 
 pub(super) fn setitimer(kernel: &mut Kernel, which: i32, new: Pointer, old: Pointer) -> Result<()> {
-    // Computing takes no time, so timers on CPU time never fire.
-    if which != ITIMER_REAL {
+    if which != ITIMER_REAL && !kernel.model.has_cpu_timers() {
         return write_setting(old, [0; 2], TIMEVAL);
     }
-    write_setting(old, kernel.set_alarm(INTERVAL_TIMER, read_alarm(new, TIMEVAL)?)?, TIMEVAL)
+    let id = kernel.interval_timer(which)?;
+    let new =
+        read_alarm(kernel, new, TIMEVAL)?.or(kernel.model.checks_arguments().then_some([0; 2]));
+    write_setting(old, kernel.set_alarm(id, new)?, TIMEVAL)
 }
 
 pub(super) fn getitimer(kernel: &mut Kernel, which: i32, old: Pointer) -> Result<()> {
-    if which != ITIMER_REAL {
-        return unsupported("a timer on CPU time");
-    }
-    write_setting(old, kernel.set_alarm(INTERVAL_TIMER, None)?, TIMEVAL)
+    let id = kernel.interval_timer(which)?;
+    write_setting(old, kernel.set_alarm(id, None)?, TIMEVAL)
 }
 
 pub(super) fn timer_create(
@@ -54,16 +60,27 @@ pub(super) fn timer_create(
     event: Pointer,
     id: Pointer,
 ) -> Result<()> {
-    if !matches!(clock, CLOCK_REALTIME | CLOCK_MONOTONIC) {
-        return unsupported("a timer on CPU time");
+    match clock {
+        CLOCK_REALTIME_ALARM | CLOCK_BOOTTIME_ALARM => return errno(EPERM),
+        CLOCK_MONOTONIC_RAW | CLOCK_REALTIME_COARSE | CLOCK_MONOTONIC_COARSE => {
+            return errno(EOPNOTSUPP);
+        }
+        _ => check_clock(kernel, clock)?,
     }
-    let signal = match event.read_optional::<sigevent>()? {
-        None => SIGALRM,
-        Some(event) if event.sigev_notify == SIGEV_SIGNAL => event.sigev_signo,
-        Some(_) => return unsupported("a POSIX timer that does not signal its process"),
+    let me = kernel.process().id;
+    let Some(event) = event.read_optional::<sigevent>()? else {
+        return id.write(kernel.create_alarm(clock, Some((Target::Process(me), SIGALRM)), None));
     };
-    check_signal(signal)?;
-    id.write(kernel.create_alarm(signal))
+    let thread = Target::Thread(event.sigev_notify_thread_id as usize);
+    let target = match event.sigev_notify {
+        SIGEV_NONE => return id.write(kernel.create_alarm(clock, None, None)),
+        SIGEV_SIGNAL | SIGEV_THREAD => Target::Process(me),
+        SIGEV_THREAD_ID if kernel.recipients(thread) == [me] => thread,
+        _ => return errno(EINVAL),
+    };
+    check_signal(event.sigev_signo)?;
+    let value = event.sigev_value.sival_ptr as usize;
+    id.write(kernel.create_alarm(clock, Some((target, event.sigev_signo)), Some(value)))
 }
 
 pub(super) fn timer_settime(
@@ -73,14 +90,22 @@ pub(super) fn timer_settime(
     new: Pointer,
     old: Pointer,
 ) -> Result<()> {
-    if flags != 0 {
-        return unsupported("`TIMER_ABSTIME`");
+    let base = kernel.alarm(id)?.clock;
+    let [interval, mut delay] = read_alarm(kernel, new, TIMESPEC)?.ok_or(Stop::Errno(EINVAL))?;
+    if flags & TIMER_ABSTIME != 0 && delay > 0 && !is_cpu_clock(base) {
+        // A time in the past is due at once.
+        delay = delay.saturating_sub(clock(base)).max(1);
     }
-    write_setting(old, kernel.set_alarm(id, read_alarm(new, TIMESPEC)?)?, TIMESPEC)
+    write_setting(old, kernel.set_alarm(id, Some([interval, delay]))?, TIMESPEC)
 }
 
 pub(super) fn timer_gettime(kernel: &mut Kernel, id: i32, old: Pointer) -> Result<()> {
+    kernel.alarm(id)?;
     write_setting(old, kernel.set_alarm(id, None)?, TIMESPEC)
+}
+
+pub(super) fn timer_getoverrun(kernel: &mut Kernel, id: i32) -> Result {
+    Ok(kernel.alarm(id)?.overruns as usize)
 }
 
 pub(super) fn timer_delete(kernel: &mut Kernel, id: i32) -> Result {

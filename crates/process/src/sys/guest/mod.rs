@@ -60,6 +60,11 @@ pub(super) fn is_running() -> bool {
     LAUNCH.get().is_some()
 }
 
+/// Returns whether a guest goes on after an unsupported call. A trace ends at the first.
+pub(super) fn may_survey() -> bool {
+    LAUNCH.get().is_some_and(|launch| !launch.traces_calls)
+}
+
 fn launch() -> &'static Launch {
     LAUNCH.get().expect("the node runs an executable")
 }

@@ -6,16 +6,19 @@ use super::spaces;
 use super::traps::{self, Context};
 use crate::executable::Failure;
 use crate::kernel::names::{flag_names, names};
-use crate::kernel::{Kernel, unsupported};
-use crate::sys::calls::{Outcome, reconciled, release_robust_locks};
+use crate::kernel::signals::check_signal;
+use crate::kernel::{Kernel, Result, Stop, unsupported};
+use crate::sys::calls::{Outcome, exchange_stack, pidfd_open, reconciled, release_robust_locks};
 use crate::sys::node;
 use crate::sys::pointer::Pointer;
 
 const THREAD: i32 = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD;
-const FORK: i32 = SIGCHLD;
-const VFORK: i32 = CLONE_VM | CLONE_VFORK | SIGCHLD;
+const FORK: i32 = 0;
+const VFORK: i32 = CLONE_VM | CLONE_VFORK;
 /// The flags that may be added to each of those.
-const OPTIONS: i32 = CLONE_SETTLS
+const OPTIONS: i32 = CSIGNAL
+    | CLONE_PIDFD
+    | CLONE_SETTLS
     | CLONE_PARENT_SETTID
     | CLONE_CHILD_SETTID
     | CLONE_CHILD_CLEARTID
@@ -33,11 +36,11 @@ const ARCH_SET_FS: i32 = 0x1002;
 const ARCH_GET_FS: i32 = 0x1003;
 
 pub(in crate::sys) fn fork(parent: &mut Context<'_>) -> Outcome {
-    clone(parent, FORK, 0, 0, 0, 0)
+    clone(parent, FORK | SIGCHLD, 0, 0, 0, 0)
 }
 
 pub(in crate::sys) fn vfork(parent: &mut Context<'_>) -> Outcome {
-    clone(parent, VFORK, 0, 0, 0, 0)
+    clone(parent, VFORK | SIGCHLD, 0, 0, 0, 0)
 }
 
 pub(in crate::sys) fn clone(
@@ -56,6 +59,10 @@ pub(in crate::sys) fn clone(
     }
     let child = Context { frame: &mut frame, tls: with(CLONE_SETTLS, tls).unwrap_or(parent.tls) };
     let id = node::call(|kernel| {
+        kernel.check_task_limit()?;
+        if flags & CLONE_PIDFD != 0 && flags & (CLONE_THREAD | CLONE_PARENT_SETTID) != 0 {
+            return Err(Stop::Errno(EINVAL));
+        }
         let set_tid = with(CLONE_CHILD_SETTID, child_tid).unwrap_or(0);
         let mut registers = traps::new_thread(kernel, &child, set_tid)?;
         registers.clear_tid = with(CLONE_CHILD_CLEARTID, child_tid).unwrap_or(0);
@@ -68,17 +75,30 @@ pub(in crate::sys) fn clone(
                 space
             }
             other => {
-                return unsupported(format!(
-                    "`clone` with {}",
-                    flag_names(other & !CSIGNAL, FLAG_NAMES)
-                ));
+                return unsupported(format!("`clone` with {}", flag_names(other, FLAG_NAMES)));
             }
         };
         kernel.fork(registers, space)
     })?;
+    node::with_kernel(|kernel| finish_clone(kernel, id, flags, Pointer::guest(parent_tid)))?;
     // Linux ignores a bad address here.
     let _ = Pointer::guest(with(CLONE_PARENT_SETTID, parent_tid).unwrap_or(0)).write(id as i32);
     if flags & CLONE_VFORK == 0 { Ok(id) } else { node::call(|kernel| kernel.await_vfork(id)) }
+}
+
+fn finish_clone(kernel: &mut Kernel, id: usize, flags: i32, pidfd: Pointer) -> Result<()> {
+    if kernel.model.has_task_settings() {
+        kernel.named_thread(id)?.name = kernel.threads.current().name;
+    }
+    if let Some(child) = kernel.processes.find(id)
+        && check_signal(flags & CSIGNAL).is_ok()
+    {
+        child.ties.exit_signal = flags & CSIGNAL;
+    }
+    if flags & CLONE_PIDFD != 0 {
+        pidfd.write(pidfd_open(kernel, id as i32, 0)? as i32)?;
+    }
+    Ok(())
 }
 
 /// Ends the current process.
@@ -96,6 +116,7 @@ pub(super) fn exit(failure: Option<Failure>) -> ! {
 
 pub(in crate::sys) fn exit_thread(context: &mut Context<'_>, code: i32) -> Outcome {
     if node::with_kernel(|kernel| kernel.threads.has_siblings()) {
+        node::with_kernel(Kernel::leave_children);
         node::exit_thread()
     }
     exit_group(context, code)
@@ -109,6 +130,14 @@ pub(in crate::sys) fn rt_sigreturn(context: &mut Context<'_>) -> Outcome {
     let Ok(mask) = context.frame.leave_handler() else { exit(Some(Failure::Signal(SIGSEGV))) };
     node::with_kernel(|kernel| kernel.set_mask(mask));
     Ok(context.frame[REG_RAX])
+}
+
+pub(in crate::sys) fn sigaltstack(
+    context: &mut Context<'_>,
+    new: Pointer,
+    old: Pointer,
+) -> Outcome {
+    node::call(|kernel| exchange_stack(kernel, new, old, context.frame[REG_RSP])).map(|()| 0)
 }
 
 pub(in crate::sys) fn arch_prctl(

@@ -23,14 +23,30 @@ pub(super) fn note_call(
 }
 
 fn refused(number: c_long, arguments: [usize; 6], error: Option<i32>) -> Option<Refused> {
-    let [a, b, ..] = arguments;
+    let [_, b, ..] = arguments;
     let option = |name: &str| Refused::Option(name.into());
     if number == SYS_mmap {
         return refused_mapping(arguments, error);
     }
     Some(match (number, error?) {
         (_, ENOSYS) => Refused::Call(syscalls::Sysno::new(number as usize)?.name().into()),
-        (SYS_prctl, EINVAL) => Refused::Prctl(a as i32),
+        (
+            SYS_setuid
+            | SYS_setgid
+            | SYS_setreuid
+            | SYS_setregid
+            | SYS_setresuid
+            | SYS_setresgid
+            | SYS_setgroups
+            | SYS_capset
+            | SYS_sched_setscheduler
+            | SYS_sched_setattr
+            | SYS_clock_settime
+            | SYS_settimeofday
+            | SYS_adjtimex
+            | SYS_clock_adjtime,
+            EPERM,
+        ) => Refused::Privilege(syscalls::Sysno::new(number as usize)?.name().into()),
         (SYS_setxattr..=SYS_fgetxattr, EOPNOTSUPP)
             if Pointer::guest(b).read_string().is_ok_and(|name| name.starts_with(b"user.")) =>
         {

@@ -184,7 +184,7 @@ fn deliver(frame: &mut Frame, delivery: &Delivery) {
 }
 
 extern "C" fn resume(frame: &mut Frame, tls: usize, top: usize) -> ! {
-    while let Some(delivery) = node::with_kernel(Kernel::take_signal) {
+    while let Some(delivery) = node::take_signal() {
         deliver(frame, &delivery);
     }
     spaces::put_in_place();
