@@ -24,7 +24,7 @@ int main(int count, char **action) {
     while (*++action) {
         if (**action == '/') open(*action, O_RDONLY);
         ON("memfd") memfd_create("scratch", 0);
-        ON("netlink") socket(AF_NETLINK, SOCK_RAW, 0);
+        ON("netlink") socket(AF_NETLINK, SOCK_RAW, 4); // NETLINK_SOCK_DIAG;
         ON("prctl") prctl(PR_SET_PDEATHSIG, SIGTERM);
         ON("xattr") setxattr("/tmp", "user.a", "", 0, 0);
         ON("splice") splice(0, NULL, 1, NULL, 1, 0);

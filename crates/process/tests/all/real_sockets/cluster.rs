@@ -1,8 +1,7 @@
 //! Wildcard addresses, traffic between nodes, crashes, and calls that are not simulated.
 
 use std::net::{Ipv6Addr, TcpListener, TcpStream, UdpSocket};
-use std::os::unix::net::{UnixDatagram, UnixListener};
-use std::time::Duration;
+use std::os::unix::net::{UnixListener, UnixStream};
 
 use libc::{IPV6_RECVTCLASS, IPV6_TCLASS, SOL_IPV6, cmsghdr};
 use rustix::net::{self, AddressFamily, sockopt};
@@ -28,9 +27,9 @@ enum Case {
     Udp,
     SocketFile { removes_stale: bool },
     Home,
-    Linger,
-    ReusePort,
-    UnixDatagram,
+    Multicast,
+    PeekOffset,
+    Urgent,
 }
 
 fn listen(kind: Listener) -> std::io::Result<TcpListener> {
@@ -84,11 +83,16 @@ impl Case {
                 UnixListener::bind("/admin")?;
             }
             Case::Home => std::fs::write(std::env::home_dir().unwrap().join(".settings"), "")?,
-            Case::Linger => {
-                sockopt::set_socket_linger(listen(Listener::V4)?, Some(Duration::from_secs(1)))?
+            Case::Multicast => {
+                UdpSocket::bind("[::]:7")?.join_multicast_v6(&"ff01::1".parse().unwrap(), 1)?
             }
-            Case::ReusePort => sockopt::set_socket_reuseport(listen(Listener::V4)?, true)?,
-            Case::UnixDatagram => drop(UnixDatagram::unbound()?),
+            Case::PeekOffset => ffi::set_option(
+                &UnixStream::pair()?.0,
+                (libc::SOL_SOCKET, libc::SO_PEEK_OFF),
+                &[0; 4],
+            )
+            .map(drop)?,
+            Case::Urgent => _ = net::send(UnixStream::pair()?.0, b"a", net::SendFlags::OOB)?,
         }
         Ok(())
     }
@@ -141,7 +145,7 @@ fn the_user_has_a_home_directory() {
 
 #[test]
 fn what_is_not_simulated_is_named() {
-    for case in [Case::Linger, Case::ReusePort, Case::UnixDatagram] {
+    for case in [Case::Multicast, Case::PeekOffset, Case::Urgent] {
         let verdict = scenario(case, &["a"]).explore().verdict;
         let Verdict::Inconclusive { why, .. } = verdict else { panic!("{verdict}") };
         // The callers depend on inlining.
@@ -153,7 +157,7 @@ fn what_is_not_simulated_is_named() {
 fn packets_keep_their_saved_form() {
     for json in [
         r#"{"Udp":{"from_port":1,"to_port":2,"bytes":"a"}}"#,
-        r#"{"Udp":{"from_port":1,"to_port":2,"bytes":"a","is_ipv6":true,"traffic_class":2}}"#,
+        r#"{"Udp":{"from_port":1,"to_port":2,"bytes":"a","is_ipv6":true,"traffic_class":2,"hop_limit":9}}"#,
         r#"{"Tcp":{"connection":{"client":"n0","incarnation":0,"number":1,"port":7},"server":null,"tcp":"Reset"}}"#,
     ] {
         let packet: Packet<Case> = serde_json::from_str(json).unwrap();

@@ -4,7 +4,7 @@
 mod cluster;
 mod descriptors;
 #[allow(unsafe_code, reason = "safe wrappers hide the lengths and the errors that are compared")]
-mod ffi;
+pub(crate) mod ffi;
 mod ip;
 mod unix;
 
@@ -80,7 +80,7 @@ fn spawn_blocked<'scope, T: Send + 'scope>(
     thread
 }
 
-fn stream_socket(family: AddressFamily) -> OwnedFd {
+pub(crate) fn stream_socket(family: AddressFamily) -> OwnedFd {
     socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None).unwrap()
 }
 
