@@ -81,7 +81,7 @@ impl Kernel {
         self.threads.notify();
     }
 
-    fn readiness(&self, id: Id) -> i32 {
+    pub(super) fn readiness(&self, id: Id) -> i32 {
         let Description { object, flags } = self.table.get(id);
         let events = match object {
             Object::Socket(socket) => match (&socket.state, flags & O_ACCMODE) {

@@ -3,13 +3,19 @@
 use libc::*;
 
 use super::descriptors::{Id, Object};
-use super::signals::check_signal;
+use super::poll::STATE_CHANGE;
+use super::signals::{SignalInfo, Target, check_signal};
 use super::{Kernel, Result, errno};
 
 /// The types in an `f_owner_ex`.
 pub(crate) const F_OWNER_TID: i32 = 0;
 pub(crate) const F_OWNER_PID: i32 = 1;
 pub(crate) const F_OWNER_PGRP: i32 = 2;
+
+/// The values of `si_code`.
+const POLL_IN: i32 = 1;
+const POLL_OUT: i32 = 2;
+const POLL_HUP: i32 = 6;
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Owner {
@@ -22,21 +28,28 @@ pub(crate) struct Owner {
     fd: i32,
 }
 
+impl Owner {
+    fn target(self) -> Result<Target> {
+        match self.kind {
+            F_OWNER_TID => Ok(Target::Thread(self.id as usize)),
+            F_OWNER_PID => Ok(Target::Process(self.id as usize)),
+            F_OWNER_PGRP => Ok(Target::Group(self.id as usize)),
+            _ => errno(EINVAL),
+        }
+    }
+}
+
 impl Kernel {
     pub fn io_owner(&mut self, fd: i32) -> Result<&mut Owner> {
         Ok(self.net.owners.entry(self.table.id(fd)?).or_default())
     }
 
     pub fn set_io_owner(&mut self, fd: i32, [kind, id]: [i32; 2]) -> Result {
-        match (kind, id) {
-            (F_OWNER_TID..=F_OWNER_PGRP, 0) => 0,
-            (F_OWNER_TID, 1..) => self.kill_thread(id as usize, 0)?,
-            (F_OWNER_PID, 1..) => self.kill(id, 0)?,
-            (F_OWNER_PGRP, 1..) => self.kill(-id, 0)?,
-            _ => return errno(EINVAL),
-        };
-        let owner = self.io_owner(fd)?;
-        *owner = Owner { kind, id, ..*owner };
+        let owner = Owner { kind, id, ..*self.io_owner(fd)? };
+        if self.recipients(owner.target()?).is_empty() && id != 0 {
+            return errno(ESRCH);
+        }
+        *self.io_owner(fd)? = owner;
         Ok(0)
     }
 
@@ -59,13 +72,23 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn signal_owner(&mut self, id: Id, _event: i32) {
-        let Some(&owner) = self.net.owners.get(&id) else { return };
-        if owner.id != 0 && self.table.get(id).flags & O_ASYNC != 0 {
-            self.signal_process(
-                owner.id as usize,
-                if owner.signal == 0 { SIGIO } else { owner.signal },
-            );
+    pub(super) fn signal_owner(&mut self, id: Id, event: i32) {
+        let Some(&owner @ Owner { signal, fd, .. }) = self.net.owners.get(&id) else { return };
+        let description = self.table.get(id);
+        if description.flags & O_ASYNC == 0 {
+            return;
         }
+        let is_socket = matches!(description.object, Object::Socket(_));
+        let (code, band) = match if event == STATE_CHANGE { self.readiness(id) } else { event } {
+            events if events & EPOLLHUP != 0 && is_socket => (POLL_HUP, EPOLLHUP | EPOLLERR),
+            events if events & (EPOLLIN | EPOLLHUP) != 0 => (POLL_IN, EPOLLIN | EPOLLRDNORM),
+            _ => (POLL_OUT, EPOLLOUT | EPOLLWRNORM | EPOLLWRBAND),
+        };
+        let info = match signal {
+            0 => SignalInfo::from_kernel(SIGIO),
+            // `si_band` and `si_fd` are in the places of these fields.
+            _ => SignalInfo { signal, code, pid: band, status: fd, ..SignalInfo::default() },
+        };
+        self.send_signal(owner.target().expect("a checked owner"), info);
     }
 }

@@ -102,8 +102,6 @@ pub(super) struct Stream {
     has_sent_fin: bool,
     has_received_fin: bool,
     is_read_shut: bool,
-    /// The length up to which a write is never split. With a smaller window, it is not writable.
-    atomic_length: usize,
     liveness: timeouts::Liveness,
     counters: info::Counters,
 }
@@ -143,7 +141,7 @@ impl Stream {
     pub fn pipe_readiness(&self, mode: i32) -> i32 {
         let (is_ready, ready, closed) = match mode {
             O_RDONLY => (!self.inbox.is_empty(), EPOLLIN, EPOLLHUP),
-            _ => (self.window >= self.atomic_length, EPOLLOUT, EPOLLERR),
+            _ => (self.window > 0, EPOLLOUT, EPOLLERR),
         };
         (if is_ready { ready } else { 0 }) | if self.phase == Phase::Broken { closed } else { 0 }
     }
@@ -166,7 +164,6 @@ impl Kernel {
             has_sent_fin: false,
             has_received_fin: false,
             is_read_shut: false,
-            atomic_length: 1,
             liveness: timeouts::Liveness { heard: self.now, ..Default::default() },
             counters: info::Counters {
                 last_sent: self.now,
@@ -328,7 +325,7 @@ impl Kernel {
         };
         let edge = match segment {
             Segment::Data { .. } => Some(EPOLLIN),
-            Segment::Window(_) => (stream.window < stream.atomic_length).then_some(EPOLLOUT),
+            Segment::Window(_) => (stream.window == 0).then_some(EPOLLOUT),
             _ => Some(STATE_CHANGE),
         };
         match segment {
@@ -433,8 +430,7 @@ impl Kernel {
         {
             stream.liveness.blocked.get_or_insert(now);
         }
-        let needed = if bytes.len() <= stream.atomic_length { bytes.len() } else { 1 };
-        if stream.phase == Phase::Connecting || stream.window < needed {
+        if stream.phase == Phase::Connecting || stream.window == 0 {
             return errno(EAGAIN);
         }
         let split = split.filter(|_| !stream.is_pair);

@@ -284,7 +284,7 @@ static void datagrams(void) {
 static void signals(void) {
     sigset_t all;
     siginfo_t info;
-    sigfillset(&all), sigprocmask(SIG_BLOCK, &all, 0);
+    sigfillset(&all), sigdelset(&all, SIGALRM), sigprocmask(SIG_BLOCK, &all, 0);
     for (int is_pipe = 0; is_pipe < 2; is_pipe++) {
         is_pipe ? pipe(ends) : socketpair(AF_UNIX, SOCK_STREAM, 0, ends);
         SHOW(fcntl(ends[0], F_GETOWN));
@@ -308,6 +308,7 @@ static void signals(void) {
         printf("%d %ld %d\n", info.si_code, info.si_band, info.si_fd == ends[0]);
         close(ends[1]);
         SHOW(sigwaitinfo(&all, &info));
+        SHOW(info.si_code);
     }
 }
 

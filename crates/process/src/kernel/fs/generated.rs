@@ -30,7 +30,7 @@ const CONSTANTS: &[(&str, &str)] = &[
     ("/proc/sys/kernel/threads-max", "65536"),
     ("/proc/sys/net/core/somaxconn", "4096"),
     ("/proc/sys/net/ipv4/ip_local_port_range", "32768\t60999"),
-    ("/proc/sys/net/ipv4/tcp_fastopen", "0"),
+    ("/proc/sys/net/ipv4/tcp_fastopen", "1"),
     ("/proc/sys/vm/max_map_count", "262144"),
     ("/proc/sys/vm/mmap_min_addr", "65536"),
     ("/proc/sys/vm/overcommit_memory", "1"),
@@ -86,6 +86,9 @@ impl Kernel {
         if self.model.has_kernel_files() {
             files.remove("/proc/self/maps");
             files.extend(self.machine_files());
+        }
+        if self.model.has_interfaces() {
+            files.extend(self.interface_files());
         }
         files
     }
