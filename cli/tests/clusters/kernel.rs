@@ -37,3 +37,21 @@ fn a_service_that_is_correct_on_linux_holds_with_its_file_systems() {
     assert_eq!(output.status.code(), Some(exit::VIOLATED.into()), "{text}");
     assert!(text.contains("btrfs cannot produce; to rule it out, set `file_system`"), "{text}");
 }
+
+#[test]
+fn a_script_finds_the_programs_in_the_callers_path_with_their_data() {
+    let project = Project::new(&[("./register serve", "sh start serve")]);
+    fs::write(project.path("start"), "set -e; timeout 5 outer; ./register \"$@\"").unwrap();
+    let installed = tempfile::tempdir().unwrap();
+    let setup = r#"mkdir -p a/bin b/lib/tool/bin b/share unused; echo true >b/share/data
+        printf '#!/bin/sh\n. "${0%%/*}/settings"; $tool' >a/bin/outer
+        echo 'tool=${TOOL:-inner}' >a/bin/settings
+        printf '#!/bin/sh\n%s' 'case $PATH in *unused*) exit 1; esac
+            grep true "${0%/lib/*}/share/data"' >b/lib/tool/bin/inner
+        chmod +x a/bin/outer b/lib/tool/bin/inner"#;
+    assert!(Command::new("sh").args(["-ec", setup]).current_dir(&installed).status().unwrap().success());
+    let folders = ["unused", "a/bin", "/usr/bin", "/bin", "b/lib/tool/bin"];
+    let path = std::env::join_paths(folders.map(|folder| installed.path().join(folder))).unwrap();
+    let output = project.command("run cluster.toml --logs").env("PATH", path).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+}

@@ -48,7 +48,9 @@ impl Address {
                     .concat()
             }
             Address::Unix(UnixName::Unnamed) => unix.to_vec(),
-            Address::Unix(UnixName::Path(path)) => [&unix[..], path.as_bytes(), b"\0"].concat(),
+            Address::Unix(UnixName::Path(path)) => {
+                [&unix[..], &super::fs::encoding::encode(path), b"\0"].concat()
+            }
             Address::Unix(UnixName::Abstract(name)) => [&unix[..], b"\0", name].concat(),
         }
     }

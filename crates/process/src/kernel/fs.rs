@@ -11,6 +11,7 @@ pub(super) mod lower;
 mod mappings;
 pub(super) mod overlay;
 mod proc;
+pub(crate) mod programs;
 mod transfers;
 mod volatile;
 
@@ -329,9 +330,6 @@ impl Kernel {
         if !self.model.has_optional_file_calls() {
             return errno(EOPNOTSUPP);
         }
-        if flags & O_ACCMODE == O_RDONLY || flags & O_CREAT != 0 {
-            return errno(EINVAL);
-        }
         let directory = self.follow_path(directory, flags & O_NOFOLLOW == 0)?.existing()?;
         if !self.is_directory(directory) {
             return errno(ENOTDIR);
@@ -354,6 +352,12 @@ impl Kernel {
 
     fn open_path(&mut self, path: Path<'_>, flags: i32, mode: u32) -> Result {
         let status_flags = flags & STATUS_FLAGS;
+        if flags & O_TMPFILE == O_TMPFILE
+            && (flags & O_ACCMODE == O_RDONLY || flags & O_CREAT != 0)
+            && self.model.has_optional_file_calls()
+        {
+            return errno(EINVAL);
+        }
         if self.has_guest()
             && let Some(fd) = self.open_lower(path, flags)?
         {

@@ -61,6 +61,7 @@ impl Kernel {
         self.table.owner = pid;
         self.processes.all[0].id = pid;
         self.processes.all[0].group = pid;
+        self.process().started = self.now;
         self.process().directory.clone_from(&launch.directory);
         self.guest = Some(Box::new(Guest {
             id: launch.id,

@@ -23,6 +23,8 @@ pub(crate) struct Process {
     pub parent: usize,
     pub group: usize,
     pub session: usize,
+    /// The time of its start.
+    pub(super) started: u64,
     pub ties: Ties,
     /// The values that `prctl` has set and that children inherit, by operation.
     pub settings: BTreeMap<i32, usize>,
@@ -126,6 +128,16 @@ impl Kernel {
         if tasks < self.process().soft_limit(RLIMIT_NPROC) { Ok(()) } else { errno(EAGAIN) }
     }
 
+    /// Returns the soft and the hard limit of a resource, until the program sets them.
+    pub fn default_limits(&self, resource: u32) -> [usize; 2] {
+        match resource {
+            RLIMIT_NICE | RLIMIT_RTPRIO if self.model.has_task_settings() => [0; 2],
+            RLIMIT_NOFILE => [super::descriptors::MAX_OPEN_FILES; 2],
+            RLIMIT_STACK => [8 << 20, usize::MAX],
+            _ => [usize::MAX; 2],
+        }
+    }
+
     pub fn is_first_process(&mut self) -> bool {
         self.threads.current().process == self.processes.all[0].id
     }
@@ -148,6 +160,7 @@ impl Kernel {
             parent: parent.id,
             space,
             ties,
+            started: self.now,
             pending: Pending::default(),
             received: 0,
             alarms,

@@ -63,7 +63,10 @@ impl Kernel {
 
     pub fn set_async(&mut self, fd: i32, is_on: bool) -> Result {
         let description = self.table.get_mut(self.table.id(fd)?);
-        let can_signal = matches!(description.object, Object::Socket(_) | Object::Stdin);
+        let can_signal = matches!(
+            description.object,
+            Object::Socket(_) | Object::Pipe(_) | Object::Inotify(_) | Object::Stdin
+        );
         description.flags &= !O_ASYNC;
         if is_on && can_signal && self.model.has_sigio() {
             description.flags |= O_ASYNC;

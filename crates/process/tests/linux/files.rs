@@ -3,10 +3,12 @@
 use std::fs;
 use std::path::Path;
 
+use splitbrain::{Faults, Goal, Nothing, data};
 use splitbrain_process::executable::Command;
+use splitbrain_process::{Executable, Host, Process, Program};
 use tempfile::tempdir;
 
-use crate::{compare, simulate};
+use crate::{compare, compile, simulate};
 
 #[test]
 fn pipes_and_transfers() {
@@ -73,4 +75,43 @@ print(os.read(fd, 3), [int(id) - os.getpid() for id in os.listdir('/proc') if id
     let command = Command::new("python3").args(["-S", "-c", script]).folder(folder.path());
     assert_eq!(simulate(command).unwrap(), ["b'ood' [0]"]);
     assert_eq!(state(), before);
+}
+
+/// The programs of the first start and of the second.
+#[data(Saved)]
+struct Restarted([Executable; 2]);
+
+impl Program for Restarted {
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn run(self, host: Host<Self>) {
+        let program = &self.0[host.restarts() as usize];
+        host.exec(program)
+    }
+}
+
+#[test]
+fn a_change_survives_a_power_failure_only_after_the_right_sync() {
+    let folder = compile("durability");
+    real_shell(folder.path(), "echo a >a; echo b >b; echo n >commit");
+    let explore = |change, sync| {
+        let check = Command::new("./program").arg(change).folder(folder.path());
+        let programs = [check.clone().arg(sync), check].map(|command| command.resolve().unwrap());
+        Process::scenario(&format!("{change}, {sync}"), Restarted(programs), &["a"])
+            .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
+            .goal(Goal::event("checked", "The second start finds the commit.", |_| true))
+            .explore()
+    };
+    for (change, enough, too_little) in [
+        ("write", "flag", "range"),
+        ("direct", "syncfs", "none"),
+        ("punch", "fdatasync", "directory"),
+        ("xattr", "fsync", "fdatasync"),
+        ("remove", "sync", "fsync"),
+        ("exchange", "directory", "fsync"),
+    ] {
+        explore(change, enough).assert_holds();
+        explore(change, too_little).assert_violates("no-panic");
+    }
 }

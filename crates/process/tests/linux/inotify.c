@@ -11,10 +11,13 @@ static void print_events(void) {
     long length = read(watcher, buffer, sizeof buffer);
     for (long offset = 0; offset < length;) {
         struct inotify_event *event = (void *)(buffer + offset);
-        printf("[%d %#x %d %.*s] ", event->wd, event->mask, !!event->cookie, event->len, event->name);
         offset += sizeof *event + event->len;
+        // The host's process may still be closing the real program.
+        if (event->mask == IN_CLOSE_NOWRITE) continue;
+        printf("[%d %#x %d %d ", event->wd, event->mask, !!event->cookie, event->len);
+        printf("%.*s] ", event->len, event->name);
     }
-    printf("%ld\n", length);
+    puts("");
 }
 
 int main(void) {

@@ -92,8 +92,28 @@ static void names(void) {
     SHOW(strcmp(buffer, readdir(directory)->d_name));
 }
 
-int main(void) {
+static void execute(int directory, const char *path, int flags) {
+    char *arguments[] = {"name", "started", NULL};
+    if (!fork()) _exit(SHOW(syscall(SYS_execveat, directory, path, arguments, environ, flags)));
+    wait(NULL);
+}
+
+static void programs(void) {
+    int copy = creat("copy", 0700), script = creat("script", 0700);
+    copy_file_range(open("program", O_RDONLY), NULL, copy, NULL, 1 << 20, 0);
+    dprintf(script, "#!./copy\n");
+    close(copy), close(script);
+    execute(AT_FDCWD, "script", 0);
+    execute(open(".", O_PATH), "copy", 0);
+    execute(open("program", O_PATH), "", AT_EMPTY_PATH);
+    execute(AT_FDCWD, "link", AT_SYMLINK_NOFOLLOW);
+    execute(AT_FDCWD, "direct", 0);
+}
+
+int main(int argc, char **argv) {
+    if (argc > 1) return puts(argv[1]) < 0;
     contents();
     attributes();
     names();
+    programs();
 }

@@ -1,6 +1,7 @@
 // /proc and /dev agree with the system calls.
 #include "show.h"
 #include <glob.h>
+#include <netinet/in.h>
 #include <sys/resource.h>
 #include <sys/sysinfo.h>
 
@@ -49,6 +50,17 @@ int main(int argc, char **argv) {
     SHOW(count("/proc/self/task/*"));
     SHOW(pthread_setname_np(thread, "idle") ?: pthread_getname_np(thread, name, sizeof name));
     puts(name);
+
+    setrlimit(RLIMIT_NOFILE, &(struct rlimit){100, 100});
+    SHOW(field("/proc/self/limits", "Max open files"));
+    struct sockaddr_in address = {AF_INET, 0, {htonl(INADDR_LOOPBACK)}};
+    int listener = socket(AF_INET, SOCK_STREAM, 0), found = 0;
+    bind(listener, (void *)&address, sizeof address), listen(listener, 1);
+    getsockname(listener, (void *)&address, &(socklen_t){sizeof address});
+    sprintf(name, "0100007F:%04X 00000000:0000 0A", ntohs(address.sin_port));
+    for (FILE *table = fopen("/proc/net/tcp", "r"); !found && fgets(text, sizeof text, table);)
+        found = strstr(text, name) != NULL;
+    SHOW(found);
 
     long before = count("/proc/self/fd/*");
     pipe(ends);

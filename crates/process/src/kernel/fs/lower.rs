@@ -15,7 +15,7 @@ use crate::sys::RealFile;
 
 pub(in crate::kernel) struct LowerFile {
     pub(super) entry: Rc<Entry>,
-    real: Option<Rc<RealFile>>,
+    pub(super) real: Option<Rc<RealFile>>,
     /// The real offset is never used, because the copies of a node share it.
     offset: usize,
     /// The names and types in a directory, as of its first `getdents`.
@@ -214,27 +214,6 @@ impl Kernel {
         }
         let file = Box::new(self.open_entry(entry)?);
         Ok(Some(self.table.open(Object::Lower(file), kept)))
-    }
-
-    /// Opens a file for `execve`, and returns its path without links.
-    pub fn open_program(&mut self, path: &str) -> Result<(String, Rc<RealFile>)> {
-        let Some(entry) = self.lower_entry((AT_FDCWD, path), true)? else {
-            return self.open_copied_program(path);
-        };
-        let Kind::Real { is_executable: true, .. } = entry.kind else { return errno(EACCES) };
-        Ok((entry.path.clone(), self.open_entry(entry)?.real.expect("a real file")))
-    }
-
-    /// Opens the real file of a program whose copy differs only in its mode or times.
-    fn open_copied_program(&mut self, path: &str) -> Result<(String, Rc<RealFile>)> {
-        let location = self.locate((AT_FDCWD, path), true)?;
-        if let (Some(copy), Some(entry)) = (location.upper, location.lower)
-            && let Some(real) = self.open_entry(entry.clone())?.real
-            && Some(&self.read_entry(&entry)?) == self.fs.image.contents(copy)
-        {
-            return self.check_access(copy, S_IXUSR).map(|()| (location.path, real));
-        }
-        unsupported(format!("the execution of {path} from the simulated disk"))
     }
 
     /// Returns the inode on the simulated disk that has the path of a lower entry.

@@ -1,6 +1,7 @@
 //! The parts of `/proc` that change. Computing takes no time, so all CPU time is idle. The memory
 //! of a process is reported as a constant, because its real use would not repeat.
 
+use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 
 use libc::*;
@@ -9,8 +10,10 @@ use super::devices::Device;
 use super::entry_type;
 use super::overlay::{Entry, Kind};
 use crate::contents::PAGE_SIZE;
+use crate::kernel::addresses::to_ipv6;
 use crate::kernel::descriptors::{Id, Object};
 use crate::kernel::processes::Process;
+use crate::kernel::sockets::{Domain, State};
 use crate::kernel::threads::{Thread, thread_name};
 use crate::kernel::{Kernel, Result, Stop, errno};
 use crate::random::Random;
@@ -25,7 +28,8 @@ const PROCESS_MEMORY: usize = 64 << 20;
 const MAX_THREAD_NAME: usize = 15;
 /// The names that a listing tries, besides numbers.
 const NAMES: &str = "boot_id cgroup cmdline comm cwd environ exe fd limits loadavg maps mountinfo \
-    mounts oom_score_adj random root self stat statm status task thread-self uptime uuid";
+    mounts net oom_score_adj random root self stat statm status task tcp tcp6 thread-self udp udp6 \
+    uptime uuid";
 /// The source, the path and the type of each mount.
 const MOUNTS: [[&str; 3]; 5] = [
     ["/dev/vda", "/", "ext4"],
@@ -33,6 +37,25 @@ const MOUNTS: [[&str; 3]; 5] = [
     ["proc", "/proc", "proc"],
     ["sysfs", "/sys", "sysfs"],
     ["tmpfs", "/dev/shm", "tmpfs"],
+];
+/// The name and the unit of each resource limit.
+const LIMITS: [(&str, &str); 16] = [
+    ("cpu time", "seconds"),
+    ("file size", "bytes"),
+    ("data size", "bytes"),
+    ("stack size", "bytes"),
+    ("core file size", "bytes"),
+    ("resident set", "bytes"),
+    ("processes", "processes"),
+    ("open files", "files"),
+    ("locked memory", "bytes"),
+    ("address space", "bytes"),
+    ("file locks", "locks"),
+    ("pending signals", "signals"),
+    ("msgqueue size", "bytes"),
+    ("nice priority", ""),
+    ("realtime priority", ""),
+    ("realtime timeout", "us"),
 ];
 
 impl Entry {
@@ -86,6 +109,7 @@ impl Kernel {
             }
             ["thread-self"] => Kind::Symlink(format!("{own}/task/{thread}")),
             ["mounts"] => Kind::Symlink("self/mounts".into()),
+            ["net", table] => return self.proc_kind(&["self", "net", table]),
             ["uptime"] => Kind::Current(format!("{} {}\n", seconds(ticks), seconds(2 * ticks))),
             ["loadavg"] => Kind::Current(format!(
                 "0.00 0.00 0.00 1/{} {}\n",
@@ -104,7 +128,7 @@ impl Kernel {
                     self.threads.next_id() - 1,
                 ))
             }
-            ["sys", "kernel", "random"] => Kind::Directory,
+            ["net"] | ["sys", "kernel", "random"] => Kind::Directory,
             ["sys", "kernel", "random", "uuid"] => uuid(&mut self.entropy),
             ["sys", "kernel", "random", "boot_id"] => {
                 uuid(&mut Random::from_seeds([self.me.0.into(), self.powered_on, 0]))
@@ -130,7 +154,7 @@ impl Kernel {
     fn task_kind(&self, process: &Process, thread: &Thread, names: &[&str]) -> Option<Kind> {
         let [_, arguments, environment] = &*process.invocation;
         Some(Kind::Current(match names {
-            [] | ["fd"] => return Some(Kind::Directory),
+            [] | ["fd" | "net"] => return Some(Kind::Directory),
             ["fd", fd] => {
                 let id =
                     (*self.table.descriptors_of(process.id).get(fd.parse::<usize>().ok()?)?)?;
@@ -142,6 +166,8 @@ impl Kernel {
             ["cmdline"] => arguments.clone(),
             ["environ"] => environment.clone(),
             ["comm"] => command_name(process, thread) + "\n",
+            ["net", table @ ("tcp" | "tcp6" | "udp" | "udp6")] => self.socket_table(table),
+            ["limits"] => limits(self, process),
             ["cgroup"] => "0::/\n".into(),
             ["oom_score_adj"] => "0\n".into(),
             ["maps"] => (self.memory_map)(process.space),
@@ -160,9 +186,8 @@ impl Kernel {
 
     fn task_stat(&self, process: &Process, thread: &Thread) -> String {
         let (id, name, state) = (thread.id, command_name(process, thread), &state(thread)[..1]);
-        let Process { parent, .. } = process;
-        let (group, session, nice, start) =
-            (self.processes.all[0].id, self.processes.all[0].id, 0, self.ticks(0));
+        let Process { parent, group, session, .. } = process;
+        let (nice, start) = (thread.scheduling.nice, self.ticks(process.started));
         let threads = self.threads.of_process(process.id).count();
         let [blocked, ignored, caught] =
             signal_sets(process, thread).map(|set| set & i32::MAX as u64);
@@ -193,6 +218,48 @@ impl Kernel {
             thread.id,
             self.threads.of_process(*id).count(),
         )
+    }
+
+    /// Lists the bound sockets of a protocol. Every connection counts as established.
+    fn socket_table(&self, name: &str) -> String {
+        let domain = if name.ends_with('6') { Domain::Ipv6 } else { Domain::Ipv4 };
+        let hex = |address: SocketAddr| {
+            let bytes = match (address.ip(), domain) {
+                (IpAddr::V4(ip), Domain::Ipv4) => ip.octets().to_vec(),
+                (ip, _) => to_ipv6(ip).octets().to_vec(),
+            };
+            let digits =
+                bytes.chunks(4).flat_map(|word| word.iter().rev()).map(|it| format!("{it:02X}"));
+            format!("{}:{:04X}", String::from_iter(digits), address.port())
+        };
+        let peer = if domain == Domain::Ipv6 { "remote_address" } else { "rem_address" };
+        let mut text = format!(
+            "  sl  local_address {peer}   st tx_queue rx_queue tr tm->when retrnsmt   uid  \
+             timeout inode\n"
+        );
+        for (id, description) in self.table.descriptions.iter().enumerate() {
+            if let Some(Object::Socket(socket)) = description.as_ref().map(|it| &it.object)
+                && (socket.domain, socket.is_udp()) == (domain, name.starts_with("udp"))
+                && let Some(local) = socket.local
+            {
+                // `TCP_LISTEN`, `TCP_ESTABLISHED` and `TCP_CLOSE`.
+                let state = match socket.state {
+                    State::Listening(_) => "0A",
+                    _ if socket.peer_address().is_ok() => "01",
+                    _ if socket.is_udp() => "07",
+                    _ => continue,
+                };
+                text += &format!(
+                    "{id:4}: {} {} {state} 00000000:{:08X} 00:00000000 00000000  1000        0 \
+                     {} 1 0000000000000000 100 0 0 10 0\n",
+                    hex(local),
+                    hex(socket.peer.unwrap_or(socket.unbound_address())),
+                    socket.unread(),
+                    self.anonymous_inode(id),
+                );
+            }
+        }
+        text
     }
 
     /// Returns the text of a link in `/proc/self/fd`.
@@ -231,6 +298,20 @@ impl Kernel {
         thread.name = Some(thread_name(&name[..name.len().min(MAX_THREAD_NAME)]));
         Ok(name.len())
     }
+}
+
+fn limits(kernel: &Kernel, process: &Process) -> String {
+    let line = |name: &str, [soft, hard]: [String; 2], unit| {
+        format!("{name:25} {soft:20} {hard:20} {unit:10}\n")
+    };
+    let mut text = line("Limit", ["Soft Limit", "Hard Limit"].map(String::from), "Units");
+    for (resource, (name, unit)) in (0..).zip(LIMITS) {
+        let show =
+            |limit| if limit == usize::MAX { "unlimited".into() } else { format!("{limit}") };
+        let limits = *process.limits.get(&resource).unwrap_or(&kernel.default_limits(resource));
+        text += &line(&format!("Max {name}"), limits.map(show), unit);
+    }
+    text
 }
 
 fn command_name(process: &Process, thread: &Thread) -> String {

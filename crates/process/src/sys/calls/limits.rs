@@ -2,22 +2,12 @@
 
 use libc::*;
 
-use crate::kernel::descriptors::MAX_OPEN_FILES;
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::sys::guest::spaces::with_space;
 use crate::sys::pointer::Pointer;
 
 /// The default of `fs.nr_open`.
 const MAX_FILE_LIMIT: usize = 1 << 20;
-
-fn default_limits(kernel: &Kernel, resource: u32) -> [usize; 2] {
-    match resource {
-        RLIMIT_NICE | RLIMIT_RTPRIO if kernel.model.has_task_settings() => [0; 2],
-        RLIMIT_NOFILE => [MAX_OPEN_FILES; 2],
-        RLIMIT_STACK => [8 << 20, usize::MAX],
-        _ => [usize::MAX; 2],
-    }
-}
 
 /// Reports a limit to a linked program, which can change only that on core dumps.
 pub(super) fn fixed_prlimit64(
@@ -27,7 +17,7 @@ pub(super) fn fixed_prlimit64(
     new: Pointer,
     old: Pointer,
 ) -> Result<()> {
-    let limits = default_limits(kernel, resource);
+    let limits = kernel.default_limits(resource);
     if resource != RLIMIT_CORE
         && new.read_optional::<usize>()?.is_some_and(|soft| soft != limits[0])
     {
@@ -58,7 +48,7 @@ pub(super) fn prlimit64(
     }
     let me = kernel.process().id;
     let id = if id == 0 || !stores_limits { me } else { kernel.named_thread(id as usize)?.process };
-    let default = default_limits(kernel, resource);
+    let default = kernel.default_limits(resource);
     let limits = &mut kernel.processes.find(id).expect("a thread has a process").limits;
     let current = *limits.get(&resource).unwrap_or(&default);
     old.write_optional(current)?;

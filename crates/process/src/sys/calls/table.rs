@@ -239,6 +239,7 @@ table! {
     // Processes and threads. `node` starts the threads of a linked program.
     SYS_START, Executables, guest::loader::start;
     SYS_execve, Executables, guest::loader::execve;
+    SYS_execveat, Executables if has_kernel_files, guest::loader::execveat;
     SYS_clone, Executables, guest::processes::clone;
     SYS_fork, Executables, guest::processes::fork;
     SYS_vfork, Executables, guest::processes::vfork;

@@ -1,5 +1,6 @@
 //! Does the work of `execve`: maps an ELF file and its interpreter, and builds the first stack.
 
+use std::ops::Range;
 use std::rc::Rc;
 
 use libc::*;
@@ -13,11 +14,12 @@ use super::{launch, rdrand, spaces, vdso};
 use crate::contents::PAGE_SIZE;
 use crate::executable::format::{Elf, Format, MAX_INTERPRETERS};
 use crate::kernel::fs::encoding::decode;
+use crate::kernel::fs::programs::ProgramFile;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::calls::{Outcome, release_robust_locks};
+use crate::sys::node;
 use crate::sys::pointer::Pointer;
 use crate::sys::symbols::USER_ID;
-use crate::sys::{RealFile, node};
 
 /// The room for arguments and the environment, as on Linux.
 const MAX_STRINGS_SIZE: usize = 2 << 20;
@@ -28,7 +30,7 @@ type Strings = Vec<Vec<u8>>;
 
 struct Binary {
     path: String,
-    file: Rc<RealFile>,
+    file: ProgramFile,
     elf: Elf,
 }
 
@@ -58,8 +60,31 @@ pub(in crate::sys) fn execve(
     arguments: Pointer,
     environment: Pointer,
 ) -> Outcome {
+    execveat(context, AT_FDCWD, path, arguments, environment, 0)
+}
+
+pub(in crate::sys) fn execveat(
+    context: &mut Context<'_>,
+    directory: i32,
+    path: Pointer,
+    arguments: Pointer,
+    environment: Pointer,
+    flags: i32,
+) -> Outcome {
     node::call(|kernel| {
-        let path = decode(path.read_string()?);
+        let mut path = decode(path.read_string()?);
+        if flags & !(AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) != 0 {
+            return errno(EINVAL);
+        }
+        if (directory, flags) != (AT_FDCWD, 0)
+            && kernel.status((directory, &path), flags)?.kind == S_IFLNK
+        {
+            return errno(ELOOP);
+        }
+        // Linux also gives this path to the interpreter of a script.
+        if directory != AT_FDCWD && !path.starts_with('/') {
+            path = format!("/dev/fd/{directory}/{path}").trim_end_matches('/').into();
+        }
         execute(kernel, context, &path, read_strings(arguments)?, read_strings(environment)?)
     })
 }
@@ -80,7 +105,7 @@ fn open_binary(kernel: &mut Kernel, name: &str, arguments: &mut Strings) -> Resu
         let (path, file) = kernel.open_program(&name)?;
         let format = Format::parse(&|offset, length| {
             let mut bytes = vec![0; length];
-            let length = file.read_at(&mut bytes, offset).unwrap_or(0);
+            let length = file.read_at(&mut bytes, offset);
             bytes.truncate(length);
             bytes
         });
@@ -197,8 +222,7 @@ impl Binary {
             }
             if segment.file_size > 0 {
                 let end = start + segment.file_size;
-                let backing = Backing::Real(self.file.clone(), segment.offset - padding);
-                space.map(start - padding..end, protection, backing)?;
+                self.load(space, start - padding..end, protection, segment.offset - padding)?;
                 // Go's library does not use these instructions, and its programs are large.
                 if !self.elf.is_go {
                     rdrand::intercept(kernel, space, start..end, None)?;
@@ -212,6 +236,25 @@ impl Binary {
             }
         }
         Ok(base)
+    }
+
+    /// Fills a range from an offset of the file.
+    fn load(
+        &self,
+        space: &mut Space,
+        range: Range<usize>,
+        protection: i32,
+        offset: usize,
+    ) -> Result<()> {
+        if let ProgramFile::Real(file) = &self.file {
+            return space.map(range, protection, Backing::Real(file.clone(), offset)).map(drop);
+        }
+        let pages = space.pages(range.start, range.len())?;
+        space.map(range, READ_WRITE, Backing::Anonymous)?;
+        // SAFETY: the pages have just been mapped, and are writable.
+        let bytes = unsafe { std::slice::from_raw_parts_mut(pages.start as *mut u8, pages.len()) };
+        self.file.read_at(bytes, offset);
+        space.protect(pages, protection)
     }
 
     fn headers_address(&self) -> usize {

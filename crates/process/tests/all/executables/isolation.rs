@@ -51,7 +51,7 @@ fn a_failure_for_lack_of_an_unlisted_file_is_inconclusive() {
     };
     assert!(read("listed-not/file").unwrap_err().contains("listed-not/file"));
     assert!(read("listed-not/missing").is_ok());
-    assert!(run(shell("cat /proc/meminfo"), &[]).is_err());
+    assert!(run(shell("cat /proc/zoneinfo"), &[]).is_err());
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn writes_change_only_the_simulated_disk() {
     let script = "import mmap, os; mmap.mmap(os.open('listed/file', os.O_RDWR), 0)[0] = ord('o')
 print(open('listed/file').read(2))";
     assert_eq!(stdout(python(script).folder(root.path())), ["on"]);
-    assert!(run(shell("rm listed/file").folder(root.path()), &[]).is_err());
+    assert_eq!(stdout(shell("rm -r listed; ls").folder(root.path())), ["listed-not"]);
     assert_eq!(state(), before);
 }
 

@@ -6,8 +6,9 @@ use libc::*;
 
 use super::{Pointer, write_truncated};
 use crate::kernel::addresses::{Address, UnixName};
+use crate::kernel::fs::encoding;
 use crate::kernel::sockets::field;
-use crate::kernel::{Result, errno, unsupported};
+use crate::kernel::{Result, errno};
 
 pub(super) fn read_address(ptr: Pointer, length: socklen_t) -> Result<Address> {
     if length as usize > size_of::<sockaddr_storage>() {
@@ -46,9 +47,7 @@ fn unix_name(bytes: &[u8]) -> Result<UnixName> {
         [0, name @ ..] => Ok(UnixName::Abstract(name.to_vec())),
         _ => {
             let path = bytes.iter().copied().take_while(|byte| *byte != 0).collect();
-            String::from_utf8(path)
-                .map(UnixName::Path)
-                .or_else(|_| unsupported("a path that is not UTF-8"))
+            Ok(UnixName::Path(encoding::decode(path)))
         }
     }
 }
