@@ -58,6 +58,11 @@ impl Contents {
         &rest[..rest.len().min(block.len())]
     }
 
+    /// Returns the offset and the bytes of each of the [extents](Contents::extents).
+    pub fn pieces(&self, range: Range<usize>) -> impl Iterator<Item = (usize, &[u8])> {
+        self.extents(range).map(|extent| (extent.start, self.stored(&extent)))
+    }
+
     /// Fills `buffer` from `offset` up to the end of the file, and returns the number of bytes.
     pub fn read(&self, offset: usize, buffer: &mut [u8]) -> usize {
         let offset = offset.min(self.length);
@@ -91,6 +96,15 @@ impl Contents {
                 });
             }
         }
+    }
+
+    /// Returns the parts of `range` outside of which it has only zeros.
+    pub fn extents(&self, range: Range<usize>) -> impl Iterator<Item = Range<usize>> {
+        let pages = self.pages.range(range.start / PAGE_SIZE..range.end.div_ceil(PAGE_SIZE));
+        pages
+            .map(|(index, page)| (index * PAGE_SIZE, page.0.len()))
+            .map(move |(start, length)| range.start.max(start)..range.end.min(start + length))
+            .filter(|extent| !extent.is_empty())
     }
 
     /// Makes the file at least `length` bytes long.

@@ -12,8 +12,8 @@ use crate::executable::{Failure, registry};
 use crate::files::{Change, Image};
 use crate::packet::{Connection, Datagram, Segment};
 use crate::refusal::{Refusal, Refused};
-use crate::settings::Model;
 use crate::supervision::Task;
+use crate::versions::Model;
 
 /// The function that a node runs, given its program as JSON, its id, and the host names.
 pub(crate) type Entry = fn(&[u8], NodeId, &[String]);
@@ -90,11 +90,12 @@ pub(crate) enum DiskError {
     NoSpace,
 }
 
-/// Distinguishes `fdatasync` from `fsync`.
+/// Distinguishes `fdatasync`, `fsync` and `sync`.
 #[data(Copy, Saved)]
 pub(crate) enum SyncScope {
     Data,
     All,
+    Disk,
 }
 
 #[data(Saved)]
@@ -178,7 +179,8 @@ pub(crate) enum GuestExit {
     BadPointer,
     /// It has too much output, or an input that nothing receives. Holds a noun phrase.
     Stream(String),
-    Unsupported(String),
+    /// It needs these things, which are not simulated. Each is a noun phrase.
+    Unsupported(Vec<String>),
 }
 
 #[derive(Serialize, Deserialize, Debug, Default)]

@@ -4,8 +4,7 @@ use libc::*;
 
 use super::descriptors::{Description, Id, Object};
 use super::sockets::{Domain, State};
-use super::{Kernel, Result, errno, unsupported};
-use crate::settings::Model;
+use super::{Kernel, Result, errno};
 
 /// A descriptor in an `epoll` set.
 #[derive(Clone, Copy)]
@@ -23,6 +22,12 @@ pub(super) struct Interest {
 /// The cause of an edge that concerns every interest, such as the end of a connection.
 pub(super) const STATE_CHANGE: i32 = EPOLLHUP;
 
+/// The most `epoll` sets in a chain.
+const MAX_NESTING: usize = 5;
+/// The events that `EPOLLEXCLUSIVE` can be combined with.
+const EXCLUSIVE_EVENTS: i32 =
+    EPOLLIN | EPOLLOUT | EPOLLERR | EPOLLHUP | EPOLLWAKEUP | EPOLLET | EPOLLEXCLUSIVE;
+
 pub(super) fn events_if(condition: bool, events: i32) -> i32 {
     if condition { events } else { 0 }
 }
@@ -31,8 +36,8 @@ impl Kernel {
     /// Adds the events that Linux reports together with `EPOLLIN` and `EPOLLOUT` for a description.
     fn with_synonyms(&self, id: Id, events: i32) -> i32 {
         let writable = match &self.table.get(id).object {
-            _ if self.model == Model::V1 => return events,
-            Object::EventFd(_) | Object::Timer(_) => return events,
+            _ if !self.model.has_poll_details() => return events,
+            Object::EventFd { .. } | Object::Timer(_) => return events,
             Object::Socket(socket) if socket.is_udp() || socket.domain == Domain::Unix => {
                 EPOLLWRNORM | EPOLLWRBAND
             }
@@ -47,8 +52,13 @@ impl Kernel {
     /// include `event`: a spurious edge would hide that a program has missed a real one.
     pub(super) fn wake(&mut self, id: Id, event: i32) {
         let event = self.with_synonyms(id, event);
-        for description in self.table.descriptions.iter_mut().flatten() {
-            let Object::Epoll(interests) = &mut description.object else { continue };
+        self.signal_owner(id, event);
+        for epoll in 0..self.table.descriptions.len() {
+            let Some(Description { object: Object::Epoll(interests), .. }) =
+                &mut self.table.descriptions[epoll]
+            else {
+                continue;
+            };
             let has_edge = |entry: &Interest| {
                 entry.id == id
                     && entry.events & EPOLLONESHOT == 0
@@ -56,36 +66,45 @@ impl Kernel {
             };
             interests.iter_mut().for_each(|entry| entry.is_armed |= has_edge(entry));
             // A one-shot interest is armed only by `epoll_ctl`.
-            let should_queue = |entry: &Interest| {
-                entry.id == id
-                    && entry.is_armed
-                    && !entry.is_queued
-                    && (entry.events | EPOLLHUP) & event != 0
+            let is_woken = |entry: &Interest| {
+                entry.id == id && entry.is_armed && (entry.events | EPOLLHUP) & event != 0
             };
+            let should_queue = |entry: &Interest| is_woken(entry) && !entry.is_queued;
             while let Some(index) = interests.iter().position(should_queue) {
                 interests[index].is_queued = true;
                 interests[index..].rotate_left(1);
+            }
+            if self.net.has_nested_sets && interests.iter().any(is_woken) {
+                self.wake(epoll, EPOLLIN);
             }
         }
         self.threads.notify();
     }
 
-    fn readiness(&self, id: Id) -> i32 {
+    pub(super) fn readiness(&self, id: Id) -> i32 {
         let Description { object, flags } = self.table.get(id);
         let events = match object {
             Object::Socket(socket) => match (&socket.state, flags & O_ACCMODE) {
                 (State::Stream(pipe), mode @ (O_RDONLY | O_WRONLY)) => pipe.pipe_readiness(mode),
-                _ => socket.readiness(),
+                _ => self.socket_readiness(socket),
             },
-            Object::EventFd(0) | Object::Log | Object::Stdout => EPOLLOUT,
+            Object::Pipe(inode) => self.table.pipes.readiness(*inode, id, *flags),
+            Object::Inotify(inotify) => events_if(inotify.unread() > 0, EPOLLIN),
+            Object::EventFd { count, .. } => {
+                events_if(*count > 0, EPOLLIN)
+                    | events_if(self.eventfd_accepts(*count, 1), EPOLLOUT)
+            }
+            Object::Log | Object::Stdout => EPOLLOUT,
             Object::Stdin => {
                 events_if(self.guest.as_ref().is_some_and(|guest| !guest.stdin.is_empty()), EPOLLIN)
             }
+            Object::Watch(watch) => events_if(self.has_fired(*watch), EPOLLIN),
             Object::Timer(timer) => events_if(timer.has_expired, EPOLLIN),
             Object::Epoll(interests) => {
                 events_if(interests.iter().any(|entry| self.pending(entry) != 0), EPOLLIN)
             }
-            Object::EventFd(_)
+            Object::Zero
+            | Object::Full
             | Object::Null
             | Object::Random
             | Object::File(_)
@@ -123,18 +142,44 @@ impl Kernel {
         }
     }
 
+    /// Returns whether `id` leads to the set `outer`, or through more than `levels` sets.
+    fn nests_badly(&self, id: Id, outer: Id, levels: usize) -> bool {
+        let Object::Epoll(interests) = &self.table.get(id).object else { return false };
+        id == outer
+            || levels == 0
+            || interests.iter().any(|entry| self.nests_badly(entry.id, outer, levels - 1))
+    }
+
+    /// Handles `epoll_ctl`. An event wakes all sets with `EPOLLEXCLUSIVE`, as its manual allows.
     pub fn control_epoll(&mut self, epoll: i32, op: i32, fd: i32, event: (i32, u64)) -> Result {
         let id = self.table.id(fd)?;
         match self.table.get(id).object {
-            Object::Epoll(_) => return unsupported("an `epoll` set inside another"),
-            Object::File(_) | Object::Lower(_) | Object::Null => return errno(EPERM),
+            Object::Epoll(_) if id == self.table.id(epoll)? || event.0 & EPOLLEXCLUSIVE != 0 => {
+                return errno(EINVAL);
+            }
+            Object::Epoll(_) if self.nests_badly(id, self.table.id(epoll)?, MAX_NESTING - 1) => {
+                return errno(ELOOP);
+            }
+            Object::Epoll(_) => self.net.has_nested_sets = true,
+            Object::File(_) | Object::Lower(_) | Object::Null | Object::Zero | Object::Full => {
+                return errno(EPERM);
+            }
             _ => {}
         }
         let (events, token) = event;
         let mut interest = Interest { id, fd, events, token, is_armed: true, is_queued: false };
         interest.is_queued = self.pending(&interest) != 0;
-        let interests = self.interests(self.table.id(epoll)?)?;
+        let checks = self.model.checks_arguments();
+        let is_exclusive = |events: i32| checks && events & EPOLLEXCLUSIVE != 0;
+        let epoll = self.table.id(epoll)?;
+        let interests = self.interests(epoll)?;
         match (op, interests.iter().position(|entry| (entry.id, entry.fd) == (id, fd))) {
+            (EPOLL_CTL_ADD, _) if is_exclusive(events) && events & !EXCLUSIVE_EVENTS != 0 => {
+                return errno(EINVAL);
+            }
+            (EPOLL_CTL_MOD, Some(index)) if is_exclusive(events | interests[index].events) => {
+                return errno(EINVAL);
+            }
             (EPOLL_CTL_ADD, None) => interests.push(interest),
             (EPOLL_CTL_ADD, Some(_)) => return errno(EEXIST),
             (EPOLL_CTL_MOD, Some(index)) if interests[index].is_queued => {
@@ -148,6 +193,9 @@ impl Kernel {
             (EPOLL_CTL_MOD | EPOLL_CTL_DEL, None) => return errno(ENOENT),
             _ => return errno(EINVAL),
         }
+        if self.net.has_nested_sets && interest.is_queued && op != EPOLL_CTL_DEL {
+            self.wake(epoll, EPOLLIN);
+        }
         self.threads.notify();
         Ok(0)
     }
@@ -158,7 +206,7 @@ impl Kernel {
         ready: &mut [epoll_event],
         timeout: Option<u64>,
     ) -> Result {
-        if ready.is_empty() && self.model != Model::V1 {
+        if ready.is_empty() && self.model.has_poll_details() {
             return errno(EINVAL);
         }
         let epoll = self.table.id(fd)?;

@@ -1,8 +1,11 @@
 //! Decides which thread runs. Exactly one does, until it waits or is preempted at a system call.
 
+pub(crate) mod futexes;
+
+use super::scheduling::Scheduling;
 use super::signals::{SignalSet, ThreadSignals};
-use super::{Kernel, Result, Stop, errno, unsupported};
-use crate::settings::Model;
+use super::{Kernel, Result, Stop, unsupported};
+use crate::versions::Model;
 use crate::wire::ThreadName;
 
 /// The id of the process and of its first thread.
@@ -45,7 +48,8 @@ const MAX_STRETCHED_BACK_OFF: u64 = 5000;
 pub(crate) enum Wait {
     /// For any change to a descriptor, an input or an `fsync`. The repeated call checks which.
     Io,
-    Futex(usize),
+    /// For one of the thread's `futexes`.
+    Futex,
     Time,
     /// For another thread to run, which may end the loop that this one spins in.
     Spin,
@@ -69,7 +73,9 @@ pub(crate) struct Registers {
 pub(crate) struct Call {
     pub has_waited: bool,
     pub deadline: Option<u64>,
-    is_woken: bool,
+    /// The index of the futex that has been woken.
+    pub woken_by: Option<usize>,
+    pub semop: Option<super::ipc::Progress>,
     /// Whether a signal has ended the wait, so that a futex may have been woken unnoticed.
     is_interrupted: bool,
     /// The number of bytes that a write to a stream has copied.
@@ -89,9 +95,16 @@ pub(crate) struct Thread {
     pub id: usize,
     pub process: usize,
     pub signals: ThreadSignals,
+    pub scheduling: Scheduling,
+    /// Whether a signal has stopped its process.
+    pub is_stopped: bool,
     pub registers: Registers,
     pub call: Call,
-    wait: Option<Wait>,
+    pub(super) wait: Option<Wait>,
+    /// What it has last waited for, each with its bit set.
+    pub futexes: Vec<(futexes::Futex, u32)>,
+    /// The address of its list of robust futexes.
+    pub robust_list: usize,
     /// Orders the threads by when they began to wait.
     ticket: u64,
     /// The number of calls since the thread last waited of its own accord.
@@ -131,7 +144,7 @@ impl Thread {
 impl Threads {
     pub(super) fn new(model: Model) -> Threads {
         let all = vec![Thread { id: PID, process: PID, ..Thread::default() }];
-        let last_id = if model == Model::V1 { PID } else { MAX_REAL_PID };
+        let last_id = if model.has_distinct_thread_ids() { MAX_REAL_PID } else { PID };
         Threads { all, current: 0, last_id, polls: 0, tickets: 0, next_timer: None }
     }
 
@@ -153,7 +166,9 @@ impl Threads {
         self.last_id += 1;
         let process = self.current().process;
         let signals = ThreadSignals { mask: self.current().signals.mask, ..Default::default() };
+        let scheduling = self.current().scheduling.inherited();
         self.all.push(Thread {
+            scheduling,
             id: self.last_id,
             process,
             signals,
@@ -161,6 +176,23 @@ impl Threads {
             ..Thread::default()
         });
         self.last_id
+    }
+
+    pub(super) fn of_process(&self, id: usize) -> impl Iterator<Item = &Thread> {
+        self.all.iter().filter(move |thread| thread.process == id)
+    }
+
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Thread> {
+        self.all.iter_mut()
+    }
+
+    /// Returns the thread that runs, or that has run last.
+    pub(super) fn running(&self) -> &Thread {
+        &self.all[self.current]
+    }
+
+    pub fn awaits_sync(&self) -> bool {
+        self.all.iter().any(|thread| thread.call.sync.is_some() && !thread.is_stopped)
     }
 
     pub fn next_id(&self) -> usize {
@@ -208,7 +240,8 @@ impl Threads {
     }
 
     pub(super) fn deadline(&self) -> Option<u64> {
-        self.all.iter().filter_map(|thread| thread.call.deadline).chain(self.next_timer).min()
+        let running = self.all.iter().filter(|thread| !thread.is_stopped);
+        running.filter_map(|thread| thread.call.deadline).chain(self.next_timer).min()
     }
 
     /// Lets the other spinning threads try again if the thread `id` has blocked or ended.
@@ -227,7 +260,7 @@ impl Threads {
     /// Returns whether another thread of the program may ever run without the current one's help.
     fn others_may_run(&self) -> bool {
         self.all.iter().enumerate().any(|(index, thread)| {
-            let is_parked = matches!(thread.wait, Some(Wait::Futex(_) | Wait::Time))
+            let is_parked = matches!(thread.wait, Some(Wait::Futex | Wait::Time))
                 && thread.call.deadline.is_none();
             index != self.current && !thread.is_internal && !is_parked
         })
@@ -246,25 +279,6 @@ impl Threads {
 }
 
 impl Kernel {
-    /// Wakes up to `max` waiters. Seed 0 takes those that have waited longest, as Linux usually
-    /// does. Other seeds take any, as its manual allows.
-    pub fn wake_futex(&mut self, address: usize, max: usize) -> usize {
-        let process = self.threads.current().process;
-        let all = self.threads.all.iter_mut().filter(|thread| thread.process == process);
-        let mut waiting: Vec<_> = all.filter(|it| it.wait == Some(Wait::Futex(address))).collect();
-        waiting.sort_by_key(|it| it.ticket);
-        if self.seed != 0 && waiting.len() > max {
-            let first = self.decisions.below(waiting.len());
-            waiting.rotate_left(first);
-        }
-        waiting.truncate(max);
-        for thread in &mut waiting {
-            thread.wait = None;
-            thread.call.is_woken = true;
-        }
-        waiting.len()
-    }
-
     /// Counts a call of the current thread. Returns the length of a pause if one is due.
     pub fn count_call(&mut self) -> Option<u64> {
         let calls = &mut self.threads.current().calls;
@@ -285,7 +299,7 @@ impl Kernel {
     /// Returns the seed of the point at which to interrupt the current thread if it spins, or
     /// `None` if that would be of no use.
     pub fn spin_seed(&self) -> Option<u32> {
-        (self.model != Model::V1 && !self.has_guest() && self.threads.others_may_run())
+        (self.model.interrupts_spins() && !self.has_guest() && self.threads.others_may_run())
             .then_some(self.threads.tickets as u32)
     }
 
@@ -319,10 +333,13 @@ impl Kernel {
         let Threads { all, current, .. } = &mut self.threads;
         let count = all.len();
         let offset = if self.seed == 0 || count == 1 { 1 } else { self.decisions.below(count) };
-        let next = (0..count).map(|k| (*current + offset + k) % count).find(|index| {
-            all[*index].wait.is_none()
-                || all[*index].call.deadline.is_some_and(|deadline| deadline <= self.now)
-        });
+        let next = (0..count)
+            .map(|k| (*current + offset + k) % count)
+            .filter(|index| !all[*index].is_stopped)
+            .find(|index| {
+                all[*index].wait.is_none()
+                    || all[*index].call.deadline.is_some_and(|deadline| deadline <= self.now)
+            });
         let idler = || all.iter().position(|thread| thread.wait == Some(Wait::Idle));
         let Some(next) = next.or_else(idler) else { return false };
         *current = next;
@@ -399,25 +416,5 @@ impl Kernel {
         self.wait_in_poll(Some(0))?;
         // The thread stays runnable, and lets the others go first.
         if had_waited { Ok(()) } else { Err(Stop::Blocked) }
-    }
-
-    /// `is_unchanged` says whether the futex still has the expected value.
-    pub fn wait_futex(
-        &mut self,
-        address: usize,
-        is_unchanged: bool,
-        timeout: Option<u64>,
-    ) -> Result {
-        let call = self.threads.current().call;
-        if call.is_woken || call.is_interrupted && self.next_signal().is_none() {
-            return Ok(0);
-        }
-        if !call.has_waited && !is_unchanged {
-            return errno(libc::EAGAIN);
-        }
-        // Ruby waits again until the clock is past its deadline, and not only at it.
-        let timeout = timeout.map(|micros| micros.max(self.has_guest().into()));
-        self.wait(Wait::Futex(address), timeout)?;
-        errno(libc::ETIMEDOUT)
     }
 }

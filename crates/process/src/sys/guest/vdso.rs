@@ -6,15 +6,14 @@ use std::mem::offset_of;
 use libc::*;
 use object::elf::{DT_HASH, DT_STRTAB, DT_SYMTAB, DT_VERDEF, DT_VERSYM, STB_GLOBAL, STT_FUNC};
 
-use super::memory::{READ_WRITE, map_real, protect_real};
+use super::pages::{READ_WRITE, map_zeros, protect_real};
 use crate::contents::PAGE_SIZE;
 use crate::kernel::Result;
-use crate::kernel::regions::{Backing, MAPPABLE, Region};
+use crate::kernel::regions::VDSO;
 use crate::sys::calls::{clock, split_micros};
-use crate::sys::memory::Pointer;
 
 /// The address of the image, which takes one page. The next one has the [`Clocks`].
-pub(super) const START: usize = MAPPABLE.end;
+pub(super) const START: usize = VDSO.start;
 const CLOCKS: usize = START + PAGE_SIZE;
 /// The address of a `syscall` instruction.
 pub(super) const SYSCALL: usize = START + PAGE_SIZE / 2;
@@ -119,12 +118,9 @@ fn with_clocks<T>(f: impl FnOnce(&mut Clocks) -> T) -> T {
 }
 
 pub(super) fn install() -> Result<()> {
-    let backing = Backing::Anonymous;
-    let region =
-        Region { length: 2 * PAGE_SIZE, protection: READ_WRITE, was_writable: true, backing };
     // SAFETY: the pages are the guest's (invariant 6), and the image is constant.
     unsafe {
-        Pointer(map_real(START, &region)?).write(splitbrain_vdso);
+        std::ptr::write(map_zeros(START, 2 * PAGE_SIZE, READ_WRITE)? as *mut _, splitbrain_vdso);
         protect_real(START, PAGE_SIZE, PROT_READ | PROT_EXEC).map(drop)
     }
 }
@@ -148,7 +144,7 @@ pub(super) fn update() {
 }
 
 /// Returns the `timespec` that the vDSO would.
-pub(super) fn read_clock(id: clockid_t) -> [u64; 2] {
+pub(in crate::sys) fn read_clock(id: clockid_t) -> [u64; 2] {
     let [seconds, mut nanos] = split_micros(clock(id), NANOS_PER_MICRO);
     if id == CLOCK_REALTIME {
         update();

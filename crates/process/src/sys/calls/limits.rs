@@ -1,0 +1,86 @@
+//! The calls for resource limits and usage.
+
+use libc::*;
+
+use crate::kernel::{Kernel, Result, errno, unsupported};
+use crate::sys::guest::spaces::with_space;
+use crate::sys::pointer::Pointer;
+
+/// The default of `fs.nr_open`.
+const MAX_FILE_LIMIT: usize = 1 << 20;
+
+/// Reports a limit to a linked program, which can change only that on core dumps.
+pub(super) fn fixed_prlimit64(
+    kernel: &mut Kernel,
+    _process: i32,
+    resource: u32,
+    new: Pointer,
+    old: Pointer,
+) -> Result<()> {
+    let limits = kernel.default_limits(resource);
+    if resource != RLIMIT_CORE
+        && new.read_optional::<usize>()?.is_some_and(|soft| soft != limits[0])
+    {
+        return unsupported(format!("`setrlimit` with a new limit for resource {resource}"));
+    }
+    old.write_optional(limits)
+}
+
+pub(super) fn getrlimit(kernel: &mut Kernel, resource: u32, old: Pointer) -> Result<()> {
+    prlimit64(kernel, 0, resource, Pointer::guest(0), old)
+}
+
+pub(super) fn setrlimit(kernel: &mut Kernel, resource: u32, new: Pointer) -> Result<()> {
+    prlimit64(kernel, 0, resource, new, Pointer::guest(0))
+}
+
+pub(super) fn prlimit64(
+    kernel: &mut Kernel,
+    id: u32,
+    resource: u32,
+    new: Pointer,
+    old: Pointer,
+) -> Result<()> {
+    let new = new.read_optional::<[usize; 2]>()?;
+    let stores_limits = kernel.model.reports_settings();
+    if resource > RLIMIT_RTTIME && stores_limits {
+        return errno(EINVAL);
+    }
+    let me = kernel.process().id;
+    let id = if id == 0 || !stores_limits { me } else { kernel.named_thread(id as usize)?.process };
+    let default = kernel.default_limits(resource);
+    let limits = &mut kernel.processes.find(id).expect("a thread has a process").limits;
+    let current = *limits.get(&resource).unwrap_or(&default);
+    old.write_optional(current)?;
+    let Some([soft, hard]) = new else { return Ok(()) };
+    if stores_limits {
+        // Many machines allow more descriptors than a node reports at first.
+        let ceiling = if resource == RLIMIT_NOFILE && current[1] >= default[1] {
+            MAX_FILE_LIMIT
+        } else {
+            current[1]
+        };
+        if soft > hard {
+            return errno(EINVAL);
+        }
+        if hard > ceiling {
+            return errno(EPERM);
+        }
+        if resource == RLIMIT_STACK && id != me {
+            return unsupported("a change of another process's `RLIMIT_STACK`");
+        }
+        limits.insert(resource, [soft, hard]);
+    }
+    if resource == RLIMIT_STACK {
+        kernel.process().stack_limit = soft;
+        with_space(|space| space.grow_stack(soft, PROT_READ | PROT_WRITE))?;
+    }
+    Ok(())
+}
+
+pub(super) fn getrusage(kernel: &mut Kernel, who: i32, usage: Pointer) -> Result<()> {
+    if !(RUSAGE_CHILDREN..=RUSAGE_THREAD).contains(&who) && kernel.model.checks_arguments() {
+        return errno(EINVAL);
+    }
+    usage.fill(|_: &mut rusage| {})
+}
