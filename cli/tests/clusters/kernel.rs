@@ -49,7 +49,9 @@ fn a_script_finds_the_programs_in_the_callers_path_with_their_data() {
         printf '#!/bin/sh\n%s' 'case $PATH in *unused*) exit 1; esac
             grep true "${0%/lib/*}/share/data"' >b/lib/tool/bin/inner
         chmod +x a/bin/outer b/lib/tool/bin/inner"#;
-    assert!(Command::new("sh").args(["-ec", setup]).current_dir(&installed).status().unwrap().success());
+    assert!(
+        Command::new("sh").args(["-ec", setup]).current_dir(&installed).status().unwrap().success()
+    );
     let folders = ["unused", "a/bin", "/usr/bin", "/bin", "b/lib/tool/bin"];
     let path = std::env::join_paths(folders.map(|folder| installed.path().join(folder))).unwrap();
     let output = project.command("run cluster.toml --logs").env("PATH", path).output().unwrap();

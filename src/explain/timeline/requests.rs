@@ -54,7 +54,7 @@ pub(super) fn roles(rows: &[Row], patterns: &[usize], reason: &str, names: &[Str
     copies.shared_sort();
     let usual = copies.get(copies.len().saturating_sub(1) / 2).map_or(1, |median| 1.max(*median));
     let is_retried = |operation: &Operation<'_>| operation.copies.len() > usual;
-    for suspect in suspects(&operations, &named_values(reason, names), &is_retried) {
+    for suspect in suspects(&operations, &named_values(rows, reason, names), &is_retried) {
         let client = Some(suspect.client);
         for index in suspect.start..suspect.end.unwrap_or(suspect.start) {
             let Row { node, sender: Some((sender, _)), .. } = rows[index] else { continue };
@@ -88,12 +88,20 @@ fn handshakes(rows: &[Row], patterns: &[usize]) -> Vec<Role> {
     patterns.iter().map(|&pattern| roles[pattern]).collect()
 }
 
-/// Returns the values of the reason, and by how much its first number differs from the others.
-fn named_values(reason: &str, names: &[String]) -> BTreeSet<String> {
-    let words = Vec::from_iter(values(reason, names).map(|(_, word)| word));
-    let numbers = Vec::from_iter(words.iter().filter_map(|word| word.parse::<u64>().ok()));
+/// Returns the values of the reason, and by how much its first number differs from the others. If the
+/// last event lists several of them, as the read of a set does, what matters is the rest.
+fn named_values(rows: &[Row], reason: &str, names: &[String]) -> BTreeSet<String> {
+    let words = |text| Vec::from_iter(values(text, names).map(|(_, word)| word));
+    let named = words(reason);
+    let last = rows.iter().rfind(|row| row.kind == RowKind::Event);
+    let result = words(last.map_or("", |row| &row.text));
+    let (listed, rest): (Vec<&str>, Vec<&str>) = named.iter().partition(|it| result.contains(it));
+    if listed.len() > SUSPECTS && !rest.is_empty() {
+        return rest.into_iter().map(String::from).collect();
+    }
+    let numbers = Vec::from_iter(named.iter().filter_map(|word| word.parse::<u64>().ok()));
     let errors = numbers.iter().map(|number| number.abs_diff(numbers[0]).to_string());
-    words.into_iter().map(String::from).chain(errors).collect()
+    named.into_iter().map(String::from).chain(errors).collect()
 }
 
 fn suspects<'a>(
