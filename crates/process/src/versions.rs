@@ -190,6 +190,11 @@ impl Model {
         self >= Model::V3
     }
 
+    /// Returns whether a thread of an executable pauses if it keeps locking mutexes.
+    pub fn counts_locks(self) -> bool {
+        self >= Model::V3
+    }
+
     /// Returns whether a spinning thread yields.
     pub fn interrupts_spins(self) -> bool {
         self >= Model::V2

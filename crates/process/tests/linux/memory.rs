@@ -32,6 +32,12 @@ fn futexes() {
 #[test]
 fn each_process_keeps_its_own_memory() {
     compare("switches");
+    compare("turns");
+}
+
+#[test]
+fn a_loop_that_polls_under_a_mutex_lets_others_run() {
+    compare("polling");
 }
 
 #[test]

@@ -58,6 +58,10 @@ impl Kernel {
         self.fs.image.contents(inode).map_or(errno(ENODEV), |_| Ok((inode, mode == O_RDWR)))
     }
 
+    pub fn lower_path(&mut self, fd: i32) -> Option<String> {
+        Some(self.lower_file(fd)?.entry.path.clone())
+    }
+
     pub fn is_zero_device(&self, fd: i32) -> bool {
         self.table.id(fd).is_ok_and(|id| matches!(self.table.get(id).object, Object::Zero))
     }

@@ -5,9 +5,9 @@ use std::ops::Range;
 use libc::*;
 
 use super::pages::READ_WRITE;
-use super::rdrand;
 use super::region::{Backing, Region};
 use super::spaces::{Space, with_space};
+use super::{mutexes, rdrand};
 use crate::contents::PAGE_SIZE;
 use crate::kernel::views::{self, Source, UNBOUNDED, View};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
@@ -65,6 +65,9 @@ pub(in crate::sys) fn mmap(
     let is_code = protection & PROT_EXEC != 0 && matches!(backing, Backing::Real(..));
     with_space(|space| space.map(range.clone(), protection, backing))?;
     if is_code {
+        if let Some(path) = kernel.lower_path(fd).filter(|_| kernel.model.counts_locks()) {
+            with_space(|space| mutexes::intercept(space, range.start, path))?;
+        }
         let status = kernel.status((fd, ""), AT_EMPTY_PATH)?;
         let end = range.start + length.min(status.size.saturating_sub(offset));
         with_space(|space| {

@@ -161,6 +161,17 @@ impl Space {
             .try_for_each(|(start, region)| region.protect(*start, protection).map(drop))
     }
 
+    /// Overwrites bytes of a private region, whatever its protection.
+    pub(super) fn patch(&mut self, address: usize, bytes: &[u8]) -> Result<()> {
+        let protection = self.find(address).ok_or(Stop::Errno(EFAULT))?.1.protection;
+        let pages =
+            self.mapped(address - address % PAGE_SIZE, address % PAGE_SIZE + bytes.len())?;
+        self.protect(pages.clone(), READ_WRITE)?;
+        // SAFETY: the pages are the guest's (invariant 6), and writable.
+        unsafe { (address as *mut u8).copy_from(bytes.as_ptr(), bytes.len()) };
+        self.protect(pages, protection)
+    }
+
     /// Moves mapped pages to other addresses, where the last region fills the rest. With
     /// `keeps_old`, new mappings take their place.
     pub(super) fn relocate(

@@ -7,6 +7,7 @@
 //! - `mappings`: the calls for its memory; `memory` has the map that they change.
 //! - `spaces`: copies and swaps that for its processes, one `region` at a time, with `pages`.
 //! - `vdso`, `processor`, `rdrand`: clocks, and the instructions that would not repeat.
+//! - `mutexes`: pauses loops that poll under a mutex.
 //! - `trace`: prints its calls.
 //!
 //! # Invariants
@@ -26,6 +27,7 @@ mod frame;
 pub(super) mod loader;
 pub(super) mod mappings;
 mod memory;
+mod mutexes;
 mod pages;
 pub(super) mod processes;
 mod processor;

@@ -10,9 +10,7 @@ use yaxpeax_arch::LengthedInstruction;
 use yaxpeax_x86::amd64::{InstDecoder, Opcode};
 
 use super::frame::Frame;
-use super::pages::READ_WRITE;
 use super::spaces::Space;
-use crate::contents::PAGE_SIZE;
 use crate::kernel::{Kernel, Result};
 use crate::sys::pointer::Pointer;
 
@@ -106,14 +104,7 @@ pub(super) fn intercept(
             found.entry((origin, range.len())).or_insert_with(search).clone()
         })
     });
-    for address in offsets.into_iter().map(|offset| range.start + offset) {
-        let page = space.pages(address - address % PAGE_SIZE, PAGE_SIZE)?;
-        space.protect(page.clone(), READ_WRITE)?;
-        // SAFETY: the page is the guest's (invariant 6), and writable.
-        unsafe { (address as *mut u8).write(UD1) };
-        space.protect(page, protection)?;
-    }
-    Ok(())
+    offsets.into_iter().try_for_each(|offset| space.patch(range.start + offset, &[UD1]))
 }
 
 /// Executes the instruction that has raised `SIGILL`, if it is a replaced one.

@@ -24,7 +24,7 @@ const MAX_CONSTANT: usize = 16 << 20;
 /// Each dirty chunk may split a real mapping, and Linux limits their number.
 const MAX_DIRTY_CHUNKS: usize = 4096;
 
-type Page = [u8; PAGE_SIZE];
+pub(super) type Page = [u8; PAGE_SIZE];
 /// A copy of a region. Processes share the pages that none has changed since their `fork`.
 type Image = Rc<Vec<Rc<Page>>>;
 
@@ -243,14 +243,39 @@ impl Region {
         Ok(())
     }
 
+    fn is_similar(&self, other: &Region) -> bool {
+        self.length == other.length
+            && self.protection == other.protection
+            && self.has_own_pages == other.has_own_pages
+            && self.backing.is_same(&other.backing)
+    }
+
+    /// Returns whether one real mapping can serve both regions, until a call changes one.
+    pub fn stays_equal_to(&self, other: &Region) -> bool {
+        let is_constant = self.protection & PROT_WRITE == 0 && self.image.is_some();
+        self.is_similar(other) && (!self.has_own_pages || is_constant && self.image == other.image)
+    }
+
+    /// Returns whether the region is private, readable and writable, and not executable.
+    pub fn is_data(&self) -> bool {
+        self.has_own_pages && self.protection == READ_WRITE
+    }
+
+    /// Returns the page at `offset` in such a region that is not resident, unless it has never been.
+    pub fn parked_page(&mut self, offset: usize) -> Option<&mut Page> {
+        assert!(self.is_data() && !self.is_resident && offset + PAGE_SIZE <= self.length);
+        if let Some(image) = &mut self.image {
+            return Some(Rc::make_mut(&mut Rc::make_mut(image)[offset / PAGE_SIZE]));
+        }
+        let parking = self.parking.as_ref().filter(|parking| parking.is_occupied)?;
+        // SAFETY: the page is writable, and only this region uses it.
+        Some(unsafe { &mut *((parking.range.start + offset) as *mut Page) })
+    }
+
     /// Passes the real mapping to the region that another process has at the same address. Returns
     /// `false` if they are too different.
     pub fn hand_over(&mut self, start: usize, next: &mut Region) -> Result<bool> {
-        let is_similar = self.length == next.length
-            && self.protection == next.protection
-            && self.has_own_pages == next.has_own_pages
-            && self.backing.is_same(&next.backing);
-        if !is_similar {
+        if !self.is_similar(next) {
             return Ok(false);
         }
         if self.has_own_pages {

@@ -4,6 +4,8 @@
 //! zones only when its code runs or a call changes its memory. So a blocked call that is repeated
 //! in vain moves nothing.
 
+mod pairs;
+
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
@@ -131,16 +133,25 @@ fn free_slot<'a>(spaces: impl Iterator<Item = &'a Space>) -> usize {
     (1..ZONES).min_by_key(|zone| users[*zone]).expect("there are slots")
 }
 
+fn current_id() -> usize {
+    CURRENT.with_borrow(|space| space.id)
+}
+
 /// Selects the descriptors and the memory of the current thread's process.
 pub(in crate::sys) fn activate(kernel: &mut Kernel) {
     kernel.switch_descriptors();
     let id = kernel.process().space;
-    if CURRENT.with_borrow(|space| space.id) == id {
+    let old = current_id();
+    if old == id {
         return;
+    }
+    let is_used = kernel.processes.all.iter().any(|process| process.space == old);
+    if !is_used {
+        pairs::end();
     }
     OTHERS.with_borrow_mut(|others| {
         let old = CURRENT.take();
-        if kernel.processes.all.iter().any(|process| process.space == old.id) {
+        if is_used {
             others.insert(old.id, old);
         } else {
             old.end(others).expect(MOVES);
@@ -156,17 +167,19 @@ pub(in crate::sys) fn activate(kernel: &mut Kernel) {
 
 /// Puts the current space at its addresses (invariant 8).
 pub(super) fn put_in_place() {
-    if !IS_IN_PLACE.replace(true) {
+    if !IS_IN_PLACE.get() && !pairs::take_turn(current_id()) {
         CURRENT.with_borrow_mut(|space| {
             (0..space.zones.len())
                 .try_for_each(|index| space.claim(space.zones[index]))
                 .expect(MOVES)
         });
     }
+    IS_IN_PLACE.set(true);
 }
 
 /// Lends the current space, in place. Meanwhile, no `Pointer` can be used.
 pub(in crate::sys) fn with_space<T>(f: impl FnOnce(&mut Space) -> T) -> T {
+    pairs::end();
     put_in_place();
     CURRENT.with_borrow_mut(f)
 }
@@ -199,7 +212,10 @@ pub(in crate::sys) fn accessible(start: usize, length: usize, protection: i32) -
     if protection == PROT_READ && vdso.contains(&start) {
         return length.min(vdso.end - start);
     }
-    with_space(|space| {
+    put_in_place();
+    pairs::load(start..start.saturating_add(length));
+    put_in_place();
+    CURRENT.with_borrow(|space| {
         let mut end = start;
         while end - start < length
             && let Some((first, region)) = space.find(end)
@@ -217,7 +233,7 @@ pub(in crate::sys) fn accessible(start: usize, length: usize, protection: i32) -
 
 /// Copies writable bytes of a space that is not in place, if that is cheap.
 pub(in crate::sys) fn peek(address: usize, length: usize) -> Option<Vec<u8>> {
-    if IS_IN_PLACE.get() || !(1..=MAX_PEEKED).contains(&length) {
+    if IS_IN_PLACE.get() || !(1..=MAX_PEEKED).contains(&length) || pairs::includes(current_id()) {
         return None;
     }
     CURRENT.with_borrow(|space| {
@@ -253,10 +269,14 @@ pub(super) fn memory_map(id: usize) -> String {
     })
 }
 
-/// Handles a fault of a store, and returns whether the guest can repeat it.
-pub(super) fn track_store(address: usize) -> bool {
-    with_space(|space| space.find(address).is_some_and(|(_, region)| region.tracks_stores()))
-        && accessible(address, 1, PROT_WRITE) == 1
+/// Handles a page fault, and returns whether the guest can repeat its access.
+pub(super) fn repair_fault(address: usize, is_store: bool) -> bool {
+    let is_tracked =
+        |space: &Space| space.find(address).is_some_and(|(_, region)| region.tracks_stores());
+    let was_parked = pairs::load(address..address.saturating_add(1));
+    put_in_place();
+    was_parked
+        || is_store && CURRENT.with_borrow(is_tracked) && accessible(address, 1, PROT_WRITE) == 1
 }
 
 /// Visits the shared regions that have real mappings, in all spaces.

@@ -141,8 +141,8 @@ fn repair(frame: &mut Frame) -> bool {
     const WRITE_ACCESS: usize = 2;
     match frame.info.signal {
         SIGILL => node::with_kernel(|kernel| rdrand::emulate(kernel, frame)).is_some(),
-        SIGSEGV if frame[REG_TRAPNO] == PAGE_FAULT && frame[REG_ERR] & WRITE_ACCESS != 0 => {
-            spaces::track_store(frame[REG_CR2])
+        SIGSEGV if frame[REG_TRAPNO] == PAGE_FAULT => {
+            spaces::repair_fault(frame[REG_CR2], frame[REG_ERR] & WRITE_ACCESS != 0)
         }
         _ => false,
     }

@@ -19,6 +19,9 @@ const CLOCKS: usize = START + PAGE_SIZE;
 pub(super) const SYSCALL: usize = START + PAGE_SIZE / 2;
 /// After this many reads in a row, the next is a system call, which pauses the thread.
 const READS_PER_CALL: i64 = 1000;
+/// The same for the locks of [mutexes](super::mutexes), and the address of their count.
+const LOCKS_PER_CALL: i64 = 10_000;
+pub(super) const LOCKS_LEFT: usize = CLOCKS + offset_of!(Clocks, locks_left);
 const NANOS_PER_MICRO: u64 = 1000;
 /// The ELF hash of `LINUX_2.6`.
 const VERSION_HASH: u32 = 0x3ae_75f6;
@@ -26,6 +29,9 @@ const VERSION_HASH: u32 = 0x3ae_75f6;
 #[repr(C)]
 struct Clocks {
     reads_left: i64,
+    locks_left: i64,
+    /// The number of pauses for locks. It shifts the next, so that a loop pauses at different places.
+    lock_pauses: u8,
     /// The nanoseconds that are added to `CLOCK_REALTIME`. Each read within a microsecond adds
     /// one, because programs use the time as a unique id.
     nanos: u64,
@@ -125,9 +131,12 @@ pub(super) fn install() -> Result<()> {
     }
 }
 
-/// Returns whether the current call comes from a loop that waits for the clock to advance.
+/// Returns whether the current call comes from a loop that waits for the clock or another thread.
 pub(super) fn is_exhausted() -> bool {
-    with_clocks(|clocks| clocks.reads_left < 0)
+    with_clocks(|clocks| {
+        clocks.lock_pauses = clocks.lock_pauses.wrapping_add((clocks.locks_left < 0).into());
+        clocks.reads_left < 0 || clocks.locks_left < 0
+    })
 }
 
 /// Copies the clocks before the guest continues. Time passes only during a trap.
@@ -135,6 +144,7 @@ pub(super) fn update() {
     let time = |id: clockid_t| split_micros(clock(id), NANOS_PER_MICRO);
     with_clocks(|clocks| {
         clocks.reads_left = READS_PER_CALL;
+        clocks.locks_left = LOCKS_PER_CALL + i64::from(clocks.lock_pauses);
         let is_stale = |id: clockid_t| clocks.times[id as usize] != time(id);
         if is_stale(CLOCK_REALTIME) || is_stale(CLOCK_MONOTONIC) {
             clocks.times = std::array::from_fn(|id| time(id as clockid_t));
