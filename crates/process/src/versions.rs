@@ -141,7 +141,8 @@ impl Model {
         self >= Model::V3
     }
 
-    /// Returns whether there are Unix datagram sockets, and a Unix stream reports its sender.
+    /// Returns whether there are Unix datagram sockets, a Unix stream reports its sender, and only
+    /// streams raise `SIGPIPE`.
     pub fn has_unix_datagrams(self) -> bool {
         self >= Model::V3
     }

@@ -208,6 +208,14 @@ impl Kernel {
         result
     }
 
+    /// Returns whether `EPIPE` from the current call comes with a signal.
+    pub fn raises_sigpipe(&self) -> bool {
+        let object = self.table.running.map(|reference| &self.table.get(reference.id).object);
+        let is_datagram =
+            matches!(object, Some(Object::Socket(socket)) if socket.kind != libc::SOCK_STREAM);
+        !(is_datagram && self.model.has_unix_datagrams())
+    }
+
     /// Returns whether a call on this description waits until it is ready.
     pub(super) fn blocks(&self, id: Id, may_wait: bool) -> bool {
         let running = self.table.running.filter(|reference| reference.id == id);

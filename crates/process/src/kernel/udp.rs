@@ -9,6 +9,7 @@ use super::addresses::{Address, Route};
 use super::control::{ControlMessage, SendOptions};
 use super::datagrams::Message;
 use super::descriptors::Id;
+use super::interfaces::ETHERNET;
 use super::options::DEFAULT_HOP_LIMIT;
 use super::sockets::Socket;
 use super::{Kernel, Result, Stop, errno, unsupported};
@@ -17,6 +18,9 @@ use crate::wire::Effect;
 
 const MAX_IPV4_PAYLOAD: usize = 65_507;
 const MAX_IPV6_PAYLOAD: usize = 65_527;
+/// The sizes of the headers of IP and UDP together.
+const IPV4_HEADERS: usize = 28;
+const IPV6_HEADERS: usize = 48;
 /// The most datagrams that `UDP_SEGMENT` makes of one payload.
 const MAX_SEGMENTS: usize = 128;
 
@@ -42,6 +46,20 @@ fn check_size(length: usize, to: SocketAddr) -> Result<()> {
     if length > max { errno(EMSGSIZE) } else { Ok(()) }
 }
 
+impl Socket {
+    /// Returns whether a datagram to another node would need fragments that the socket forbids.
+    fn exceeds_mtu(&self, length: usize, to: SocketAddr) -> bool {
+        let (discovery, headers) = if to.is_ipv6() {
+            ((SOL_IPV6, IPV6_MTU_DISCOVER), IPV6_HEADERS)
+        } else {
+            ((SOL_IP, IP_MTU_DISCOVER), IPV4_HEADERS)
+        };
+        let forbids = matches!(self.option(discovery), IP_PMTUDISC_DO..=IP_PMTUDISC_INTERFACE)
+            || to.is_ipv6() && self.has(SOL_IPV6, IPV6_DONTFRAG);
+        forbids && headers + length > ETHERNET.mtu as usize
+    }
+}
+
 impl Kernel {
     pub(super) fn send_datagrams(
         &mut self,
@@ -59,6 +77,13 @@ impl Kernel {
         check_size(length, corked.route.to)?;
         if length.div_ceil(corked.options.max_payload()) > MAX_SEGMENTS {
             return errno(EINVAL);
+        }
+        let longest = length.min(corked.options.max_payload());
+        if corked.route.node != self.me
+            && self.model.has_interfaces()
+            && self.socket_ref(id).exceeds_mtu(longest, corked.route.to)
+        {
+            return errno(EMSGSIZE);
         }
         corked.payload.extend(bytes);
         let socket = self.socket_at(id);

@@ -233,6 +233,7 @@ static void rights(void) {
 static void datagrams(void) {
     int target = socket(AF_UNIX, SOCK_DGRAM, 0), fd = socket(AF_UNIX, SOCK_DGRAM, 0);
     struct sockaddr_un path = {AF_UNIX, "socket"};
+    signal(SIGPIPE, SIG_DFL);
     SHOW(write(fd, "a", 1));
     SHOW(sendto(fd, "a", 1, 0, &path, sizeof path));
     SHOW(bind(target, &path, sizeof path));

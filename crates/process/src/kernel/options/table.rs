@@ -128,6 +128,7 @@ options! {
         IP_BIND_ADDRESS_NO_PORT, Flag;
         IP_FREEBIND, Flag;
         IP_MTU, ReadOnly;
+        IP_MTU_DISCOVER = IP_PMTUDISC_WANT, Range(0, IP_PMTUDISC_OMIT);
         IP_OPTIONS, Structure;
         IP_PKTINFO, Flag;
         IP_RECVORIGDSTADDR, Flag;
@@ -136,8 +137,7 @@ options! {
         IP_TOS, Byte;
         IP_TTL = DEFAULT_HOP_LIMIT, RangeOr(1, 255, -1);
 
-        // Only stored: there are no fragments, multicast packets, ICMP errors or IP options.
-        IP_MTU_DISCOVER = IP_PMTUDISC_WANT, Range(0, IP_PMTUDISC_OMIT);
+        // Only stored: there are no multicast packets, ICMP errors or IP options.
         IP_MULTICAST_ALL = 1, Range(0, 1);
         IP_MULTICAST_LOOP = 1, Flag;
         IP_MULTICAST_TTL = 1, RangeOr(0, 255, -1);
@@ -167,8 +167,10 @@ options! {
         MCAST_JOIN_GROUP, Unsupported;
     }
     SOL_IPV6 {
+        IPV6_DONTFRAG, Flag;
         IPV6_FREEBIND, Flag;
         IPV6_MTU, Structure;
+        IPV6_MTU_DISCOVER = IP_PMTUDISC_WANT, Range(0, IP_PMTUDISC_OMIT);
         IPV6_RECVHOPLIMIT, Flag;
         IPV6_RECVORIGDSTADDR, Flag;
         IPV6_RECVPKTINFO, Flag;
@@ -178,8 +180,6 @@ options! {
         IPV6_V6ONLY, Flag;
 
         // Only stored, as for IPv4. There are no extension headers.
-        IPV6_DONTFRAG, Flag;
-        IPV6_MTU_DISCOVER = IP_PMTUDISC_WANT, Range(0, IP_PMTUDISC_OMIT);
         IPV6_MULTICAST_ALL = 1, Flag;
         IPV6_MULTICAST_HOPS = 1, RangeOr(0, 255, -1);
         IPV6_MULTICAST_LOOP = 1, Range(0, 1);

@@ -34,11 +34,6 @@ impl Kernel {
         reached.map(|member| member.id).collect()
     }
 
-    /// Sends a signal on behalf of the kernel.
-    pub fn signal_process(&mut self, id: usize, signal: i32) {
-        self.send_signal(Target::Process(id), SignalInfo::from_kernel(signal));
-    }
-
     /// Sends a valid signal. A target that does not exist is ignored.
     pub fn send_signal(&mut self, target: Target, info: SignalInfo) {
         let may_queue = self.model.has_signal_details();

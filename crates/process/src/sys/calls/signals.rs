@@ -235,6 +235,7 @@ pub(super) fn mask_call(kernel: &mut Kernel, mask: Pointer) -> Result<()> {
 pub(super) fn raise_sigpipe(kernel: &mut Kernel, result: Result, flags: i32) -> Result {
     if matches!(result, Err(Stop::Errno(EPIPE)))
         && flags & MSG_NOSIGNAL == 0
+        && kernel.raises_sigpipe()
         && !kernel.inherits_ignored_sigpipe()
     {
         let thread = kernel.threads.current().id;

@@ -75,6 +75,13 @@ impl Case {
                 let mut class = [0];
                 socket.recv(&mut class)?;
                 assert_eq!(class, [2]);
+                socket.send(&[0; 1453])?;
+                ffi::set_option(&socket, (SOL_IPV6, libc::IPV6_DONTFRAG), &1i32.to_ne_bytes())?;
+                socket.send(&[0; 1452])?;
+                assert_eq!(
+                    socket.send(&[0; 1453]).unwrap_err().raw_os_error(),
+                    Some(libc::EMSGSIZE)
+                );
             }
             Case::SocketFile { removes_stale } => {
                 if removes_stale {
