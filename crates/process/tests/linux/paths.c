@@ -1,6 +1,9 @@
 // The flags of `open`, the contents and attributes of files, and their names.
 #include "show.h"
+#include <assert.h>
 #include <dirent.h>
+#include <linux/magic.h>
+#include <sys/vfs.h>
 #include <sys/xattr.h>
 
 static _Alignas(4096) char buffer[8192];
@@ -22,22 +25,28 @@ static void contents(void) {
     SHOW(preadv2(fd, &room, 1, 1, RWF_HIPRI));
     SHOW(fallocate(fd, FALLOC_FL_PUNCH_HOLE, 1, 2));
     SHOW(fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 1, 2));
-    SHOW(fallocate(fd, FALLOC_FL_ZERO_RANGE, 7, 4));
     SHOW(fallocate(fd, 0, 0, 0));
     dump(fd);
     SHOW(lseek(fd, 2, SEEK_DATA));
     SHOW(lseek(fd, 2, SEEK_HOLE));
-    SHOW(lseek(fd, 11, SEEK_DATA));
+    SHOW(lseek(fd, 8, SEEK_DATA));
     SHOW(sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE));
     SHOW(sync_file_range(fd, -1, 0, 0));
     SHOW(posix_fadvise(fd, 0, 0, 99));
     SHOW(syncfs(-1));
-    fd = open("direct", O_RDWR | O_CREAT | O_DIRECT, 0600);
-    SHOW(write(fd, buffer, 4096));
-    SHOW(write(fd, buffer, 100));
-    SHOW(pread(fd, buffer, 4096, 1));
-    SHOW(pread(fd, buffer, 8192, 0));
-    SHOW(fcntl(fd, F_SETFL, 0) ?: write(fd, buffer, 100));
+    close(creat("direct", 0600));
+
+    // File systems differ in the rest. A host has ext4.
+    struct statfs system;
+    if (fstatfs(fd, &system) || system.f_type != EXT4_SUPER_MAGIC) return;
+    assert(fallocate(fd, FALLOC_FL_ZERO_RANGE, 7, 2) == 0);
+    assert(pread(fd, buffer, 9, 6) == 3 && memcmp(buffer, "c\0\0", 3) == 0);
+    fd = open("direct", O_RDWR | O_DIRECT);
+    assert(write(fd, buffer, 4096) == 4096);
+    assert(write(fd, buffer, 100) == -1 && errno == EINVAL);
+    assert(pread(fd, buffer, 4096, 1) == -1 && errno == EINVAL);
+    assert(pread(fd, buffer, 8192, 0) == 4096);
+    assert(fcntl(fd, F_SETFL, 0) == 0 && write(fd, buffer, 100) == 100);
 }
 
 static void attributes(void) {

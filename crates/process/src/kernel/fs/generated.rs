@@ -103,11 +103,13 @@ impl Kernel {
             MEMORY.map(|(name, gib)| format!("{:<16}{:>8} kB", format!("{name}:"), gib << 20));
         add("/proc/meminfo", &memory.join("\n"));
         add("/proc/cpuinfo", &[0, 1].map(processor).join("\n"));
-        for core in ["0", "1"] {
+        for (core, mask) in [("0", "1"), ("1", "2")] {
             let topology = format!("/sys/devices/system/cpu/cpu{core}/topology");
             add(&format!("{topology}/core_id"), core);
             add(&format!("{topology}/thread_siblings_list"), core);
             add(&format!("{topology}/core_siblings_list"), "0-1");
+            add(&format!("{topology}/thread_siblings"), mask);
+            add(&format!("{topology}/core_siblings"), "3");
             add(&format!("{topology}/physical_package_id"), "0");
         }
         files

@@ -383,7 +383,10 @@ impl Kernel {
         let is_input = self.model.has_coherent_files() && end.upper.is_some();
         let is_volatile = self.model.has_volatile_files() && is_within(&end.path, "/dev/shm");
         if is_kernel_path(&end.path) && !is_input && !is_volatile {
-            if self.has_kernel_files() && end.path != "/dev/ptmx" {
+            if end.path == "/dev/ptmx" {
+                return unsupported("a pseudo-terminal");
+            }
+            if self.has_kernel_files() {
                 return errno(if end.path == "/dev/tty" { ENXIO } else { EACCES });
             }
             // Shells look for a terminal, and runtimes try to tune the kernel.
