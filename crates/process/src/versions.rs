@@ -141,7 +141,8 @@ impl Model {
         self >= Model::V3
     }
 
-    /// Returns whether there are Unix datagram sockets, and a Unix stream reports its sender.
+    /// Returns whether there are Unix datagram sockets, a Unix stream reports its sender, and only
+    /// streams raise `SIGPIPE`.
     pub fn has_unix_datagrams(self) -> bool {
         self >= Model::V3
     }
@@ -187,6 +188,11 @@ impl Model {
 
     /// Returns whether `rdrand` and `rdseed` return simulated entropy.
     pub fn emulates_rdrand(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether a thread of an executable pauses if it keeps locking mutexes.
+    pub fn counts_locks(self) -> bool {
         self >= Model::V3
     }
 
