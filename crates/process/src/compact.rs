@@ -203,6 +203,7 @@ mod tests {
                 r#"<34 bytes> "select n from t\nwhere k='é'""#,
             ),
             (b"D\0\0\0\x0b\0\x01\0\0\0\x017C\0\0\0\x0dSELECT 1\0", r#"<26 bytes> "7" "SELECT 1""#),
+            (b"\x0e\x03REQUEST_METHODGET", r#"<19 bytes> "REQUEST_METHODGET""#),
             (b"\x01\0\0\0\x01", "0x0100000001"),
             (b"$-1\r\n", "$-1"),
             (b"\0\0\0\0\0\0\0\0\x0a\x03key\x12\x0242(\x01", r#"<19 bytes> "key" "42""#),

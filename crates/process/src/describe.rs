@@ -59,7 +59,9 @@ pub(crate) fn loss(target: &str, changes: &[Change], kept: usize, torn: Option<&
     let unsynced = changes.len();
     let lost = unsynced - kept;
     if let Some(first @ (Change::Relink { .. } | Change::Exchange(_))) = changes.get(kept) {
-        let later = if lost > 1 { " and all later changes to directories" } else { "" };
+        let later = changes[kept + 1..].last().map_or(String::new(), |last| {
+            format!(" and all later changes to directories, up to {}", change(last))
+        });
         return format!("to lose {}{later}: no fsync of the directory completed", change(first));
     }
     let amount = match (lost, unsynced) {

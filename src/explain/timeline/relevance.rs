@@ -30,10 +30,13 @@ const SAME_KIND: i32 = 2;
 const MIN_REPEAT_SCORE: i32 = 50;
 /// The score that a handshake needs, which it has only as a clue or a cause.
 const MIN_HANDSHAKE_SCORE: i32 = 70;
+const LAST_WORDS: usize = 2;
 const DETAILS_BEFORE_CRASH: usize = 4;
 /// The number of characters that are kept of a text, and of the context before a distant clue.
 const WIDTH: usize = 120;
 const CONTEXT: usize = 30;
+/// The number of characters that are kept of each end of a fault, which may list many files.
+const FAULT_END: usize = 200;
 
 fn base_score(kind: RowKind) -> i32 {
     match kind {
@@ -134,7 +137,6 @@ fn scores(
     roles: &[Role],
     bonuses: &[i32],
 ) -> Vec<i32> {
-    let is_log = |row: &Row| matches!(row.kind, RowKind::Log | RowKind::Notice);
     let frequencies = count(patterns.iter().copied());
     let bursts = count(rows.iter().filter(|row| is_log(row)).map(|row| row.step));
     let mut scores = Vec::new();
@@ -159,6 +161,7 @@ fn scores(
             scores[reply] += CLUE;
         }
     }
+    last_words(rows).into_iter().for_each(|index| scores[index] += CLUE);
     scores.iter_mut().zip(bonuses).for_each(|(score, bonus)| *score += bonus);
     let focus = (0..bonuses.len()).max_by_key(|&index| bonuses[index]);
     let Some(last) = focus.or_else(|| last_effect(rows)) else { return scores };
@@ -172,6 +175,25 @@ fn scores(
         scores[index] += CLUE;
     }
     scores
+}
+
+fn is_log(row: &Row) -> bool {
+    matches!(row.kind, RowKind::Log | RowKind::Notice)
+}
+
+/// Returns the last log lines of the nodes that have sent nothing since their restart.
+fn last_words(rows: &[Row]) -> Vec<usize> {
+    let mut silent: BTreeMap<_, (usize, Vec<usize>)> = BTreeMap::new();
+    for (index, row) in rows.iter().enumerate() {
+        if row.kind == RowKind::Restart {
+            silent.insert(row.node, (row.step, Vec::new()));
+        } else if let Some((sender, sent)) = row.sender {
+            silent.retain(|node, (restart, _)| *node != Some(sender) || sent < *restart);
+        } else if let Some((_, lines)) = silent.get_mut(&row.node).filter(|_| is_log(row)) {
+            lines.push(index);
+        }
+    }
+    silent.into_values().flat_map(|(_, lines)| lines.into_iter().rev().take(LAST_WORDS)).collect()
 }
 
 /// Returns the row that is closest to the violation: an event of the last step, or the last row.
@@ -238,10 +260,14 @@ fn count<K: Ord>(keys: impl Iterator<Item = K>) -> BTreeMap<K, usize> {
     counts
 }
 
-/// Shortens the text of a row to its start and the part around its clue. Faults stay whole.
+/// Shortens the text of a row to its start and the part around its clue. Faults keep both ends.
 fn shorten(Row { kind, text, .. }: &Row, clue: Option<usize>) -> String {
     let is_fault = matches!(kind, RowKind::Crash | RowKind::Restart | RowKind::Fault);
-    if is_fault || text.chars().count() <= WIDTH {
+    let length = text.chars().count();
+    if is_fault && length > 2 * FAULT_END {
+        return folded(text, FAULT_END) + &String::from_iter(text.chars().skip(length - FAULT_END));
+    }
+    if is_fault || length <= WIDTH {
         return text.clone();
     }
     match clue.map(|offset| text[..offset].chars().count()) {

@@ -38,6 +38,8 @@ enum Case {
     Retries,
     /// Two clients add values in sessions, and once do so at the same time.
     Race,
+    /// The server writes many files without a sync, and hangs after a restart.
+    StuckRecovery,
 }
 
 impl Program for Case {
@@ -71,6 +73,20 @@ impl Program for Case {
             (Case::Retries | Case::Race, _) => {
                 sleep(SESSION_INTERVAL * (LOST_VALUE - FIRST_VALUE));
                 add(&host, RIVAL_VALUE, 1);
+            }
+            (Case::StuckRecovery, "server") => {
+                for name in 'a'..='z' {
+                    std::fs::write(format!("/tmp/{name}"), "1").unwrap();
+                    eprintln!("opening {name} in start {}", host.restarts());
+                }
+                std::fs::File::open("/tmp").unwrap().sync_all().unwrap();
+                sleep(Duration::from_secs(100));
+            }
+            (Case::StuckRecovery, _) => {
+                for name in 'a'..='z' {
+                    sleep(Duration::from_millis(200));
+                    host.emit(Ok(format!("no answer for {name}")));
+                }
             }
             (Case::TwoWrites, "server") => {
                 let (stream, _) = TcpListener::bind("0.0.0.0:8").unwrap().accept().unwrap();
@@ -241,6 +257,23 @@ fn a_summary_shows_the_requests_that_explain_a_wrong_sum_and_no_handshakes() {
         }
         assert!(!messages.iter().any(|text| text.starts_with("hello")), "{summary}");
     }
+}
+
+#[test]
+fn a_summary_shortens_a_restart_and_shows_the_last_line_of_a_silent_node() {
+    let config = endless(3.s()).fault_kinds(FaultKinds { power: true, ..FaultKinds::NONE });
+    let mut stuck = scenario(Case::StuckRecovery).may_crash([NodeId(0)]).simulation(config);
+    stuck.protocol.crash_points(0);
+    let has_long_restart =
+        |timeline: &Timeline| texts(timeline, RowKind::Restart).iter().any(|text| text.len() > 500);
+    let full = (0..20).map(|run| stuck.timeline_of_run(1, run)).find(has_long_restart).unwrap();
+    let summary = full.abridged(2 * texts(&full, RowKind::Restart).len() + 8);
+    assert!(!has_long_restart(&summary), "{summary}");
+    assert_eq!(
+        texts(&summary, RowKind::Log).last(),
+        texts(&full, RowKind::Log).last(),
+        "{summary}"
+    );
 }
 
 #[test]
