@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use libc::{
-    EAGAIN, EBADF, EINVAL, EPOLLIN, O_ACCMODE, O_APPEND, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY,
-};
+use libc::*;
 
 use super::fs::OpenFile;
+use super::fs::inotify::Inotify;
 use super::fs::lower::LowerFile;
 use super::locks::{LockTable, Owner};
+use super::pipes::Pipes;
 use super::poll::Interest;
 use super::sockets::Socket;
 use super::threads::Wait;
 use super::timers::TimerFd;
-use super::{Kernel, Result, Stop, errno, unsupported};
-use crate::settings::Model;
+use super::watches::Watch;
+use super::{Kernel, Result, Stop, errno};
 
 /// The limit on descriptors.
 pub(crate) const MAX_OPEN_FILES: usize = 1 << 16;
@@ -26,11 +26,19 @@ pub(super) enum Object {
     /// stdout or stderr.
     Log,
     Null,
+    Zero,
+    Full,
     Random,
+    /// An end of the pipe with this inode.
+    Pipe(u32),
+    Inotify(Box<Inotify>),
     Epoll(Vec<Interest>),
-    /// An `eventfd`.
-    EventFd(u64),
+    EventFd {
+        count: u64,
+        is_semaphore: bool,
+    },
     Timer(TimerFd),
+    Watch(Watch),
     Socket(Box<Socket>),
     File(OpenFile),
     /// A real or generated file of a guest.
@@ -62,10 +70,13 @@ pub(super) struct Table {
     parked: BTreeMap<usize, Vec<Option<Id>>>,
     pub descriptions: Vec<Option<Description>>,
     pub locks: LockTable,
+    pub pipes: Pipes,
     /// The reference of the call that is running.
     running: Option<Reference>,
     /// The references of blocked calls, which keep their descriptions open.
     blocked: Vec<Reference>,
+    /// The descriptions in the queues of Unix sockets, which keep them open too.
+    pub in_flight: Vec<Id>,
 }
 
 /// Puts `value` into the first free slot from `min` on, and returns its index.
@@ -94,6 +105,11 @@ impl Table {
         self.parked.insert(child, self.descriptors.clone());
     }
 
+    /// Returns the descriptors of a process.
+    pub fn descriptors_of(&self, process: usize) -> &[Option<Id>] {
+        self.parked.get(&process).unwrap_or(&self.descriptors)
+    }
+
     pub fn attach(&mut self, id: Id) -> usize {
         insert(&mut self.descriptors, 0, id)
     }
@@ -110,6 +126,13 @@ impl Table {
             return Ok(reference.id);
         }
         self.descriptors.get(fd as usize).copied().flatten().ok_or(Stop::Errno(EBADF))
+    }
+
+    /// Counts what keeps a description open.
+    pub fn references(&self, id: Id) -> usize {
+        let descriptors = self.parked.values().chain([&self.descriptors]).flatten().flatten();
+        let calls = self.blocked.iter().chain(&self.running).map(|reference| &reference.id);
+        descriptors.chain(calls).chain(&self.in_flight).filter(|other| **other == id).count()
     }
 
     pub fn get(&self, id: Id) -> &Description {
@@ -138,11 +161,22 @@ impl Kernel {
         (0..).zip(&self.table.descriptors).filter_map(|(fd, id)| id.and(Some(fd))).collect()
     }
 
+    /// Keeps a description without a descriptor open while the current call blocks.
+    pub(super) fn hold_description(&mut self, id: Id) {
+        let (thread, flags) = (self.threads.current().id, self.table.get(id).flags);
+        self.table.blocked.push(Reference { thread, fd: -1, id, flags });
+    }
+
+    /// Takes the description that the blocked call of a thread keeps open.
+    pub(super) fn take_description(&mut self, thread: usize) -> Option<Id> {
+        let index = self.table.blocked.iter().position(|reference| reference.thread == thread)?;
+        Some(self.table.blocked.swap_remove(index).id)
+    }
+
     /// Forgets the description of a blocked call that will not be repeated.
     pub(super) fn cancel_reference(&mut self, thread: usize) {
-        let blocked = &mut self.table.blocked;
-        if let Some(index) = blocked.iter().position(|reference| reference.thread == thread) {
-            let id = blocked.swap_remove(index).id;
+        self.table.locks.waiters.remove(&thread);
+        if let Some(id) = self.take_description(thread) {
             self.release_if_unused(id);
         }
     }
@@ -154,7 +188,7 @@ impl Kernel {
         fd: i32,
         attempt: impl FnOnce(&mut Kernel) -> Result,
     ) -> Result {
-        if self.model == Model::V1 {
+        if !self.model.holds_descriptions() {
             return attempt(self);
         }
         let thread = self.threads.current().id;
@@ -172,6 +206,14 @@ impl Kernel {
             self.release_if_unused(reference.id);
         }
         result
+    }
+
+    /// Returns whether `EPIPE` from the current call comes with a signal.
+    pub fn raises_sigpipe(&self) -> bool {
+        let object = self.table.running.map(|reference| &self.table.get(reference.id).object);
+        let is_datagram =
+            matches!(object, Some(Object::Socket(socket)) if socket.kind != libc::SOCK_STREAM);
+        !(is_datagram && self.model.has_unix_datagrams())
     }
 
     /// Returns whether a call on this description waits until it is ready.
@@ -199,9 +241,14 @@ impl Kernel {
         result
     }
 
+    /// Returns the description of `fd`, unless it only names a path.
+    pub fn usable(&self, fd: i32) -> Result<Id> {
+        if self.flags(fd)? & O_PATH == 0 { self.table.id(fd) } else { errno(EBADF) }
+    }
+
     /// Returns the description of `fd`, unless its access mode is `forbidden`.
     pub(super) fn accessible(&self, fd: i32, forbidden: i32) -> Result<Id> {
-        let id = self.table.id(fd)?;
+        let id = self.usable(fd)?;
         if self.table.get(id).flags & O_ACCMODE == forbidden { errno(EBADF) } else { Ok(id) }
     }
 
@@ -211,23 +258,41 @@ impl Kernel {
             Object::Log | Object::Null | Object::Stdout => Ok(0),
             Object::Stdin => self.read_stdin(id, buffer),
             Object::Random => Ok(self.fill_random(buffer)),
-            Object::Socket(_) if buffer.is_empty() && self.model != Model::V1 => Ok(0),
+            Object::Socket(_) if buffer.is_empty() && self.model.has_socket_details() => Ok(0),
             Object::Socket(_) => Ok(self.receive(fd, buffer, 0)?.length.min(buffer.len())),
             Object::File(_) | Object::Lower(_) => self.read_file(fd, buffer, None),
-            Object::EventFd(0) if buffer.len() >= 8 => {
+            Object::Zero | Object::Full => {
+                buffer.fill(0);
+                Ok(buffer.len())
+            }
+            Object::Pipe(_) => {
+                let length = self.peek_pipe(id, buffer, true)?;
+                self.consume_pipe(id, length)
+            }
+            Object::Inotify(inotify) => {
+                let result = inotify.read(buffer);
+                self.or_block(id, (true, None), result)
+            }
+            Object::EventFd { count: 0, .. } if buffer.len() >= 8 => {
                 self.or_block(id, (true, None), errno(EAGAIN))
             }
-            Object::EventFd(count) if buffer.len() >= 8 => {
-                buffer[..8].copy_from_slice(&std::mem::take(count).to_ne_bytes());
+            Object::EventFd { count, is_semaphore } if buffer.len() >= 8 => {
+                let amount = if *is_semaphore { 1 } else { *count };
+                *count -= amount;
+                buffer[..8].copy_from_slice(&amount.to_ne_bytes());
+                if self.model.checks_arguments() {
+                    self.wake(id, EPOLLOUT);
+                }
                 Ok(8)
             }
+            &mut Object::Watch(watch) => self.read_watch(id, watch, buffer),
             Object::Timer(_) => {
                 let count = buffer.first_chunk_mut().ok_or(Stop::Errno(EINVAL))?;
                 let result = self.read_timer(fd);
                 *count = self.or_block(id, (true, None), result)?.to_ne_bytes();
                 Ok(count.len())
             }
-            Object::EventFd(_) | Object::Epoll(_) => errno(EINVAL),
+            Object::EventFd { .. } | Object::Epoll(_) => errno(EINVAL),
         }
     }
 
@@ -236,16 +301,30 @@ impl Kernel {
         match (&mut self.table.get_mut(id).object, bytes.first_chunk()) {
             (Object::Log, _) => self.log(bytes),
             (Object::Stdout, _) => self.write_stdout(bytes),
-            (Object::Stdin | Object::Lower(_), _) => return errno(EBADF),
-            (Object::Null | Object::Random, _) => {}
+            (Object::Stdin | Object::Inotify(_), _) => return errno(EBADF),
+            (Object::Lower(_), _) => return self.write_thread_name(fd, bytes),
+            (Object::Full, _) => return errno(ENOSPC),
+            (Object::Pipe(_), _) => return self.write_pipe(id, bytes),
+            (Object::Null | Object::Zero | Object::Random, _) => {}
             (Object::Socket(_), _) => return self.send(fd, bytes, None, &[], 0),
             (Object::File(_), _) => return self.write_file(fd, bytes, None),
-            (Object::EventFd(count), Some(amount)) => {
-                *count = count.saturating_add(u64::from_ne_bytes(*amount));
+            (&mut Object::EventFd { count, is_semaphore }, Some(amount)) => {
+                let amount = u64::from_ne_bytes(*amount);
+                if !self.eventfd_accepts(count, amount) {
+                    let error = if amount == u64::MAX { EINVAL } else { EAGAIN };
+                    return self.or_block(id, (true, None), errno(error));
+                }
+                let count = count.saturating_add(amount);
+                self.table.get_mut(id).object = Object::EventFd { count, is_semaphore };
                 self.wake(id, EPOLLIN);
                 return Ok(8);
             }
-            (Object::EventFd(_) | Object::Epoll(_) | Object::Timer(_), _) => return errno(EINVAL),
+            (
+                Object::EventFd { .. } | Object::Epoll(_) | Object::Timer(_) | Object::Watch(_),
+                _,
+            ) => {
+                return errno(EINVAL);
+            }
         }
         Ok(bytes.len())
     }
@@ -254,28 +333,29 @@ impl Kernel {
         let id = self.table.id(fd)?;
         self.table.descriptors[fd as usize] = None;
         // Closing any descriptor of a file releases the locks that the process has on it.
-        self.unlock_ranges(id, Owner::Process);
+        let owner = self.process_owner();
+        self.unlock(id, owner);
         self.release_if_unused(id);
         Ok(0)
     }
 
-    fn release_if_unused(&mut self, id: Id) {
-        let is_in_call = self.table.blocked.iter().any(|reference| reference.id == id);
-        let has_it = |descriptors: &Vec<_>| descriptors.contains(&Some(id));
-        if !is_in_call
-            && !has_it(&self.table.descriptors)
-            && !self.table.parked.values().any(has_it)
-        {
+    pub(super) fn release_if_unused(&mut self, id: Id) {
+        if self.table.references(id) == 0 {
             self.release(id);
         }
     }
 
     /// Frees a description that has no descriptor.
     pub(super) fn release(&mut self, id: Id) {
+        self.net.owners.remove(&id);
         if let Object::Socket(_) = self.table.get(id).object {
             self.close_socket(id);
         }
-        self.unlock_ranges(id, Owner::Description(id));
+        self.close_pipe(id);
+        self.unlock(id, Owner::Description(id));
+        self.table.locks.whole.remove(&id);
+        let writes = self.table.get(id).flags & O_ACCMODE != O_RDONLY;
+        self.notify_description(id, if writes { IN_CLOSE_WRITE } else { IN_CLOSE_NOWRITE });
         if let Some(Description { object: Object::Timer(_), .. }) =
             self.table.descriptions[id].take()
         {
@@ -304,6 +384,9 @@ impl Kernel {
         if fd == target {
             return Ok(fd as usize);
         }
+        if target as usize >= MAX_OPEN_FILES && self.model.checks_arguments() {
+            return errno(EBADF);
+        }
         // The target need not be open.
         let _ = self.close(target);
         self.duplicate(fd, target)
@@ -314,16 +397,21 @@ impl Kernel {
     }
 
     pub fn set_flags(&mut self, fd: i32, flags: i32) -> Result {
-        const SETTABLE: i32 = O_NONBLOCK | O_APPEND;
-        let description = self.table.get_mut(self.table.id(fd)?);
+        const SETTABLE: i32 = O_NONBLOCK | O_APPEND | O_DIRECT;
+        if flags & O_DIRECT != 0 && !matches!(self.descriptor_status(fd)?.kind, S_IFREG | S_IFIFO) {
+            return errno(EINVAL);
+        }
+        let description = self.table.get_mut(self.usable(fd)?);
         description.flags = description.flags & !SETTABLE | flags & SETTABLE;
-        Ok(0)
+        self.set_async(fd, flags & libc::O_ASYNC != 0)
     }
 
     pub fn open_eventfd(&mut self, count: u64, flags: i32) -> Result {
-        if flags & libc::EFD_SEMAPHORE != 0 {
-            return unsupported("an `eventfd` as a semaphore");
-        }
-        Ok(self.table.open(Object::EventFd(count), O_RDWR | flags & O_NONBLOCK))
+        let object = Object::EventFd { count, is_semaphore: flags & EFD_SEMAPHORE != 0 };
+        Ok(self.table.open(object, O_RDWR | flags & O_NONBLOCK))
+    }
+
+    pub(super) fn eventfd_accepts(&self, count: u64, amount: u64) -> bool {
+        count.saturating_add(amount) < u64::MAX || !self.model.checks_arguments()
     }
 }

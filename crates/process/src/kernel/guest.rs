@@ -60,6 +60,8 @@ impl Kernel {
         self.threads.renumber(pid);
         self.table.owner = pid;
         self.processes.all[0].id = pid;
+        self.processes.all[0].group = pid;
+        self.process().started = self.now;
         self.process().directory.clone_from(&launch.directory);
         self.guest = Some(Box::new(Guest {
             id: launch.id,
@@ -70,6 +72,9 @@ impl Kernel {
             log: VecDeque::new(),
             stream_error: None,
         }));
+        if self.model.has_volatile_files() {
+            self.mount_volatile();
+        }
         std::mem::take(&mut self.inputs).iter().for_each(|input| self.feed_stdin(input));
     }
 
@@ -142,7 +147,12 @@ impl Kernel {
     /// Returns the result of `FIONREAD`.
     pub fn unread(&mut self, fd: i32) -> Result {
         match &self.table.get(self.table.id(fd)?).object {
+            Object::Socket(socket) if socket.is_listening() && self.model.checks_arguments() => {
+                errno(EINVAL)
+            }
             Object::Socket(socket) => Ok(socket.unread()),
+            Object::Pipe(inode) => Ok(self.table.pipes.unread(*inode)),
+            Object::Inotify(inotify) => Ok(inotify.unread()),
             Object::Stdin => Ok(self.guest().stdin.len()),
             Object::File(_) | Object::Lower(_) => {
                 let size = self.status((fd, ""), AT_EMPTY_PATH)?.size;
@@ -191,7 +201,7 @@ impl Guest {
         if let Some(error) = self.stream_error.take() {
             *end = Some(ExitReason::Guest(GuestExit::Stream(error)));
         } else if let Some(ExitReason::Unsupported { what, .. }) = end {
-            *end = Some(ExitReason::Guest(GuestExit::Unsupported(std::mem::take(what))));
+            *end = Some(ExitReason::Guest(GuestExit::Unsupported(vec![std::mem::take(what)])));
         }
         self.log.extend(effects.iter().filter_map(Effect::log_line).map(String::from));
         self.log.drain(..self.log.len().saturating_sub(KEPT_LOG_LINES));

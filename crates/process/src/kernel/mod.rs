@@ -5,17 +5,28 @@
 
 pub(crate) mod addresses;
 pub(crate) mod alarms;
+mod ancillary;
 pub(crate) mod control;
+mod datagrams;
 pub(crate) mod descriptors;
 pub(crate) mod fs;
+mod groups;
 mod guest;
 mod http2;
+pub(crate) mod interfaces;
+pub(crate) mod ipc;
 pub(crate) mod locks;
+pub(crate) mod names;
+mod netlink;
 pub(crate) mod options;
+mod pipes;
 mod poll;
-mod processes;
+mod ports;
+pub(crate) mod processes;
 mod refusals;
 pub(crate) mod regions;
+pub(crate) mod scheduling;
+pub(crate) mod sigio;
 pub(crate) mod signals;
 pub(crate) mod sockets;
 mod tcp;
@@ -23,6 +34,9 @@ pub(crate) mod threads;
 mod timers;
 mod udp;
 mod unix;
+pub(crate) mod views;
+pub(crate) mod waits;
+pub(crate) mod watches;
 
 use std::collections::VecDeque;
 
@@ -32,12 +46,14 @@ use crate::executable::launch::Launch;
 use crate::files::Change;
 use crate::packet::Connection;
 use crate::random::Random;
-use crate::settings::Model;
 use crate::supervision::Task;
+use crate::versions::Model;
 use crate::wire::{
     Boot, DiskError, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP,
 };
 
+/// The user and the group of every process.
+pub(crate) const USER_ID: u32 = 1000;
 /// The most log lines and events in one step.
 const LINES_PER_STEP: usize = 50_000;
 /// The most memory for the effects of one step, in MiB.
@@ -80,6 +96,9 @@ pub(crate) struct Kernel {
     /// How far the wall clock is ahead, in microseconds.
     pub clock_offset: i64,
     pub threads: threads::Threads,
+    /// Returns the text of `/proc/self/maps` for an address space.
+    pub memory_map: fn(usize) -> String,
+    pub ipc: ipc::Ipc,
     pub processes: processes::Processes,
     /// The executables that the linked program may run.
     pub launches: Vec<Launch>,
@@ -89,6 +108,8 @@ pub(crate) struct Kernel {
     pub task: Task,
     pub refusals: refusals::Refusals,
     has_tcp_timeouts: bool,
+    /// The time from which the monotonic clock counts.
+    powered_on: u64,
     incarnation: u64,
     seed: u32,
     /// The seed of the order of directory entries, which never changes.
@@ -124,6 +145,8 @@ impl Kernel {
             now,
             clock_offset: 0,
             threads: threads::Threads::new(boot.model),
+            memory_map: |_| String::new(),
+            ipc: ipc::Ipc::default(),
             processes: processes::Processes::new(),
             launches: boot.launches,
             guest: None,
@@ -132,6 +155,7 @@ impl Kernel {
             task: boot.task,
             refusals: Default::default(),
             has_tcp_timeouts: boot.has_tcp_timeouts,
+            powered_on: boot.powered_on,
             incarnation: boot.incarnation,
             seed: boot.seed,
             listing_seed: boot.seed,
@@ -229,6 +253,9 @@ impl Kernel {
     }
 
     pub fn finish_step(&mut self, mut end: Option<ExitReason>) -> Reply {
+        if end.is_some() {
+            self.uncork_all();
+        }
         self.finish_log_line();
         let reads =
             self.guest.as_mut().and_then(|guest| guest.finish_step(&self.effects, &mut end));
@@ -267,6 +294,7 @@ impl Kernel {
 
     pub fn report(&mut self, effect: Effect) {
         let payload = match &effect {
+            Effect::Changes(changes) if self.are_volatile(changes) => return,
             Effect::Event(json) => json.len(),
             Effect::Datagram(_, datagram) => datagram.bytes.0.len(),
             Effect::Changes(changes) | Effect::Stores(changes) => {

@@ -1,36 +1,45 @@
 //! Does the work of `execve`: maps an ELF file and its interpreter, and builds the first stack.
 
+use std::ops::Range;
 use std::rc::Rc;
 
 use libc::*;
 
 use super::frame::STACK_ALIGNMENT;
-use super::memory::{CURRENT, READ_WRITE, Space};
+use super::pages::READ_WRITE;
+use super::region::Backing;
+use super::spaces::{Space, with_space};
 use super::traps::Context;
-use super::{launch, spaces, vdso};
+use super::{launch, rdrand, spaces, vdso};
 use crate::contents::PAGE_SIZE;
 use crate::executable::format::{Elf, Format, MAX_INTERPRETERS};
-use crate::kernel::regions::{Backing, STACK};
+use crate::kernel::fs::encoding::decode;
+use crate::kernel::fs::programs::ProgramFile;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
-use crate::sys::RealFile;
-use crate::sys::memory::Pointer;
+use crate::sys::calls::{Outcome, release_robust_locks};
+use crate::sys::node;
+use crate::sys::pointer::Pointer;
 use crate::sys::symbols::USER_ID;
 
 /// The room for arguments and the environment, as on Linux.
 const MAX_STRINGS_SIZE: usize = 2 << 20;
-pub(super) const CLOCK_TICKS: usize = 100;
+pub(in crate::sys) const CLOCK_TICKS: usize = 100;
 const RANDOM_BYTES: usize = 16;
 
 type Strings = Vec<Vec<u8>>;
 
 struct Binary {
     path: String,
-    file: Rc<RealFile>,
+    file: ProgramFile,
     elf: Elf,
 }
 
 /// Loads the program of the node's command.
-pub(super) fn start(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
+pub(in crate::sys) fn start(context: &mut Context<'_>) -> Outcome {
+    node::call(|kernel| load_command(kernel, context))
+}
+
+fn load_command(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
     let mut variables = launch().environment.clone();
     variables.entry("HOSTNAME".into()).or_insert_with(|| kernel.names[kernel.me.index()].clone());
     let environment = variables.iter().map(|(name, value)| format!("{name}={value}").into());
@@ -45,16 +54,48 @@ pub(super) fn start(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
     }
 }
 
-pub(super) fn handle_execve(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
-    let [path, arguments, environment, ..] = context.frame.arguments();
-    let path = Pointer(path).c_str().to_string_lossy().into_owned();
-    execute(kernel, context, &path, read_strings(arguments), read_strings(environment))
+pub(in crate::sys) fn execve(
+    context: &mut Context<'_>,
+    path: Pointer,
+    arguments: Pointer,
+    environment: Pointer,
+) -> Outcome {
+    execveat(context, AT_FDCWD, path, arguments, environment, 0)
 }
 
-fn read_strings(array: usize) -> Strings {
-    let pointers = (array..).step_by(size_of::<usize>()).map_while(|slot| Pointer(slot).read());
-    let pointers = pointers.take_while(|pointer| *pointer != 0);
-    pointers.map(|pointer| Pointer(pointer).c_str().to_bytes().to_vec()).collect()
+pub(in crate::sys) fn execveat(
+    context: &mut Context<'_>,
+    directory: i32,
+    path: Pointer,
+    arguments: Pointer,
+    environment: Pointer,
+    flags: i32,
+) -> Outcome {
+    node::call(|kernel| {
+        let mut path = decode(path.read_string()?);
+        if flags & !(AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) != 0 {
+            return errno(EINVAL);
+        }
+        if (directory, flags) != (AT_FDCWD, 0)
+            && kernel.status((directory, &path), flags)?.kind == S_IFLNK
+        {
+            return errno(ELOOP);
+        }
+        // Linux also gives this path to the interpreter of a script.
+        if directory != AT_FDCWD && !path.starts_with('/') {
+            path = format!("/dev/fd/{directory}/{path}").trim_end_matches('/').into();
+        }
+        execute(kernel, context, &path, read_strings(arguments)?, read_strings(environment)?)
+    })
+}
+
+fn read_strings(mut slot: Pointer) -> Result<Strings> {
+    let mut strings = Vec::new();
+    while let Some(address @ 1..) = slot.read_optional()? {
+        strings.push(slot.follow(address).read_string()?);
+        slot = slot.offset(size_of::<usize>());
+    }
+    Ok(strings)
 }
 
 /// Opens an ELF file. For a script, it opens the interpreter and adjusts the arguments.
@@ -64,7 +105,7 @@ fn open_binary(kernel: &mut Kernel, name: &str, arguments: &mut Strings) -> Resu
         let (path, file) = kernel.open_program(&name)?;
         let format = Format::parse(&|offset, length| {
             let mut bytes = vec![0; length];
-            let length = file.read_at(&mut bytes, offset).unwrap_or(0);
+            let length = file.read_at(&mut bytes, offset);
             bytes.truncate(length);
             bytes
         });
@@ -96,13 +137,19 @@ fn execute(
     }
 
     // From here on, there is no program to return an error to.
+    release_robust_locks(kernel, Pointer::guest(0), true);
     kernel.replace_program(program.path.clone());
     spaces::activate(kernel);
+    let join = |list: &Strings| list.iter().map(|text| decode(text.clone()) + "\0").collect();
+    kernel.process().invocation = Rc::new([path.into(), join(&arguments), join(&environment)]);
     kernel.process().is_go = program.elf.is_go;
     let execution = if program.elf.has_executable_stack { PROT_EXEC } else { 0 };
-    let bases = CURRENT.with_borrow_mut(|space| -> Result<_> {
+    let bases = with_space(|space| -> Result<_> {
         space.grow_stack(kernel.process().stack_limit, READ_WRITE | execution)?;
-        Ok([program.map(space)?, linker.as_ref().map_or(Ok(0), |linker| linker.map(space))?])
+        Ok([
+            program.map(kernel, space)?,
+            linker.as_ref().map_or(Ok(0), |linker| linker.map(kernel, space))?,
+        ])
     });
     let Ok([base, linker_base]) = bases else {
         return unsupported(format!("the memory layout of {path}"));
@@ -110,11 +157,12 @@ fn execute(
     let mut random = [0; RANDOM_BYTES];
     kernel.fill_random(&mut random);
 
-    let mut top = STACK.end - size_of::<usize>();
+    kernel.process().stack_end = with_space(|space| space.layout.stack_end);
+    let mut top = kernel.process().stack_end - size_of::<usize>();
     // The stack is all zeros, so each string is terminated.
     let mut push = |bytes: &[u8]| {
         top -= bytes.len() + 1;
-        Pointer(top).slice_mut(bytes.len()).copy_from_slice(bytes);
+        Pointer::guest(top).write_array(bytes).expect("the strings fit on the stack");
         top
     };
     let name = push(path.as_bytes());
@@ -144,7 +192,7 @@ fn execute(
     ]);
     words.extend(auxiliary.flat_map(|(key, value)| [key as usize, value]));
     let stack = (top - size_of_val(&words[..])) & !(STACK_ALIGNMENT - 1);
-    Pointer(stack).slice_mut(words.len()).copy_from_slice(&words);
+    Pointer::guest(stack).write_array(&words)?;
     let entry = linker.map_or(base + program.elf.entry, |linker| linker_base + linker.elf.entry);
     context.frame.reset(entry, stack);
     context.tls = 0;
@@ -153,9 +201,9 @@ fn execute(
 
 impl Binary {
     /// Maps the segments, and returns the distance from their addresses in the file.
-    fn map(&self, space: &mut Space) -> Result {
+    fn map(&self, kernel: &Kernel, space: &mut Space) -> Result {
         let size = self.elf.loads().map(|segment| segment.address + segment.memory_size).max();
-        let free = space.free_pages(size.unwrap_or(0) + self.elf.alignment)?;
+        let free = space.free_pages(size.unwrap_or(0) + self.elf.alignment, 0)?;
         let base = if self.elf.is_relocatable {
             free.start.next_multiple_of(self.elf.alignment)
         } else {
@@ -174,14 +222,39 @@ impl Binary {
             }
             if segment.file_size > 0 {
                 let end = start + segment.file_size;
-                let backing = Backing::Real(self.file.clone(), segment.offset - padding);
-                space.map(start - padding..end, protection, backing)?;
+                self.load(space, start - padding..end, protection, segment.offset - padding)?;
+                // Go's library does not use these instructions, and its programs are large.
+                if !self.elf.is_go {
+                    rdrand::intercept(kernel, space, start..end, None)?;
+                }
                 if has_zeros && protection & PROT_WRITE != 0 {
-                    Pointer(end).slice_mut(end.next_multiple_of(PAGE_SIZE) - end).fill(0u8);
+                    // SAFETY: the page has just been mapped, and is writable.
+                    unsafe {
+                        (end as *mut u8).write_bytes(0, end.next_multiple_of(PAGE_SIZE) - end)
+                    };
                 }
             }
         }
         Ok(base)
+    }
+
+    /// Fills a range from an offset of the file.
+    fn load(
+        &self,
+        space: &mut Space,
+        range: Range<usize>,
+        protection: i32,
+        offset: usize,
+    ) -> Result<()> {
+        if let ProgramFile::Real(file) = &self.file {
+            return space.map(range, protection, Backing::Real(file.clone(), offset)).map(drop);
+        }
+        let pages = space.pages(range.start, range.len())?;
+        space.map(range, READ_WRITE, Backing::Anonymous)?;
+        // SAFETY: the pages have just been mapped, and are writable.
+        let bytes = unsafe { std::slice::from_raw_parts_mut(pages.start as *mut u8, pages.len()) };
+        self.file.read_at(bytes, offset);
+        space.protect(pages, protection)
     }
 
     fn headers_address(&self) -> usize {

@@ -3,9 +3,9 @@
 use libc::*;
 
 use crate::kernel::Kernel;
-use crate::kernel::regions::MAPPABLE;
+use crate::kernel::regions::{MAPPABLE, VDSO};
 use crate::refusal::Refused;
-use crate::sys::memory::Pointer;
+use crate::sys::pointer::Pointer;
 
 /// The end of a process's addresses on Linux.
 const LINUX_END: usize = 1 << 47;
@@ -23,16 +23,32 @@ pub(super) fn note_call(
 }
 
 fn refused(number: c_long, arguments: [usize; 6], error: Option<i32>) -> Option<Refused> {
-    let [a, b, c, ..] = arguments;
+    let [_, b, ..] = arguments;
     let option = |name: &str| Refused::Option(name.into());
     if number == SYS_mmap {
         return refused_mapping(arguments, error);
     }
     Some(match (number, error?) {
         (_, ENOSYS) => Refused::Call(syscalls::Sysno::new(number as usize)?.name().into()),
-        (SYS_prctl, EINVAL) => Refused::Prctl(a as i32),
+        (
+            SYS_setuid
+            | SYS_setgid
+            | SYS_setreuid
+            | SYS_setregid
+            | SYS_setresuid
+            | SYS_setresgid
+            | SYS_setgroups
+            | SYS_capset
+            | SYS_sched_setscheduler
+            | SYS_sched_setattr
+            | SYS_clock_settime
+            | SYS_settimeofday
+            | SYS_adjtimex
+            | SYS_clock_adjtime,
+            EPERM,
+        ) => Refused::Privilege(syscalls::Sysno::new(number as usize)?.name().into()),
         (SYS_setxattr..=SYS_fgetxattr, EOPNOTSUPP)
-            if Pointer(b).c_str().to_bytes().starts_with(b"user.") =>
+            if Pointer::guest(b).read_string().is_ok_and(|name| name.starts_with(b"user.")) =>
         {
             Refused::ExtendedAttributes
         }
@@ -40,13 +56,7 @@ fn refused(number: c_long, arguments: [usize; 6], error: Option<i32>) -> Option<
         (SYS_setxattr..=SYS_fremovexattr, EOPNOTSUPP) => {
             option(syscalls::Sysno::new(number as usize)?.name())
         }
-        (SYS_socket, EAFNOSUPPORT) => Refused::Netlink,
-        (SYS_socket, ESOCKTNOSUPPORT) => Refused::UnixDatagrams,
-        (SYS_socket, EPROTONOSUPPORT) => option("IPPROTO_MPTCP"),
         (SYS_open | SYS_openat, EOPNOTSUPP) => option("O_TMPFILE"),
-        (SYS_getsockopt, ENOPROTOOPT) if (b as i32, c as i32) == (SOL_SOCKET, SO_REUSEPORT) => {
-            option("SO_REUSEPORT")
-        }
         _ => return None,
     })
 }
@@ -56,7 +66,9 @@ fn refused_mapping(
     error: Option<i32>,
 ) -> Option<Refused> {
     let has = |flag| flags as i32 & flag != 0;
-    let is_outside = (MAPPABLE.end + 1..LINUX_END).contains(&address.saturating_add(length));
+    let is_outside = [VDSO.start + 1..VDSO.end, MAPPABLE.end + 1..LINUX_END]
+        .iter()
+        .any(|range| range.contains(&address.saturating_add(length)));
     // Linux does not commit terabytes either, so a `malloc` of a garbage length is a bug.
     let commits = protection as i32 & PROT_WRITE != 0 && !has(MAP_NORESERVE | MAP_SHARED);
     match error {

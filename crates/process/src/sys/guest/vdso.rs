@@ -6,20 +6,22 @@ use std::mem::offset_of;
 use libc::*;
 use object::elf::{DT_HASH, DT_STRTAB, DT_SYMTAB, DT_VERDEF, DT_VERSYM, STB_GLOBAL, STT_FUNC};
 
-use super::memory::{READ_WRITE, map_real, protect_real};
+use super::pages::{READ_WRITE, map_zeros, protect_real};
 use crate::contents::PAGE_SIZE;
 use crate::kernel::Result;
-use crate::kernel::regions::{Backing, MAPPABLE, Region};
+use crate::kernel::regions::VDSO;
 use crate::sys::calls::{clock, split_micros};
-use crate::sys::memory::Pointer;
 
 /// The address of the image, which takes one page. The next one has the [`Clocks`].
-pub(super) const START: usize = MAPPABLE.end;
+pub(super) const START: usize = VDSO.start;
 const CLOCKS: usize = START + PAGE_SIZE;
 /// The address of a `syscall` instruction.
 pub(super) const SYSCALL: usize = START + PAGE_SIZE / 2;
 /// After this many reads in a row, the next is a system call, which pauses the thread.
 const READS_PER_CALL: i64 = 1000;
+/// The same for the locks of [mutexes](super::mutexes), and the address of their count.
+const LOCKS_PER_CALL: i64 = 10_000;
+pub(super) const LOCKS_LEFT: usize = CLOCKS + offset_of!(Clocks, locks_left);
 const NANOS_PER_MICRO: u64 = 1000;
 /// The ELF hash of `LINUX_2.6`.
 const VERSION_HASH: u32 = 0x3ae_75f6;
@@ -27,6 +29,9 @@ const VERSION_HASH: u32 = 0x3ae_75f6;
 #[repr(C)]
 struct Clocks {
     reads_left: i64,
+    locks_left: i64,
+    /// The number of pauses for locks. It shifts the next, so that a loop pauses at different places.
+    lock_pauses: u8,
     /// The nanoseconds that are added to `CLOCK_REALTIME`. Each read within a microsecond adds
     /// one, because programs use the time as a unique id.
     nanos: u64,
@@ -119,19 +124,19 @@ fn with_clocks<T>(f: impl FnOnce(&mut Clocks) -> T) -> T {
 }
 
 pub(super) fn install() -> Result<()> {
-    let backing = Backing::Anonymous;
-    let region =
-        Region { length: 2 * PAGE_SIZE, protection: READ_WRITE, was_writable: true, backing };
     // SAFETY: the pages are the guest's (invariant 6), and the image is constant.
     unsafe {
-        Pointer(map_real(START, &region)?).write(splitbrain_vdso);
+        std::ptr::write(map_zeros(START, 2 * PAGE_SIZE, READ_WRITE)? as *mut _, splitbrain_vdso);
         protect_real(START, PAGE_SIZE, PROT_READ | PROT_EXEC).map(drop)
     }
 }
 
-/// Returns whether the current call comes from a loop that waits for the clock to advance.
+/// Returns whether the current call comes from a loop that waits for the clock or another thread.
 pub(super) fn is_exhausted() -> bool {
-    with_clocks(|clocks| clocks.reads_left < 0)
+    with_clocks(|clocks| {
+        clocks.lock_pauses = clocks.lock_pauses.wrapping_add((clocks.locks_left < 0).into());
+        clocks.reads_left < 0 || clocks.locks_left < 0
+    })
 }
 
 /// Copies the clocks before the guest continues. Time passes only during a trap.
@@ -139,6 +144,7 @@ pub(super) fn update() {
     let time = |id: clockid_t| split_micros(clock(id), NANOS_PER_MICRO);
     with_clocks(|clocks| {
         clocks.reads_left = READS_PER_CALL;
+        clocks.locks_left = LOCKS_PER_CALL + i64::from(clocks.lock_pauses);
         let is_stale = |id: clockid_t| clocks.times[id as usize] != time(id);
         if is_stale(CLOCK_REALTIME) || is_stale(CLOCK_MONOTONIC) {
             clocks.times = std::array::from_fn(|id| time(id as clockid_t));
@@ -148,7 +154,7 @@ pub(super) fn update() {
 }
 
 /// Returns the `timespec` that the vDSO would.
-pub(super) fn read_clock(id: clockid_t) -> [u64; 2] {
+pub(in crate::sys) fn read_clock(id: clockid_t) -> [u64; 2] {
     let [seconds, mut nanos] = split_micros(clock(id), NANOS_PER_MICRO);
     if id == CLOCK_REALTIME {
         update();
