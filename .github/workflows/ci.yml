@@ -61,5 +61,5 @@ jobs:
       - run: |
           git config --global --add safe.directory "$PWD"
           apt-get update
-          apt-get install -y --no-install-recommends default-jdk-headless nodejs python3-venv
+          apt-get install -y --no-install-recommends default-jdk-headless iproute2 nodejs procps python3-venv
       - run: .ci/programs ${{ matrix.stages }}
