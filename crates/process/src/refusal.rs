@@ -61,7 +61,7 @@ impl fmt::Display for Refused {
                 write!(f, "an `mmap` of {} GiB", bytes.div_ceil(1 << 30))
             }
             Refused::Address | Refused::AddressHint => {
-                f.write_str("an `mmap` at an address above 16 TiB")
+                f.write_str("an `mmap` at an address above 42 TiB")
             }
             Refused::ExtendedAttributes => f.write_str("extended attributes (`xattr`)"),
             Refused::UnixDatagrams => f.write_str("a Unix datagram socket"),

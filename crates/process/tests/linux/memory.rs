@@ -79,7 +79,8 @@ fn shared_memory_is_copied_for_snapshots_and_lost_in_crashes() {
         node.on_timeout(Timer::Wake);
         state
     }));
-    for index in [99, 98, 70, 71, 64, 65, 90] {
+    // The first return leaves a snapshot, and the others each continue a copy of it.
+    for index in [70, 80, 90] {
         *node.state_mut() = states[index].clone();
         let events = node.on_timeout(Timer::Wake).events;
         assert_eq!(events, [Output::Event(format!("{} ", index + 2).repeat(5))]);

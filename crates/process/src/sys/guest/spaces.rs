@@ -213,8 +213,9 @@ pub(in crate::sys) fn accessible(start: usize, length: usize, protection: i32) -
         return length.min(vdso.end - start);
     }
     put_in_place();
-    pairs::load(start..start.saturating_add(length));
-    put_in_place();
+    if pairs::load(start..start.saturating_add(length)) {
+        put_in_place();
+    }
     CURRENT.with_borrow(|space| {
         let mut end = start;
         while end - start < length
@@ -223,7 +224,7 @@ pub(in crate::sys) fn accessible(start: usize, length: usize, protection: i32) -
         {
             let part = end..(first + region.length).min(start.saturating_add(length));
             end = part.end;
-            if protection == PROT_WRITE {
+            if protection == PROT_WRITE && region.tracks_stores() {
                 region.allow_stores(first, part).expect("the real kernel protects pages");
             }
         }
