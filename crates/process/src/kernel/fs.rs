@@ -59,6 +59,8 @@ pub(super) struct FileSystem {
     /// Whether there has been an `inotify` watch, and the number of renames since.
     is_watched: bool,
     moves: u32,
+    /// The inode that each copy of a real file had before.
+    originals: BTreeMap<u32, u32>,
     volatile: BTreeMap<u32, volatile::VolatileInode>,
 }
 
@@ -74,6 +76,7 @@ impl FileSystem {
             linkable: BTreeMap::new(),
             is_watched: false,
             moves: 0,
+            originals: BTreeMap::new(),
             volatile: BTreeMap::new(),
         }
     }
@@ -435,6 +438,18 @@ impl Kernel {
         Ok(length)
     }
 
+    /// Checks the address of a buffer, if the file has `O_DIRECT`.
+    pub fn check_buffer(&self, fd: i32, address: usize, length: usize) -> Result<()> {
+        let is_misaligned = length > 0 && !address.is_multiple_of(DIRECT_ALIGNMENT);
+        if is_misaligned
+            && self.flags(fd)? & O_DIRECT != 0
+            && self.descriptor_status(fd)?.kind == S_IFREG
+        {
+            return errno(EINVAL);
+        }
+        Ok(())
+    }
+
     /// Checks the range of a read or a write, if the file has `O_DIRECT`.
     fn check_direct(
         &mut self,
@@ -481,7 +496,11 @@ impl Kernel {
             }
         }
         let scope = if flags & O_SYNC == O_SYNC { SyncScope::All } else { SyncScope::Data };
-        if flags & O_DSYNC != 0 { self.sync(fd, scope, bytes.len()) } else { Ok(bytes.len()) }
+        if flags & O_DSYNC != 0 && !(bytes.is_empty() && self.model.checks_arguments()) {
+            self.sync(fd, scope, bytes.len())
+        } else {
+            Ok(bytes.len())
+        }
     }
 
     /// Makes one attempt at a call as if `fd` had these flags too.
@@ -496,6 +515,15 @@ impl Kernel {
         let result = attempt(self);
         self.table.get_mut(id).flags = old;
         result
+    }
+
+    /// Syncs the disk, if the descriptor is on it.
+    pub fn sync_file_system(&mut self, fd: i32) -> Result {
+        let is_on_disk = match self.disk_inode(self.usable(fd)?) {
+            Some(inode) => !self.is_volatile(inode),
+            None => self.lower_file(fd).is_some(),
+        };
+        if is_on_disk && !self.is_generated(fd) { self.sync_disk() } else { Ok(0) }
     }
 
     /// Blocks until all earlier changes are durable.
@@ -602,6 +630,20 @@ impl Kernel {
         Ok(())
     }
 
+    pub fn truncate_path(&mut self, path: Path<'_>, length: isize) -> Result {
+        match self.status(path, 0)?.kind {
+            S_IFREG if length >= 0 => {}
+            S_IFDIR => return errno(EISDIR),
+            _ => return errno(EINVAL),
+        }
+        let inode = self.follow_path(path, true)?.existing()?;
+        if self.is_read_only(inode) {
+            return errno(EACCES);
+        }
+        self.check_access(inode, S_IWUSR)?;
+        self.resize(inode, length as usize).map(|()| 0)
+    }
+
     pub fn truncate(&mut self, fd: i32, length: isize) -> Result {
         let is_file = matches!(self.table.get(self.usable(fd)?).object, Object::File(_));
         if !is_file && self.model.checks_arguments() {
@@ -699,6 +741,15 @@ impl Kernel {
                     .map(|inode| self.inode_status(inode)),
             },
         }
+    }
+
+    /// Returns the status as the program sees it: a real file keeps its number when it is copied.
+    pub fn visible_status(&mut self, path: Path<'_>, flags: i32) -> Result<Status> {
+        let status = self.status(path, flags)?;
+        Ok(Status {
+            inode: *self.fs.originals.get(&status.inode).unwrap_or(&status.inode),
+            ..status
+        })
     }
 
     /// grep prints nothing if its output has the inode of `/dev/null`, so these differ.

@@ -30,6 +30,8 @@ int main(int argc, char **argv) {
 
     if (IS(2, "sync")) sync();
     if (IS(2, "syncfs")) syncfs(fd);
+    if (IS(2, "other")) syncfs(open("/dev/shm", O_RDONLY));
+    if (IS(2, "empty")) write(open("a", O_WRONLY | O_DSYNC), "", 0);
     if (IS(2, "fsync")) fsync(fd);
     if (IS(2, "fdatasync")) fdatasync(fd);
     if (IS(2, "directory")) fsync(open(".", O_RDONLY));

@@ -105,8 +105,8 @@ fn a_change_survives_a_power_failure_only_after_the_right_sync() {
     };
     for (change, enough, too_little) in [
         ("write", "flag", "range"),
-        ("direct", "syncfs", "none"),
-        ("punch", "fdatasync", "directory"),
+        ("direct", "syncfs", "other"),
+        ("punch", "fdatasync", "empty"),
         ("xattr", "fsync", "fdatasync"),
         ("remove", "sync", "fsync"),
         ("exchange", "directory", "fsync"),

@@ -14,7 +14,11 @@ int main(void) {
     SHOW(lock(fd, F_SETLK, F_WRLCK, 0));
     SHOW(lock(fd, F_OFD_SETLK, F_WRLCK, 5));
     SHOW(flock(open(".", O_RDONLY), LOCK_EX));
+    struct stat before, after;
+    stat("program", &before);
     SHOW(flock(open("program", O_RDONLY), LOCK_SH));
+    SHOW(stat("program", &after) ?: before.st_ino == after.st_ino);
+    SHOW(truncate("file", 9));
     pipe(ends);
     if (!fork()) {
         close(dup(fd));

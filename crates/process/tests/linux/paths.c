@@ -43,6 +43,7 @@ static void contents(void) {
     assert(pread(fd, buffer, 9, 6) == 3 && memcmp(buffer, "c\0\0", 3) == 0);
     fd = open("direct", O_RDWR | O_DIRECT);
     assert(write(fd, buffer, 4096) == 4096);
+    assert(pwrite(fd, buffer + 1, 4096, 0) == -1 && errno == EINVAL);
     assert(write(fd, buffer, 100) == -1 && errno == EINVAL);
     assert(pread(fd, buffer, 4096, 1) == -1 && errno == EINVAL);
     assert(pread(fd, buffer, 8192, 0) == 4096);

@@ -148,6 +148,9 @@ impl Kernel {
 
     /// Points the open descriptions of a lower file to its copy, so that they see later writes.
     pub(super) fn redirect_readers(&mut self, entry: &Entry, copy: u32) -> Result<()> {
+        if self.fs.image.entries(copy).is_some() {
+            self.fs.originals.insert(copy, entry.inode);
+        }
         for description in self.table.descriptions.iter_mut().flatten() {
             if let Object::Lower(file) = &description.object
                 && file.entry.inode == entry.inode

@@ -408,6 +408,7 @@ impl Kernel {
             changes.iter().for_each(|change| self.fs.image.apply(change));
             self.report(Effect::CopyUp(changes));
             if self.model.has_coherent_files() && !self.is_directory(inode) {
+                self.fs.originals.insert(inode, entry.inode);
                 self.redirect_readers(entry, inode)?;
             }
         }

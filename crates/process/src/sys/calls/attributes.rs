@@ -28,7 +28,7 @@ pub(super) fn lstat(kernel: &mut Kernel, path: PathName, dest: Pointer) -> Resul
 }
 
 pub(super) fn fstat(kernel: &mut Kernel, fd: i32, dest: Pointer) -> Result<()> {
-    write_stat(&kernel.status((fd, ""), AT_EMPTY_PATH)?, dest)
+    write_stat(&kernel.visible_status((fd, ""), AT_EMPTY_PATH)?, dest)
 }
 
 pub(super) fn newfstatat(
@@ -38,7 +38,7 @@ pub(super) fn newfstatat(
     dest: Pointer,
     flags: i32,
 ) -> Result<()> {
-    write_stat(&kernel.status(path.at(directory), flags)?, dest)
+    write_stat(&kernel.visible_status(path.at(directory), flags)?, dest)
 }
 
 pub(super) fn statx(
@@ -53,7 +53,7 @@ pub(super) fn statx(
     if dest.is_null() {
         return errno(EFAULT);
     }
-    write_statx(&kernel.status(path.at(directory), flags)?, dest, kernel.model)
+    write_statx(&kernel.visible_status(path.at(directory), flags)?, dest, kernel.model)
 }
 
 pub(super) fn statfs(kernel: &mut Kernel, path: PathName, dest: Pointer) -> Result<()> {

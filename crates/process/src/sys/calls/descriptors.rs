@@ -42,10 +42,12 @@ fn set_close_on_exec(kernel: &mut Kernel, fd: i32, closes: bool) -> Result {
 }
 
 pub(super) fn read(kernel: &mut Kernel, fd: i32, buffer: Pointer, length: usize) -> Result {
+    kernel.check_buffer(fd, buffer.address(), length)?;
     buffer.with_buffer(length, |buffer| kernel.read_at((fd, None), buffer))
 }
 
 pub(super) fn write(kernel: &mut Kernel, fd: i32, bytes: Pointer, length: usize) -> Result {
+    kernel.check_buffer(fd, bytes.address(), length)?;
     let result = bytes.with_bytes(length, |bytes| kernel.write(fd, bytes));
     raise_sigpipe(kernel, result, 0)
 }

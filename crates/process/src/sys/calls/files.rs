@@ -42,6 +42,7 @@ pub(super) fn pread64(
     length: usize,
     offset: isize,
 ) -> Result {
+    kernel.check_buffer(fd, buffer.address(), length)?;
     buffer.with_buffer(length, |buffer| kernel.read_at((fd, position(kernel, offset)?), buffer))
 }
 
@@ -52,6 +53,7 @@ pub(super) fn pwrite64(
     length: usize,
     offset: isize,
 ) -> Result {
+    kernel.check_buffer(fd, bytes.address(), length)?;
     bytes.with_bytes(length, |bytes| kernel.write_at((fd, position(kernel, offset)?), bytes))
 }
 
@@ -211,7 +213,7 @@ pub(super) fn sync(kernel: &mut Kernel) -> Result {
 }
 
 pub(super) fn syncfs(kernel: &mut Kernel, fd: i32) -> Result {
-    kernel.usable(fd).and_then(|_| kernel.sync_disk())
+    kernel.sync_file_system(fd)
 }
 
 /// It writes no metadata and flushes no disk cache, so it makes nothing durable.
@@ -227,7 +229,10 @@ pub(super) fn sync_file_range(
 }
 
 pub(super) fn truncate(kernel: &mut Kernel, path: PathName, length: isize) -> Result {
-    let fd = kernel.open(path.in_cwd(), O_WRONLY | O_NONBLOCK, 0)? as i32;
+    if kernel.model.has_lock_owners() {
+        return kernel.truncate_path(path.in_cwd(), length);
+    }
+    let fd = kernel.open(path.in_cwd(), O_WRONLY, 0)? as i32;
     let result = kernel.truncate(fd, length);
     kernel.close(fd).and(result)
 }
