@@ -136,12 +136,28 @@ pub(crate) enum Segment {
     Probe,
     /// The answer to one.
     Alive,
+    /// The sender has set the size of a buffer.
+    Buffers(BufferSizes),
+}
+
+/// `SO_SNDBUF` and `SO_RCVBUF` of one end of a connection, if the program has set them.
+#[data(Copy, Default, Saved)]
+pub(crate) struct BufferSizes {
+    pub send: Option<u32>,
+    pub receive: Option<u32>,
+}
+
+impl BufferSizes {
+    /// Returns how many unread bytes this end can send. Each buffer has half of the `default`.
+    pub fn capacity_to(self, receiver: BufferSizes, default: u32) -> u32 {
+        self.send.unwrap_or(default / 2) + receiver.receive.unwrap_or(default.div_ceil(2))
+    }
 }
 
 impl Segment {
     /// Returns whether real TCP sends this without a system call, and never retransmits it.
     pub fn is_bare_ack(&self) -> bool {
-        matches!(self, Segment::Window(_) | Segment::Probe | Segment::Alive)
+        matches!(self, Segment::Window(_) | Segment::Buffers(_) | Segment::Probe | Segment::Alive)
     }
 }
 
@@ -248,6 +264,7 @@ fn fmt_body(
             f.write_str(&text.unwrap_or_else(|| describe::stream(bytes)))
         }
         Tcp::Segment(_, Segment::Window(bytes)) => write!(f, "window +{bytes}"),
+        Tcp::Segment(_, Segment::Buffers(_)) => write!(f, "buffer sizes"),
         Tcp::Segment(_, Segment::Finish) => f.write_str("FIN"),
         Tcp::Segment(_, Segment::Probe) => f.write_str("keepalive"),
         Tcp::Segment(_, Segment::Alive) => f.write_str("keepalive ACK"),

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::{NodeId, Span, data};
 
-use crate::packet::{Body, Connection, Segment, Tcp};
+use crate::packet::{Body, BufferSizes, Connection, Segment, Tcp};
 
 /// The number of ticks between retransmissions, once they have backed off.
 const MAX_BACKOFF: u32 = 16;
@@ -25,6 +25,8 @@ struct Endpoint {
     received: u32,
     /// The number of bytes received that no window update has covered, until the peer closes.
     window_used: u32,
+    own_sizes: BufferSizes,
+    peer_sizes: BufferSizes,
     /// Whether this end has sent its FIN.
     is_finished: bool,
     is_reset: bool,
@@ -70,8 +72,10 @@ impl Transport {
         let position = end.sent;
         end.sent += 1;
         end.is_finished |= matches!(segment, Segment::Finish | Segment::Abort);
-        if let Segment::Window(bytes) = segment {
-            end.window_used = end.window_used.saturating_sub(bytes);
+        match segment {
+            Segment::Window(bytes) => end.window_used = end.window_used.saturating_sub(bytes),
+            Segment::Buffers(sizes) => end.own_sizes = sizes,
+            _ => {}
         }
         if self.retransmits {
             let segment = segment.clone();
@@ -114,6 +118,7 @@ impl Transport {
                         match &segment {
                             Segment::Data { bytes, .. } => end.window_used += bytes.0.len() as u32,
                             Segment::Finish | Segment::Abort => end.window_used = 0,
+                            Segment::Buffers(sizes) => end.peer_sizes = *sizes,
                             _ => {}
                         }
                         ready.push(segment);
@@ -200,10 +205,12 @@ impl Transport {
     pub fn lose_power(&mut self, buffer: u32) {
         self.endpoints.retain(|connection, end| {
             let is_update = |it: &Unacknowledged| {
-                it.connection == *connection && matches!(it.segment, Segment::Window(_))
+                it.connection == *connection
+                    && matches!(it.segment, Segment::Window(_) | Segment::Buffers(_))
             };
+            let capacity = end.peer_sizes.capacity_to(end.own_sizes, buffer);
             !end.is_reset
-                && (end.window_used >= buffer || self.unacknowledged.iter().any(is_update))
+                && (end.window_used >= capacity || self.unacknowledged.iter().any(is_update))
         });
         self.unacknowledged.retain(|it| self.endpoints.contains_key(&it.connection));
         self.early.clear();
@@ -220,6 +227,8 @@ impl Endpoint {
             sent: 0,
             received: 0,
             window_used: 0,
+            own_sizes: BufferSizes::default(),
+            peer_sizes: BufferSizes::default(),
             is_finished: false,
             is_reset: false,
         }

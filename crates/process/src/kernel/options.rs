@@ -218,6 +218,7 @@ impl Kernel {
         match option {
             (SOL_SOCKET, SO_TIMESTAMP) => _ = socket.options.remove(&(SOL_SOCKET, SO_TIMESTAMPNS)),
             (SOL_SOCKET, SO_TIMESTAMPNS) => _ = socket.options.remove(&(SOL_SOCKET, SO_TIMESTAMP)),
+            (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) if socket.is_tcp() => self.announce_buffers(id),
             (SOL_SOCKET, SO_SNDBUF) => self.resize_unix_stream(id),
             (SOL_SOCKET, SO_RCVLOWAT) if socket.unread() > 0 => self.wake(id, EPOLLIN),
             (SOL_TCP, TCP_CORK) if value == 0 => self.uncork_stream(id),

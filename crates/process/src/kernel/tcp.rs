@@ -2,6 +2,7 @@
 //!
 //! The harness delivers segments in order and once. Within a node they arrive immediately.
 
+mod buffers;
 mod delays;
 mod info;
 mod listeners;
@@ -26,7 +27,7 @@ use super::sigio::Owner;
 use super::sockets::{Domain, Socket, State};
 use super::threads::Wait;
 use super::{Kernel, Result, Stop, errno};
-use crate::packet::{Bytes, Connection, Segment, node_ip};
+use crate::packet::{BufferSizes, Bytes, Connection, Segment, node_ip};
 use crate::wire::Effect;
 
 /// The default capacity of a pipe on Linux.
@@ -91,10 +92,14 @@ pub(super) struct Stream {
     runs: Runs,
     /// The bytes that a cork holds back.
     unsent: Vec<u8>,
-    /// The number of unread bytes that each direction holds.
+    /// The number of unread bytes that the peer may have sent.
     capacity: usize,
     /// The number of bytes that the peer has room for.
     window: usize,
+    /// The number of bytes sent beyond that, before a buffer was made smaller.
+    excess: usize,
+    own_sizes: BufferSizes,
+    peer_sizes: BufferSizes,
     /// The number of bytes read that the peer has not heard of.
     consumed: usize,
     /// The number of bytes in `inbox` that count as read, because a call waits for more.
@@ -157,6 +162,9 @@ impl Kernel {
             inbox: VecDeque::new(),
             capacity,
             window: capacity,
+            excess: 0,
+            own_sizes: BufferSizes::default(),
+            peer_sizes: BufferSizes::default(),
             consumed: 0,
             freed: 0,
             runs: Runs::default(),
@@ -210,21 +218,6 @@ impl Kernel {
         (self.model.has_socket_details() && self.socket_at(id).domain == Domain::Unix).then_some(id)
     }
 
-    /// Applies `SO_SNDBUF` to a Unix stream.
-    pub(super) fn resize_unix_stream(&mut self, id: Id) {
-        let socket = self.socket_ref(id);
-        if let (Some(size), State::Stream(stream)) = (socket.buffer_size(SO_SNDBUF), &socket.state)
-            && let Some(peer) = self.unix_peer(stream.end)
-        {
-            let peer = self.socket_at(peer).stream();
-            let used = peer.inbox.len() - peer.freed;
-            peer.capacity = size.max(used);
-            peer.consumed = 0;
-            self.socket_at(id).stream().window = size.saturating_sub(used);
-            self.wake(id, EPOLLOUT);
-        }
-    }
-
     pub(super) fn connect_stream(&mut self, id: Id, to: SocketAddr, may_wait: bool) -> Result {
         let has_waited = self.threads.current().call.has_waited;
         let is_new = matches!(self.socket_at(id).state, State::Fresh);
@@ -247,6 +240,7 @@ impl Kernel {
             } else {
                 self.transmit(end, Segment::Connect { from_port: from.port() })
             }
+            self.announce_buffers(id);
         }
         let blocks = self.blocks(id, may_wait);
         let may_repeat = self.model.has_socket_details();
@@ -316,7 +310,11 @@ impl Kernel {
                 Segment::Accept | Segment::Data { .. } | Segment::Probe => {
                     self.transmit(end, Segment::Abort)
                 }
-                Segment::Window(_) | Segment::Finish | Segment::Abort | Segment::Alive => {}
+                Segment::Window(_)
+                | Segment::Buffers(_)
+                | Segment::Finish
+                | Segment::Abort
+                | Segment::Alive => {}
             };
         };
         let now = self.now;
@@ -348,7 +346,11 @@ impl Kernel {
                 stream.inbox.extend(bytes.0);
                 stream.counters.last_received = now;
             }
-            Segment::Window(bytes) => stream.window += bytes as usize,
+            Segment::Window(bytes) => stream.adjust_window(bytes as isize),
+            Segment::Buffers(peer) => {
+                let own = stream.own_sizes;
+                return self.resize_tcp_stream(id, own, peer);
+            }
             Segment::Finish => stream.has_received_fin = true,
             Segment::Abort => {
                 *error = match stream.phase {

@@ -87,7 +87,9 @@ impl Machine {
                 Segment::Abort => {
                     Activity::Detail(format!("{peer} has refused or reset a connection"))
                 }
-                Segment::Window(_) | Segment::Probe | Segment::Alive => continue,
+                Segment::Window(_) | Segment::Buffers(_) | Segment::Probe | Segment::Alive => {
+                    continue;
+                }
             });
         }
     }

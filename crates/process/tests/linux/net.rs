@@ -44,3 +44,8 @@ fn ipv6_behaves_as_on_linux() {
         Err(_) => eprintln!("not compared, because this machine has no IPv6"),
     }
 }
+
+#[test]
+fn buffer_sizes_limit_the_unread_bytes_of_a_connection() {
+    crate::compare("buffers");
+}

@@ -96,6 +96,7 @@ impl Kernel {
             0 => self.queue_connection(listener, id),
             seconds => self.delay(id, Delay::Accept { listener, seconds }),
         }
+        self.announce_buffers(id);
         self.transmit(end, Segment::Accept);
     }
 

@@ -88,7 +88,7 @@ impl Kernel {
     }
 
     /// Stops counting the first `length` unread bytes against the peer's window.
-    fn free_window(&mut self, id: Id, length: usize) {
+    pub(super) fn free_window(&mut self, id: Id, length: usize) {
         let stream = self.socket_at(id).stream();
         stream.consumed += length.saturating_sub(stream.freed);
         stream.freed = stream.freed.max(length);
