@@ -110,6 +110,11 @@ impl Model {
         self >= Model::V2
     }
 
+    /// Returns whether `poll` and `select` keep their descriptions open.
+    pub fn holds_polled_descriptions(self) -> bool {
+        self >= Model::V3
+    }
+
     /// Returns whether polls report synonyms such as `EPOLLRDNORM`, and need room for an event.
     pub fn has_poll_details(self) -> bool {
         self >= Model::V2

@@ -9,7 +9,7 @@ use super::fs::inotify::Inotify;
 use super::fs::lower::LowerFile;
 use super::locks::{LockTable, Owner};
 use super::pipes::Pipes;
-use super::poll::Interest;
+use super::poll::{Interest, Polled};
 use super::sockets::Socket;
 use super::threads::Wait;
 use super::timers::TimerFd;
@@ -75,6 +75,8 @@ pub(super) struct Table {
     running: Option<Reference>,
     /// The references of blocked calls, which keep their descriptions open.
     blocked: Vec<Reference>,
+    /// Those of each thread that waits in `poll` or `select`.
+    pub polls: BTreeMap<usize, Vec<Polled>>,
     /// The descriptions in the queues of Unix sockets, which keep them open too.
     pub in_flight: Vec<Id>,
 }
@@ -132,7 +134,9 @@ impl Table {
     pub fn references(&self, id: Id) -> usize {
         let descriptors = self.parked.values().chain([&self.descriptors]).flatten().flatten();
         let calls = self.blocked.iter().chain(&self.running).map(|reference| &reference.id);
-        descriptors.chain(calls).chain(&self.in_flight).filter(|other| **other == id).count()
+        let polled = self.polls.values().flatten().map(|polled| &polled.id);
+        let all = descriptors.chain(calls).chain(polled).chain(&self.in_flight);
+        all.filter(|other| **other == id).count()
     }
 
     pub fn get(&self, id: Id) -> &Description {
@@ -176,6 +180,7 @@ impl Kernel {
     /// Forgets the description of a blocked call that will not be repeated.
     pub(super) fn cancel_reference(&mut self, thread: usize) {
         self.table.locks.waiters.remove(&thread);
+        self.end_poll(thread);
         if let Some(id) = self.take_description(thread) {
             self.release_if_unused(id);
         }

@@ -1,10 +1,13 @@
 //! Readiness, for `epoll` and `poll`.
 
+use std::collections::BTreeSet;
+
 use libc::*;
 
 use super::descriptors::{Description, Id, Object};
 use super::sockets::{Domain, State};
-use super::{Kernel, Result, errno};
+use super::threads::Wait;
+use super::{Kernel, Result, Stop, errno};
 
 /// A descriptor in an `epoll` set.
 #[derive(Clone, Copy)]
@@ -17,6 +20,13 @@ pub(super) struct Interest {
     is_armed: bool,
     /// Whether Linux would have it on the ready list. Such interests are in the order of that list.
     is_queued: bool,
+}
+
+/// A descriptor that a thread waits for in `poll` or `select`, with its description at the start.
+pub(super) struct Polled {
+    pub id: Id,
+    fd: i32,
+    events: i16,
 }
 
 /// The cause of an edge that concerns every interest, such as the end of a connection.
@@ -128,6 +138,53 @@ impl Kernel {
             Ok(id) => self.readiness(id) as i16 & (events | POLLERR | POLLHUP),
             Err(_) if fd < 0 => 0,
             Err(_) => POLLNVAL,
+        }
+    }
+
+    /// Makes one attempt at a `poll` or `select` of descriptors and their events. As on Linux, the
+    /// call keeps their descriptions open, and a `close` by another thread does not wake it.
+    pub fn with_polled(
+        &mut self,
+        wanted: &[(i32, i16)],
+        attempt: impl FnOnce(&mut Kernel) -> Result,
+    ) -> Result {
+        if !self.model.holds_polled_descriptions() {
+            return attempt(self);
+        }
+        let thread = self.threads.current().id;
+        let is_ready =
+            |it: &Polled| self.readiness(it.id) as i16 & (it.events | POLLERR | POLLHUP) != 0;
+        if let Some(polled) = self.table.polls.get(&thread)
+            && polled.iter().any(|it| self.is_closed(it))
+            && !polled.iter().any(is_ready)
+        {
+            // The deadline is that of the first attempt.
+            self.wait(Wait::Io, None)?;
+        }
+        let result = attempt(self);
+        if !matches!(result, Err(Stop::Blocked)) {
+            self.end_poll(thread);
+        } else if !self.table.polls.contains_key(&thread) {
+            let hold = |&(fd, events)| Some(Polled { id: self.table.id(fd).ok()?, fd, events });
+            let polled = wanted.iter().filter_map(hold).collect();
+            self.table.polls.insert(thread, polled);
+        }
+        result
+    }
+
+    fn is_closed(&self, polled: &Polled) -> bool {
+        self.table.id(polled.fd).ok() != Some(polled.id)
+    }
+
+    /// Releases the descriptions that only the `poll` of a thread has kept open.
+    pub(super) fn end_poll(&mut self, thread: usize) {
+        let polled = self.table.polls.remove(&thread).unwrap_or_default();
+        let closed = polled.iter().filter(|it| self.is_closed(it)).map(|it| it.id);
+        for id in BTreeSet::from_iter(closed) {
+            // Releasing a Unix socket also releases the descriptions in its queue.
+            if self.table.descriptions[id].is_some() {
+                self.release_if_unused(id);
+            }
         }
     }
 

@@ -49,3 +49,8 @@ fn ipv6_behaves_as_on_linux() {
 fn buffer_sizes_limit_the_unread_bytes_of_a_connection() {
     crate::compare("buffers");
 }
+
+#[test]
+fn poll_keeps_a_socket_open_that_another_thread_closes() {
+    crate::compare("closed_poll");
+}

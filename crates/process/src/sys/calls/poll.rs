@@ -5,7 +5,7 @@ use libc::*;
 use super::descriptors::opened;
 use super::signals::mask_call;
 use super::time::{TIMESPEC, TIMEVAL, read_duration, split_micros};
-use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
+use crate::kernel::{Kernel, Result, Stop, errno};
 use crate::sys::pointer::Pointer;
 
 const BITS_PER_WORD: usize = u64::BITS as usize;
@@ -32,17 +32,15 @@ pub(super) fn ppoll(
 
 fn poll_entries(kernel: &mut Kernel, array: Pointer, count: u32, timeout: Option<u64>) -> Result {
     let mut entries = array.read_array::<pollfd>(count as usize)?;
-    entries.iter_mut().for_each(|entry| entry.revents = kernel.poll(entry.fd, entry.events));
-    array.write_array(&entries)?;
-    let is_closed = entries.iter().any(|entry| entry.revents == POLLNVAL);
-    // Linux would not notice until something else ended the wait.
-    if is_closed && kernel.threads.current().call.has_waited && kernel.model.holds_descriptions() {
-        return unsupported("`close` of a descriptor for which another thread waits in `poll`");
-    }
-    match entries.iter().filter(|entry| entry.revents != 0).count() {
-        0 => kernel.wait_in_poll(timeout).map(|()| 0),
-        ready => Ok(ready),
-    }
+    let wanted = Vec::from_iter(entries.iter().map(|entry| (entry.fd, entry.events)));
+    kernel.with_polled(&wanted, |kernel| {
+        entries.iter_mut().for_each(|entry| entry.revents = kernel.poll(entry.fd, entry.events));
+        array.write_array(&entries)?;
+        match entries.iter().filter(|entry| entry.revents != 0).count() {
+            0 => kernel.wait_in_poll(timeout).map(|()| 0),
+            ready => Ok(ready),
+        }
+    })
 }
 
 pub(super) fn select(
@@ -83,31 +81,42 @@ fn poll_sets(
     let table = kernel.open_descriptors().last().map_or(0, |last| *last as usize + 1);
     let count = count.min(table.next_multiple_of(BITS_PER_WORD));
     let words = count.div_ceil(BITS_PER_WORD);
-    let mut results = Vec::new();
-    for (set, events) in sets.into_iter().zip(EVENTS).filter(|(set, _)| !set.is_null()) {
-        let wanted = set.read_array::<u64>(words)?;
-        let mut ready = vec![0u64; words];
-        for fd in 0..count {
-            let bit = wanted[fd / BITS_PER_WORD] & 1 << (fd % BITS_PER_WORD);
-            let found = if bit == 0 { 0 } else { kernel.poll(fd as i32, events) };
-            if found == POLLNVAL {
-                return errno(EBADF);
-            }
-            ready[fd / BITS_PER_WORD] |= if found & events == 0 { 0 } else { bit };
-        }
-        results.push((set, ready));
+    let bit = |fd: i32| (fd as usize / BITS_PER_WORD, 1u64 << (fd as usize % BITS_PER_WORD));
+    let sets = Vec::from_iter(sets.into_iter().zip(EVENTS).filter(|(set, _)| !set.is_null()));
+    let mut wanted = Vec::new();
+    for (set, events) in &sets {
+        let set = set.read_array::<u64>(words)?;
+        let members = (0..count as i32).filter(|fd| set[bit(*fd).0] & bit(*fd).1 != 0);
+        wanted.extend(members.map(|fd| (fd, *events)));
     }
     if let Some(deadline) = kernel.threads.current().call.deadline {
         // Linux accepts a timeout in read-only memory.
         let _ = timeout.write(split_micros(deadline.saturating_sub(kernel.now), units));
     }
-    let total: u32 =
-        results.iter().flat_map(|(_, ready)| ready).map(|word| word.count_ones()).sum();
-    if total == 0 {
-        kernel.wait_in_poll(read_duration(timeout, units)?)?;
-    }
-    results.iter().try_for_each(|(set, ready)| set.write_array(ready))?;
-    Ok(total as usize)
+    kernel.with_polled(&wanted, |kernel| {
+        // A descriptor that is closed during the wait counts as ready.
+        let may_be_closed =
+            kernel.threads.current().call.has_waited && kernel.model.holds_polled_descriptions();
+        let mut ready = Vec::new();
+        for &(fd, events) in &wanted {
+            match kernel.poll(fd, events) {
+                POLLNVAL if !may_be_closed => return errno(EBADF),
+                found if found & (events | POLLNVAL) != 0 => ready.push((fd, events)),
+                _ => {}
+            }
+        }
+        if ready.is_empty() {
+            kernel.wait_in_poll(read_duration(timeout, units)?)?;
+        }
+        for (set, events) in sets {
+            let mut result = vec![0; words];
+            for (word, mask) in ready.iter().filter(|it| it.1 == events).map(|it| bit(it.0)) {
+                result[word] |= mask;
+            }
+            set.write_array(&result)?;
+        }
+        Ok(ready.len())
+    })
 }
 
 pub(super) fn epoll_create(kernel: &mut Kernel) -> Result {
