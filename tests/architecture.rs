@@ -1,5 +1,6 @@
 //! Checks the boundaries that ARCHITECTURE.md describes, by searching the sources.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::REPOSITORY;
@@ -86,6 +87,59 @@ fn files_outside_the_folders_use_no_engine() {
     for folder in FOLDERS.iter().skip_while(|folder| **folder != "recovery") {
         assert_eq!(with_parts(&files, &[&format!("crate::{folder}")]), [""; 0], "{folder}");
     }
+}
+
+/// Returns the first name of each path that follows `prefix`, also within braces.
+fn names_after<'a>(code: &'a str, prefix: &str) -> Vec<&'a str> {
+    let paths = code.split(prefix).skip(1).flat_map(|rest| match rest.strip_prefix('{') {
+        Some(list) => list[..list.find(';').expect("the end of a `use`")].split(',').collect(),
+        None => vec![rest],
+    });
+    let names = paths
+        .filter_map(|path| path.trim().split(|c: char| !c.is_alphanumeric() && c != '_').next());
+    names.filter(|name| !name.is_empty()).collect()
+}
+
+#[test]
+fn the_modules_of_the_process_crate_form_layers_without_cycles() {
+    const FOLDER: &str = "crates/process/src/";
+    let root = read_text(Path::new(REPOSITORY).join(FOLDER).join("lib.rs"));
+    let layer = |module: &str| {
+        let found =
+            root.split("// Layer:").position(|part| part.contains(&format!("mod {module};")));
+        found.unwrap_or_else(|| {
+            panic!("`crate::{module}` is not a module; name the one that defines it")
+        })
+    };
+    let files = sources(FOLDER);
+    let mut edges = BTreeSet::new();
+    for (path, code) in &files {
+        let path = path[FOLDER.len()..].trim_end_matches("/mod.rs").trim_end_matches(".rs");
+        let user = path.split('/').next().filter(|name| *name != "unsupported").unwrap_or("sys");
+        let upwards = "super::".repeat(path.split('/').count());
+        for used in
+            [names_after(code, "crate::"), names_after(code, &format!("\nuse {upwards}"))].concat()
+        {
+            assert!(layer(used) <= layer(user), "{path} uses `{used}`, of a later layer");
+            edges.extend((used != user).then_some((user, used)));
+        }
+    }
+    assert!(edges.contains(&("sys", "kernel")), "the search finds imports");
+    while let Some(&(_, leaf)) =
+        edges.iter().find(|(_, used)| edges.iter().all(|(user, _)| user != used))
+    {
+        edges.retain(|(_, used)| *used != leaf);
+    }
+    assert!(edges.is_empty(), "these imports contain a cycle: {edges:?}");
+}
+
+#[test]
+fn only_one_file_compares_versions_of_the_kernel() {
+    let comparisons =
+        ["== ", "!= ", "< ", "<= ", "> ", ">= "].map(|operator| format!("{operator}Model::V"));
+    let files =
+        with_parts(&sources("crates/process/src"), &comparisons.each_ref().map(String::as_str));
+    assert_eq!(files, ["crates/process/src/versions.rs"]);
 }
 
 #[test]

@@ -31,7 +31,7 @@ pub use assertion::Assertion;
 pub use nodes::{Event, Nodes};
 pub use operation::Operation;
 #[doc(hidden)]
-pub use splitbrain_process::supervision::{LogLine, collect_logs};
+pub use splitbrain_process::{LogLine, collect_logs};
 
 /// The name of every cluster's model in reports and saved files.
 const MODEL: &str = "run";

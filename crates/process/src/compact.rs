@@ -4,7 +4,7 @@ use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 use splitbrain::engine::Activity;
 
-use crate::describe;
+use crate::payload;
 
 /// The number of bytes that are rendered of a message.
 const MAX_BYTES: usize = 4096;
@@ -31,11 +31,11 @@ pub(crate) fn payload(bytes: &[u8]) -> String {
     if bytes.len() > MAX_BYTES {
         return format!("{}… of {} bytes", payload(&bytes[..MAX_BYTES]), bytes.len());
     }
-    match (describe::split_http1(bytes), describe::as_text(bytes)) {
+    match (payload::split_http1(bytes), payload::as_text(bytes)) {
         (Some((start, [])), _) => start.to_string(),
         (Some((start, body)), _) => format!("{start} {}", payload(body)),
         (None, Some(text)) => json(text).or_else(|| resp(text)).unwrap_or(format!("{text:?}")),
-        (None, None) if bytes.len() <= MAX_HEX => describe::raw(bytes),
+        (None, None) if bytes.len() <= MAX_HEX => payload::raw(bytes),
         (None, None) => format!("<{} bytes>{}", bytes.len(), strings(bytes)),
     }
 }

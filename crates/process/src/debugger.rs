@@ -8,7 +8,8 @@ use splitbrain::simulate::record;
 use splitbrain::{Act, Scenario};
 
 use crate::history::with_breakpoint;
-use crate::{Process, Program};
+use crate::program::Program;
+use crate::protocol::Process;
 
 /// Replays a counterexample, and stops when the process of `host` is about to run in step `step` or
 /// a later one. It prints the command that attaches gdb, and continues after a line on stdin.

@@ -54,41 +54,33 @@
 #![warn(missing_docs)]
 #![cfg_attr(not(supported), allow(dead_code))]
 
-// In the test program.
-mod assumptions;
-mod clock;
-mod crash_points;
-mod debugger;
-mod disk;
-mod exit;
-mod history;
-mod machine;
-mod power_failure;
-mod protocol;
-mod transport;
+// The layers, from the bottom. A module uses none of a later layer, and there are no cycles.
 
-// On both sides.
+// Layer: data that nodes and the test program share.
 mod compact;
 mod contents;
 mod describe;
 pub mod executable;
 mod files;
 mod packet;
-mod program;
+mod payload;
 mod random;
 mod refusal;
-mod settings;
 #[doc(hidden)]
 pub mod supervision;
 mod versions;
 mod wire;
-pub mod workload;
 
-// In a node.
+// Layer: the real kernel, as far as a node may use it.
+#[cfg(supported)]
+#[allow(unsafe_code, reason = "it makes system calls that pass the filter")]
+mod real;
+
+// Layer: the simulated kernel in a node.
 #[cfg(supported)]
 mod kernel;
 
-// The boundary between them.
+// Layer: the boundary between a node and the test program.
 #[cfg(supported)]
 #[allow(unsafe_code, reason = "it traps system calls and switches stacks")]
 mod sys;
@@ -96,12 +88,34 @@ mod sys;
 #[path = "unsupported.rs"]
 mod sys;
 
+// Layer: the machine around a process, in the test program.
+mod assumptions;
+mod clock;
+mod crash_points;
+mod disk;
+mod exit;
+mod history;
+mod machine;
+mod power_failure;
+mod settings;
+mod timer;
+mod transport;
+
+// Layer: the interface for tests.
+mod debugger;
+mod program;
+mod protocol;
+pub mod workload;
+
 pub use debugger::debug;
 pub use executable::Executable;
 pub use machine::Machine;
 pub use packet::Packet;
 pub use program::{Host, Output, Program};
-pub use protocol::{Process, Timer};
+pub use protocol::Process;
+pub use timer::Timer;
+#[doc(hidden)]
+pub use machine::logs::{LogLine, collect_logs};
 pub use settings::FileSystem;
 
 /// Whether nodes can run on this target: Linux on x86-64, dynamically linked with glibc.

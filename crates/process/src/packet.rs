@@ -9,7 +9,7 @@ use serde::ser::SerializeStruct;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use splitbrain::{NodeId, data};
 
-use crate::describe;
+use crate::payload;
 use crate::program::Program;
 
 /// Returns the address of a node, in a range that is reserved for documentation (RFC 5737).
@@ -57,7 +57,7 @@ pub(crate) struct Bytes(pub Vec<u8>);
 
 impl fmt::Debug for Bytes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&describe::raw(&self.0))
+        f.write_str(&payload::raw(&self.0))
     }
 }
 
@@ -236,20 +236,14 @@ impl<P> Packet<P> {
     }
 }
 
-impl<P: Program> fmt::Debug for Packet<P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt_body(&self.body, P::describe, f)
-    }
-}
-
-fn fmt_body(
+pub(crate) fn fmt_body(
     body: &Body,
     custom: fn(u16, &[u8]) -> Option<String>,
     f: &mut fmt::Formatter<'_>,
 ) -> fmt::Result {
     let (Connection { number, port, is_ipv6, .. }, tcp) = match body {
         Body::Udp(Datagram { to_port, bytes: Bytes(bytes), .. }) => {
-            let text = custom(*to_port, bytes).unwrap_or_else(|| describe::raw(bytes));
+            let text = custom(*to_port, bytes).unwrap_or_else(|| payload::raw(bytes));
             return write!(f, "udp {text}");
         }
         Body::Tcp { connection, tcp, .. } => (*connection, tcp),
@@ -261,7 +255,7 @@ fn fmt_body(
         Tcp::Segment(_, Segment::Accept) => f.write_str("SYN-ACK"),
         Tcp::Segment(_, Segment::Data { bytes: Bytes(bytes), note }) => {
             let text = custom(port, bytes).or_else(|| note.clone());
-            f.write_str(&text.unwrap_or_else(|| describe::stream(bytes)))
+            f.write_str(&text.unwrap_or_else(|| payload::stream(bytes)))
         }
         Tcp::Segment(_, Segment::Window(bytes)) => write!(f, "window +{bytes}"),
         Tcp::Segment(_, Segment::Buffers(_)) => write!(f, "buffer sizes"),

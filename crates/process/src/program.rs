@@ -1,5 +1,7 @@
 //! What a test implements, and what it can do inside a node.
 
+mod streams;
+
 use std::collections::VecDeque;
 use std::fmt;
 use std::future::poll_fn;
@@ -14,8 +16,8 @@ use splitbrain::NodeId;
 use splitbrain::engine::Data;
 
 use crate::executable::{Executable, Streams};
-use crate::packet::address;
-use crate::supervision::Control;
+use crate::packet::{Packet, address, fmt_body};
+use crate::supervision::{Control, Task};
 use crate::sys;
 use crate::wire::Effect;
 
@@ -175,6 +177,20 @@ impl<P: Program> Host<P> {
     /// Blocks the thread until the next input arrives. Do not mix it with [`input`](Host::input).
     pub fn blocking_input(&self) -> P::Input {
         from_json(&sys::next_input())
+    }
+}
+
+#[doc(hidden)]
+impl<P: Program> Host<P> {
+    /// Returns what this process is started for.
+    pub fn task(&self) -> Task {
+        sys::task()
+    }
+}
+
+impl<P: Program> fmt::Debug for Packet<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt_body(&self.body, P::describe, f)
     }
 }
 

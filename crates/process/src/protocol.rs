@@ -1,5 +1,8 @@
 //! A program as a protocol.
 
+mod options;
+mod recorded_files;
+
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use splitbrain::engine::{Activity, Choices, Data, RuntimeFault, RuntimeHooks, Written};
@@ -14,6 +17,7 @@ use crate::power_failure::Recovery;
 use crate::program::{Output, Program, entry_point, from_json};
 use crate::settings::Settings;
 use crate::supervision::{Start, Supervision};
+use crate::timer::Timer;
 use crate::wire::{Effect, Stimulus};
 
 /// The default limit of searches for a shorter counterexample, or for a saved violation.
@@ -30,19 +34,6 @@ pub struct Process<P: Program> {
     /// The program.
     pub program: P,
     pub(crate) settings: Settings,
-}
-
-/// A timer of a node. [`Scenario::timer`] counts only [`Wake`](Timer::Wake).
-#[data(Copy, Saved)]
-pub enum Timer {
-    /// The earliest sleep or timeout of the process ends.
-    Wake,
-    /// One of the pending `fsync` calls completes.
-    Fsync,
-    /// A killed process starts again, or one that has stalled between two system calls continues.
-    Boot,
-    /// TCP acknowledges and retransmits. Only simulations set it.
-    Tcp,
 }
 
 impl<P: Program> Process<P> {

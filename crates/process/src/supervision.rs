@@ -5,10 +5,6 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use splitbrain::{NodeId, Span, data};
 
-use crate::{Host, Process, Program, sys};
-
-pub use crate::machine::logs::{LogLine, collect_logs};
-
 /// The services of a cluster, and its setup.
 #[data(Saved)]
 pub struct Supervision {
@@ -123,19 +119,3 @@ impl Task {
     }
 }
 
-#[doc(hidden)]
-impl<P: Program> Process<P> {
-    /// Sets how processes start and restart. Each must report its failure as an event.
-    pub fn supervise(&mut self, supervision: Supervision) -> &mut Self {
-        self.settings.supervision = Some(supervision);
-        self
-    }
-}
-
-#[doc(hidden)]
-impl<P: Program> Host<P> {
-    /// Returns what this process is started for.
-    pub fn task(&self) -> Task {
-        sys::task()
-    }
-}

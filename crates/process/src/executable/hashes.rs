@@ -14,7 +14,6 @@ use twox_hash::XxHash64;
 use super::discovery::LIBRARY_CACHE;
 use super::launch::Launch;
 use super::registry;
-use crate::{Process, Program, sys};
 
 const CHUNK_SIZE: usize = 1 << 16;
 /// The number of differences that a verdict names.
@@ -32,7 +31,7 @@ pub(crate) struct RealFiles {
     verified: Arc<Mutex<Vec<registry::Id>>>,
 }
 
-/// Something that has changed since [`Process::record_files`].
+/// Something that has changed since [`Process::record_files`](crate::Process::record_files).
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Difference {
@@ -61,74 +60,31 @@ impl fmt::Display for Difference {
     }
 }
 
-impl<P: Program> Process<P> {
-    /// Stores the hashes of the real files that the program's executables have opened so far, and
-    /// the processor. A counterexample does this for its own copy of the protocol.
-    ///
-    /// A check with recorded files is inconclusive if one of them differs.
-    pub fn record_files(&mut self) -> &mut Self {
-        if let Ok(launches @ [_, ..]) = self.launches().as_deref() {
-            self.settings.real_files.0 = Some(RealFiles::record(launches));
-        }
-        self
-    }
-
-    /// Compares what `saved` has recorded with what the executables of this program would see.
-    pub fn changes_since(&self, saved: &Process<P>) -> Vec<Difference> {
-        let launches = self.launches().unwrap_or_default();
-        saved.settings.real_files.0.iter().flat_map(|files| files.compare(&launches)).collect()
-    }
-
-    fn launches(&self) -> Result<Vec<Launch>, String> {
-        let mut launches = registry::launches(&registry::executables(&self.program))?;
-        if !self.settings.model.shows_surroundings() {
-            for launch in &mut launches {
-                launch.mounts.surroundings = Default::default();
-                launch.environment.clone_from(&launch.earlier_environment);
-            }
-        }
-        Ok(launches)
-    }
-
-    /// Returns the executables for a node, or why it must not start.
-    pub(crate) fn verified_launches(&self) -> Result<Vec<Launch>, String> {
-        let launches = self.launches()?;
-        if let Some(files) = &self.settings.real_files.0 {
-            files.verify(&launches)?;
-        }
-        Ok(launches)
-    }
-
-    pub(crate) fn has_executables(&self) -> bool {
-        !registry::executables(&self.program).is_empty()
-    }
-}
-
 impl RealFiles {
-    fn record(launches: &[Launch]) -> RealFiles {
+    pub fn record(launches: &[Launch], processor: String) -> RealFiles {
         let mut xxh64 = hash_all(launches, |launch| registry::reads(launch.id));
         // Installing any library changes it, and those that it led to have their own hashes.
         xxh64.remove(LIBRARY_CACHE);
-        RealFiles { processor: sys::processor_name(), xxh64, verified: Arc::default() }
+        RealFiles { processor, xxh64, verified: Arc::default() }
     }
 
-    fn compare(&self, launches: &[Launch]) -> Vec<Difference> {
+    /// `current` is the name of this processor.
+pub fn compare(&self, launches: &[Launch], current: String) -> Vec<Difference> {
         let hashes = hash_all(launches, |_| self.xxh64.keys().cloned().collect());
         let files = self.xxh64.iter().filter_map(|(path, saved)| match hashes.get(path) {
             None => Some(Difference::Missing(path.clone())),
             Some(current) => (!saved.is_subset(current)).then(|| Difference::Changed(path.clone())),
         });
         let saved = self.processor.clone();
-        let current = sys::processor_name();
         files
             .chain((saved != current).then_some(Difference::Processor { saved, current }))
             .collect()
     }
 
-    fn verify(&self, launches: &[Launch]) -> Result<(), String> {
+    pub fn verify(&self, launches: &[Launch], processor: fn() -> String) -> Result<(), String> {
         let ids = Vec::from_iter(launches.iter().map(|launch| launch.id));
         let mut verified = self.verified.lock().unwrap_or_else(PoisonError::into_inner);
-        let differences = if *verified == ids { Vec::new() } else { self.compare(launches) };
+        let differences = if *verified == ids { Vec::new() } else { self.compare(launches, processor()) };
         if let [] | [Difference::Processor { .. }] = differences[..] {
             *verified = ids;
             return Ok(());

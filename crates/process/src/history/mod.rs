@@ -15,13 +15,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use rustc_hash::FxBuildHasher;
+use splitbrain::NodeId;
 use splitbrain::invariants::interrupt::{abandon, poll_now};
 
-use crate::machine::Context;
 use crate::wire::{self, Effect, Entry, Reply, Request, Stimulus};
 use breakpoint::BREAKPOINT;
 pub(crate) use breakpoint::with_breakpoint;
 use pool::POOL;
+
+/// The node that takes a step.
+#[derive(Clone, Copy)]
+pub(crate) struct Caller {
+    pub me: NodeId,
+    pub entry: Entry,
+    /// Whether the step is part of a simulation or a setup, and not of a search or a replay.
+    pub is_simulated: bool,
+    /// Whether first starts are kept as snapshots.
+    pub forks_starts: bool,
+}
 
 struct Step {
     parent: Option<History>,
@@ -101,16 +112,16 @@ impl fmt::Debug for History {
 pub(crate) fn step(
     parent: Option<&History>,
     request: &Request,
-    context: &Context<'_>,
+    caller: Caller,
 ) -> (History, Reply) {
     BREAKPOINT.with_borrow_mut(|breakpoint| {
         if let Some(breakpoint) = breakpoint
-            && breakpoint.intercepts(context.me)
+            && breakpoint.intercepts(caller.me)
         {
-            let step = Step::new(parent, request, context);
+            let step = Step::new(parent, request, caller);
             return breakpoint.run(step).unwrap_or_else(|error| abandon(error));
         }
-        probe(parent, request, context)
+        probe(parent, request, caller)
     })
 }
 
@@ -118,11 +129,11 @@ pub(crate) fn step(
 pub(crate) fn probe(
     parent: Option<&History>,
     request: &Request,
-    context: &Context<'_>,
+    caller: Caller,
 ) -> (History, Reply) {
     poll_now();
-    let step = Step::new(parent, request, context);
-    let is_simulated = context.choices.moment().is_some() || context.is_setup;
+    let step = Step::new(parent, request, caller);
+    let is_simulated = caller.is_simulated;
     POOL.with_borrow_mut(|pool| if is_simulated { pool.simulate(step) } else { pool.replay(step) })
         .unwrap_or_else(|error| abandon(error))
 }
@@ -134,14 +145,14 @@ pub(crate) fn share(history: &History) {
 }
 
 impl Step {
-    fn new(parent: Option<&History>, request: &Request, context: &Context<'_>) -> Step {
+    fn new(parent: Option<&History>, request: &Request, caller: Caller) -> Step {
         let mut frame = Vec::with_capacity(64);
         wire::encode(request, &mut frame);
-        let is_slow_start = parent.is_none() && context.settings.snapshots > 0;
+        let is_slow_start = parent.is_none() && caller.forks_starts;
         Step {
             hash: FxBuildHasher.hash_one((parent.map(|parent| parent.0.hash), &frame)),
             parent: parent.cloned(),
-            entry: context.entry,
+            entry: caller.entry,
             request: frame,
             reply: Vec::new(),
             is_confirmed: false.into(),

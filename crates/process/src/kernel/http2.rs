@@ -4,7 +4,7 @@
 use loona_hpack::Decoder;
 
 use crate::compact::{HTTP2_FRAME_HEADER as FRAME_HEADER, HTTP2_PARTIAL, HTTP2_PREFACE as PREFACE};
-use crate::describe;
+use crate::payload;
 
 const END_HEADERS: u8 = 0x4;
 const PADDED: u8 = 0x8;
@@ -46,7 +46,7 @@ impl Http2 {
                 after.split_at_checked(u32::from_be_bytes([0, a, b, c]) as usize)
         {
             match kind {
-                0 if !payload.is_empty() => messages.push(describe::raw(unpadded(payload, flags))),
+                0 if !payload.is_empty() => messages.push(payload::raw(unpadded(payload, flags))),
                 0 => control.push("END_STREAM"),
                 1 | 9 => messages.extend(self.headers(payload, flags)),
                 3 => messages.push("RST_STREAM".to_string()),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::{Result, unsupported};
-use crate::sys::MemoryFile;
+use crate::real::MemoryFile;
 
 /// The unit in which stores to a file on the disk are tracked.
 pub(crate) const CHUNK_SIZE: usize = 16 << 10;

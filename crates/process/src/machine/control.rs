@@ -7,7 +7,7 @@ use splitbrain::engine::Activity;
 use super::shutdown::Signal;
 use super::{Action, Context, Machine};
 use crate::disk::Files;
-use crate::protocol::Timer;
+use crate::timer::Timer;
 use crate::supervision::{Control, Restart, Task};
 use crate::wire::Stimulus;
 

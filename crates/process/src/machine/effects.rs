@@ -9,7 +9,7 @@ use super::{Action, Context, Crash, Machine, disk_delay};
 use crate::disk::WriteBack;
 use crate::files::Change;
 use crate::packet::{Body, Segment};
-use crate::protocol::Timer;
+use crate::timer::Timer;
 use crate::settings::Settings;
 use crate::wire::Effect;
 use crate::{crash_points, describe};

@@ -79,7 +79,7 @@ impl Machine {
             request.write_error = index
                 .map(|index| (index, ERRORS[context.choices.choose(ERRORS.len() as u32) as usize]));
         }
-        let (history, reply) = history::step(self.history.as_ref(), &request, context);
+        let (history, reply) = history::step(self.history.as_ref(), &request, context.caller());
         if let (Some((_, error)), Some(path)) = (request.write_error, &reply.failed_write) {
             self.count_disk_error(context);
             context.choices.describe(|| match error {

@@ -28,7 +28,7 @@ use crate::files::{Image, ROOT};
 use crate::history::{self, History};
 use crate::packet::{Body, Connection, Segment};
 use crate::power_failure::{PowerFailure, Recovery};
-use crate::protocol::Timer;
+use crate::timer::Timer;
 use crate::refusal::Refused;
 use crate::settings::Settings;
 use crate::supervision::Task;
@@ -125,6 +125,10 @@ pub(crate) struct Context<'a> {
     pub actions: Vec<Action>,
     /// Whether the step belongs to the setup before a run.
     pub is_setup: bool,
+}
+
+impl Context<'_> {
+fn caller(&self) -> history::Caller { history::Caller { me: self.me, entry: self.entry, is_simulated: self.choices.moment().is_some() || self.is_setup, forks_starts: self.settings.snapshots > 0 } }
 }
 
 impl Machine {
@@ -471,7 +475,7 @@ impl Machine {
 
     /// Returns what the process would reply.
     fn probe(&self, request: &Request, context: &Context<'_>) -> Reply {
-        history::probe(self.history.as_ref(), request, context).1
+        history::probe(self.history.as_ref(), request, context.caller()).1
     }
 
     fn run(&mut self, stimulus: Stimulus, late: u8, context: &mut Context<'_>) {

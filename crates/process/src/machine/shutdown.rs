@@ -3,7 +3,7 @@
 use splitbrain::data;
 
 use super::{Action, Context, Machine};
-use crate::protocol::Timer;
+use crate::timer::Timer;
 use crate::wire::Stimulus;
 
 const MICROS_PER_MILLI: u64 = 1000;

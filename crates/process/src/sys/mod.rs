@@ -1,10 +1,10 @@
-//! The boundary between the harness, a node's code and the real kernel. All `unsafe` code is here.
+//! The boundary between the harness, a node's code and the real kernel. All `unsafe` code is here
+//! and in `real`.
 //!
 //! - `origin`: starts processes. Each is a fork of the *origin*, a second execution of the test
 //!   program that stops before `main`.
 //! - `control`: the descriptors of a process, and the command that copies it for a snapshot.
 //! - `shared_memory`: gives such a copy its own mapped files.
-//! - `filter`: the seccomp filter, and the few real system calls that pass it.
 //! - `node`: the life of a node's process, and its threads.
 //! - `signals`: its signal handlers and its limit on CPU time.
 //! - `spin`: interrupts spin loops.
@@ -14,9 +14,7 @@
 //! - `calls`: the table of system calls, which decodes them for the simulated kernel.
 //! - `pointer`: the pointers that they pass.
 //! - `guest`: runs an executable in a node. It has further invariants.
-//! - `memory_files`: the memory that its processes share.
 //! - `survey`: lets a guest go on after an unsupported call, to find the next ones.
-//! - `real_files`: reads the real files that such a guest may see.
 //!
 //! # Invariants
 //!
@@ -40,26 +38,23 @@ mod allocator;
 mod arguments;
 mod calls;
 mod control;
-mod filter;
 mod guest;
-mod memory_files;
 mod node;
 mod origin;
 mod pointer;
-mod real_files;
 mod shared_memory;
 mod signals;
 mod spin;
 mod survey;
 mod symbols;
 
+use crate::real::{RealFile, filter, memory_files};
+
 pub(crate) use arguments::set_arguments;
 pub(crate) use control::Control;
 pub(crate) use guest::{exec, processor_name};
-pub(crate) use memory_files::MemoryFile;
 pub(crate) use node::{mark_internal_thread, next_input, report, restarts, task};
 pub(crate) use origin::spawn;
-pub(crate) use real_files::RealFile;
 
 /// The address that code addresses are relative to when they cross between processes.
 fn anchor() -> usize {

@@ -11,7 +11,7 @@ use std::time::Instant;
 
 use super::model::Model;
 use super::{Event, Outcome, Reply, Service, Workload};
-use crate::Host;
+use crate::program::Host;
 use crate::random::Random;
 
 /// The last decimal digit of a value is the number of its client.

@@ -21,7 +21,8 @@ use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Faults, Goal, Invariant, NodeId, Nothing, Observed, Scenario, Units};
 
-use crate::{Host, Output, Process, Program};
+use crate::program::{Host, Output, Program};
+use crate::protocol::Process;
 use model::Model;
 pub use queue::Queue;
 pub use register::{KeyValue, Register};

@@ -11,7 +11,7 @@ use crate::executable::launch::{is_kernel_path, is_within};
 use crate::files::{Attributes, Timestamp};
 use crate::kernel::descriptors::Object;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
-use crate::sys::RealFile;
+use crate::real::RealFile;
 
 pub(in crate::kernel) struct LowerFile {
     pub(super) entry: Rc<Entry>,

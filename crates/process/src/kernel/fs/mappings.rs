@@ -14,7 +14,7 @@ use crate::kernel::descriptors::Object;
 use crate::kernel::views::{self, CHUNK_SIZE, DirtyChunks, Source, UNBOUNDED, View};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::packet::Bytes;
-use crate::sys::MemoryFile;
+use crate::real::MemoryFile;
 use crate::wire::{Effect, SyncScope};
 
 pub(crate) struct MappedFile {

@@ -19,7 +19,7 @@ use crate::files::{Change, Inode, ROOT};
 use crate::kernel::descriptors::{Id, Object};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::refusal::Refused;
-use crate::sys::RealFile;
+use crate::real::RealFile;
 use crate::versions::Model;
 use crate::wire::Effect;
 

@@ -15,7 +15,7 @@ use crate::files::{Attributes, Change, Inode, ROOT};
 use crate::kernel::descriptors::Object;
 use crate::kernel::views::{self, Source, View};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
-use crate::sys::MemoryFile;
+use crate::real::MemoryFile;
 
 const WRITE_SEALS: i32 = F_SEAL_WRITE | F_SEAL_FUTURE_WRITE;
 const ALL_SEALS: i32 = F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | WRITE_SEALS;

@@ -7,7 +7,7 @@ use libc::*;
 use super::{Objects, Stamp};
 use crate::kernel::views::{self, Source, UNBOUNDED, View};
 use crate::kernel::{Kernel, Result, errno};
-use crate::sys::MemoryFile;
+use crate::real::MemoryFile;
 
 /// The bit in the mode of a segment that ends with its last attachment.
 const SHM_DEST: u32 = 0o1000;

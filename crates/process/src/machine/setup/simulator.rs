@@ -13,7 +13,7 @@ use crate::files::Image;
 use crate::history;
 use crate::machine::{Action, Context, Decoders, Machine, SEEDS};
 use crate::packet::Body;
-use crate::protocol::Timer;
+use crate::timer::Timer;
 use crate::random::Random;
 use crate::supervision::Task;
 use crate::wire::Entry;

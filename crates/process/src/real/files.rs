@@ -11,7 +11,7 @@ use super::filter::{OPEN_FLAGS, RealFd, real_syscall};
 const LISTING_BUFFER: usize = 32 << 10;
 
 /// A real file that is open for reading.
-pub(crate) struct RealFile(pub(super) RealFd);
+pub(crate) struct RealFile(pub(crate) RealFd);
 
 fn to_result(result: isize) -> Result<usize, i32> {
     usize::try_from(result).map_err(|_| -result as i32)

@@ -17,7 +17,7 @@ const MARK: u64 = 0x7370_6c69_7462_726e;
 /// `mmap` has no spare argument, so its mark is in the upper half of the descriptor.
 const UPPER_HALF: u64 = !0 << u32::BITS;
 /// The only flags with which a real file can be opened.
-pub(super) const OPEN_FLAGS: c_int = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
+pub(crate) const OPEN_FLAGS: c_int = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
 
 /// The calls that pass if they have the mark. None of them opens a socket or a file with a name, so
 /// those that write reach only pipes to the harness and memory.
@@ -55,7 +55,7 @@ const MEMORY_CALLS: [c_long; 5] = [SYS_brk, SYS_munmap, SYS_mremap, SYS_mprotect
 const TRAPPED_ADVICE: [c_int; 3] = [MADV_DONTFORK, MADV_WIPEONFORK, MADV_FREE];
 
 /// Makes every other system call of this process and its children raise `SIGSYS`.
-pub(super) fn install() -> Result<(), Box<dyn Error>> {
+pub(crate) fn install() -> Result<(), Box<dyn Error>> {
     let rule = |argument, operator, value| {
         SeccompRule::new(vec![SeccompCondition::new(argument, Qword, operator, value)?])
     };
@@ -90,7 +90,7 @@ pub(super) fn install() -> Result<(), Box<dyn Error>> {
 
 /// Adds a filter that traps every call from below `end`, a multiple of 4 GiB, even one for memory
 /// or with the mark. Returns whether that has succeeded.
-pub(super) fn trap_calls_below(end: usize) -> bool {
+pub(crate) fn trap_calls_below(end: usize) -> bool {
     let upper_half = std::mem::offset_of!(seccomp_data, instruction_pointer) + size_of::<u32>();
     let instruction = |code: u32, jt, k| sock_filter { code: code as u16, jt, jf: 0, k };
     let mut code = [
@@ -110,7 +110,7 @@ pub(super) fn trap_calls_below(end: usize) -> bool {
 ///
 /// # Safety
 /// No Rust value may live in the range.
-pub(super) unsafe fn map_file(
+pub(crate) unsafe fn map_file(
     start: usize,
     length: usize,
     protection: c_int,
@@ -138,7 +138,7 @@ pub(super) unsafe fn map_file(
 ///
 /// # Safety
 /// The arguments must be valid for the call.
-pub(super) unsafe fn real_syscall<const N: usize>(call: c_long, arguments: [usize; N]) -> isize {
+pub(crate) unsafe fn real_syscall<const N: usize>(call: c_long, arguments: [usize; N]) -> isize {
     let mut padded = [0; 4];
     padded[..N].copy_from_slice(&arguments);
     let [a, b, c, d] = padded;
@@ -165,7 +165,7 @@ pub(super) unsafe fn real_syscall<const N: usize>(call: c_long, arguments: [usiz
     result
 }
 
-pub(super) fn exit() -> ! {
+pub(crate) fn exit() -> ! {
     loop {
         // SAFETY: the call takes no pointer.
         unsafe { real_syscall(SYS_exit_group, [0; 3]) };
@@ -174,7 +174,7 @@ pub(super) fn exit() -> ! {
 
 /// A real descriptor of a filtered process.
 #[derive(Clone, Copy)]
-pub(super) struct RealFd(pub i32);
+pub(crate) struct RealFd(pub i32);
 
 impl RealFd {
     pub fn close(self) {

@@ -11,7 +11,7 @@ use libc::*;
 use super::filter::{RealFd, real_syscall};
 
 /// What `/proc` shows for these files.
-pub(super) const LABEL: &CStr = c"splitbrain-shared";
+pub(crate) const LABEL: &CStr = c"splitbrain-shared";
 
 thread_local! {
     static ALL: RefCell<Vec<Weak<MemoryFile>>> = const { RefCell::new(Vec::new()) };
@@ -21,7 +21,7 @@ thread_local! {
 /// Sparse memory. If the real machine runs out of it, the methods panic.
 pub(crate) struct MemoryFile {
     pub id: usize,
-    pub(super) fd: Cell<RealFd>,
+    pub(crate) fd: Cell<RealFd>,
 }
 
 fn create() -> Option<RealFd> {
@@ -112,7 +112,7 @@ impl Drop for MemoryFile {
 
 /// Gives the copy of a node its own files, without allocating, and returns whether that has
 /// succeeded. Its mappings still show the old ones.
-pub(super) fn unshare_all() -> bool {
+pub(crate) fn unshare_all() -> bool {
     // The first use of `ALL` allocates.
     LAST_ID.get() == 0
         || ALL.with_borrow(|all| {
