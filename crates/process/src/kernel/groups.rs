@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use libc::*;
 
-use super::processes::{Process, Processes};
+use super::processes::{INIT, Process, Processes};
 use super::signals::{SignalInfo, Target};
 use super::waits::Change;
 use super::{Kernel, Result, Stop, errno};
@@ -47,6 +47,7 @@ impl Kernel {
     /// Returns the process `id`, or the current one for 0.
     pub fn member(&mut self, id: i32) -> Result<Member> {
         let id = if id == 0 { self.process().id } else { id as usize };
+if id == INIT { return Ok(Member { id, parent: 0, group: id, session: id, exit_signal: 0 }); }
         self.processes.members().find(|member| member.id == id).ok_or(Stop::Errno(ESRCH))
     }
 

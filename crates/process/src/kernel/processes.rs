@@ -11,8 +11,8 @@ use super::waits::{Change, Zombie};
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::executable::Failure;
 
-/// The parent of the first process and of orphans.
-pub(super) const INIT: usize = 1;
+/// The parent of the first process and of orphans. It belongs to root, and never runs.
+pub(crate) const INIT: usize = 1;
 /// The id of the user and of the group that a node runs as.
 pub(crate) const USER_ID: u32 = 1000;
 const MAX_PROCESSES: usize = 128;

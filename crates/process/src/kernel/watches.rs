@@ -3,6 +3,7 @@
 use libc::*;
 
 use super::descriptors::{Id, Object};
+use super::processes::INIT;
 use super::signals::{SignalInfo, SignalSet, UNBLOCKABLE};
 use super::{Kernel, Result, errno};
 
@@ -40,7 +41,7 @@ impl Kernel {
     pub(super) fn has_fired(&self, watch: Watch) -> bool {
         match watch {
             Watch::Signals(set) => self.pending_signals() & set & !UNBLOCKABLE != 0,
-            Watch::Process(id) => self.processes.all.iter().all(|process| process.id != id),
+            Watch::Process(id) => id != INIT && self.processes.all.iter().all(|process| process.id != id),
         }
     }
 

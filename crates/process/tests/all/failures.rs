@@ -90,7 +90,7 @@ impl Program for Obedient {
                     rustix::fs::fallocate(file(), mode, 0, 1).unwrap();
                 }
                 Action::LimitFiles(limit) => crate::ffi::limit_open_files(limit),
-                Action::ResetSigpipe => crate::ffi::reset_sigpipe(),
+                Action::ResetSigpipe => { crate::ffi::reset_sigpipe(); let (_, writer) = std::io::pipe().unwrap(); let _ = rustix::io::write(writer, b"x"); }
                 Action::SharePort => drop([bind_shared().unwrap(), bind_shared().unwrap()]),
                 Action::SendPipe => {
                     rustix::fs::sendfile(file(), std::io::pipe().unwrap().0, None, 1).unwrap();
@@ -159,7 +159,6 @@ fn a_call_whose_effect_is_not_simulated_is_inconclusive() {
         Action::SetDirect,
         Action::PunchHole,
         Action::LimitFiles(32),
-        Action::ResetSigpipe,
         Action::SharePort,
         Action::SendPipe,
     ] {
@@ -167,6 +166,12 @@ fn a_call_whose_effect_is_not_simulated_is_inconclusive() {
     }
     // Many servers raise the limit to its maximum.
     with_inputs(&[Action::LimitFiles(1 << 16)]).explore().assert_holds();
+}
+
+#[test]
+fn the_default_action_of_sigpipe_kills_a_service() {
+let checked = with_inputs(&[Action::ResetSigpipe]).explore();
+assert!(checked.assert_violates("no-panic").reason.contains("SIGPIPE"));
 }
 
 #[test]

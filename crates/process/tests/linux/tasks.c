@@ -18,6 +18,8 @@ static void scheduling(void) {
         SHOW(sched_setparam(0, &parameter));
     }
     SHOW(sched_getscheduler(-1));
+    SHOW(sched_getscheduler(getppid()) >= 0 && getsid(getppid()) >= 0);
+    SHOW(kill(getppid(), 0) == 0 || errno == EPERM);
     SHOW(sched_rr_get_interval(0, &(struct timespec){0}));
     int attributes[12];
     SHOW(syscall(SYS_sched_getattr, 0, attributes, sizeof attributes, 0) ?: attributes[4]);
@@ -79,6 +81,13 @@ static void limits(void) {
     setrlimit(RLIMIT_SIGPENDING, &(struct rlimit){0});
     signal(SIGRTMIN, exit);
     SHOW(sigqueue(getpid(), SIGRTMIN, (union sigval){0}));
+    int first_free = dup(1);
+    close(first_free);
+    setrlimit(RLIMIT_NOFILE, &(struct rlimit){first_free + 1, first_free + 1});
+    SHOW(dup(1) - first_free);
+    SHOW(creat("new", 0600));
+    SHOW(access("new", F_OK));
+    SHOW(ioctl(1, TIOCGPTN, &first_free));
     SHOW(getrusage(7, &(struct rusage){0}));
 }
 

@@ -4,7 +4,7 @@ use libc::*;
 
 use super::pending::FIRST_REAL_TIME;
 use super::{STOPS, SignalInfo, SignalSet, bit, check_signal};
-use crate::kernel::processes::USER_ID;
+use crate::kernel::processes::{INIT, USER_ID};
 use crate::kernel::{Kernel, Result, errno, unsupported};
 
 /// The most signals that a node queues, whatever `RLIMIT_SIGPENDING` says.
@@ -83,7 +83,8 @@ impl Kernel {
     pub fn send_own_signal(&mut self, target: Target, info: SignalInfo) -> Result {
         let recipients = self.recipients(target);
         if recipients.is_empty() {
-            return errno(ESRCH);
+            let is_init = matches!(target, Target::Process(INIT)) && self.model.has_process_groups();
+return errno(if is_init { EPERM } else { ESRCH });
         }
         if info.signal == 0 {
             return Ok(0);

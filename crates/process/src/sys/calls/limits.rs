@@ -2,12 +2,24 @@
 
 use libc::*;
 
+use crate::kernel::names::{name_of, names};
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::sys::guest::spaces::with_space;
 use crate::sys::pointer::Pointer;
 
 /// The default of `fs.nr_open`.
 const MAX_FILE_LIMIT: usize = 1 << 20;
+#[rustfmt::skip]
+const RESOURCES: &[(u32, &str)] = names![
+    RLIMIT_CPU, RLIMIT_FSIZE, RLIMIT_DATA, RLIMIT_STACK, RLIMIT_RSS, RLIMIT_NPROC, RLIMIT_NOFILE,
+    RLIMIT_MEMLOCK, RLIMIT_AS, RLIMIT_LOCKS, RLIMIT_SIGPENDING, RLIMIT_MSGQUEUE, RLIMIT_NICE,
+    RLIMIT_RTPRIO, RLIMIT_RTTIME,
+];
+
+pub(super) fn check_descriptors(kernel: &mut Kernel) -> Result<()> {
+let limit = kernel.process().soft_limit(RLIMIT_NOFILE).min(MAX_FILE_LIMIT) as i32;
+if (0..limit).rev().all(|fd| kernel.flags(fd).is_ok()) { errno(EMFILE) } else { Ok(()) }
+}
 
 /// Reports a limit to a linked program, which can change only that on core dumps.
 pub(super) fn fixed_prlimit64(
@@ -21,7 +33,8 @@ pub(super) fn fixed_prlimit64(
     if resource != RLIMIT_CORE
         && new.read_optional::<usize>()?.is_some_and(|soft| soft != limits[0])
     {
-        return unsupported(format!("`setrlimit` with a new limit for resource {resource}"));
+        let name = name_of(resource, RESOURCES);
+return unsupported(format!("`setrlimit` with a new limit for {name}"));
     }
     old.write_optional(limits)
 }

@@ -3,7 +3,7 @@
 use libc::*;
 
 use super::time::{TIMESPEC, split_micros};
-use crate::kernel::processes::USER_ID;
+use crate::kernel::processes::{INIT, USER_ID};
 use crate::kernel::scheduling::{PROCESSORS, Scheduling};
 use crate::kernel::signals::Target;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
@@ -38,9 +38,12 @@ fn settings(kernel: &mut Kernel, thread: i32) -> Result<&mut Scheduling> {
     match if kernel.model.has_task_settings() { thread } else { 0 } {
         ..0 => errno(EINVAL),
         0 => Ok(&mut kernel.threads.current().scheduling),
+_ if thread as usize == INIT => errno(EPERM),
         _ => Ok(&mut kernel.named_thread(thread as usize)?.scheduling),
     }
 }
+
+fn read_settings(kernel: &mut Kernel, thread: i32) -> Result<Scheduling> { if thread as usize == INIT { Ok(Scheduling::default()) } else { settings(kernel, thread).copied() } }
 
 /// Returns the settings of a thread, or of those of a group or a user. There is at least one.
 fn selected(kernel: &mut Kernel, kind: u32, id: u32) -> Result<Vec<&mut Scheduling>> {
@@ -68,7 +71,7 @@ pub(super) fn sched_getaffinity(
     if (size == 0 || !size.is_multiple_of(SIZE as u32)) && kernel.model.has_task_settings() {
         return errno(EINVAL);
     }
-    mask.write(u64::from(settings(kernel, thread).or(errno(ESRCH))?.affinity())).map(|()| SIZE)
+    mask.write(u64::from(read_settings(kernel, thread).or(errno(ESRCH))?.affinity())).map(|()| SIZE)
 }
 
 pub(super) fn sched_setaffinity(
@@ -92,7 +95,7 @@ pub(super) fn getcpu(kernel: &mut Kernel, processor: Pointer, node: Pointer) -> 
 }
 
 pub(super) fn sched_getscheduler(kernel: &mut Kernel, thread: i32) -> Result {
-    let Scheduling { policy, resets_on_fork, .. } = *settings(kernel, thread)?;
+    let Scheduling { policy, resets_on_fork, .. } = read_settings(kernel, thread)?;
     Ok((policy | if resets_on_fork { SCHED_RESET_ON_FORK } else { 0 }) as usize)
 }
 
@@ -127,7 +130,7 @@ fn change(old: &mut Scheduling, new: Scheduling, priority: i32) -> Result<()> {
 }
 
 pub(super) fn sched_getparam(kernel: &mut Kernel, thread: i32, priority: Pointer) -> Result<()> {
-    settings(kernel, thread).and_then(|_| priority.write(0i32))
+    read_settings(kernel, thread).and_then(|_| priority.write(0i32))
 }
 
 pub(super) fn sched_setparam(kernel: &mut Kernel, thread: i32, priority: Pointer) -> Result<()> {
@@ -145,7 +148,7 @@ pub(super) fn sched_getattr(
     if (size as usize) < size_of::<sched_attr>() || flags != 0 {
         return errno(EINVAL);
     }
-    let settings = settings(kernel, thread)?;
+    let settings = read_settings(kernel, thread)?;
     attributes.fill(|attributes: &mut sched_attr| {
         attributes.size = size_of::<sched_attr>() as u32;
         attributes.sched_policy = settings.policy as u32;

@@ -29,6 +29,8 @@ pub(super) const NEVER_RESTARTS: Flags = 2;
 pub(super) const READS_CLOCK: Flags = 4;
 /// The call may come from an allocator, so it never pauses a busy thread.
 pub(super) const UNCOUNTED: Flags = 8;
+/// The call needs a free descriptor below `RLIMIT_NOFILE`, and otherwise has no effect.
+pub(super) const OPENS: Flags = 16;
 
 type Entry = fn(&Request, Option<&mut Context<'_>>) -> Outcome;
 
@@ -55,20 +57,20 @@ table! {
     SYS_writev, Both, descriptors::writev, HOLDS_DESCRIPTOR;
     SYS_close, Both, descriptors::close;
     SYS_close_range, Both, descriptors::close_range;
-    SYS_dup, Both, descriptors::dup;
+    SYS_dup, Both, descriptors::dup, OPENS;
     SYS_dup2, Both, descriptors::dup2;
     SYS_dup3, Both, descriptors::dup3;
-    SYS_pipe, Both, descriptors::pipe;
-    SYS_pipe2, Both, descriptors::pipe2;
-    SYS_eventfd, Both, descriptors::eventfd;
-    SYS_eventfd2, Both, descriptors::eventfd2;
+    SYS_pipe, Both, descriptors::pipe, OPENS;
+    SYS_pipe2, Both, descriptors::pipe2, OPENS;
+    SYS_eventfd, Both, descriptors::eventfd, OPENS;
+    SYS_eventfd2, Both, descriptors::eventfd2, OPENS;
     SYS_fcntl, Both, descriptors::fcntl, HOLDS_DESCRIPTOR;
     SYS_ioctl, Both, descriptors::ioctl;
 
     // The contents of files.
-    SYS_open, Both, files::open;
-    SYS_openat, Both, files::openat;
-    SYS_creat, Both, files::creat;
+    SYS_open, Both, files::open, OPENS;
+    SYS_openat, Both, files::openat, OPENS;
+    SYS_creat, Both, files::creat, OPENS;
     SYS_pread64, Both, files::pread64;
     SYS_pwrite64, Both, files::pwrite64;
     SYS_preadv, Both, files::preadv;
@@ -113,8 +115,8 @@ table! {
     SYS_rename, Both, paths::rename;
     SYS_renameat, Both, paths::renameat;
     SYS_renameat2, Both, paths::renameat2;
-    SYS_inotify_init, Both, paths::inotify_init;
-    SYS_inotify_init1, Both, paths::inotify_init1;
+    SYS_inotify_init, Both, paths::inotify_init, OPENS;
+    SYS_inotify_init1, Both, paths::inotify_init1, OPENS;
     SYS_inotify_add_watch, Both, paths::inotify_add_watch;
     SYS_inotify_rm_watch, Both, paths::inotify_rm_watch;
     SYS_chdir, Both, paths::chdir;
@@ -161,13 +163,13 @@ table! {
     SYS_setxattr..=SYS_fremovexattr, Executables, xattrs::refuse;
 
     // Sockets.
-    SYS_socket, Both, sockets::socket;
-    SYS_socketpair, Both, sockets::socketpair;
+    SYS_socket, Both, sockets::socket, OPENS;
+    SYS_socketpair, Both, sockets::socketpair, OPENS;
     SYS_bind, Both, sockets::bind;
     SYS_listen, Both, sockets::listen;
     SYS_connect, Both, sockets::connect, HOLDS_DESCRIPTOR;
-    SYS_accept, Both, sockets::accept, HOLDS_DESCRIPTOR;
-    SYS_accept4, Both, sockets::accept4, HOLDS_DESCRIPTOR;
+    SYS_accept, Both, sockets::accept, HOLDS_DESCRIPTOR | OPENS;
+    SYS_accept4, Both, sockets::accept4, HOLDS_DESCRIPTOR | OPENS;
     SYS_shutdown, Both, sockets::shutdown;
     SYS_getsockname, Both, sockets::getsockname;
     SYS_getpeername, Both, sockets::getpeername;
@@ -185,8 +187,8 @@ table! {
     SYS_ppoll, Both, poll::ppoll, NEVER_RESTARTS;
     SYS_select, Both, poll::select, NEVER_RESTARTS;
     SYS_pselect6, Both, poll::pselect6, NEVER_RESTARTS;
-    SYS_epoll_create, Both, poll::epoll_create;
-    SYS_epoll_create1, Both, poll::epoll_create1;
+    SYS_epoll_create, Both, poll::epoll_create, OPENS;
+    SYS_epoll_create1, Both, poll::epoll_create1, OPENS;
     SYS_epoll_ctl, Both, poll::epoll_ctl;
     SYS_epoll_wait, Both, poll::epoll_wait, HOLDS_DESCRIPTOR | NEVER_RESTARTS;
     SYS_epoll_pwait, Both, poll::epoll_pwait, HOLDS_DESCRIPTOR | NEVER_RESTARTS;
@@ -208,7 +210,7 @@ table! {
     SYS_mlock | SYS_mlock2 | SYS_munlock, Executables if has_mapping_details, guest::mappings::mlock;
     SYS_mlock | SYS_mlock2 | SYS_mlockall, Executables, ignore;
     SYS_munlock | SYS_munlockall, Executables, ignore;
-    SYS_memfd_create, Executables if has_volatile_files, mappings::memfd_create;
+    SYS_memfd_create, Executables if has_volatile_files, mappings::memfd_create, OPENS;
     SYS_memfd_create, Executables, absent;
     SYS_get_mempolicy | SYS_set_mempolicy | SYS_mbind, Executables, absent;
     SYS_migrate_pages | SYS_move_pages | SYS_userfaultfd, Executables, absent;
@@ -266,7 +268,7 @@ table! {
     SYS_prctl, Both, prctl::names_only;
     SYS_personality, Executables, processes::personality;
     SYS_clone3, Both, absent;
-    SYS_pidfd_open, Executables if has_process_groups, processes::pidfd_open;
+    SYS_pidfd_open, Executables if has_process_groups, processes::pidfd_open, OPENS;
     SYS_pidfd_open, Both, absent;
 
     // Signals.
@@ -314,7 +316,7 @@ table! {
     SYS_timer_gettime, Executables, timers::timer_gettime;
     SYS_timer_getoverrun, Executables, timers::timer_getoverrun;
     SYS_timer_delete, Executables, timers::timer_delete;
-    SYS_timerfd_create, Both, timers::timerfd_create;
+    SYS_timerfd_create, Both, timers::timerfd_create, OPENS;
     SYS_timerfd_settime, Both, timers::timerfd_settime;
     SYS_timerfd_gettime, Both, timers::timerfd_gettime;
 
