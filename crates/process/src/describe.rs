@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use crate::contents::Contents;
 use crate::files::Change;
-use crate::payload::raw;
+use crate::payload::{WIDTH, raw};
 
 /// The number of lost ranges of a file that a trace shows.
 const MAX_RANGES: usize = 4;
@@ -74,4 +74,3 @@ pub(crate) fn change(change: &Change) -> String {
 pub(crate) fn file(contents: &Contents) -> String {
     if contents.len() <= WIDTH { raw(contents.as_slice()) } else { size(contents.len()) }
 }
-

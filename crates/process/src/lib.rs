@@ -110,13 +110,13 @@ pub mod workload;
 pub use debugger::debug;
 pub use executable::Executable;
 pub use machine::Machine;
+#[doc(hidden)]
+pub use machine::logs::{LogLine, collect_logs};
 pub use packet::Packet;
 pub use program::{Host, Output, Program};
 pub use protocol::Process;
-pub use timer::Timer;
-#[doc(hidden)]
-pub use machine::logs::{LogLine, collect_logs};
 pub use settings::FileSystem;
+pub use timer::Timer;
 
 /// Whether nodes can run on this target: Linux on x86-64, dynamically linked with glibc.
 pub const IS_SUPPORTED: bool = cfg!(supported);

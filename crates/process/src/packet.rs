@@ -10,7 +10,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use splitbrain::{NodeId, data};
 
 use crate::payload;
-use crate::program::Program;
 
 /// Returns the address of a node, in a range that is reserved for documentation (RFC 5737).
 pub(crate) fn address(node: NodeId) -> Ipv4Addr {

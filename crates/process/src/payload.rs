@@ -1,7 +1,7 @@
 //! Renders payloads for traces.
 
 /// The number of characters of a payload that a trace shows.
-const WIDTH: usize = 100;
+pub(crate) const WIDTH: usize = 100;
 
 pub(crate) fn as_text(bytes: &[u8]) -> Option<&str> {
     let is_text = |text: &&str| text.chars().all(|ch| !ch.is_control() || ch.is_whitespace());

@@ -2,11 +2,8 @@
 
 use splitbrain::{NodeId, Span, data};
 
-use crate::clock::MILLION;
 use crate::executable::Uncompared;
 use crate::executable::hashes::RealFiles;
-use crate::program::Program;
-use crate::protocol::Process;
 use crate::supervision::{Service, Supervision};
 use crate::versions::Model;
 
@@ -139,4 +136,3 @@ impl Settings {
         }
     }
 }
-

@@ -15,4 +15,3 @@ pub enum Timer {
     /// TCP acknowledges and retransmits. Only simulations set it.
     Tcp,
 }
-

@@ -69,7 +69,7 @@ impl RealFiles {
     }
 
     /// `current` is the name of this processor.
-pub fn compare(&self, launches: &[Launch], current: String) -> Vec<Difference> {
+    pub fn compare(&self, launches: &[Launch], current: String) -> Vec<Difference> {
         let hashes = hash_all(launches, |_| self.xxh64.keys().cloned().collect());
         let files = self.xxh64.iter().filter_map(|(path, saved)| match hashes.get(path) {
             None => Some(Difference::Missing(path.clone())),
@@ -84,7 +84,8 @@ pub fn compare(&self, launches: &[Launch], current: String) -> Vec<Difference> {
     pub fn verify(&self, launches: &[Launch], processor: fn() -> String) -> Result<(), String> {
         let ids = Vec::from_iter(launches.iter().map(|launch| launch.id));
         let mut verified = self.verified.lock().unwrap_or_else(PoisonError::into_inner);
-        let differences = if *verified == ids { Vec::new() } else { self.compare(launches, processor()) };
+        let differences =
+            if *verified == ids { Vec::new() } else { self.compare(launches, processor()) };
         if let [] | [Difference::Processor { .. }] = differences[..] {
             *verified = ids;
             return Ok(());

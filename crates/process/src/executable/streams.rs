@@ -5,9 +5,6 @@ use std::marker::PhantomData;
 
 use splitbrain::data;
 
-use crate::Program;
-use crate::program::{from_json, to_json};
-
 /// How an executable has failed.
 #[data(Copy, Saved)]
 #[non_exhaustive]
@@ -64,4 +61,3 @@ pub struct Streams<P> {
     pub(crate) converters: Converters,
     pub(crate) program: PhantomData<fn() -> P>,
 }
-

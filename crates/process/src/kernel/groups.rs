@@ -47,7 +47,9 @@ impl Kernel {
     /// Returns the process `id`, or the current one for 0.
     pub fn member(&mut self, id: i32) -> Result<Member> {
         let id = if id == 0 { self.process().id } else { id as usize };
-if id == INIT { return Ok(Member { id, parent: 0, group: id, session: id, exit_signal: 0 }); }
+        if id == INIT {
+            return Ok(Member { id, parent: 0, group: id, session: id, exit_signal: 0 });
+        }
         self.processes.members().find(|member| member.id == id).ok_or(Stop::Errno(ESRCH))
     }
 

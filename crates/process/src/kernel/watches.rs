@@ -41,7 +41,9 @@ impl Kernel {
     pub(super) fn has_fired(&self, watch: Watch) -> bool {
         match watch {
             Watch::Signals(set) => self.pending_signals() & set & !UNBLOCKABLE != 0,
-            Watch::Process(id) => id != INIT && self.processes.all.iter().all(|process| process.id != id),
+            Watch::Process(id) => {
+                id != INIT && self.processes.all.iter().all(|process| process.id != id)
+            }
         }
     }
 

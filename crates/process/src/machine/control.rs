@@ -7,8 +7,8 @@ use splitbrain::engine::Activity;
 use super::shutdown::Signal;
 use super::{Action, Context, Machine};
 use crate::disk::Files;
-use crate::timer::Timer;
 use crate::supervision::{Control, Restart, Task};
+use crate::timer::Timer;
 use crate::wire::Stimulus;
 
 impl Machine {

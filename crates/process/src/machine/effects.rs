@@ -9,8 +9,8 @@ use super::{Action, Context, Crash, Machine, disk_delay};
 use crate::disk::WriteBack;
 use crate::files::Change;
 use crate::packet::{Body, Segment};
-use crate::timer::Timer;
 use crate::settings::Settings;
+use crate::timer::Timer;
 use crate::wire::Effect;
 use crate::{crash_points, describe};
 

@@ -28,10 +28,10 @@ use crate::files::{Image, ROOT};
 use crate::history::{self, History};
 use crate::packet::{Body, Connection, Segment};
 use crate::power_failure::{PowerFailure, Recovery};
-use crate::timer::Timer;
 use crate::refusal::Refused;
 use crate::settings::Settings;
 use crate::supervision::Task;
+use crate::timer::Timer;
 use crate::transport::Transport;
 use crate::wire::{Boot, Entry, ExitReason, GuestExit, Reply, Request, Stimulus};
 use crate::{describe, exit};
@@ -128,7 +128,14 @@ pub(crate) struct Context<'a> {
 }
 
 impl Context<'_> {
-fn caller(&self) -> history::Caller { history::Caller { me: self.me, entry: self.entry, is_simulated: self.choices.moment().is_some() || self.is_setup, forks_starts: self.settings.snapshots > 0 } }
+    fn caller(&self) -> history::Caller {
+        history::Caller {
+            me: self.me,
+            entry: self.entry,
+            is_simulated: self.choices.moment().is_some() || self.is_setup,
+            forks_starts: self.settings.snapshots > 0,
+        }
+    }
 }
 
 impl Machine {

@@ -210,4 +210,3 @@ impl<P: Program> Process<P> {
         self
     }
 }
-

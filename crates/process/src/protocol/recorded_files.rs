@@ -22,7 +22,13 @@ impl<P: Program> Process<P> {
     /// Compares what `saved` has recorded with what the executables of this program would see.
     pub fn changes_since(&self, saved: &Process<P>) -> Vec<Difference> {
         let launches = self.launches().unwrap_or_default();
-        saved.settings.real_files.0.iter().flat_map(|files| files.compare(&launches, processor_name())).collect()
+        saved
+            .settings
+            .real_files
+            .0
+            .iter()
+            .flat_map(|files| files.compare(&launches, processor_name()))
+            .collect()
     }
 
     fn launches(&self) -> Result<Vec<Launch>, String> {
@@ -49,4 +55,3 @@ impl<P: Program> Process<P> {
         !registry::executables(&self.program).is_empty()
     }
 }
-

@@ -21,16 +21,11 @@ enum Action {
     Prepare,
     /// Reports an error if `Prepare` came first, and otherwise makes an unsupported call.
     FailIfPrepared,
-    Chown,
+    Chroot,
     Spawn,
-    UnixDatagram,
-    OpenDirect,
-    SetDirect,
-    PunchHole,
+    CollapseRange,
     LimitFiles(u64),
     ResetSigpipe,
-    SharePort,
-    SendPipe,
     LogForever,
     WriteForever,
     Timestamp,
@@ -47,14 +42,8 @@ enum Action {
 struct Obedient;
 
 #[inline(never)]
-fn change_owner() {
-    let _ = std::hint::black_box(std::os::unix::fs::chown("/a", None, None));
-}
-
-fn bind_shared() -> rustix::io::Result<std::os::fd::OwnedFd> {
-    let socket = rustix::net::socket(AddressFamily::INET, SocketType::DGRAM, None)?;
-    rustix::net::sockopt::set_socket_reuseaddr(&socket, true)?;
-    rustix::net::bind(&socket, &SocketAddrV4::new([127, 0, 0, 1].into(), 1)).map(|()| socket)
+fn change_root() {
+    let _ = std::hint::black_box(std::os::unix::fs::chroot("/a"));
 }
 
 fn recurse(depth: u64) -> u64 {
@@ -78,23 +67,13 @@ impl Program for Obedient {
                 Action::Nothing => {}
                 Action::Prepare => is_prepared = true,
                 Action::FailIfPrepared if is_prepared => host.emit(Err("prepared".into())),
-                Action::FailIfPrepared | Action::Chown => change_owner(),
+                Action::FailIfPrepared | Action::Chroot => change_root(),
                 Action::Spawn => drop(std::process::Command::new("/absent").status()),
-                Action::UnixDatagram => drop(std::os::unix::net::UnixDatagram::unbound()),
-                Action::OpenDirect => {
-                    drop(File::options().read(true).custom_flags(libc::O_DIRECT).open("/"))
-                }
-                Action::SetDirect => rustix::fs::fcntl_setfl(file(), OFlags::DIRECT).unwrap(),
-                Action::PunchHole => {
-                    let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+Action::CollapseRange => { let mode = FallocateFlags::COLLAPSE_RANGE;
                     rustix::fs::fallocate(file(), mode, 0, 1).unwrap();
                 }
                 Action::LimitFiles(limit) => crate::ffi::limit_open_files(limit),
                 Action::ResetSigpipe => { crate::ffi::reset_sigpipe(); let (_, writer) = std::io::pipe().unwrap(); let _ = rustix::io::write(writer, b"x"); }
-                Action::SharePort => drop([bind_shared().unwrap(), bind_shared().unwrap()]),
-                Action::SendPipe => {
-                    rustix::fs::sendfile(file(), std::io::pipe().unwrap().0, None, 1).unwrap();
-                }
                 Action::LogForever => loop {
                     println!("retrying");
                 },
@@ -138,30 +117,22 @@ fn inconclusive_reason(verdict: Verdict) -> String {
 #[test]
 fn an_unsupported_call_is_inconclusive_in_both_engines_and_names_its_caller() {
     with_inputs(&[Action::Nothing]).explore().assert_holds();
-    let scenario = with_inputs(&[Action::Nothing, Action::Chown]);
+    let scenario = with_inputs(&[Action::Nothing, Action::Chroot]);
     for checked in [scenario.explore(), scenario.simulate(4, 1)] {
         assert!(checked.counterexample.is_none());
         let reason = inconclusive_reason(checked.verdict);
         // The outer callers depend on inlining.
-        let (start, _) = reason.split_once("`all::failures::change_owner`").expect(&reason);
+        let (start, _) = reason.split_once("`all::failures::change_root`").expect(&reason);
         pin(start.trim_end());
     }
-    for (input, what) in [(Action::Spawn, "a needs"), (Action::UnixDatagram, "a Unix socket")] {
-        let reason = inconclusive_reason(with_inputs(&[input]).explore().verdict);
-        assert!(reason.contains(what), "{reason}");
-    }
+let reason = inconclusive_reason(with_inputs(&[Action::Spawn]).explore().verdict);
+assert!(reason.contains("a needs a child process"), "{reason}");
 }
 
 #[test]
 fn a_call_whose_effect_is_not_simulated_is_inconclusive() {
     for input in [
-        Action::OpenDirect,
-        Action::SetDirect,
-        Action::PunchHole,
-        Action::LimitFiles(32),
-        Action::SharePort,
-        Action::SendPipe,
-    ] {
+Action::CollapseRange, Action::LimitFiles(32)    ] {
         pin(&first_clause(&inconclusive_reason(with_inputs(&[input]).explore().verdict)));
     }
     // Many servers raise the limit to its maximum.
@@ -184,7 +155,7 @@ fn a_step_with_endless_output_is_inconclusive() {
 #[test]
 fn an_unsupported_call_is_inconclusive_in_a_search_on_two_threads() {
     let inputs =
-        [Action::Nothing, Action::Nothing, Action::Prepare, Action::Nothing, Action::Chown];
+        [Action::Nothing, Action::Nothing, Action::Prepare, Action::Nothing, Action::Chroot];
     let scenario = crate::scenario(Obedient, &["a", "b"]).client(inputs.map(|it| (To::Any, it)));
     let limits = Limits { threads: 2, ..Limits::default() };
     let explored = explore(&scenario, &limits, &mut NoObserver).unwrap();
@@ -193,7 +164,7 @@ fn an_unsupported_call_is_inconclusive_in_a_search_on_two_threads() {
 
 #[test]
 fn a_replay_that_meets_an_unsupported_call_has_no_result() {
-    let replayed = || replay(&with_inputs(&[]), &steps(&[Action::Chown]), None);
+    let replayed = || replay(&with_inputs(&[]), &steps(&[Action::Chroot]), None);
     assert!(Interrupt::default().run(replayed).unwrap_err().contains("`chown`"));
     assert!(std::panic::catch_unwind(replayed).is_err(), "without an interrupt, it unwinds");
 }

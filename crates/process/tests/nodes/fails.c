@@ -8,13 +8,13 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #define ON(name) if (!strcmp(*action, name))
 
-static void report(int signal) { prctl(PR_SET_DUMPABLE, 1); }
+static void report(int signal) { prctl(PR_MCE_KILL_GET, 0); }
 
 int main(int count, char **action) {
     int anonymous = MAP_PRIVATE | MAP_ANONYMOUS;
@@ -23,13 +23,13 @@ int main(int count, char **action) {
     struct addrinfo *found;
     while (*++action) {
         if (**action == '/') open(*action, O_RDONLY);
-        ON("memfd") memfd_create("scratch", 0);
+        ON("aio") syscall(SYS_io_setup, 1, &(long){0});
         ON("netlink") socket(AF_NETLINK, SOCK_RAW, 4); // NETLINK_SOCK_DIAG;
-        ON("prctl") prctl(PR_SET_PDEATHSIG, SIGTERM);
-        ON("xattr") setxattr("/tmp", "user.a", "", 0, 0);
-        ON("splice") splice(0, NULL, 1, NULL, 1, 0);
-        ON("reserve") mmap(NULL, 8L << 40, PROT_NONE, anonymous, -1, 0);
-        ON("commit") mmap(NULL, 8L << 40, PROT_WRITE, anonymous, -1, 0);
+        ON("prctl") prctl(PR_GET_TIMING);
+        ON("setuid") setuid(0);
+        ON("pkey") pkey_alloc(0, 0);
+        ON("reserve") mmap(NULL, 64L << 40, PROT_NONE, anonymous, -1, 0);
+        ON("commit") mmap(NULL, 64L << 40, PROT_WRITE, anonymous, -1, 0);
         ON("hint") mmap((void *)(80L << 40), 4096, PROT_NONE, anonymous, -1, 0);
         ON("resolve") getaddrinfo("localhost", NULL, NULL, &found);
         ON("complain") perror("cannot go on");

@@ -18,8 +18,8 @@ use crate::executable::launch::{
 use crate::files::{Change, Inode, ROOT};
 use crate::kernel::descriptors::{Id, Object};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
-use crate::refusal::Refused;
 use crate::real::RealFile;
+use crate::refusal::Refused;
 use crate::versions::Model;
 use crate::wire::Effect;
 

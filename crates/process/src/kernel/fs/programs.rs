@@ -6,7 +6,7 @@ use libc::*;
 
 use crate::contents::Contents;
 use crate::kernel::{Kernel, Result, errno};
-use crate::sys::RealFile;
+use crate::real::RealFile;
 
 pub(crate) enum ProgramFile {
     Real(Rc<RealFile>),

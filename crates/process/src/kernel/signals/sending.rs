@@ -83,8 +83,9 @@ impl Kernel {
     pub fn send_own_signal(&mut self, target: Target, info: SignalInfo) -> Result {
         let recipients = self.recipients(target);
         if recipients.is_empty() {
-            let is_init = matches!(target, Target::Process(INIT)) && self.model.has_process_groups();
-return errno(if is_init { EPERM } else { ESRCH });
+            let is_init =
+                matches!(target, Target::Process(INIT)) && self.model.has_process_groups();
+            return errno(if is_init { EPERM } else { ESRCH });
         }
         if info.signal == 0 {
             return Ok(0);

@@ -13,9 +13,9 @@ use crate::files::Image;
 use crate::history;
 use crate::machine::{Action, Context, Decoders, Machine, SEEDS};
 use crate::packet::Body;
-use crate::timer::Timer;
 use crate::random::Random;
 use crate::supervision::Task;
+use crate::timer::Timer;
 use crate::wire::Entry;
 
 const LATENCY: Span = Span::millis(1);

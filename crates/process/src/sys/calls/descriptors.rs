@@ -168,9 +168,15 @@ pub(super) fn ioctl(kernel: &mut Kernel, fd: i32, request: u32, argument: Pointe
         FIONCLEX if kernel.has_guest() => set_close_on_exec(kernel, fd, false),
         TIOCGPGRP if !kernel.model.checks_arguments() => errno(ENOTTY),
         // No descriptor is a terminal.
-        TCGETS..=TIOCSPGRP | TCGETS2 | TIOCGWINSZ | TIOCSWINSZ | TIOCNOTTY | TIOCGSID | TIOCGPTN | TIOCSPTLCK | TIOCGPTPEER => {
-            flags.and(errno(ENOTTY))
-        }
+        TCGETS..=TIOCSPGRP
+        | TCGETS2
+        | TIOCGWINSZ
+        | TIOCSWINSZ
+        | TIOCNOTTY
+        | TIOCGSID
+        | TIOCGPTN
+        | TIOCSPTLCK
+        | TIOCGPTPEER => flags.and(errno(ENOTTY)),
         FICLONE | FICLONERANGE => errno(EOPNOTSUPP),
         // As on a file system without inode flags.
         FS_IOC_GETFLAGS | FS_IOC_SETFLAGS | BLKSSZGET | BLKPBSZGET => flags.and(errno(ENOTTY)),

@@ -17,8 +17,8 @@ const RESOURCES: &[(u32, &str)] = names![
 ];
 
 pub(super) fn check_descriptors(kernel: &mut Kernel) -> Result<()> {
-let limit = kernel.process().soft_limit(RLIMIT_NOFILE).min(MAX_FILE_LIMIT) as i32;
-if (0..limit).rev().all(|fd| kernel.flags(fd).is_ok()) { errno(EMFILE) } else { Ok(()) }
+    let limit = kernel.process().soft_limit(RLIMIT_NOFILE).min(MAX_FILE_LIMIT) as i32;
+    if (0..limit).rev().all(|fd| kernel.flags(fd).is_ok()) { errno(EMFILE) } else { Ok(()) }
 }
 
 /// Reports a limit to a linked program, which can change only that on core dumps.
@@ -34,7 +34,7 @@ pub(super) fn fixed_prlimit64(
         && new.read_optional::<usize>()?.is_some_and(|soft| soft != limits[0])
     {
         let name = name_of(resource, RESOURCES);
-return unsupported(format!("`setrlimit` with a new limit for {name}"));
+        return unsupported(format!("`setrlimit` with a new limit for {name}"));
     }
     old.write_optional(limits)
 }

@@ -26,7 +26,9 @@ mod xattrs;
 
 use libc::{EINTR, c_long};
 
-use self::table::{Callers, Flags, HOLDS_DESCRIPTOR, NEVER_RESTARTS, OPENS, READS_CLOCK, UNCOUNTED};
+use self::table::{
+    Callers, Flags, HOLDS_DESCRIPTOR, NEVER_RESTARTS, OPENS, READS_CLOCK, UNCOUNTED,
+};
 use super::guest::Context;
 use super::pointer::Pointer;
 use super::{node, survey};
@@ -101,7 +103,9 @@ impl Request {
     }
 
     fn attempt_once(&self, kernel: &mut Kernel, attempt: &dyn Fn(&mut Kernel) -> Result) -> Result {
-if self.flags & OPENS != 0 && !kernel.threads.current().call.has_waited { limits::check_descriptors(kernel)?; }
+        if self.flags & OPENS != 0 && !kernel.threads.current().call.has_waited {
+            limits::check_descriptors(kernel)?;
+        }
         let result = if self.flags & HOLDS_DESCRIPTOR == 0 {
             attempt(kernel)
         } else {

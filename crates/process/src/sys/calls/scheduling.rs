@@ -38,12 +38,18 @@ fn settings(kernel: &mut Kernel, thread: i32) -> Result<&mut Scheduling> {
     match if kernel.model.has_task_settings() { thread } else { 0 } {
         ..0 => errno(EINVAL),
         0 => Ok(&mut kernel.threads.current().scheduling),
-_ if thread as usize == INIT => errno(EPERM),
+        _ if thread as usize == INIT => errno(EPERM),
         _ => Ok(&mut kernel.named_thread(thread as usize)?.scheduling),
     }
 }
 
-fn read_settings(kernel: &mut Kernel, thread: i32) -> Result<Scheduling> { if thread as usize == INIT { Ok(Scheduling::default()) } else { settings(kernel, thread).copied() } }
+fn read_settings(kernel: &mut Kernel, thread: i32) -> Result<Scheduling> {
+    if thread as usize == INIT {
+        Ok(Scheduling::default())
+    } else {
+        settings(kernel, thread).copied()
+    }
+}
 
 /// Returns the settings of a thread, or of those of a group or a user. There is at least one.
 fn selected(kernel: &mut Kernel, kind: u32, id: u32) -> Result<Vec<&mut Scheduling>> {

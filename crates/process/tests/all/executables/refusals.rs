@@ -59,16 +59,16 @@ fn a_failure_at_the_start_or_right_after_a_refusal_is_inconclusive() {
         "reserve complain work sleep",
         "hint abort",
         "netlink work",
-        "/proc/cpuinfo abort",
-        "read memfd complain",
-        "read prctl xattr",
-        "read splice complain",
-        "read fork memfd fault",
+        "/proc/zoneinfo abort",
+        "read aio complain",
+        "read prctl setuid complain",
+        "read pkey complain",
+        "read fork aio fault",
     ] {
         pin(&fails.run(actions).expect_err(actions));
     }
     assert!(fails.run("read hidden").unwrap_err().contains("hidden, which this machine has"));
-    pin(&fails.restart("restart load memfd", "x").unwrap_err());
+    pin(&fails.restart("restart load aio", "x").unwrap_err());
 }
 
 #[test]
@@ -76,18 +76,18 @@ fn a_harmless_probe_does_not_hide_a_failure() {
     let fails = Fails::new();
     let exit = Ok(Some(Failure::Code(1)));
     for actions in [
-        "hidden memfd netlink complain read",
-        "memfd read memfd",
-        "read memfd sleep",
-        "read memfd work",
-        "resolve splice /sys/fs/cgroup/cpu.max /proc/1/stat /proc/no-such-file",
-        "commit",
+        "hidden aio netlink complain read",
+        "aio read aio",
+        "read aio sleep",
+        "read aio work",
+        "resolve pkey /sys/fs/cgroup/cpu.max /proc/1/stat /proc/no-such-file",
+        "commit", "setuid",
     ] {
         assert_eq!(fails.run(actions), exit, "{actions}");
     }
     assert_eq!(fails.run("read handle abort"), Ok(Some(Failure::Signal(SIGABRT))));
-    assert_eq!(fails.restart("hidden memfd restart load", ""), exit);
-    assert_eq!(fails.restart("hidden memfd restart", "x"), exit);
+    assert_eq!(fails.restart("hidden aio restart load", ""), exit);
+    assert_eq!(fails.restart("hidden aio restart", "x"), exit);
     assert_eq!(
         run(python("import shutil, ssl; shutil.copy2(ssl.__file__, '/a'); assert False"), &[])
             .map(failure),
