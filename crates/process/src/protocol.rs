@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use splitbrain::engine::{Activity, Choices, Data, RuntimeFault, RuntimeHooks, Written};
 use splitbrain::invariants::interrupt::abandon;
-use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, Span, data};
+use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, Span};
 
 use crate::assumptions;
 use crate::files::Image;

@@ -22,8 +22,6 @@ pub(crate) enum Refused {
     Address,
     /// The same address as a hint, so that the mapping is elsewhere.
     AddressHint,
-    /// The program's own extended attributes.
-    ExtendedAttributes,
     UnixDatagrams,
     /// A flag, an option or a call, by its name in C, that many real systems lack too.
     Option(String),
@@ -42,7 +40,6 @@ impl Refused {
                 vec!["family not supported", "EAFNOSUPPORT", "uv_interface_addresses"]
             }
             Refused::Reservation(_) | Refused::Address | Refused::AddressHint => Vec::new(),
-            Refused::ExtendedAttributes => vec!["peration not supported", "ENOTSUP"],
             Refused::UnixDatagrams => vec!["ocket type not supported"],
             Refused::Option(name) => vec![name, "peration not supported", "rotocol not "],
         }
@@ -63,7 +60,6 @@ impl fmt::Display for Refused {
             Refused::Address | Refused::AddressHint => {
                 f.write_str("an `mmap` at an address above 42 TiB")
             }
-            Refused::ExtendedAttributes => f.write_str("extended attributes (`xattr`)"),
             Refused::UnixDatagrams => f.write_str("a Unix datagram socket"),
         }
     }

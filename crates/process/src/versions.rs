@@ -250,7 +250,7 @@ impl Model {
         self >= Model::V3
     }
 
-    /// Returns whether timers on CPU time can be read, and the CPU clocks of other tasks stand still.
+    /// Returns whether busy loops use CPU time, which clocks and timers measure.
     pub fn has_cpu_timers(self) -> bool {
         self >= Model::V3
     }

@@ -42,20 +42,8 @@ const OPTIONAL_PATHS: &[&str] = &[
     "/var/tmp",
 ];
 /// Likewise, the system calls.
-const OPTIONAL_CALLS: &[&str] = &[
-    "capget",
-    "clone3",
-    "copy_file_range",
-    "epoll_pwait2",
-    "faccessat2",
-    "get_mempolicy",
-    "membarrier",
-    "openat2",
-    "pidfd_open",
-    "pkey_alloc",
-    "rseq",
-    "splice",
-];
+const OPTIONAL_CALLS: &[&str] =
+    &["clone3", "epoll_pwait2", "get_mempolicy", "membarrier", "openat2", "pkey_alloc", "rseq"];
 /// Likewise, the `prctl` operations.
 const OPTIONAL_PRCTLS: [&str; 1] = ["`PR_GET_AUXV`"];
 
@@ -109,7 +97,7 @@ fn is_routine(Refusal { what, runtime, has_resolved_since, .. }: &Refusal) -> bo
         // glibc's `getaddrinfo` asks for the interfaces, and then goes on.
         Refused::Netlink => *runtime != Runtime::Go && *has_resolved_since,
         Refused::AddressHint => *runtime != Runtime::Other,
-        Refused::Reservation(_) | Refused::Address | Refused::ExtendedAttributes => false,
+        Refused::Reservation(_) | Refused::Address => false,
         // `syslog` opens a Unix datagram socket.
         Refused::UnixDatagrams | Refused::Option(_) => true,
     }

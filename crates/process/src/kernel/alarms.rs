@@ -4,6 +4,7 @@ use libc::*;
 
 use super::signals::{SignalInfo, Target};
 use super::threads::INFINITE_TIMEOUT;
+use super::usage::is_cpu_clock;
 use super::{Kernel, Result, Stop};
 
 /// The id of `ITIMER_REAL`, which every process has. Those of the other two are below it.
@@ -17,11 +18,6 @@ pub(crate) struct Alarm {
     interval: u64,
     /// The expirations that were merged into the last signal that was taken.
     pub overruns: u32,
-}
-
-/// Returns whether a clock measures CPU time. Computing takes no time, so it stays at 0.
-pub(crate) fn is_cpu_clock(clock: clockid_t) -> bool {
-    matches!(clock, clockid_t::MIN..0 | CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID)
 }
 
 impl Alarm {
@@ -38,6 +34,7 @@ impl Kernel {
         signal: Option<(Target, i32)>,
         value: Option<usize>,
     ) -> i32 {
+        let clock = self.resolve_clock(clock);
         let alarms = &mut self.process().alarms;
         let id = alarms.last_key_value().map_or(0, |(last, _)| (last + 1).max(0));
         let info = SignalInfo { code: SI_TIMER, pid: id, ..Default::default() }
@@ -63,15 +60,16 @@ impl Kernel {
 
     /// Returns the id of a timer of `setitimer`.
     pub fn interval_timer(&mut self, which: i32) -> Result<i32> {
-        let process = self.process();
-        let alarm = match which {
-            ITIMER_REAL => Alarm::new(
-                CLOCK_MONOTONIC,
-                Some((Target::Process(process.id), SignalInfo::from_kernel(SIGALRM))),
-            ),
-            ITIMER_VIRTUAL | ITIMER_PROF => Alarm::new(CLOCK_PROCESS_CPUTIME_ID, None),
+        let (clock, signal) = match which {
+            ITIMER_REAL => (CLOCK_MONOTONIC, SIGALRM),
+            ITIMER_VIRTUAL => (CLOCK_PROCESS_CPUTIME_ID, SIGVTALRM),
+            ITIMER_PROF => (CLOCK_PROCESS_CPUTIME_ID, SIGPROF),
             _ => return Err(Stop::Errno(EINVAL)),
         };
+        let clock = self.resolve_clock(clock);
+        let process = self.process();
+        let alarm =
+            Alarm::new(clock, Some((Target::Process(process.id), SignalInfo::from_kernel(signal))));
         process.alarms.entry(INTERVAL_TIMER - which).or_insert(alarm);
         Ok(INTERVAL_TIMER - which)
     }
@@ -86,9 +84,9 @@ impl Kernel {
     /// Returns the interval and the remaining time, and replaces them with `new`. A time of 0
     /// means that the timer is stopped.
     pub fn set_alarm(&mut self, id: i32, new: Option<[u64; 2]>) -> Result<[u64; 2]> {
-        let now = self.now;
-        let alarm = self.process().alarms.get_mut(&id).ok_or(Stop::Errno(EINVAL))?;
-        let now = if is_cpu_clock(alarm.clock) { 0 } else { now };
+        let clock = self.process().alarms.get(&id).ok_or(Stop::Errno(EINVAL))?.clock;
+        let now = if is_cpu_clock(clock) { self.cpu_time(clock) } else { self.now };
+        let alarm = self.process().alarms.get_mut(&id).expect("it has just been found");
         let old = [alarm.interval, alarm.next.map_or(0, |next| next.saturating_sub(now))];
         if let Some([interval, delay]) = new {
             alarm.interval = interval;
@@ -100,11 +98,12 @@ impl Kernel {
 
     /// Sends the signals that are due, and returns the time until the next one.
     pub(super) fn expire_alarms(&mut self) -> u64 {
-        let now = self.now;
         let mut shortest = INFINITE_TIMEOUT;
         let mut due = Vec::new();
         for process in &mut self.processes.all {
-            for alarm in process.alarms.values_mut().filter(|alarm| !is_cpu_clock(alarm.clock)) {
+            for alarm in process.alarms.values_mut() {
+                let used = self.processes.cpu_times.get(&alarm.clock).copied().unwrap_or(0);
+                let now = if is_cpu_clock(alarm.clock) { used } else { self.now };
                 if let Some(late) = alarm.next.and_then(|next| now.checked_sub(next)) {
                     due.extend(alarm.notice.map(|(target, mut info)| {
                         if info.code == SI_TIMER {
@@ -115,7 +114,8 @@ impl Kernel {
                     let phase = late.checked_rem(alarm.interval);
                     alarm.next = phase.map(|phase| (now - phase).saturating_add(alarm.interval));
                 }
-                shortest = alarm.next.map_or(shortest, |next| shortest.min(next - now));
+                let deadline = alarm.next.filter(|_| !is_cpu_clock(alarm.clock));
+                shortest = deadline.map_or(shortest, |next| shortest.min(next - now));
             }
         }
         due.into_iter().for_each(|(target, info)| self.send_signal(target, info));

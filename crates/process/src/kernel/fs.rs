@@ -481,6 +481,7 @@ impl Kernel {
             // On Linux, `O_APPEND` overrides even the offset of `pwrite`.
             let offset =
                 if flags & O_APPEND != 0 { self.size(inode) } else { position.unwrap_or(offset) };
+            bytes = &bytes[..bytes.len().min(self.room_in_file(offset)?)];
             let length = offset.saturating_add(bytes.len()).max(self.size(inode));
             self.check_change(inode, true, length)?;
             self.check_direct(fd, Some(offset), bytes.len(), false)?;
@@ -653,6 +654,9 @@ impl Kernel {
         if length < 0 || flags & O_ACCMODE == O_RDONLY {
             return errno(EINVAL);
         }
+        if length as usize > self.size(inode) {
+            self.room_in_file(length as usize - 1)?;
+        }
         self.resize(inode, length as usize).map(|()| 0)
     }
 
@@ -672,6 +676,9 @@ impl Kernel {
             _ => return errno(EOPNOTSUPP),
         }
         if !keeps_size {
+            if range.end > self.size(inode) {
+                self.room_in_file(range.end - 1)?;
+            }
             self.resize(inode, range.end.max(self.size(inode)))?;
         }
         Ok(0)

@@ -34,6 +34,7 @@ pub(crate) mod threads;
 mod timers;
 mod udp;
 mod unix;
+pub(crate) mod usage;
 pub(crate) mod views;
 pub(crate) mod waits;
 pub(crate) mod watches;

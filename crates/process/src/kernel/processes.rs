@@ -78,6 +78,8 @@ pub(crate) struct Processes {
     /// The node ends with the first one.
     pub all: Vec<Process>,
     pub(super) zombies: Vec<Zombie>,
+    /// The CPU clocks that have advanced, in microseconds.
+    pub(super) cpu_times: BTreeMap<clockid_t, u64>,
     last_space: usize,
     /// The process that has last used the byte-range locks that belong to a process.
     lock_user: usize,
@@ -96,7 +98,14 @@ impl Processes {
             umask: 0o022,
             ..Process::default()
         }];
-        Processes { all, zombies: Vec::new(), last_space: 0, lock_user: 0, was_terminated: false }
+        Processes {
+            all,
+            zombies: Vec::new(),
+            cpu_times: BTreeMap::new(),
+            last_space: 0,
+            lock_user: 0,
+            was_terminated: false,
+        }
     }
 
     pub fn find(&mut self, id: usize) -> Option<&mut Process> {

@@ -290,6 +290,9 @@ impl Kernel {
 
     /// Makes a busy thread wait. Unlike other waits, this does not reset its count of calls.
     pub fn pause_thread(&mut self, micros: u64) -> Result<()> {
+        if !self.threads.current().call.has_waited && self.model.has_cpu_timers() {
+            self.charge_cpu_time(micros);
+        }
         let calls = self.threads.current().calls;
         let result = self.wait(Wait::Time, Some(micros));
         self.threads.current().calls = calls;

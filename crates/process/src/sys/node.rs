@@ -44,6 +44,8 @@ static NODE: AtomicPtr<Node> = AtomicPtr::new(null_mut());
 static IS_NODE: AtomicBool = AtomicBool::new(false);
 /// A copy of the kernel's clock. An allocator may read the time while the kernel is borrowed.
 static NOW: AtomicU64 = AtomicU64::new(0);
+/// Likewise, the CPU time of the current process and of the current thread.
+static CPU_TIMES: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
 /// The pipe for replies, for signal handlers.
 static REPLIES: AtomicI32 = AtomicI32::new(-1);
 /// How far the wall clock is ahead, in microseconds.
@@ -61,6 +63,10 @@ pub(super) fn is_node() -> bool {
 
 pub(super) fn now() -> u64 {
     NOW.load(Relaxed)
+}
+
+pub(super) fn cpu_time(of_thread: bool) -> u64 {
+    CPU_TIMES[usize::from(of_thread)].load(Relaxed)
 }
 
 pub(super) fn clock_offset() -> i64 {
@@ -422,6 +428,8 @@ fn reschedule(me: usize) {
             }
         }
         NOW.store(kernel.now, Relaxed);
+        CPU_TIMES[0].store(kernel.cpu_time(CLOCK_PROCESS_CPUTIME_ID), Relaxed);
+        CPU_TIMES[1].store(kernel.cpu_time(CLOCK_THREAD_CPUTIME_ID), Relaxed);
         if kernel.has_guest() {
             guest::activate(kernel);
         }

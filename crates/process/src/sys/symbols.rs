@@ -166,10 +166,16 @@ unsafe extern "C" fn timespec_get(time: usize, base: usize) -> isize {
     TIME_UTC as isize
 }
 
-/// Returns the CPU time of the process. In a node, computing takes no time.
+/// Returns the CPU time of the process, in microseconds.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock() -> isize {
-    if node::is_node() { 0 } else { original!(clock(0usize)) }
+    if !node::is_node() {
+        return original!(clock(0usize));
+    }
+    if node::inspect_kernel(|kernel| kernel.model.has_cpu_timers()) == Some(true) {
+        node::pause_if_busy(true);
+    }
+    node::cpu_time(false) as isize
 }
 
 /// # Safety

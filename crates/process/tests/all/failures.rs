@@ -2,11 +2,8 @@
 
 use std::fs::File;
 use std::io::{Read, Write};
-use std::net::SocketAddrV4;
-use std::os::unix::fs::OpenOptionsExt;
 
-use rustix::fs::{FallocateFlags, OFlags};
-use rustix::net::{AddressFamily, SocketType};
+use rustix::fs::FallocateFlags;
 use splitbrain::engine::{Interrupt, NoObserver, Replay, replay};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::shrink::{Effort, Minimality, shrink};
@@ -69,11 +66,16 @@ impl Program for Obedient {
                 Action::FailIfPrepared if is_prepared => host.emit(Err("prepared".into())),
                 Action::FailIfPrepared | Action::Chroot => change_root(),
                 Action::Spawn => drop(std::process::Command::new("/absent").status()),
-Action::CollapseRange => { let mode = FallocateFlags::COLLAPSE_RANGE;
+                Action::CollapseRange => {
+                    let mode = FallocateFlags::COLLAPSE_RANGE;
                     rustix::fs::fallocate(file(), mode, 0, 1).unwrap();
                 }
                 Action::LimitFiles(limit) => crate::ffi::limit_open_files(limit),
-                Action::ResetSigpipe => { crate::ffi::reset_sigpipe(); let (_, writer) = std::io::pipe().unwrap(); let _ = rustix::io::write(writer, b"x"); }
+                Action::ResetSigpipe => {
+                    crate::ffi::reset_sigpipe();
+                    let (_, writer) = std::io::pipe().unwrap();
+                    let _ = rustix::io::write(writer, b"x");
+                }
                 Action::LogForever => loop {
                     println!("retrying");
                 },
@@ -125,14 +127,13 @@ fn an_unsupported_call_is_inconclusive_in_both_engines_and_names_its_caller() {
         let (start, _) = reason.split_once("`all::failures::change_root`").expect(&reason);
         pin(start.trim_end());
     }
-let reason = inconclusive_reason(with_inputs(&[Action::Spawn]).explore().verdict);
-assert!(reason.contains("a needs a child process"), "{reason}");
+    let reason = inconclusive_reason(with_inputs(&[Action::Spawn]).explore().verdict);
+    assert!(reason.contains("a needs a child process"), "{reason}");
 }
 
 #[test]
 fn a_call_whose_effect_is_not_simulated_is_inconclusive() {
-    for input in [
-Action::CollapseRange, Action::LimitFiles(32)    ] {
+    for input in [Action::CollapseRange, Action::LimitFiles(32)] {
         pin(&first_clause(&inconclusive_reason(with_inputs(&[input]).explore().verdict)));
     }
     // Many servers raise the limit to its maximum.
@@ -141,8 +142,8 @@ Action::CollapseRange, Action::LimitFiles(32)    ] {
 
 #[test]
 fn the_default_action_of_sigpipe_kills_a_service() {
-let checked = with_inputs(&[Action::ResetSigpipe]).explore();
-assert!(checked.assert_violates("no-panic").reason.contains("SIGPIPE"));
+    let checked = with_inputs(&[Action::ResetSigpipe]).explore();
+    assert!(checked.assert_violates("no-panic").reason.contains("SIGPIPE"));
 }
 
 #[test]

@@ -46,6 +46,8 @@ static void credentials(void) {
     SHOW(setresgid(-1, getgid(), -1));
     SHOW(setregid(getgid() + 1, -1));
     SHOW(syscall(SYS_setfsuid, -1) == getuid());
+    SHOW(chroot("absent"));
+    SHOW(chroot("."));
     SHOW(setgroups(0, NULL));
     unsigned header[2] = {0}, sets[6] = {1};
     SHOW(syscall(SYS_capget, header, NULL) ?: header[0]);
@@ -72,6 +74,18 @@ static void settings(void) {
     SHOW(prctl(PR_SET_PDEATHSIG, 65L));
 }
 
+static volatile sig_atomic_t noted;
+static void note(int signal) { noted = signal; }
+
+static void cpu_time(void) {
+    signal(SIGPROF, note);
+    setitimer(ITIMER_PROF, &(struct itimerval){{0}, {0, 5000}}, NULL);
+    for (clock_t start = clock(); clock() < start + 10000 || noted != SIGPROF;) {}
+    struct rusage usage;
+    getrusage(RUSAGE_SELF, &usage);
+    SHOW(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec >= 9000);
+}
+
 static void limits(void) {
     struct rlimit limit = {1, 1};
     SHOW(getrlimit(99, &limit));
@@ -81,6 +95,13 @@ static void limits(void) {
     setrlimit(RLIMIT_SIGPENDING, &(struct rlimit){0});
     signal(SIGRTMIN, exit);
     SHOW(sigqueue(getpid(), SIGRTMIN, (union sigval){0}));
+    setrlimit(RLIMIT_FSIZE, &(struct rlimit){3, 3});
+    signal(SIGXFSZ, note);
+    int file = creat("small", 0600);
+    SHOW(write(file, "abcd", 4) + noted);
+    SHOW(write(file, "d", 1));
+    SHOW(ftruncate(file, 4));
+    SHOW(noted);
     int first_free = dup(1);
     close(first_free);
     setrlimit(RLIMIT_NOFILE, &(struct rlimit){first_free + 1, first_free + 1});
@@ -92,6 +113,7 @@ static void limits(void) {
 }
 
 int main(void) {
+    cpu_time();
     credentials();
     settings();
     scheduling();

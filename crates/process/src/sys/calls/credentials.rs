@@ -2,6 +2,7 @@
 
 use libc::*;
 
+use super::paths::PathName;
 use crate::kernel::{Kernel, Result, errno};
 use crate::sys::pointer::Pointer;
 use crate::sys::symbols::USER_ID;
@@ -40,6 +41,11 @@ pub(super) fn setresuid(kernel: &mut Kernel, real: i32, effective: i32, saved: i
 /// There are no supplementary groups.
 pub(super) fn getgroups(_: &mut Kernel, capacity: i32) -> Result {
     if capacity < 0 { errno(EINVAL) } else { Ok(0) }
+}
+
+pub(super) fn chroot(kernel: &mut Kernel, path: PathName) -> Result {
+    let kind = kernel.status(path.in_cwd(), 0)?.mode() & S_IFMT;
+    errno(if kind == S_IFDIR { EPERM } else { ENOTDIR })
 }
 
 /// Answers a call that only root may make.

@@ -2,6 +2,7 @@
 
 use libc::*;
 
+use super::time::{TIMEVAL, split_micros};
 use crate::kernel::names::{name_of, names};
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::sys::guest::spaces::with_space;
@@ -82,6 +83,9 @@ pub(super) fn prlimit64(
         if resource == RLIMIT_STACK && id != me {
             return unsupported("a change of another process's `RLIMIT_STACK`");
         }
+        if matches!(resource, RLIMIT_AS | RLIMIT_DATA) && soft < isize::MAX as usize {
+            return unsupported(format!("a limit on memory ({})", name_of(resource, RESOURCES)));
+        }
         limits.insert(resource, [soft, hard]);
     }
     if resource == RLIMIT_STACK {
@@ -95,5 +99,11 @@ pub(super) fn getrusage(kernel: &mut Kernel, who: i32, usage: Pointer) -> Result
     if !(RUSAGE_CHILDREN..=RUSAGE_THREAD).contains(&who) && kernel.model.checks_arguments() {
         return errno(EINVAL);
     }
-    usage.fill(|_: &mut rusage| {})
+    let used = match who {
+        RUSAGE_SELF => kernel.cpu_time(CLOCK_PROCESS_CPUTIME_ID),
+        RUSAGE_THREAD => kernel.cpu_time(CLOCK_THREAD_CPUTIME_ID),
+        _ => 0,
+    };
+    let [tv_sec, tv_usec] = split_micros(used, TIMEVAL).map(|part| part as i64);
+    usage.fill(|usage: &mut rusage| usage.ru_utime = timeval { tv_sec, tv_usec })
 }

@@ -357,6 +357,7 @@ table! {
     SYS_setreuid | SYS_setregid, Executables, credentials::setreuid;
     SYS_setresuid | SYS_setresgid, Executables, credentials::setresuid;
     SYS_setfsuid | SYS_setfsgid, Executables, credentials::getuid;
+    SYS_chroot, Executables, credentials::chroot;
     SYS_setgroups, Executables, credentials::forbid;
     SYS_getgroups, Executables, credentials::getgroups;
     SYS_capset, Executables, credentials::capset;

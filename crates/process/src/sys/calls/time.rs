@@ -4,8 +4,8 @@ use libc::*;
 
 use super::{Outcome, Request};
 use crate::files::Timestamp;
-use crate::kernel::alarms::is_cpu_clock;
 use crate::kernel::threads::Wait;
+use crate::kernel::usage::{KIND_BITS, is_cpu_clock};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::guest::loader::CLOCK_TICKS;
 use crate::sys::guest::vdso;
@@ -32,8 +32,9 @@ pub(in crate::sys) fn clock(id: clockid_t) -> u64 {
         CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_TAI => {
             (REALTIME_START + node::now()).saturating_add_signed(node::clock_offset())
         }
-        // Computing takes no time.
-        CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID => 0,
+        CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID => {
+            node::cpu_time(id == CLOCK_THREAD_CPUTIME_ID)
+        }
         _ => MONOTONIC_START + node::uptime(),
     }
 }
@@ -58,8 +59,7 @@ pub(super) fn read_valid_duration(time: Pointer, units: u64) -> Result<u64> {
 }
 
 pub(super) fn check_clock(kernel: &mut Kernel, id: clockid_t) -> Result<()> {
-    // The low three bits of a negative id are its kind, and the others are the inverted task.
-    let exists = match !(id >> 3) {
+    let exists = match !(id >> KIND_BITS) {
         task @ 1.. => kernel.named_thread(task as usize).is_ok(),
         _ => is_clock(id),
     };
@@ -69,7 +69,7 @@ pub(super) fn check_clock(kernel: &mut Kernel, id: clockid_t) -> Result<()> {
 pub(super) fn clock_gettime(kernel: &mut Kernel, id: clockid_t, time: Pointer) -> Result<()> {
     check_clock(kernel, id)?;
     time.write(if is_cpu_clock(id) && kernel.model.has_cpu_timers() {
-        [0; 2]
+        split_micros(kernel.cpu_time(id), TIMESPEC)
     } else {
         vdso::read_clock(id)
     })
@@ -134,8 +134,9 @@ pub(super) fn clock_settime(_: &mut Kernel, id: clockid_t) -> Result {
 }
 
 pub(super) fn times(_: &mut Kernel, used: Pointer) -> Result {
-    used.write_optional([0u8; size_of::<tms>()])?;
-    Ok((clock(CLOCK_MONOTONIC) * CLOCK_TICKS as u64 / MICROS_PER_SECOND) as usize)
+    let ticks = |id| clock(id) * CLOCK_TICKS as u64 / MICROS_PER_SECOND;
+    used.write_optional([ticks(CLOCK_PROCESS_CPUTIME_ID), 0, 0, 0])?;
+    Ok(ticks(CLOCK_MONOTONIC) as usize)
 }
 
 pub(super) fn nanosleep(kernel: &mut Kernel, time: Pointer, rest: Option<Pointer>) -> Result<()> {

@@ -7,8 +7,8 @@ use super::time::{
     MICROS_PER_SECOND, TIMESPEC, TIMEVAL, check_clock, clock, read_duration, read_valid_duration,
     split_micros,
 };
-use crate::kernel::alarms::is_cpu_clock;
 use crate::kernel::signals::{Target, check_signal};
+use crate::kernel::usage::is_cpu_clock;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::pointer::Pointer;
 
@@ -92,9 +92,10 @@ pub(super) fn timer_settime(
 ) -> Result<()> {
     let base = kernel.alarm(id)?.clock;
     let [interval, mut delay] = read_alarm(kernel, new, TIMESPEC)?.ok_or(Stop::Errno(EINVAL))?;
-    if flags & TIMER_ABSTIME != 0 && delay > 0 && !is_cpu_clock(base) {
+    if flags & TIMER_ABSTIME != 0 && delay > 0 {
+        let now = if is_cpu_clock(base) { kernel.cpu_time(base) } else { clock(base) };
         // A time in the past is due at once.
-        delay = delay.saturating_sub(clock(base)).max(1);
+        delay = delay.saturating_sub(now).max(1);
     }
     write_setting(old, kernel.set_alarm(id, Some([interval, delay]))?, TIMESPEC)
 }

@@ -5,10 +5,16 @@ use libc::*;
 use crate::kernel::Kernel;
 use crate::kernel::regions::{MAPPABLE, VDSO};
 use crate::refusal::Refused;
-use crate::sys::pointer::Pointer;
 
 /// The end of a process's addresses on Linux.
 const LINUX_END: usize = 1 << 47;
+#[rustfmt::skip]
+const PRIVILEGED_CALLS: &[c_long] = &[
+    SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid, SYS_setgroups,
+    SYS_capset, SYS_sched_setscheduler, SYS_sched_setattr, SYS_clock_settime, SYS_settimeofday,
+    SYS_adjtimex, SYS_clock_adjtime, SYS_chown, SYS_fchown, SYS_lchown, SYS_fchownat, SYS_mknod,
+    SYS_mknodat, SYS_chroot,
+];
 
 pub(super) fn note_call(
     kernel: &mut Kernel,
@@ -23,42 +29,17 @@ pub(super) fn note_call(
 }
 
 fn refused(number: c_long, arguments: [usize; 6], error: Option<i32>) -> Option<Refused> {
-    let [_, b, ..] = arguments;
-    let option = |name: &str| Refused::Option(name.into());
     if number == SYS_mmap {
         return refused_mapping(arguments, error);
     }
-    Some(match (number, error?) {
-        (_, ENOSYS) => Refused::Call(syscalls::Sysno::new(number as usize)?.name().into()),
-        (
-            SYS_setuid
-            | SYS_setgid
-            | SYS_setreuid
-            | SYS_setregid
-            | SYS_setresuid
-            | SYS_setresgid
-            | SYS_setgroups
-            | SYS_capset
-            | SYS_sched_setscheduler
-            | SYS_sched_setattr
-            | SYS_clock_settime
-            | SYS_settimeofday
-            | SYS_adjtimex
-            | SYS_clock_adjtime,
-            EPERM,
-        ) => Refused::Privilege(syscalls::Sysno::new(number as usize)?.name().into()),
-        (SYS_setxattr..=SYS_fgetxattr, EOPNOTSUPP)
-            if Pointer::guest(b).read_string().is_ok_and(|name| name.starts_with(b"user.")) =>
-        {
-            Refused::ExtendedAttributes
-        }
+    let name = || syscalls::Sysno::new(number as usize).map(|call| call.name().to_string());
+    match (number, error?) {
+        (_, ENOSYS) => name().map(Refused::Call),
+        (_, EPERM) if PRIVILEGED_CALLS.contains(&number) => name().map(Refused::Privilege),
         // Tools that list or copy files ask for ACLs and security labels.
-        (SYS_setxattr..=SYS_fremovexattr, EOPNOTSUPP) => {
-            option(syscalls::Sysno::new(number as usize)?.name())
-        }
-        (SYS_open | SYS_openat, EOPNOTSUPP) => option("O_TMPFILE"),
-        _ => return None,
-    })
+        (SYS_setxattr..=SYS_fremovexattr, EOPNOTSUPP) => name().map(Refused::Option),
+        _ => None,
+    }
 }
 
 fn refused_mapping(

@@ -150,6 +150,9 @@ pub(super) fn update() {
             clocks.times = std::array::from_fn(|id| time(id as clockid_t));
             clocks.nanos = 0;
         }
+        for id in [CLOCK_PROCESS_CPUTIME_ID, CLOCK_THREAD_CPUTIME_ID] {
+            clocks.times[id as usize] = time(id);
+        }
     });
 }
 

@@ -45,7 +45,9 @@ fn a_fault_is_a_failure() {
 
 #[test]
 fn what_is_not_simulated_is_inconclusive() {
-    for script in ["while :; do :; done", "sleep 9 &", "no-such-program 2>/dev/null", "unshare -U true"] {
+    for script in
+        ["while :; do :; done", "sleep 9 &", "no-such-program 2>/dev/null", "ulimit -v 100000"]
+    {
         pin(&run(shell(script), &[]).unwrap_err());
     }
 }

@@ -81,7 +81,8 @@ fn a_harmless_probe_does_not_hide_a_failure() {
         "read aio sleep",
         "read aio work",
         "resolve pkey /sys/fs/cgroup/cpu.max /proc/1/stat /proc/no-such-file",
-        "commit", "setuid",
+        "commit",
+        "setuid",
     ] {
         assert_eq!(fails.run(actions), exit, "{actions}");
     }
