@@ -110,6 +110,11 @@ impl Model {
         self >= Model::V2
     }
 
+    /// Returns whether `poll` and `select` keep their descriptions open.
+    pub fn holds_polled_descriptions(self) -> bool {
+        self >= Model::V3
+    }
+
     /// Returns whether polls report synonyms such as `EPOLLRDNORM`, and need room for an event.
     pub fn has_poll_details(self) -> bool {
         self >= Model::V2
@@ -245,7 +250,7 @@ impl Model {
         self >= Model::V3
     }
 
-    /// Returns whether timers on CPU time can be read, and the CPU clocks of other tasks stand still.
+    /// Returns whether busy loops use CPU time, which clocks and timers measure.
     pub fn has_cpu_timers(self) -> bool {
         self >= Model::V3
     }

@@ -18,8 +18,8 @@ use crate::executable::launch::{
 use crate::files::{Change, Inode, ROOT};
 use crate::kernel::descriptors::{Id, Object};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
+use crate::real::RealFile;
 use crate::refusal::Refused;
-use crate::sys::RealFile;
 use crate::versions::Model;
 use crate::wire::Effect;
 
@@ -408,6 +408,7 @@ impl Kernel {
             changes.iter().for_each(|change| self.fs.image.apply(change));
             self.report(Effect::CopyUp(changes));
             if self.model.has_coherent_files() && !self.is_directory(inode) {
+                self.fs.originals.insert(inode, entry.inode);
                 self.redirect_readers(entry, inode)?;
             }
         }

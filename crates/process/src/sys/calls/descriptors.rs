@@ -42,10 +42,12 @@ fn set_close_on_exec(kernel: &mut Kernel, fd: i32, closes: bool) -> Result {
 }
 
 pub(super) fn read(kernel: &mut Kernel, fd: i32, buffer: Pointer, length: usize) -> Result {
+    kernel.check_buffer(fd, buffer.address(), length)?;
     buffer.with_buffer(length, |buffer| kernel.read_at((fd, None), buffer))
 }
 
 pub(super) fn write(kernel: &mut Kernel, fd: i32, bytes: Pointer, length: usize) -> Result {
+    kernel.check_buffer(fd, bytes.address(), length)?;
     let result = bytes.with_bytes(length, |bytes| kernel.write(fd, bytes));
     raise_sigpipe(kernel, result, 0)
 }
@@ -166,9 +168,15 @@ pub(super) fn ioctl(kernel: &mut Kernel, fd: i32, request: u32, argument: Pointe
         FIONCLEX if kernel.has_guest() => set_close_on_exec(kernel, fd, false),
         TIOCGPGRP if !kernel.model.checks_arguments() => errno(ENOTTY),
         // No descriptor is a terminal.
-        TCGETS..=TIOCSPGRP | TCGETS2 | TIOCGWINSZ | TIOCSWINSZ | TIOCNOTTY | TIOCGSID => {
-            flags.and(errno(ENOTTY))
-        }
+        TCGETS..=TIOCSPGRP
+        | TCGETS2
+        | TIOCGWINSZ
+        | TIOCSWINSZ
+        | TIOCNOTTY
+        | TIOCGSID
+        | TIOCGPTN
+        | TIOCSPTLCK
+        | TIOCGPTPEER => flags.and(errno(ENOTTY)),
         FICLONE | FICLONERANGE => errno(EOPNOTSUPP),
         // As on a file system without inode flags.
         FS_IOC_GETFLAGS | FS_IOC_SETFLAGS | BLKSSZGET | BLKPBSZGET => flags.and(errno(ENOTTY)),

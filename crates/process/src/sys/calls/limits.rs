@@ -2,12 +2,25 @@
 
 use libc::*;
 
+use super::time::{TIMEVAL, split_micros};
+use crate::kernel::names::{name_of, names};
 use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::sys::guest::spaces::with_space;
 use crate::sys::pointer::Pointer;
 
 /// The default of `fs.nr_open`.
 const MAX_FILE_LIMIT: usize = 1 << 20;
+#[rustfmt::skip]
+const RESOURCES: &[(u32, &str)] = names![
+    RLIMIT_CPU, RLIMIT_FSIZE, RLIMIT_DATA, RLIMIT_STACK, RLIMIT_RSS, RLIMIT_NPROC, RLIMIT_NOFILE,
+    RLIMIT_MEMLOCK, RLIMIT_AS, RLIMIT_LOCKS, RLIMIT_SIGPENDING, RLIMIT_MSGQUEUE, RLIMIT_NICE,
+    RLIMIT_RTPRIO, RLIMIT_RTTIME,
+];
+
+pub(super) fn check_descriptors(kernel: &mut Kernel) -> Result<()> {
+    let limit = kernel.process().soft_limit(RLIMIT_NOFILE).min(MAX_FILE_LIMIT) as i32;
+    if (0..limit).rev().all(|fd| kernel.flags(fd).is_ok()) { errno(EMFILE) } else { Ok(()) }
+}
 
 /// Reports a limit to a linked program, which can change only that on core dumps.
 pub(super) fn fixed_prlimit64(
@@ -21,7 +34,8 @@ pub(super) fn fixed_prlimit64(
     if resource != RLIMIT_CORE
         && new.read_optional::<usize>()?.is_some_and(|soft| soft != limits[0])
     {
-        return unsupported(format!("`setrlimit` with a new limit for resource {resource}"));
+        let name = name_of(resource, RESOURCES);
+        return unsupported(format!("`setrlimit` with a new limit for {name}"));
     }
     old.write_optional(limits)
 }
@@ -69,6 +83,9 @@ pub(super) fn prlimit64(
         if resource == RLIMIT_STACK && id != me {
             return unsupported("a change of another process's `RLIMIT_STACK`");
         }
+        if matches!(resource, RLIMIT_AS | RLIMIT_DATA) && soft < isize::MAX as usize {
+            return unsupported(format!("a limit on memory ({})", name_of(resource, RESOURCES)));
+        }
         limits.insert(resource, [soft, hard]);
     }
     if resource == RLIMIT_STACK {
@@ -82,5 +99,11 @@ pub(super) fn getrusage(kernel: &mut Kernel, who: i32, usage: Pointer) -> Result
     if !(RUSAGE_CHILDREN..=RUSAGE_THREAD).contains(&who) && kernel.model.checks_arguments() {
         return errno(EINVAL);
     }
-    usage.fill(|_: &mut rusage| {})
+    let used = match who {
+        RUSAGE_SELF => kernel.cpu_time(CLOCK_PROCESS_CPUTIME_ID),
+        RUSAGE_THREAD => kernel.cpu_time(CLOCK_THREAD_CPUTIME_ID),
+        _ => 0,
+    };
+    let [tv_sec, tv_usec] = split_micros(used, TIMEVAL).map(|part| part as i64);
+    usage.fill(|usage: &mut rusage| usage.ru_utime = timeval { tv_sec, tv_usec })
 }
