@@ -11,8 +11,8 @@ use super::waits::{Change, Zombie};
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::executable::Failure;
 
-/// The parent of the first process and of orphans.
-pub(super) const INIT: usize = 1;
+/// The parent of the first process and of orphans. It belongs to root, and never runs.
+pub(crate) const INIT: usize = 1;
 /// The id of the user and of the group that a node runs as.
 pub(crate) const USER_ID: u32 = 1000;
 const MAX_PROCESSES: usize = 128;
@@ -78,6 +78,8 @@ pub(crate) struct Processes {
     /// The node ends with the first one.
     pub all: Vec<Process>,
     pub(super) zombies: Vec<Zombie>,
+    /// The CPU clocks that have advanced, in microseconds.
+    pub(super) cpu_times: BTreeMap<clockid_t, u64>,
     last_space: usize,
     /// The process that has last used the byte-range locks that belong to a process.
     lock_user: usize,
@@ -96,7 +98,14 @@ impl Processes {
             umask: 0o022,
             ..Process::default()
         }];
-        Processes { all, zombies: Vec::new(), last_space: 0, lock_user: 0, was_terminated: false }
+        Processes {
+            all,
+            zombies: Vec::new(),
+            cpu_times: BTreeMap::new(),
+            last_space: 0,
+            lock_user: 0,
+            was_terminated: false,
+        }
     }
 
     pub fn find(&mut self, id: usize) -> Option<&mut Process> {
