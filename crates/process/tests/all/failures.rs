@@ -160,13 +160,13 @@ fn an_unsupported_call_is_inconclusive_in_a_search_on_two_threads() {
     let scenario = crate::scenario(Obedient, &["a", "b"]).client(inputs.map(|it| (To::Any, it)));
     let limits = Limits { threads: 2, ..Limits::default() };
     let explored = explore(&scenario, &limits, &mut NoObserver).unwrap();
-    assert!(inconclusive_reason(explored.evidence.verdict()).contains("`chown`"));
+    assert!(inconclusive_reason(explored.evidence.verdict()).contains("`chroot`"));
 }
 
 #[test]
 fn a_replay_that_meets_an_unsupported_call_has_no_result() {
     let replayed = || replay(&with_inputs(&[]), &steps(&[Action::Chroot]), None);
-    assert!(Interrupt::default().run(replayed).unwrap_err().contains("`chown`"));
+    assert!(Interrupt::default().run(replayed).unwrap_err().contains("`chroot`"));
     assert!(std::panic::catch_unwind(replayed).is_err(), "without an interrupt, it unwinds");
 }
 
