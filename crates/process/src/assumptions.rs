@@ -1,5 +1,6 @@
 //! The assumptions and bounds that are printed with a verdict, one item per line. Those of the
-//! default settings are left to `docs/unmodified-programs.md`, except for what a disk guarantees.
+//! default settings are left to `docs/unmodified-programs.md`, except for those that hide
+//! common bugs.
 
 use crate::machine::FALLIBLE_WRITES;
 use crate::settings::Settings;
@@ -23,10 +24,14 @@ pub(crate) fn shared(settings: &Settings, has_executables: bool) -> String {
              up to {disk_latency}"
         ));
     }
+    let loses_memory = settings.model.has_volatile_files()
+        && (settings.crash_points > 0 || !settings.sigterm_nodes.is_empty());
     let restrictions = [
         (settings.crash_points == 0, "a node crashes only while all its threads wait"),
         (settings.lost_sectors == 0, "each file's writes reach the disk in order"),
         (!settings.model.interrupts_spins(), "no thread switch in a spin loop"),
+        (has_executables, "threads and processes switch only at system calls"),
+        (has_executables && loses_memory, "a kill clears /dev/shm and System V objects"),
         (*buffer != default.buffer, &format!("{buffer}-byte socket buffers")),
         (*snapshots > 0, &format!("different first starts per node: at most {snapshots}")),
     ];

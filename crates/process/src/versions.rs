@@ -176,7 +176,7 @@ impl Model {
     }
 
     /// Returns whether the calls for mappings check their arguments, follow all advice, and grow a
-    /// mapping in place.
+    /// mapping in place, and whether a shared mapping ends with its file.
     pub fn has_mapping_details(self) -> bool {
         self >= Model::V3
     }

@@ -108,6 +108,42 @@ impl Elf {
         self.segments.iter().filter(|segment| segment.kind == PT_LOAD && segment.memory_size > 0)
     }
 
+    /// Returns the offsets of the function that contains `offset`, if the unwind tables list one.
+    #[cfg(supported)]
+    pub fn function_at(&self, read: ReadAt<'_>, offset: usize) -> Option<std::ops::Range<usize>> {
+        /// The version and the encodings with which linkers start `.eh_frame_hdr`.
+        const HEADER: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
+        let word = |address: usize| {
+            let segment = self.loads().find(|segment| segment.contains(address))?;
+            <[u8; 4]>::try_from(read(address - segment.address + segment.offset, 4)).ok()
+        };
+        let relative = |base: usize, address: usize| {
+            base.checked_add_signed(i32::from_le_bytes(word(address)?) as isize)
+        };
+        let code = self.loads().find(|code| offset.wrapping_sub(code.offset) < code.file_size)?;
+        let address = offset - code.offset + code.address;
+        let header = self.segments.iter().find(|segment| segment.kind == PT_GNU_EH_FRAME)?.address;
+        word(header).filter(|first| *first == HEADER)?;
+        // The rows are sorted. Each has the addresses of a function and of its description.
+        let row = |index: usize| header + 12 + 8 * index;
+        let (mut low, mut high) = (0usize, relative(0, header + 8)?);
+        while low < high {
+            let middle = low.midpoint(high);
+            if relative(header, row(middle))? <= address {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        let row = row(low.checked_sub(1)?);
+        // The third and fourth words of a description are the start and the length.
+        let field = relative(header, row + 4)? + 8;
+        let start = relative(field, field).filter(|start| Some(*start) == relative(header, row))?;
+        let end = relative(start, field + 4)?;
+        ((start..end).contains(&address) && code.contains(start) && code.contains(end - 1))
+            .then(|| offset - (address - start)..offset + (end - address))
+    }
+
     /// Returns the file's own search path for libraries, with `:` between the folders.
     pub fn run_path(&self, read: ReadAt<'_>) -> Option<String> {
         let dynamic = self.segments.iter().find(|segment| segment.kind == PT_DYNAMIC)?;

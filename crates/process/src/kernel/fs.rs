@@ -9,6 +9,7 @@ mod generated;
 pub(super) mod inotify;
 pub(super) mod lower;
 mod mappings;
+pub(crate) mod originals;
 pub(super) mod overlay;
 mod proc;
 pub(crate) mod programs;
@@ -430,6 +431,7 @@ impl Kernel {
             self.refusals.note_input();
         }
         let contents = self.fs.image.contents(inode).ok_or(Stop::Errno(EISDIR))?;
+        self.check_end(position.unwrap_or(offset), buffer.len(), EINVAL)?;
         let length = match self.volatile_memory(inode) {
             Some(memory) => memory.read(position.unwrap_or(offset).min(contents.len()), buffer),
             None => contents.read(position.unwrap_or(offset), buffer),
@@ -482,6 +484,11 @@ impl Kernel {
             let offset =
                 if flags & O_APPEND != 0 { self.size(inode) } else { position.unwrap_or(offset) };
             bytes = &bytes[..bytes.len().min(self.room_in_file(offset)?)];
+            self.check_end(
+                offset,
+                bytes.len(),
+                if flags & O_APPEND == 0 { EINVAL } else { EFBIG },
+            )?;
             let length = offset.saturating_add(bytes.len()).max(self.size(inode));
             self.check_change(inode, true, length)?;
             self.check_direct(fd, Some(offset), bytes.len(), false)?;
@@ -602,11 +609,18 @@ impl Kernel {
             _ => return errno(EINVAL),
         };
         let offset = base.checked_add_signed(distance).ok_or(Stop::Errno(EINVAL))?;
+        self.check_end(offset, 0, EINVAL)?;
         if self.is_directory(inode) && offset > self.file(fd)?.listed.len() {
             return unsupported("`lseek` to a part of a directory that has not been read");
         }
         self.file(fd)?.offset = offset;
         Ok(offset)
+    }
+
+    /// Fails with `error` if the end of a range does not fit in an `off_t`.
+    fn check_end(&self, offset: usize, length: usize, error: i32) -> Result<()> {
+        let overflows = off_t::try_from(offset.saturating_add(length)).is_err();
+        if overflows && self.model.checks_arguments() { errno(error) } else { Ok(()) }
     }
 
     /// Checks that a file may get this length, and new bytes if the call `writes`.
@@ -663,6 +677,7 @@ impl Kernel {
     pub fn allocate(&mut self, fd: i32, mode: i32, range: Range<usize>) -> Result {
         self.accessible(fd, O_RDONLY)?;
         let inode = self.file(fd)?.inode;
+        self.check_end(range.start, range.len(), EFBIG)?;
         let keeps_size = mode & FALLOC_FL_KEEP_SIZE != 0;
         match mode & !FALLOC_FL_KEEP_SIZE {
             0 => {}
@@ -689,11 +704,16 @@ impl Kernel {
         if let Some(memory) = self.volatile_memory(inode) {
             memory.clear(range.clone());
         }
-        let mut extents = self.fs.image.contents(inode).expect("a writable file").extents(range);
-        let (first, last) = (extents.next(), extents.last());
-        if let Some(first) = first {
-            let bytes = Bytes(vec![0; last.map_or(first.end, |last| last.end) - first.start]);
-            self.change(Change::Write { inode, offset: first.start, bytes });
+        let contents = self.fs.image.contents(inode).expect("a writable file");
+        let mut extents = Vec::from_iter(contents.extents(range));
+        // The holes of a volatile file can be too large to fill.
+        if !self.is_volatile(inode) {
+            extents =
+                Vec::from_iter(extents.into_iter().reduce(|first, last| first.start..last.end));
+        }
+        for extent in extents {
+            let bytes = Bytes(vec![0; extent.len()]);
+            self.change(Change::Write { inode, offset: extent.start, bytes });
         }
         self.notify_inode(inode, IN_MODIFY);
     }

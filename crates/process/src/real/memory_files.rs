@@ -12,6 +12,8 @@ use super::filter::{RealFd, real_syscall};
 
 /// What `/proc` shows for these files.
 pub(crate) const LABEL: &CStr = c"splitbrain-shared";
+/// The real kernel rejects a range that ends after this offset.
+const MAX_END: usize = off_t::MAX as usize;
 
 thread_local! {
     static ALL: RefCell<Vec<Weak<MemoryFile>>> = const { RefCell::new(Vec::new()) };
@@ -62,7 +64,9 @@ impl MemoryFile {
 
     /// Fills `buffer` up to the end of the memory, and returns the number of bytes.
     pub fn read(&self, offset: usize, buffer: &mut [u8]) -> usize {
-        let arguments = [self.number(), buffer.as_mut_ptr() as usize, buffer.len(), offset];
+        let offset = offset.min(MAX_END);
+        let wanted = buffer.len().min(MAX_END - offset);
+        let arguments = [self.number(), buffer.as_mut_ptr() as usize, wanted, offset];
         // SAFETY: the buffer is writable for its length.
         let length = unsafe { real_syscall(SYS_pread64, arguments) };
         length.try_into().expect("the real kernel reads shared memory")
@@ -77,6 +81,7 @@ impl MemoryFile {
 
     /// Sets a range to zeros, which take no memory.
     pub fn clear(&self, range: Range<usize>) {
+        let range = range.start..range.end.min(MAX_END);
         let mode = (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE) as usize;
         // SAFETY: the call takes no pointer.
         let result =

@@ -75,4 +75,60 @@ static void files(void) {
     SHOW(MAPS(mmap(0, PAGE, PROT_READ, MAP_PRIVATE, open("file", O_WRONLY), 0)));
 }
 
-int main(void) { addresses(), remapping(), advice(), files(); }
+static void private_files(int fd) {
+    for (char page = 0; page < 4; page++) pwrite(fd, &page, 1, page * PAGE);
+    char *p = mmap(0, 3 * PAGE, RW, MAP_PRIVATE, fd, PAGE);
+    char *shared = mmap(0, 4 * PAGE, RW, MAP_SHARED, fd, 0);
+    // Only the mappings keep the file when the next one is mapped.
+    close(fd);
+    mmap(0, PAGE, RW, MAP_SHARED, memfd_create("other", 0), 0);
+    p[0] = p[PAGE] = 9;
+    shared[2 * PAGE] = 7;
+    joined(CHILD(madvise(p, PAGE, MADV_DONTNEED); SHOW(*p)));
+    SHOW(mprotect(p, 3 * PAGE, PROT_READ) | madvise(p + PAGE, PAGE, MADV_DONTNEED));
+    SHOW(p[0]), SHOW(p[PAGE]), SHOW(FAULT(p[PAGE] = 1));
+    SHOW(madvise(p, PAGE, MADV_FREE)), SHOW(madvise(p, PAGE, MADV_REMOVE));
+    SHOW(mremap(p, 3 * PAGE, PAGE, 0) == p), SHOW(mremap(p, PAGE, 2 * PAGE, 0) == p);
+    SHOW(p[PAGE]);
+    p = mremap(p, 2 * PAGE, 3 * PAGE, MREMAP_MAYMOVE | MREMAP_FIXED, anonymous(3 * PAGE, MAP_PRIVATE));
+    SHOW(p[0]), SHOW(p[2 * PAGE]);
+}
+
+static void real_files(void) {
+    int fd = open("program", O_RDONLY);
+    char *p = mmap(0, 2 * PAGE, PROT_READ, MAP_SHARED, fd, 0);
+    SHOW(mprotect(p, PAGE, PROT_NONE)), SHOW(mprotect(p + PAGE, PAGE, RW));
+    p = mmap(0, 999 * PAGE, PROT_READ, MAP_PRIVATE, fd, 0);
+    SHOW(mprotect(p, PAGE, RW)), SHOW(mprotect(p, 999 * PAGE, PROT_READ | PROT_EXEC));
+}
+
+static void past_the_end(void) {
+    int fd = open("short", O_CREAT | O_RDWR, 0600);
+    volatile char *p = mmap(0, 2 * PAGE, RW, MAP_SHARED, fd, 0);
+    SHOW(FAULT(*p = 1));
+    write(fd, "x", 1);
+    SHOW(FAULT(p[PAGE - 1])), SHOW(FAULT(p[PAGE]));
+    ftruncate(fd, 2 * PAGE);
+    SHOW(FAULT(p[PAGE] = 1));
+    ftruncate(fd, PAGE);
+    SHOW(FAULT(p[PAGE]));
+}
+
+static void huge_offsets(int is_mapped) {
+    int fd = memfd_create("huge", 0), punch = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
+    char bytes[9] = {1};
+    if (is_mapped) mmap(0, PAGE, RW, MAP_SHARED, fd, 0);
+    SHOW(pwrite(fd, bytes, 9, INT64_MAX - 1));
+    SHOW(fallocate(fd, punch, PAGE, INT64_MAX)), SHOW(fallocate(fd, 0, PAGE, INT64_MAX));
+    SHOW(pwrite(fd, bytes, 1, 0) + pwrite(fd, bytes, 1, 1L << 60));
+    SHOW(fallocate(fd, punch, 0, 1L << 61));
+    SHOW(pread(fd, bytes, 1, 1L << 60)), SHOW(*bytes);
+    SHOW(ftruncate(fd, INT64_MAX));
+    SHOW(pread(fd, bytes, 9, INT64_MAX - 1)), SHOW(lseek(fd, 9, SEEK_END));
+}
+
+int main(void) {
+    addresses(), remapping(), advice(), files(), real_files(), past_the_end();
+    private_files(open("private", O_CREAT | O_RDWR, 0600)), private_files(memfd_create("private", 0));
+    huge_offsets(0), huge_offsets(1);
+}

@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
-use splitbrain::{NodeId, RawNode};
+use splitbrain::{NodeId, Protocol, RawNode};
 use splitbrain_process::executable::Command;
 use splitbrain_process::{Output, Process, Timer};
 
@@ -45,7 +45,18 @@ fn hardware_random_numbers_repeat() {
     let lines = in_host("rdrand", &[]).unwrap();
     assert_eq!(lines, in_host("rdrand", &[]).unwrap());
     assert_ne!(lines[0], lines[1]);
-    let starts = ["1 ", "1 ", "1 00000000", "1 ffffffffffff", "0 0000000090f0c70f"];
+    let starts = [
+        "1 ",
+        "1 ",
+        "1 00000000",
+        "1 ffffffffffff",
+        "0 0000000090f0c70f",
+        "1 ",
+        "tables c7 c7",
+        "bare",
+        "discarded",
+        "generated",
+    ];
     assert_eq!(lines.len(), starts.len());
     for (line, start) in lines.iter().zip(starts) {
         assert!(line.starts_with(start) && !line.ends_with("ffff"), "{lines:?}");
@@ -71,7 +82,10 @@ fn shared_memory_is_copied_for_snapshots_and_lost_in_crashes() {
     let folder = compile("counters");
     let program = Command::new("./program").folder(folder.path()).resolve().unwrap();
     let mut process = Process::new(Printer(program), &["a"]);
+    assert!(process.assumes().unwrap().contains("a kill clears /dev/shm and System V objects"));
     process.crash_points(0).late_deliveries(0);
+    let assumed = process.assumes().unwrap();
+    assert!(assumed.contains("switch only at system calls") && !assumed.contains("/dev/shm"));
     let mut node = RawNode::new(process, NodeId(0), 1);
     node.on_input(());
     let states = Vec::from_iter((0..100).map(|_| {

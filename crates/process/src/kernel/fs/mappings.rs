@@ -153,6 +153,11 @@ impl Kernel {
                     bytes[length..].fill(0);
                 }
             }
+            // An access to a page past the end then raises `SIGBUS`.
+            if let Some(memory) = file.tracked.as_ref().filter(|_| self.model.has_mapping_details())
+            {
+                memory.resize(contents.len());
+            }
         }
     }
 

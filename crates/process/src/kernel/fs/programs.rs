@@ -5,7 +5,7 @@ use std::rc::Rc;
 use libc::*;
 
 use crate::contents::Contents;
-use crate::kernel::{Kernel, Result, errno};
+use crate::kernel::{Kernel, Result, errno, unsupported};
 use crate::real::RealFile;
 
 pub(crate) enum ProgramFile {
@@ -35,6 +35,9 @@ impl Kernel {
                 self.open_entry(entry)?.real.expect("no generated file is executable"),
             )
         } else if let Some(memory) = self.volatile_memory(status.inode) {
+            if status.size > super::MAX_SPARSE_SIZE {
+                return unsupported("a program of more than 8 GiB");
+            }
             let mut bytes = vec![0; status.size];
             memory.read(0, &mut bytes);
             ProgramFile::Simulated(Contents::new(&bytes))

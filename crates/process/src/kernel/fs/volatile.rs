@@ -25,6 +25,8 @@ pub(super) struct VolatileInode {
     seals: i32,
     /// Each view that may become writable has a clone.
     write_permit: Rc<()>,
+    /// Each private mapping has a clone.
+    pub pin: Rc<()>,
 }
 
 impl Kernel {
@@ -33,9 +35,10 @@ impl Kernel {
     }
 
     pub(super) fn mark_volatile(&mut self, inode: u32, seals: i32) {
-        self.fs
-            .volatile
-            .insert(inode, VolatileInode { memory: None, seals, write_permit: Rc::default() });
+        self.fs.volatile.insert(
+            inode,
+            VolatileInode { memory: None, seals, write_permit: Rc::default(), pin: Rc::default() },
+        );
     }
 
     fn add_volatile(&mut self, content: Inode, mode: u32, seals: i32) -> u32 {
@@ -128,7 +131,9 @@ impl Kernel {
                 used.insert(file.inode);
             }
         }
-        self.fs.volatile.retain(|inode, file| file.memory.is_none() || used.contains(inode));
+        self.fs.volatile.retain(|inode, file| {
+            file.memory.is_none() || used.contains(inode) || Rc::strong_count(&file.pin) > 1
+        });
     }
 
     pub(super) fn view_volatile(

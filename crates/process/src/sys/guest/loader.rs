@@ -14,6 +14,7 @@ use super::{launch, rdrand, spaces, vdso};
 use crate::contents::PAGE_SIZE;
 use crate::executable::format::{Elf, Format, MAX_INTERPRETERS};
 use crate::kernel::fs::encoding::decode;
+use crate::kernel::fs::originals::Original;
 use crate::kernel::fs::programs::ProgramFile;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::calls::{Outcome, release_robust_locks};
@@ -246,11 +247,14 @@ impl Binary {
         protection: i32,
         offset: usize,
     ) -> Result<()> {
-        if let ProgramFile::Real(file) = &self.file {
-            return space.map(range, protection, Backing::Real(file.clone(), offset)).map(drop);
-        }
+        let original = match &self.file {
+            ProgramFile::Real(file) => {
+                return space.map(range, protection, Backing::Real(file.clone(), offset)).map(drop);
+            }
+            ProgramFile::Simulated(contents) => Rc::new(Original::Program(contents.clone())),
+        };
         let pages = space.pages(range.start, range.len())?;
-        space.map(range, READ_WRITE, Backing::Anonymous)?;
+        space.map(range, READ_WRITE, Backing::Copy(original, offset))?;
         // SAFETY: the pages have just been mapped, and are writable.
         let bytes = unsafe { std::slice::from_raw_parts_mut(pages.start as *mut u8, pages.len()) };
         self.file.read_at(bytes, offset);

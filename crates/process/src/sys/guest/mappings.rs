@@ -1,6 +1,7 @@
 //! Decodes the calls for a guest's mappings.
 
 use std::ops::Range;
+use std::rc::Rc;
 
 use libc::*;
 
@@ -63,7 +64,12 @@ pub(in crate::sys) fn mmap(
         return map_copy(kernel, range, protection, fd, offset);
     };
     let is_code = protection & PROT_EXEC != 0 && matches!(backing, Backing::Real(..));
-    with_space(|space| space.map(range.clone(), protection, backing))?;
+    let denies_writes = is_exact && is_shared && matches!(backing, Backing::Real(..));
+    with_space(|space| {
+        space.map(range.clone(), protection, backing).inspect(|start| {
+            space.regions.entry(*start).and_modify(|region| region.denies_writes = denies_writes);
+        })
+    })?;
     if is_code {
         if let Some(path) = kernel.lower_path(fd).filter(|_| kernel.model.counts_locks()) {
             with_space(|space| mutexes::intercept(space, range.start, path))?;
@@ -91,13 +97,35 @@ fn map_copy(
         }
         result => result?,
     };
-    let start = with_space(|space| space.map(range.clone(), READ_WRITE, Backing::Anonymous))?;
+    let original = kernel.original(fd).filter(|_| kernel.model.has_mapping_details());
+    let backing = original.map_or(Backing::Anonymous, |file| Backing::Copy(Rc::new(file), offset));
+    let start = with_space(|space| space.map(range.clone(), READ_WRITE, backing))?;
     Pointer::guest(start)
         .with_buffer(range.len(), |pages| kernel.read_file(fd, pages, Some(offset)))?;
     with_space(|space| {
         space.protect(range.clone(), protection)?;
         rdrand::intercept(kernel, space, range, None).and(Ok(start))
     })
+}
+
+/// Gives new or discarded pages of private file mappings what `mmap` would: the bytes of a
+/// simulated file, and the patches of code.
+fn reload(kernel: &Kernel, space: &mut Space, range: Range<usize>) -> Result<()> {
+    let parts = space.overlapping(range).filter(|(_, part, region)| {
+        part.start < part.end && matches!(region.backing, Backing::Real(..) | Backing::Copy(..))
+    });
+    let parts = parts.map(|(start, part, region)| (region.tail(part.start - start), part));
+    for (region, part) in Vec::from_iter(parts) {
+        if let Backing::Copy(original, offset) = &region.backing {
+            space.protect(part.clone(), READ_WRITE)?;
+            // SAFETY: the pages are the guest's (invariant 6), and writable.
+            let pages = unsafe { std::slice::from_raw_parts_mut(part.start as _, part.len()) };
+            kernel.read_original(original, *offset, pages);
+            space.protect(part.clone(), region.protection)?;
+        }
+        rdrand::intercept(kernel, space, part, None)?;
+    }
+    Ok(())
 }
 
 pub(in crate::sys) fn munmap(_: &mut Kernel, start: usize, length: usize) -> Result<()> {
@@ -115,7 +143,17 @@ pub(in crate::sys) fn mprotect(
 ) -> Result<()> {
     with_space(|space| {
         let range = space.mapped(start, length)?;
-        for (_, _, region) in space.overlapping(range.clone()) {
+        let mut new_code = Vec::new();
+        for (_, part, region) in space.overlapping(range.clone()) {
+            if region.denies_writes && protection & PROT_WRITE != 0 {
+                return errno(EACCES);
+            }
+            // Runtimes reserve large ranges for code, which are empty until they are writable.
+            let is_reserved =
+                matches!(region.backing, Backing::Anonymous) && region.protection == PROT_NONE;
+            if protection & PROT_EXEC != 0 && protection != region.protection && !is_reserved {
+                new_code.push(part);
+            }
             match region.view().filter(|_| protection & PROT_WRITE != 0) {
                 Some(View { write_permit: None, .. }) if kernel.model.has_mapping_details() => {
                     return errno(EACCES);
@@ -126,7 +164,8 @@ pub(in crate::sys) fn mprotect(
                 _ => {}
             }
         }
-        space.protect(range, protection & PROTECTIONS)
+        space.protect(range, protection & PROTECTIONS)?;
+        new_code.into_iter().try_for_each(|part| rdrand::intercept(kernel, space, part, None))
     })
 }
 
@@ -172,7 +211,8 @@ pub(in crate::sys) fn mremap(
             && space.is_free(&(old.end..new.end))
             && let Some((&last, region)) = space.regions.range_mut(..old.end).next_back()
         {
-            return region.relocate(last, last..new.end).and(Ok(start));
+            region.relocate(last, last..new.end)?;
+            return reload(kernel, space, old.end..new.end).and(Ok(start));
         }
         let is_anonymous = matches!(backing, Backing::Anonymous);
         if !may_move || is_exact && is_anonymous && wanted - old.len() > MAX_COMMITTED {
@@ -183,10 +223,11 @@ pub(in crate::sys) fn mremap(
             Ok,
         )?;
         if length == 0 {
-            space.map(new, protection, backing)
-        } else {
-            space.relocate(old, new, keeps_old)
+            return space.map(new, protection, backing);
         }
+        space.relocate(old.clone(), new.clone(), keeps_old)?;
+        let fresh = if keeps_old { old } else { new.start + old.len()..new.end };
+        reload(kernel, space, fresh).and(Ok(new.start))
     })
 }
 
@@ -209,10 +250,10 @@ pub(in crate::sys) fn madvise(
         match advice {
             MADV_FREE | MADV_WIPEONFORK if is_exact && !is_anonymous => return errno(EINVAL),
             // With `MADV_FREE`, the real kernel would decide when a page becomes zero.
-            MADV_DONTNEED | MADV_FREE => discard(space, range, is_exact)?,
+            MADV_DONTNEED | MADV_FREE => discard(kernel, space, range)?,
             MADV_NORMAL..=MADV_WILLNEED | MADV_DONTFORK..=MADV_DODUMP if !is_exact => return Ok(()),
             _ if !is_exact => return errno(EINVAL),
-            MADV_DONTNEED_LOCKED => discard(space, range, is_exact)?,
+            MADV_DONTNEED_LOCKED => discard(kernel, space, range)?,
             MADV_REMOVE => punch_holes(space, range)?,
             MADV_DONTFORK | MADV_DOFORK => {
                 space
@@ -245,8 +286,9 @@ fn clear(view: &View, start: usize, part: Range<usize>) {
     view.memory.clear(part.start - start + view.offset..part.end - start + view.offset);
 }
 
-fn discard(space: &mut Space, range: Range<usize>, keeps_shared: bool) -> Result<()> {
-    for (start, part, region) in space.overlapping(range) {
+fn discard(kernel: &Kernel, space: &mut Space, range: Range<usize>) -> Result<()> {
+    let keeps_shared = kernel.model.has_mapping_details();
+    for (start, part, region) in space.overlapping(range.clone()) {
         match region.view() {
             Some(view @ View { source: Source::Anonymous, .. }) if !keeps_shared => {
                 clear(view, start, part)
@@ -254,14 +296,16 @@ fn discard(space: &mut Space, range: Range<usize>, keeps_shared: bool) -> Result
             _ => drop(region.discard(part)?),
         }
     }
-    Ok(())
+    reload(kernel, space, range)
 }
 
 fn punch_holes(space: &mut Space, range: Range<usize>) -> Result<()> {
     for (start, part, region) in space.overlapping(range) {
         match &region.backing {
             Backing::Anonymous => return errno(EINVAL),
-            Backing::Real(..) | Backing::Shared(View { write_permit: None, .. }) => {
+            Backing::Real(..)
+            | Backing::Copy(..)
+            | Backing::Shared(View { write_permit: None, .. }) => {
                 return errno(EACCES);
             }
             Backing::Shared(View { source: Source::Disk(..), .. }) => {

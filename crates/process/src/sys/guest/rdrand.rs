@@ -1,16 +1,18 @@
 //! Makes `rdrand`, `rdseed` and `rdpid` repeatable. No processor lets a process trap them, so when
 //! code is mapped, one byte turns each into `ud1`, which faults and keeps the operand.
 
+mod search;
+
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use libc::*;
-use yaxpeax_arch::LengthedInstruction;
-use yaxpeax_x86::amd64::{InstDecoder, Opcode};
 
 use super::frame::Frame;
+use super::region::{Backing, Region};
 use super::spaces::Space;
+use crate::contents::PAGE_SIZE;
 use crate::kernel::{Kernel, Result};
 use crate::sys::pointer::Pointer;
 
@@ -30,75 +32,54 @@ const REGISTERS: [c_int; 16] = [
     REG_RAX, REG_RCX, REG_RDX, REG_RBX, REG_RSP, REG_RBP, REG_RSI, REG_RDI,
     REG_R8, REG_R9, REG_R10, REG_R11, REG_R12, REG_R13, REG_R14, REG_R15,
 ];
-/// Decoding from any byte finds the true boundaries of instructions well within this distance.
-const SYNCHRONIZATION: usize = 128;
-/// After that, this many bytes must be valid code, which tables of constants are not.
-const VALID_CODE: usize = 384;
 
 /// The inode of a real file, and an offset in it.
 type Origin = (u32, usize);
 
 thread_local! {
-    /// The results of [`find`] for libraries, by origin and length.
+    /// The results of [`search::find`] for libraries, by origin and length.
     static FOUND: RefCell<BTreeMap<(Origin, usize), Vec<usize>>> = RefCell::default();
 }
 
-/// Returns whether one of the instructions ends at the end of `code`.
-fn ends_in_instruction(code: &[u8]) -> bool {
-    let decoder = InstDecoder::default();
-    let mut position = code.len().saturating_sub(SYNCHRONIZATION + VALID_CODE);
-    let mut last = None;
-    while position < code.len() {
-        last = decoder.decode_slice(&code[position..]).ok();
-        position += match last {
-            // Linkers pad with zeros, of which there may be an odd number.
-            _ if code[position] == 0 && code[..position].ends_with(&[0, 0]) => 1,
-            Some(instruction) => instruction.len().to_const() as usize,
-            None if position + VALID_CODE < code.len() => 1,
-            None => return false,
-        };
-    }
-    last.is_some_and(|last| {
-        matches!(last.opcode(), Opcode::RDRAND | Opcode::RDSEED | Opcode::RDPID)
-    })
-}
-
-/// Returns the offsets of the bytes to replace.
-fn find(code: &[u8]) -> Vec<usize> {
-    let (mut found, mut next) = (Vec::new(), 1);
-    while next + 1 < code.len() {
-        // SAFETY: the bytes are within `code`. Unlike a loop, the call is fast in a debug build.
-        let hit =
-            unsafe { memchr(code.as_ptr().add(next).cast(), OPCODE.into(), code.len() - next - 1) };
-        if hit.is_null() {
-            break;
-        }
-        let at = hit as usize - code.as_ptr() as usize;
-        if code[at - 1] == ESCAPE
-            && code[at + 1] >= FIRST_OPERAND
-            && ends_in_instruction(&code[..at + 2])
-        {
-            found.push(at);
-        }
-        next = at + 1;
-    }
-    found
-}
-
-/// Replaces the instructions in a new private mapping, if it is executable. The range must not
-/// exceed its file.
+/// Replaces the instructions in a range of one region, if that is private and executable.
 pub(super) fn intercept(
     kernel: &Kernel,
     space: &mut Space,
     range: Range<usize>,
     origin: Option<Origin>,
 ) -> Result<()> {
-    let protection = space.find(range.start).map_or(PROT_NONE, |(_, region)| region.protection);
+    let Some((start, region)) = space.find(range.start) else { return Ok(()) };
+    let Region { protection, backing, .. } = region.tail(range.start - start);
     if !kernel.model.emulates_rdrand() || !protection & (PROT_READ | PROT_EXEC) != 0 {
         return Ok(());
     }
-    // SAFETY: the pages are readable, and the guest is suspended.
-    let search = || find(unsafe { std::slice::from_raw_parts(range.start as _, range.len()) });
+    let offset = match backing {
+        Backing::Real(_, offset) | Backing::Copy(_, offset) => offset,
+        Backing::Anonymous if protection & PROT_WRITE == 0 => 0,
+        // The code can change at any time.
+        Backing::Anonymous | Backing::Shared(_) => return Ok(()),
+    };
+    let file = |offset: usize, length: usize| {
+        let mut bytes = vec![0; length];
+        let length = match &backing {
+            Backing::Real(file, _) => file.read_at(&mut bytes, offset).unwrap_or(0),
+            Backing::Copy(original, _) => kernel.read_original(original, offset, &mut bytes),
+            _ => 0,
+        };
+        bytes.truncate(length);
+        bytes
+    };
+    let faults =
+        |at: &usize| matches!(backing, Backing::Real(..)) && file(offset + at, 1).is_empty();
+    let search = || {
+        let mut length = range.len();
+        if faults(&length.saturating_sub(1)) {
+            length = (0..length).step_by(PAGE_SIZE).find(faults).unwrap_or(length);
+        }
+        // SAFETY: the pages are readable and within their file, and the guest is suspended.
+        let code = unsafe { std::slice::from_raw_parts(range.start as _, length) };
+        search::find(code, &file, offset)
+    };
     let offsets = origin.map_or_else(search, |origin| {
         FOUND.with_borrow_mut(|found| {
             found.entry((origin, range.len())).or_insert_with(search).clone()

@@ -14,6 +14,7 @@ use libc::*;
 use super::pages::*;
 use crate::contents::PAGE_SIZE;
 use crate::kernel::Result;
+use crate::kernel::fs::originals::Original;
 use crate::kernel::views::{CHUNK_SIZE, Source, View};
 use crate::sys::{RealFile, filter};
 
@@ -33,13 +34,17 @@ pub(super) enum Backing {
     Anonymous,
     /// A private mapping of a real file, from this offset.
     Real(Rc<RealFile>, usize),
+    /// A private mapping of a simulated file: anonymous memory that is filled from this offset.
+    Copy(Rc<Original>, usize),
     Shared(View),
 }
 
 impl Backing {
     fn is_same(&self, other: &Backing) -> bool {
         match (self, other) {
-            (Backing::Anonymous, Backing::Anonymous) => true,
+            (Backing::Anonymous, Backing::Anonymous) | (Backing::Copy(..), Backing::Copy(..)) => {
+                true
+            }
             (Backing::Real(file, offset), Backing::Real(other, other_offset)) => {
                 Rc::ptr_eq(file, other) && offset == other_offset
             }
@@ -60,6 +65,8 @@ pub(super) struct Region {
     /// Whether a child lacks the region, and whether it gets zeros.
     pub skips_fork: bool,
     pub wipes_on_fork: bool,
+    /// Whether it stands for a shared mapping of a real file, which cannot become writable.
+    pub denies_writes: bool,
     /// Whether the pages may differ from their backing.
     has_own_pages: bool,
     /// Whether the pages are at their address.
@@ -79,6 +86,7 @@ impl Region {
             backing,
             skips_fork: false,
             wipes_on_fork: false,
+            denies_writes: false,
             is_resident: false,
             image: None,
             parking: None,
@@ -105,7 +113,9 @@ impl Region {
     /// Describes the same pages from `offset` on.
     pub fn tail(&self, offset: usize) -> Region {
         let mut backing = self.backing.clone();
-        if let Backing::Real(_, first) | Backing::Shared(View { offset: first, .. }) = &mut backing
+        if let Backing::Real(_, first)
+        | Backing::Copy(_, first)
+        | Backing::Shared(View { offset: first, .. }) = &mut backing
         {
             *first += offset;
         }
@@ -123,8 +133,10 @@ impl Region {
     pub fn map(&self, start: usize) -> Result {
         let (length, protection) = (self.length, self.real_protection());
         let (fd, offset, sharing) = match &self.backing {
-            // SAFETY: the pages are the guest's, or its parking.
-            Backing::Anonymous => return unsafe { map_zeros(start, length, protection) },
+            Backing::Anonymous | Backing::Copy(..) => {
+                // SAFETY: the pages are the guest's, or its parking.
+                return unsafe { map_zeros(start, length, protection) };
+            }
             Backing::Real(file, offset) => (file.0, *offset, MAP_PRIVATE),
             Backing::Shared(view) => (view.memory.fd.get(), view.offset, MAP_SHARED),
         };
@@ -153,7 +165,7 @@ impl Region {
         }
     }
 
-    /// Returns pages within the region to the contents of their backing.
+    /// Returns pages within the region to the contents of their backing, or to zeros in a copy.
     pub fn discard(&mut self, pages: Range<usize>) -> Result {
         self.image = None;
         // SAFETY: the pages are the guest's.
