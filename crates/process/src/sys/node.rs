@@ -510,9 +510,12 @@ pub(super) fn exit_thread() -> ! {
     let (me, has_others) = with_kernel(|kernel| {
         let me = kernel.threads.current().id;
         let tid = kernel.threads.current().registers.clear_tid;
-        // SAFETY: the address was an argument of `clone` (invariant 3).
-        let word =
-            if kernel.has_guest() { Pointer::guest(tid) } else { unsafe { Pointer::trusted(tid) } };
+        let word = if kernel.has_guest() {
+            Pointer::guest(tid)
+        } else {
+            // SAFETY: the address was an argument of `clone` (invariant 3).
+            unsafe { Pointer::trusted(tid) }
+        };
         // Linux ignores a bad address here.
         let _ = word.write(0i32);
         calls::reconciled(kernel, |kernel| calls::announce_exit(kernel, word));

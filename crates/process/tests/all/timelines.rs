@@ -1,5 +1,7 @@
 //! The default view of a run: what it shows, folds and leaves out.
 
+#![allow(clippy::disallowed_types, reason = "clocks are virtual in a node")]
+
 use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -282,12 +282,12 @@ pub(super) fn repair_fault(address: usize, is_store: bool) -> bool {
 
 /// Visits the shared regions that have real mappings, in all spaces.
 fn for_each_view(visit: impl Fn(usize, &mut Region) -> Result) -> Result<()> {
-    let mut visit_space = |space: &mut Space| {
+    let visit_space = |space: &mut Space| {
         let regions = space.regions.iter_mut();
         let mut views = regions.filter(|(_, region)| region.is_resident && region.view().is_some());
         views.try_for_each(|(start, region)| visit(*start, region).map(drop))
     };
-    CURRENT.with_borrow_mut(&mut visit_space)?;
+    CURRENT.with_borrow_mut(visit_space)?;
     OTHERS.with_borrow_mut(|others| others.values_mut().try_for_each(visit_space))
 }
 
