@@ -189,6 +189,6 @@ fn a_verdict_does_not_abbreviate_a_single_fairness_condition() {
 #[test]
 fn a_failure_shows_only_the_ends_of_a_long_lasso() {
     let message = panic_message(|| ring(1_000, false).explore().assert_holds());
-    pin(line_with(&message, " 700 "));
-    assert!(message.lines().count() < 320);
+    pin(line_with(&message, " 998 "));
+    assert!(message.lines().count() < 40);
 }
