@@ -32,6 +32,22 @@ pub struct Facts {
     pub growth_hint: Option<String>,
     /// What became of the reductions of a search, if they were requested.
     pub reduction: Option<Reduction>,
+    /// The counts of a simulation, if its nodes are programs.
+    pub programs: Option<ProgramCounts>,
+}
+
+/// What a simulation of programs counts besides its [`Tally`](crate::simulate::Tally).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize)]
+#[non_exhaustive]
+pub struct ProgramCounts {
+    /// The holds that have delayed data.
+    pub holds: u64,
+    /// The threads that have stalled.
+    pub stalls: u64,
+    /// The runs that showed progress, and passed any final check, after their full time to settle.
+    pub full_runs: u64,
+    /// The runs that ended as soon as operations succeeded again, without time to settle.
+    pub shortened_runs: u64,
 }
 
 impl Facts {

@@ -287,6 +287,8 @@ pub mod engine {
     pub use crate::protocol::mailbox::{Envelope, Mailbox};
     pub use crate::protocol::node::{Occurrence, Panicked, panicked_at};
     #[doc(hidden)]
+    pub use crate::protocol::pacing::{Flow, Pacing, Shape, StepSummary, ThreadStall};
+    #[doc(hidden)]
     pub use crate::protocol::runtime::{RuntimeFault, RuntimeHooks};
     pub use crate::protocol::shared::Shared;
     pub use crate::protocol::{Choice, Choices, Data, Embeds, Saved};

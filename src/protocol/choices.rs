@@ -4,6 +4,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::Span;
 use crate::protocol::activity::Activity;
+use crate::protocol::pacing::Pacing;
 use crate::random::below;
 
 /// The result of one call of [`Outbox::choose`](crate::Outbox::choose).
@@ -44,6 +45,8 @@ pub struct Choices {
     pub(crate) descriptions: Option<Vec<String>>,
     /// What the handler has done. It is `None` unless a timeline is being built.
     pub(crate) activities: Option<Vec<Activity>>,
+    /// It is `None` unless programs are being simulated.
+    pub(crate) pacing: Option<Box<Pacing>>,
 }
 
 impl Default for Choices {
@@ -69,6 +72,7 @@ impl Choices {
             common: 0,
             descriptions,
             activities: None,
+            pacing: None,
         }
     }
 
@@ -139,9 +143,24 @@ impl Choices {
         if let Chooser::Script(_) = self.chooser {
             return self.sample(n);
         }
-        let taken = (self.common % u64::from(n)) as u32;
+        self.imposed((self.common % u64::from(n)) as u32)
+    }
+
+    /// Records a value that the simulator has decided. A replay returns the recorded one instead.
+    #[doc(hidden)]
+    pub fn imposed(&mut self, value: u32) -> u32 {
+        let taken = match &self.chooser {
+            Chooser::Script(script) => script.get(self.recorded.len()).copied().unwrap_or(0),
+            Chooser::Random(_) => value,
+        };
         self.recorded.push(Choice { taken, of: 0 });
         taken
+    }
+
+    /// Returns what a simulated run of programs shares with its handlers.
+    #[doc(hidden)]
+    pub fn pacing(&mut self) -> Option<&mut Pacing> {
+        self.pacing.as_deref_mut()
     }
 
     /// Describes a choice for traces, as words after "choosing". Once a handler has called this, a

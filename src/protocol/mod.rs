@@ -24,6 +24,7 @@ mod ids;
 pub(crate) mod mailbox;
 pub(crate) mod node;
 mod outbox;
+pub(crate) mod pacing;
 pub(crate) mod raw;
 pub(crate) mod runtime;
 pub(crate) mod shared;

@@ -1,7 +1,8 @@
 //! The hooks for protocols that stand for real programs, such as async services and processes.
 
 use crate::lists::map_vec;
-use crate::protocol::{Embeds, Outbox, Protocol, Span};
+use crate::protocol::pacing::Flow;
+use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Span};
 
 /// A fault that a runtime injects by itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,6 +63,17 @@ pub trait RuntimeHooks<P: Protocol> {
 
     /// Returns the longest time that a message takes in a simulation, if there is a bound.
     fn max_latency(&self) -> Option<Span> {
+        None
+    }
+
+    /// Returns the nodes that are not clients, if the handlers take part in
+    /// [`Pacing`](crate::engine::Pacing). Only then can a run have holds and stalls.
+    fn paced_servers(&self) -> Option<Vec<NodeId>> {
+        None
+    }
+
+    /// Returns the connection of a message. Only the simulator calls it, on the typed protocol.
+    fn flow(&self, _message: &P::Message) -> Option<Flow> {
         None
     }
 
@@ -165,6 +177,15 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn max_latency(&self) -> Option<Span> {
         self.wrapped().runtime().max_latency()
+    }
+
+    fn paced_servers(&self) -> Option<Vec<NodeId>> {
+        self.wrapped().runtime().paced_servers()
+    }
+
+    fn flow(&self, _: &P::Message) -> Option<Flow> {
+        // A message cannot be unwrapped, so it is never held.
+        None
     }
 
     fn incidental_choices(&self, state: &P::State) -> usize {

@@ -55,6 +55,7 @@ pub(crate) fn simulated_facts(
     let mut facts = Facts {
         bounds: scenario.simulation_bounds(),
         notes: simulated.notes.clone(),
+        programs: scenario.runs_programs().then_some(simulated.programs),
         omitted: simulated.evidence.omitted.clone(),
         ..Facts::default()
     };

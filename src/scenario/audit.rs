@@ -11,6 +11,8 @@ pub trait RunAudit<P: Protocol> {
     fn observe(&mut self, step: &AuditedStep<'_, P>) -> bool;
     /// Returns why the run misses its progress goal when its time is up, if it does.
     fn stall(&self) -> Option<String>;
+    /// Returns whether it has reported progress only because the run [may end early](RunStatus).
+    fn has_ended_early(&self) -> bool;
     /// Returns whether the run has reached an audited goal.
     fn has_reached(&self, goal: &str) -> bool;
     /// Returns the goals that the programs themselves have declared, and whether each is reached.
@@ -81,6 +83,8 @@ pub struct RunStatus {
     pub healed: Option<Span>,
     /// The number of faults of any kind so far.
     pub faults: u64,
+    /// Whether the run may end as soon as operations succeed after its faults.
+    pub may_end_early: bool,
 }
 
 /// When a simulation has to reach an audited goal.

@@ -367,6 +367,9 @@ pub(super) fn run_and_report(
     let mut value = serde_json::to_value(&report)?;
     value["engine"] = json!("simulate");
     value["paced"] = json!(paced);
+    if let Some(counts) = facts.programs {
+        value["programs"] = json!(counts);
+    }
     value["exit_code"] = json!(code);
     value["saved"] = json!(first);
     if !instead.is_empty() {

@@ -68,11 +68,11 @@ pub(crate) fn print(
     system(page, &report.system, style, is_brief);
     page.list("warning", context.ignored, " · ");
     if !is_brief {
-        page.row("progress", &progress_goal(&report.system).unwrap_or_default());
+        page.row("progress", &progress(report, context));
     }
     super::bounds(page, &context.facts.bounds);
     if !is_brief {
-        page.row("faults", &faults(report));
+        page.row("faults", &faults(report, context.facts));
     }
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals, report.runs), ", ");
@@ -195,8 +195,24 @@ pub(crate) fn virtual_time(seconds: u64) -> String {
     }
 }
 
-fn faults(report: &SimulateReport) -> String {
-    let kinds = fault_kinds(&report.tally);
+/// Describes the progress goal and, for programs that pass, in how many runs it had its full time.
+fn progress(report: &SimulateReport, context: &Context<'_>) -> String {
+    let Some(goal) = progress_goal(&report.system) else { return String::new() };
+    let is_checked = report.verdict.holds() && report.system.only.is_none();
+    let Some(counts) = context.facts.programs.filter(|_| is_checked) else { return goal };
+    let goal = format!("{goal}; it had its full time in {}", quantity(counts.full_runs, "run"));
+    match counts.shortened_runs {
+        0 => goal,
+        runs => format!("{goal}, and {} ended once operations succeeded again", count(runs)),
+    }
+}
+
+fn faults(report: &SimulateReport, facts: &Facts) -> String {
+    let mut kinds = fault_kinds(&report.tally);
+    if let Some(counts) = facts.programs {
+        kinds.push((counts.holds, "held connection", "held connections"));
+        kinds.push((counts.stalls, "stalled thread", "stalled threads"));
+    }
     let injected = kinds.iter().filter(|(times, ..)| *times > 0);
     let parts = injected.map(|(times, singular, plural_name)| {
         format!("{} {}", count(*times), if *times == 1 { singular } else { plural_name })

@@ -183,6 +183,18 @@ impl Program for Nodes {
         }
     }
 
+    fn is_server(&self, node: NodeId) -> bool {
+        matches!(self.nodes[node.index()].role, Role::Server { .. })
+    }
+
+    fn is_success(event: &Event) -> bool {
+        match event {
+            Event::Operation(operation) => operation.kind == Type::Ok,
+            Event::Assertion(assertion) => assertion.outcome == assertion::Outcome::Holds,
+            Event::Failed(_) | Event::Malformed(_) => false,
+        }
+    }
+
     fn files(&self, host: &str) -> Vec<(String, Vec<u8>)> {
         let files = self.nodes.iter().filter(|node| node.name == host).flat_map(|node| &node.files);
         files.map(|(path, text)| (path.clone(), text.clone().into_bytes())).collect()

@@ -33,7 +33,7 @@ pub(crate) fn shared(settings: &Settings, has_executables: bool) -> String {
         (has_executables, "threads and processes switch only at system calls"),
         (has_executables && loses_memory, "a kill clears /dev/shm and System V objects"),
         (*buffer != default.buffer, &format!("{buffer}-byte socket buffers")),
-        (*snapshots > 0, &format!("different first starts per node: at most {snapshots}")),
+        (*snapshots > 0, &format!("different first starts per server: at most {snapshots}")),
     ];
     items.extend(restrictions.iter().filter(|(holds, _)| *holds).map(|(_, text)| text.to_string()));
     items.push(if has_executables { EXECUTABLES } else { LINKED }.to_string());

@@ -1,12 +1,15 @@
 //! The messages between nodes.
 
 use std::fmt;
+use std::hash::BuildHasher;
 use std::marker::PhantomData;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use rustc_hash::FxBuildHasher;
 use serde::de::{Error, Visitor};
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use splitbrain::engine::Flow;
 use splitbrain::{NodeId, data};
 
 use crate::payload;
@@ -213,6 +216,15 @@ pub struct Packet<P> {
 impl<P> Packet<P> {
     pub(crate) fn new(body: Body) -> Packet<P> {
         Packet { body, program: PhantomData }
+    }
+
+    pub(crate) fn flow(&self) -> Flow {
+        let connection = match &self.body {
+            Body::Tcp { connection, .. } => FxBuildHasher.hash_one(connection),
+            // Later datagrams can overtake one that is held.
+            Body::Udp(datagram) => FxBuildHasher.hash_one(datagram),
+        };
+        Flow { connection, has_data: !self.payload().is_empty() }
     }
 
     /// Returns whether it asks for a TCP connection.

@@ -78,6 +78,18 @@ pub trait Program: Data + Serialize + DeserializeOwned {
     fn is_routine(_: &Output<Self::Event>) -> bool {
         false
     }
+
+    /// Returns whether a node is a server, and not a client. The sampler aims faults at servers.
+    #[doc(hidden)]
+    fn is_server(&self, _: NodeId) -> bool {
+        true
+    }
+
+    /// Returns whether an event shows that the service works. The sampler waits for one.
+    #[doc(hidden)]
+    fn is_success(_: &Self::Event) -> bool {
+        true
+    }
 }
 
 /// What invariants and goals observe of a node.

@@ -5,7 +5,7 @@ mod recorded_files;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::{Activity, Choices, Data, RuntimeFault, RuntimeHooks, Written};
+use splitbrain::engine::{Activity, Choices, Data, Flow, RuntimeFault, RuntimeHooks, Written};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, Span};
 
@@ -87,6 +87,7 @@ impl<P: Program> Process<P> {
                 cpu_limit: P::CPU_LIMIT,
             },
             me: out.me(),
+            is_server: self.program.is_server(out.me()),
             choices: out.choices(),
             actions: Vec::new(),
             is_setup: false,
@@ -100,7 +101,13 @@ impl<P: Program> Process<P> {
         for action in actions {
             match action {
                 Action::Send(to, body) => out.send(to, Packet::new(body)),
-                Action::Emit(json) => out.emit(Output::Event(from_json(&json))),
+                Action::Emit(json) => {
+                    let event = from_json(&json);
+                    if let Some(pacing) = out.choices().pacing() {
+                        pacing.step.has_succeeded |= P::is_success(&event);
+                    }
+                    out.emit(Output::Event(event));
+                }
                 Action::Log(line) => out.emit(Output::Log(line)),
                 Action::Set(timer, delay) => out.set_timer(timer, delay),
                 Action::Cancel(timer) => out.cancel_timer(timer),
@@ -217,7 +224,9 @@ impl<P: Program> Protocol for Process<P> {
             machine.lose_power(out, &self.settings);
             self.boot(&mut machine, out);
         } else {
-            self.handle(&mut machine, out, Machine::schedule_boot);
+            self.handle(&mut machine, out, |it, context| {
+                it.schedule_boot(context.boot_delay(), context)
+            });
         }
         machine
     }
@@ -350,6 +359,16 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
 
     fn max_latency(&self) -> Option<Span> {
         self.settings.network_latency
+    }
+
+    fn paced_servers(&self) -> Option<Vec<NodeId>> {
+        let nodes = (0..self.settings.hosts.len()).map(NodeId::at);
+        let servers = nodes.filter(|node| self.program.is_server(*node));
+        self.settings.model.is_paced_by_effects().then(|| servers.collect())
+    }
+
+    fn flow(&self, packet: &Packet<P>) -> Option<Flow> {
+        Some(packet.flow())
     }
 
     fn incidental_choices(&self, machine: &Machine) -> usize {

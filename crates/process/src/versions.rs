@@ -255,6 +255,12 @@ impl Model {
         self >= Model::V3
     }
 
+    /// Returns whether a simulation paces its faults by the effects of steps, can stall threads,
+    /// and derives the seeds of shared starts from its own.
+    pub fn is_paced_by_effects(self) -> bool {
+        self >= Model::V3
+    }
+
     /// Returns whether the crash of a child process fails its node.
     pub fn reports_child_crashes(self) -> bool {
         self >= Model::V3

@@ -82,6 +82,15 @@ pub(crate) struct Request {
     pub write_error: Option<(u32, DiskError)>,
     /// Replaces [`Boot::seed`] after a start that several runs share.
     pub seed: Option<u32>,
+    /// Replaces a stall that has not begun yet.
+    pub stall: Option<PlannedStall>,
+}
+
+/// Suspends the thread that makes the `call`th next call for a file or socket, until a local time.
+#[data(Copy, Saved)]
+pub(crate) struct PlannedStall {
+    pub call: u8,
+    pub until: u64,
 }
 
 #[data(Copy, Saved)]
@@ -199,6 +208,8 @@ pub(crate) struct Reply {
     pub survived: Vec<Refused>,
     /// The path of the file that got the error of [`Request::write_error`], if any did.
     pub failed_write: Option<String>,
+    /// The call before which a thread has stalled, and for how many microseconds.
+    pub stalled: Option<(String, u64)>,
     /// The command that has opened real files in this step, and their paths.
     pub reads: Option<(registry::Id, Vec<String>)>,
     pub end: Option<ExitReason>,

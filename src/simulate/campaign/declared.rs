@@ -1,20 +1,51 @@
-//! Counts the goals that programs declare while they run, and the known violations of a scenario.
+//! Counts the goals that programs declare while they run, their [`ProgramCounts`], and the known
+//! violations of a scenario.
 //!
 //! The counts are reserved entries among the marks, so they are saved and merged with a campaign.
 //! Fields of their own would break the struct literals of users.
 
+use crate::facts::ProgramCounts;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::text::intern;
 use crate::simulate::campaign::totals::CampaignState;
-use crate::simulate::{Outcome, RunId};
+use crate::simulate::{Outcome, Plans, ProgramFault, RunId};
 use crate::system::untyped::AnyScenario;
+use crate::verdict::Omission;
 use crate::words::pluralize;
 
 const DECLARED: &str = "(declared goal) ";
 const REACHED: &str = "(reached goal) ";
 const KNOWN: &str = "(known) ";
+const COUNTS: [&str; 4] = ["(holds)", "(stalls)", "(full runs)", "(shortened runs)"];
+
+impl ProgramCounts {
+    /// Returns the omission if no run had its full time, or if a written plan has holds or stalls
+    /// and none took effect.
+    pub(super) fn missing(self, plans: &Plans) -> Option<Omission> {
+        if self.shortened_runs > 0 && self.full_runs == 0 {
+            let why = "no run gave progress its full time; include a timed run";
+            return Some(Omission::Unchecked(why.to_string()));
+        }
+        let Plans::Given(plan) = plans else { return None };
+        let mut faults = plan.faults.iter().filter_map(|timed| timed.fault.program_fault());
+        let why = faults.find_map(|fault| match fault {
+            ProgramFault::Hold { .. } if self.holds == 0 => Some("no data arrives during a hold"),
+            ProgramFault::Stall { .. } if self.stalls == 0 => {
+                Some("no thread makes the call of a stall in time")
+            }
+            _ => None,
+        })?;
+        Some(Omission::FaultNotInjected(why.to_string()))
+    }
+}
 
 impl Outcome {
+    pub(in crate::simulate) fn mark_counts(&mut self, counts: ProgramCounts) {
+        let ProgramCounts { holds, stalls, full_runs, shortened_runs } = counts;
+        let counts = COUNTS.into_iter().zip([holds, stalls, full_runs, shortened_runs]);
+        self.marks.extend(counts.filter(|(_, count)| *count > 0));
+    }
+
     pub(in crate::simulate) fn mark_goals(&mut self, goals: Vec<(String, bool)>) {
         for (name, is_reached) in goals {
             self.marks.insert(intern(&format!("{DECLARED}{name}")), 1);
@@ -30,6 +61,12 @@ impl Outcome {
 }
 
 impl CampaignState {
+    pub(super) fn program_counts(&self) -> ProgramCounts {
+        let [holds, stalls, full_runs, shortened_runs] =
+            COUNTS.map(|key| self.marks.get(key).map_or(0, |(_, total)| *total));
+        ProgramCounts { holds, stalls, full_runs, shortened_runs }
+    }
+
     /// Returns the entries with `prefix`, each with its number of timed and paced runs.
     fn reserved(&self, prefix: &'static str) -> impl Iterator<Item = (&str, u64)> {
         self.marks
@@ -72,7 +109,8 @@ impl CampaignState {
     }
 
     pub(super) fn remove_reserved_marks(&mut self) {
-        self.marks
-            .retain(|key, _| ![DECLARED, REACHED, KNOWN].iter().any(|it| key.starts_with(it)));
+        self.marks.retain(|key, _| {
+            ![DECLARED, REACHED, KNOWN].iter().chain(&COUNTS).any(|it| key.starts_with(it))
+        });
     }
 }

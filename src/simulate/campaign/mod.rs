@@ -23,7 +23,7 @@ pub(crate) mod totals;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::facts::Note;
+use crate::facts::{Note, ProgramCounts};
 use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
 use crate::random::{Purpose, stream};
@@ -149,6 +149,8 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub runs: u64,
     /// The number of paced runs, and their share of the steps.
     pub paced: PacedRuns,
+    /// The counts that only programs have.
+    pub(crate) programs: ProgramCounts,
     /// The number of runs that failed.
     pub failures: u64,
     /// The number of runs truncated at the step limit.
@@ -420,6 +422,7 @@ impl CampaignTotals {
             omitted.push(Omission::Unchecked("every run ended at a known violation".to_string()));
         }
         omitted.extend(not_injected(scenario, &campaign.plans));
+        omitted.extend(results.program_counts().missing(&campaign.plans));
         let is_checked = |name: &str| campaign.only.as_ref().is_none_or(|only| only == name);
         if let Some(goal) = &scenario.storm.progress
             && is_checked(goal.name)
@@ -493,6 +496,7 @@ impl<P: Protocol> Simulation<P> {
             others: self.others.into_iter().map(|failure| failure.map_steps(convert)).collect(),
             runs: self.runs,
             paced: self.paced,
+            programs: self.programs,
             failures: self.failures,
             cut_short: self.cut_short,
             at_boundary: self.at_boundary,

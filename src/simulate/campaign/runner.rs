@@ -23,6 +23,10 @@ use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 
+/// The steps of paced runs for each step of an audited timed run, which mostly waits for the nodes
+/// to settle.
+const AUDITED_PACED_SHARE: u64 = 3;
+
 /// Returns whether a violation is known, so that it ends only its own run.
 pub(crate) type IsKnown<'a> = &'a (dyn Fn(&Violation) -> bool + Sync);
 
@@ -128,8 +132,8 @@ impl<'a> Runner<'a> {
         }
         let seed = self.campaign.seed;
         let only = self.campaign.only.as_deref();
-        let profile = self.profile.get_or_init(|| self.prepared.profile(&self.strategy));
-        let (plan, outcome) = self.prepared.paced(&self.strategy, *profile, (seed, run), only);
+        let profile = || *self.profile.get_or_init(|| self.prepared.profile(&self.strategy));
+        let (plan, outcome) = self.prepared.paced(&self.strategy, &profile, (seed, run), only);
         let entry = Entry { seed, run, plan };
         if self.campaign.twice && outcome.violation.is_none() {
             self.repeat(entry)
@@ -203,9 +207,11 @@ impl<'a> Runner<'a> {
         Some(found)
     }
 
-    /// Adds paced runs, at least one, until they have about as many steps as the timed run.
+    /// Adds paced runs, at least one, until they have about as many steps as the timed run, or a
+    /// multiple of that if it is audited.
     fn add_paced(&self, round: &mut Round, timed: u64) {
-        let budget = round.outcome.tally.steps;
+        let is_audited = self.prepared.scenario.failure_policy().is_some();
+        let budget = round.outcome.tally.steps * if is_audited { AUDITED_PACED_SHARE } else { 1 };
         let mut spent = 0;
         for index in 0..PACED_PER_TIMED {
             let (entry, mut outcome) = self.execute(RunId::Paced(timed, index).number());
@@ -277,7 +283,7 @@ pub(in crate::simulate) fn paced_plan(
     streams: (u64, u64),
 ) -> Plan {
     let prepared = PreparedScenario::new(scenario);
-    prepared.paced(strategy, prepared.profile(strategy), streams, Some(NO_PANIC)).0
+    prepared.paced(strategy, &|| prepared.profile(strategy), streams, Some(NO_PANIC)).0
 }
 
 impl Outcome {

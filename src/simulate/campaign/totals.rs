@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::facts::Note;
-use crate::protocol::{Links, Span};
+use crate::protocol::{Links, Protocol, Span};
 use crate::scenario::capturing::Capture;
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::corpus::Entry;
@@ -165,6 +165,9 @@ pub(super) enum Resumed {
 
 /// Returns how releases up to 0.1.1 simulated a campaign differently, if they did.
 fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
+    if scenario.protocol.runtime().paced_servers().is_some() {
+        return Some("sampled other faults and start seeds for programs");
+    }
     let kinds = scenario.simulated_faults();
     let (crashes, loses, duplicates) = match plans {
         Plans::Given(plan) => (
@@ -251,6 +254,7 @@ impl CampaignTotals {
         let paced = results.paced().unwrap_or_default();
         results.marks.remove(PACED_RUNS);
         let declared = results.declared_goals();
+        let programs = results.program_counts();
         results.remove_reserved_marks();
         let goals = scenario.goals.iter().zip(&results.goals);
         Simulation {
@@ -260,6 +264,7 @@ impl CampaignTotals {
             others: Vec::new(),
             runs: results.runs,
             paced,
+            programs,
             failures: results.failures,
             cut_short: results.cut_short,
             at_boundary: results.at_boundary,

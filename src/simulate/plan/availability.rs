@@ -50,6 +50,9 @@ impl FaultFilter {
     /// Returns whether enough nodes stay alive with one more fault. A rejected fault does not count
     /// against later ones.
     fn leaves_enough(&mut self, timed: &TimedFault) -> bool {
+        if let Some(fault) = timed.fault.widened() {
+            return self.leaves_enough(&TimedFault { fault, ..*timed });
+        }
         if self.min_alive == 0 || !timed.fault.reduces_availability() {
             return true;
         }

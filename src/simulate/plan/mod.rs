@@ -1,7 +1,8 @@
 //! The plan of a run: its network, clocks, workload and timed faults.
 //!
 //! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `availability` keeps enough
-//!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run.
+//!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run,
+//!   and `nemesis` those of a paced run of programs, which can also have a `program_fault`.
 //! - `compose` builds plans by hand, and `validate` checks them. `injectable` finds the requested
 //!   faults that cannot occur.
 //! - `script` reads and writes TOML, using `spans` for durations and `json` for line numbers.
@@ -17,11 +18,13 @@ pub(crate) mod fixed_point;
 pub(crate) mod injectable;
 mod json;
 pub(crate) mod latency;
+pub(crate) mod nemesis;
 pub(crate) mod networks;
 pub(crate) mod operations;
 pub(crate) mod pace;
 pub(crate) mod patterns;
 pub(crate) mod preset;
+pub(crate) mod program_fault;
 pub(crate) mod script;
 pub(crate) mod spans;
 pub(crate) mod strategy;
@@ -94,6 +97,7 @@ pub struct TimedFault {
     #[serde(with = "spans::or_forever")]
     pub lasts: Span,
     /// What happens.
+    #[serde(with = "program_fault")]
     pub fault: Fault,
 }
 
@@ -108,6 +112,8 @@ impl TimedFault {
 }
 
 /// A fault. Overlapping faults compose, and each ends at its own end.
+///
+/// In the plan of a program, a value can also stand for a [hold or stall](Fault::program_fault).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Fault {
@@ -252,7 +258,7 @@ impl Fault {
 
     /// Returns the nodes that the fault names.
     pub(crate) fn nodes(&self) -> Vec<NodeId> {
-        match self {
+        match self.widened().as_ref().unwrap_or(self) {
             Fault::Split(nodes) | Fault::Circle { nodes, .. } => nodes.clone(),
             Fault::Bridge { side, bridge } => side.iter().copied().chain([*bridge]).collect(),
             Fault::OneWay { from, to } | Fault::SlowLink { from, to, .. } => vec![*from, *to],
@@ -297,6 +303,9 @@ impl Fault {
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(fault) = self.program_fault() {
+            return fault.fmt(f);
+        }
         match self {
             Fault::Isolate(node) => write!(f, "{node} is cut off"),
             Fault::Split(side) => write!(f, "{side:?} are cut off"),
@@ -304,6 +313,9 @@ impl fmt::Display for Fault {
                 write!(f, "{side:?} are cut off, but {bridge} reaches all")
             }
             Fault::OneWay { from, to } => write!(f, "{from} no longer reaches {to}"),
+            Fault::Circle { nodes, reach: 0 } if nodes.len() == 2 => {
+                write!(f, "{} and {} no longer reach each other", nodes[0], nodes[1])
+            }
             Fault::Circle { nodes, reach } => {
                 write!(f, "in a ring of {nodes:?} each reaches {reach} on either side")
             }

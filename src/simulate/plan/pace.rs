@@ -129,6 +129,29 @@ impl PlanStrategy {
         mix
     }
 
+    /// Samples the faults of one kind that begin at `at`, after a step of `node`.
+    pub(super) fn sample_after_step(
+        &self,
+        stream: &mut ChaCha8Rng,
+        kind: FaultChoice,
+        node: NodeId,
+        at: Span,
+        duration: Span,
+    ) -> Vec<TimedFault> {
+        let mut faults = self.sample_pattern(stream, kind, at, duration);
+        // Later steps supply the repetitions of a pattern.
+        faults.retain(|timed| {
+            timed.at == at && !timed.fault.is_empty_partition(usize::from(self.nodes))
+        });
+        // A few faults keep their random node, so that an idle one can fail too.
+        if let [single] = &mut faults[..]
+            && below(stream, 16) > 0
+        {
+            self.retarget(&mut single.fault, node);
+        }
+        faults
+    }
+
     /// Moves a fault to `target`, if it affects a single node and `target` is eligible.
     fn retarget(&self, fault: &mut Fault, target: NodeId) {
         match fault {
@@ -155,17 +178,6 @@ impl Pace<'_> {
         }
         let (kind, mean) = pick(stream, &self.choices);
         let duration = whole_millis(exponential(stream, mean.as_micros()));
-        let mut faults = strategy.sample_pattern(stream, kind, at, duration);
-        // Later steps supply the repetitions of a pattern.
-        faults.retain(|timed| {
-            timed.at == at && !timed.fault.is_empty_partition(usize::from(strategy.nodes))
-        });
-        // A few faults keep their random node, so that an idle one can fail too.
-        if let [single] = &mut faults[..]
-            && below(stream, 16) > 0
-        {
-            strategy.retarget(&mut single.fault, node);
-        }
-        faults
+        strategy.sample_after_step(stream, kind, node, at, duration)
     }
 }

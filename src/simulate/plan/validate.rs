@@ -185,7 +185,7 @@ impl TimedFault {
 
 impl Fault {
     fn error(&self) -> Option<String> {
-        match self {
+        match self.widened().as_ref().unwrap_or(self) {
             Fault::OneWay { from, to } | Fault::SlowLink { from, to, .. } if from == to => {
                 Some(format!("there is no link from {from} to itself; name two nodes"))
             }
@@ -198,6 +198,12 @@ impl Fault {
     }
 
     fn conflict<P: Protocol>(&self, scenario: &Scenario<P>) -> Option<String> {
+        if let Some(widened) = self.widened() {
+            return match scenario.protocol.runtime().paced_servers() {
+                Some(_) => widened.conflict(scenario),
+                None => Some("only unmodified programs have holds and stalls".to_string()),
+            };
+        }
         let nodes = self.nodes();
         if let Some(why) = nodes.iter().find_map(|node| unknown_node(scenario, *node)) {
             return Some(why);

@@ -53,15 +53,27 @@ impl PreparedScenario<'_> {
     pub(in crate::simulate) fn paced(
         &self,
         strategy: &PlanStrategy,
-        profile: Profile,
+        profile: &dyn Fn() -> Profile,
         streams: (u64, u64),
         only: Option<&str>,
     ) -> (Plan, Outcome) {
-        let (mut plan, pace) =
-            strategy.sample_paced(stream(streams.0, streams.1, Purpose::Plan), profile);
+        let (mut plan, pace, nemesis) = match self.scenario.protocol.runtime().paced_servers() {
+            Some(servers) => {
+                let (plan, nemesis) = strategy.sample_nemesis(servers, streams);
+                (plan, None, Some(nemesis))
+            }
+            None => {
+                let stream = stream(streams.0, streams.1, Purpose::Plan);
+                let (plan, pace) = strategy.sample_paced(stream, profile());
+                (plan, Some(pace), None)
+            }
+        };
         let mut cluster = self.clusters.create(streams, only, RecordLevel::Nothing, None);
         let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
-        run.pacer = Some(Box::new(Pacer { filter: strategy.fault_filter(&plan), pace }));
+        run.pacer = pace.map(|pace| Box::new(Pacer { filter: strategy.fault_filter(&plan), pace }));
+        if let Some(programs) = &mut run.programs {
+            programs.nemesis = nemesis;
+        }
         run.execute();
         let faults = std::mem::take(&mut run.faults).into_owned();
         let fault_phase = run.fault_phase;

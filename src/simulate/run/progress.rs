@@ -57,10 +57,18 @@ impl Run<'_> {
     fn status(&self) -> RunStatus {
         let Tally { lost, duplicated, partitions, pauses, crashes, slowed, .. } =
             self.outcome.tally;
+        let programs = self.programs.as_ref();
         RunStatus {
             now: Span::micros(self.now),
             healed: (!self.in_fault_phase).then_some(self.fault_phase),
-            faults: lost + duplicated + partitions + pauses + crashes + slowed,
+            faults: lost
+                + duplicated
+                + partitions
+                + pauses
+                + crashes
+                + slowed
+                + programs.map_or(0, |programs| programs.begun),
+            may_end_early: programs.is_some_and(|programs| programs.may_end_early),
         }
     }
 

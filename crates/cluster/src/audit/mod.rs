@@ -10,7 +10,9 @@ mod refusals;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use splitbrain::engine::{AuditedStep, Required, RunAudit, RunStatus, escape_controls};
+use splitbrain::engine::{
+    AuditedStep, Required, RunAudit, RunStatus, RuntimeHooks, escape_controls,
+};
 use splitbrain::{Goal, NodeId};
 use splitbrain_process::supervision::Control;
 
@@ -18,7 +20,7 @@ use self::backlog::Backlog;
 use self::crash_loops::CrashLoops;
 use self::ending::Ending;
 use self::reads::Reads;
-use self::recovery::Recovery;
+use self::recovery::{Recovery, Settling};
 use crate::assertion::Outcome;
 use crate::file::{FaultKind, Progress};
 use crate::nodes::{Nodes, Role};
@@ -139,7 +141,14 @@ pub(crate) fn goals(cluster: &Nodes) -> Vec<Goal<Cluster>> {
 
 /// Starts the audit of a run.
 pub(crate) fn start(cluster: &Cluster) -> Box<dyn RunAudit<Cluster>> {
+    // `SIGTERM` does not stop with the faults of the plan, and a run that an earlier release has
+    // saved must end as it did.
+    let knows_end = cluster.paced_servers().is_some()
+        && !cluster.program.faults.kinds.contains(&FaultKind::Sigterm);
+    let settling = if knows_end { Settling::AfterFaults } else { Settling::AfterDuration };
     let cluster = &cluster.program;
+    // A final check may be the only one, so no run skips it.
+    let may_end_early = knows_end && cluster.final_host().is_none();
     let needed = Evidence::needed(cluster).into_iter();
     let goals = needed.map(|(evidence, _)| (evidence.name(cluster), evidence)).collect();
     Box::new(Audit {
@@ -147,7 +156,9 @@ pub(crate) fn start(cluster: &Cluster) -> Box<dyn RunAudit<Cluster>> {
         reads: Reads::new(cluster),
         crash_loops: CrashLoops::new(cluster),
         backlog: cluster.checks.is_queue().then(Backlog::default),
-        recovery: Recovery::new(cluster),
+        recovery: Recovery::new(cluster, settling),
+        early_recovery: may_end_early.then(|| Recovery::new(cluster, Settling::None)),
+        has_ended_early: false,
         ending: Ending::new(cluster),
         has_recovered: cluster.checks.progress.is_none(),
         checks_history: cluster.checks.checks_answers(),
@@ -167,6 +178,9 @@ struct Audit {
     crash_loops: CrashLoops,
     backlog: Option<Backlog>,
     recovery: Recovery,
+    /// Ends a run that need not wait for the nodes to settle. It never reports a violation.
+    early_recovery: Option<Recovery>,
+    has_ended_early: bool,
     ending: Option<Ending>,
     has_recovered: bool,
     checks_history: bool,
@@ -205,8 +219,18 @@ impl RunAudit<Cluster> for Audit {
         }
         self.crash_loops.observe(step);
         self.ending.iter_mut().for_each(|ending| ending.observe(step));
-        self.ending.as_ref().map_or(self.has_recovered, |ending| ending.has_finished)
+        let early = self.early_recovery.as_mut().filter(|_| step.run.may_end_early);
+        self.has_ended_early = early
+            .is_some_and(|it| it.observe(step) && it.is_every_host_running())
+            && self.is_drained()
+            && !self.has_recovered;
+        let has_recovered = self.has_recovered || self.has_ended_early;
+        self.ending.as_ref().map_or(has_recovered, |ending| ending.has_finished)
             && !self.crash_loops.is_in_doubt(step.run.now)
+    }
+
+    fn has_ended_early(&self) -> bool {
+        self.has_ended_early
     }
 
     fn inputs(&mut self, run: RunStatus, is_time_up: bool) -> Vec<(NodeId, Control)> {

@@ -57,7 +57,19 @@ enum Stall<'a> {
     Unanswered { client: usize, server: usize, since: Span },
 }
 
+/// From when operations count as progress.
+#[derive(Clone, Copy)]
+pub(super) enum Settling {
+    /// As soon as faults stop.
+    None,
+    /// `settle` after that.
+    AfterFaults,
+    /// Likewise, but no earlier than if faults had lasted for all of `duration`.
+    AfterDuration,
+}
+
 pub(super) struct Recovery {
+    settling: Settling,
     cluster: Nodes,
     hosts: Vec<Host>,
     keys: Keys,
@@ -78,8 +90,9 @@ pub(super) struct Recovery {
 }
 
 impl Recovery {
-    pub fn new(cluster: &Nodes) -> Recovery {
+    pub fn new(cluster: &Nodes, settling: Settling) -> Recovery {
         Recovery {
+            settling,
             cluster: cluster.clone(),
             hosts: cluster.nodes.iter().map(|_| Host::default()).collect(),
             keys: Keys::default(),
@@ -116,6 +129,10 @@ impl Recovery {
         self.running_clients().next().is_some()
     }
 
+    pub fn is_every_host_running(&self) -> bool {
+        self.hosts.iter().all(|host| host.is_running)
+    }
+
     fn is_client(&self, host: usize) -> bool {
         self.cluster.nodes[host].role == Role::Client
     }
@@ -132,8 +149,12 @@ impl Recovery {
     pub fn observe(&mut self, step: &AuditedStep<'_, Cluster>) -> bool {
         let (me, now) = (step.me.index(), step.run.now);
         if let (None, Some(healed)) = (self.settled, step.run.healed) {
-            // A written plan may outlast `duration`.
-            self.settled = Some(self.cluster.settled().max(healed + self.cluster.checks.settle.0));
+            let after_faults = healed + self.cluster.checks.settle.0;
+            self.settled = Some(match self.settling {
+                Settling::None => healed,
+                Settling::AfterFaults => after_faults,
+                Settling::AfterDuration => after_faults.max(self.cluster.settled()),
+            });
         }
         self.hosts[me].is_running = step.node.state.is_running();
         for operation in step.events.iter().filter_map(operation) {
@@ -154,8 +175,8 @@ impl Recovery {
             && self.find_stall(self.recovered, Span::ZERO).is_none()
             && !self.running_clients().any(is_untried)
             && !self.recovered.is_some_and(|recovered| self.keys.is_in_doubt(recovered))
-// Unlike keys, the kinds of operation are few enough to wait for each.
-&& self.names.have_all_recovered()
+            // Unlike keys, the kinds of operation are few enough to wait for each.
+            && self.names.have_all_recovered()
     }
 
     fn observe_operation(&mut self, client: usize, operation: &Operation, now: Span) {

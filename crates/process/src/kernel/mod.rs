@@ -29,6 +29,7 @@ pub(crate) mod scheduling;
 pub(crate) mod sigio;
 pub(crate) mod signals;
 pub(crate) mod sockets;
+pub(crate) mod stalls;
 mod tcp;
 pub(crate) mod threads;
 mod timers;
@@ -115,6 +116,7 @@ pub(crate) struct Kernel {
     seed: u32,
     /// The seed of the order of directory entries, which never changes.
     listing_seed: u32,
+    stalls: stalls::Stalls,
     buffer: usize,
     /// What `getrandom` returns.
     entropy: Random,
@@ -160,6 +162,7 @@ impl Kernel {
             incarnation: boot.incarnation,
             seed: boot.seed,
             listing_seed: boot.seed,
+            stalls: stalls::Stalls::default(),
             buffer: boot.buffer as usize,
             entropy: Random::from_seeds(identity),
             decisions: Random::from_seeds([boot.seed.into(), now, 0]),
@@ -182,7 +185,8 @@ impl Kernel {
     }
 
     pub fn begin_step(&mut self, request: Request) {
-        let Request { at, late, stimulus, write_error, seed, clock_offset } = request;
+        let Request { at, late, stimulus, write_error, seed, clock_offset, stall } = request;
+        self.stalls.planned = stall.or(self.stalls.planned);
         self.clock_offset = clock_offset;
         if let Some(seed) = seed {
             self.seed = seed;
@@ -273,6 +277,7 @@ impl Kernel {
             user_timeouts: self.user_timeouts(),
             survived: std::mem::take(&mut self.refusals.survived),
             failed_write,
+            stalled: self.stalls.begun.take(),
             reads,
             end,
         }

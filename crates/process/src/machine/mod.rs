@@ -6,6 +6,7 @@ mod control;
 mod effects;
 mod faults;
 pub(crate) mod logs;
+mod pacing;
 mod setup;
 mod shrinking;
 mod shutdown;
@@ -38,8 +39,6 @@ use crate::{describe, exit};
 
 /// The period of acknowledgements, and the unit of retransmission timeouts.
 const TCP_TICK: Span = Span::millis(100);
-/// The longest time for which a node refuses connections when it restarts after a kill.
-const MAX_BOOT_DELAY: Span = Span::millis(500);
 /// The shortest time that an `fsync` takes, unless the longest is less.
 const MIN_SYNC_DELAY: Span = Span::micros(100);
 /// The number of seeds that a process can have.
@@ -125,6 +124,7 @@ pub(crate) struct Context<'a> {
     pub actions: Vec<Action>,
     /// Whether the step belongs to the setup before a run.
     pub is_setup: bool,
+    pub is_server: bool,
 }
 
 impl Context<'_> {
@@ -265,7 +265,8 @@ impl Machine {
         let seed = if self.is_timed { context.choices.sample(SEEDS) } else { 0 };
         let shared_seed = seed
             .checked_rem(context.settings.snapshots.into())
-            .filter(|_| self.now == 0 && !context.is_setup);
+            .filter(|_| self.now == 0 && !context.is_setup)
+            .map(|seed| seed + context.first_start_seed(context.is_server));
         self.awaits_data = self.incarnation == 0 && !launches.is_empty();
         let boot = Boot {
             program,
@@ -333,8 +334,8 @@ impl Machine {
     }
 
     /// Starts the process after a delay. Until then, the node refuses connections.
-    pub(crate) fn schedule_boot(&mut self, context: &mut Context<'_>) {
-        context.actions.push(Action::Set(Timer::Boot, (Span::micros(1)..MAX_BOOT_DELAY).into()));
+    pub(crate) fn schedule_boot(&mut self, max_delay: Span, context: &mut Context<'_>) {
+        context.actions.push(Action::Set(Timer::Boot, (Span::micros(1)..max_delay).into()));
     }
 
     fn end_process(&mut self) {
@@ -477,6 +478,7 @@ impl Machine {
             clock_offset: self.clock.offset,
             write_error: None,
             seed: self.next_seed,
+            stall: None,
         }
     }
 
@@ -491,10 +493,13 @@ impl Machine {
         if late == 0 {
             self.choose_clock_jump(context);
         }
-        let (history, reply) = self.send_with_write_error(self.request(stimulus, late), context);
+        let request =
+            Request { stall: self.take_planned_stall(context), ..self.request(stimulus, late) };
+        let (history, reply) = self.send_with_write_error(request, context);
         self.history = Some(history);
         self.next_seed = None;
         self.now = self.now.max(self.clock.to_global(reply.now));
+        context.summarize(&reply);
         self.record_failure(&reply, context);
         self.collect_lines(&reply.effects, context);
         if let Some(ExitReason::Guest(GuestExit::Failed { failure, .. })) = reply.end {
@@ -516,6 +521,7 @@ impl Machine {
             exit::check(end, &reply.effects, &self.survived, &self.label(context), cpu_limit);
         }
         self.apply_or_stall(reply.effects, reply.end.is_some(), context);
+        pacing::describe_stall(reply.stalled, context);
         let deadline = reply.deadline.map(|at| self.clock.to_global(at));
         self.set_wake(deadline, reply.end.is_none(), context);
         self.choose_sigterm(context);

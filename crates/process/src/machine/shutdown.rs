@@ -2,6 +2,7 @@
 
 use splitbrain::data;
 
+use super::pacing::MAX_BOOT_DELAY;
 use super::{Action, Context, Machine};
 use crate::timer::Timer;
 use crate::wire::Stimulus;
@@ -83,7 +84,7 @@ impl Machine {
         {
             self.incarnation += 1;
             self.restarts += 1;
-            self.schedule_boot(context);
+            self.schedule_boot(MAX_BOOT_DELAY, context);
         }
     }
 }

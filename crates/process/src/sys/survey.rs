@@ -97,6 +97,7 @@ pub(super) fn next_step(kernel: &mut Kernel) -> Option<Request> {
         stimulus,
         write_error: None,
         seed: None,
+        stall: None,
         clock_offset,
     })
 }

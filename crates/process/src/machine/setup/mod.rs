@@ -64,7 +64,7 @@ impl Machine {
         let settings = context.settings;
         let now = context.choices.time(Span::ZERO).as_micros();
         let seeds = if settings.snapshots == 0 { SEEDS } else { settings.snapshots.into() };
-        let seed = context.choices.sample_common(seeds);
+        let seed = context.choices.sample_common(seeds) + context.first_start_seed(true);
         let (key, result) = &*find(Key { seed, program, launches, settings: settings.clone() });
         let hosts = result.get_or_init(|| sequence::run(Simulator::new(key, images(), context)));
         let Snapshot { machine, actions, prepared } = &hosts[context.me.index()];

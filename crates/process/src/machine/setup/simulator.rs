@@ -146,6 +146,7 @@ impl<'a> Simulator<'a> {
             choices: &mut Choices::default(),
             actions: Vec::new(),
             is_setup: true,
+            is_server: true,
         };
         machine.now = self.now.as_micros();
         handler(machine, &mut context);

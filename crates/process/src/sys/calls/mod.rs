@@ -33,7 +33,8 @@ use super::guest::Context;
 use super::pointer::Pointer;
 use super::{node, survey};
 use crate::kernel::signals::ERESTARTSYS;
-use crate::kernel::{Kernel, Result, Stop, errno};
+use crate::kernel::threads::Wait;
+use crate::kernel::{Kernel, Result, Stop, errno, stalls};
 
 pub(super) use futexes::{announce_exit, release_robust_locks};
 pub(super) use mappings::reconciled;
@@ -62,6 +63,7 @@ pub(super) unsafe fn handle_service(number: c_long, arguments: [usize; 6]) -> is
     if flags & UNCOUNTED == 0 {
         node::pause_if_busy(flags & READS_CLOCK != 0);
     }
+    stall_if_planned(number);
     // SAFETY: handlers use an argument only as the manual page of the call says.
     let arguments = arguments.map(|argument| unsafe { Pointer::trusted(argument) });
     match handler(&Request { number, arguments, caller, flags }, None) {
@@ -78,8 +80,17 @@ pub(super) fn handle_executable(
 ) -> Outcome {
     let caller = Callers::Executables;
     let (handler, flags) = table::find(number, caller);
+    stall_if_planned(number);
     let arguments = arguments.map(Pointer::guest);
     handler(&Request { number, arguments, caller, flags }, Some(context))
+}
+
+fn stall_if_planned(number: c_long) {
+    if let Some(family) = stalls::family(number)
+        && let Some(micros) = node::with_kernel(|kernel| kernel.stall_before(family))
+    {
+        node::call(|kernel| kernel.wait(Wait::Time, Some(micros))).expect("a stall cannot fail");
+    }
 }
 
 impl Request {

@@ -1,0 +1,287 @@
+//! Samples the faults of a paced run of programs.
+//!
+//! A program takes dozens of steps for one operation, and a run is too costly to waste. So faults
+//! follow only steps with an effect, and leave time for operations to succeed. `tactics` lists what
+//! is injected, and `shapes` decides when.
+
+mod shapes;
+mod tactics;
+
+use std::collections::VecDeque;
+use std::num::NonZeroU8;
+
+use rand_chacha::ChaCha8Rng;
+
+use self::shapes::Shapes;
+use self::tactics::{Action, ROTATION, Tactic, Trigger};
+use crate::protocol::pacing::StepSummary;
+use crate::protocol::{NodeId, Span};
+use crate::random::{Purpose, below, between, stream};
+use crate::simulate::RunId;
+use crate::simulate::plan::availability::FaultFilter;
+use crate::simulate::plan::program_fault::ProgramFault;
+use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
+use crate::simulate::plan::{Fault, Plan, TimedFault};
+
+/// The usual time scale, unless the fault phase is shorter.
+const TIME_SCALE: Span = Span::seconds(10);
+/// The most crashes in a run, because restarts are costly, and the most faults of all kinds.
+const MAX_CRASHES: usize = 12;
+const MAX_FAULTS: usize = 1_000;
+/// After a fault that stops servers, the next one waits for a successful operation, but no longer
+/// than this many thousandths of the time scale.
+const PATIENCE: u64 = 250;
+/// The number of recent messages that determine the busiest server.
+const RECENT_SENDS: usize = 16;
+/// A stall comes within one of these numbers of calls.
+const STALL_CALLS: [u64; 4] = [4, 8, 8, 32];
+/// The time that a crashed node gets to start, before a paused one resumes.
+const RESTART_TIME: Span = Span::millis(5);
+
+/// The source of a run's faults.
+pub(in crate::simulate) struct Nemesis<'a> {
+    strategy: &'a PlanStrategy,
+    stream: ChaCha8Rng,
+    filter: FaultFilter,
+    tactics: Vec<(Tactic, Shapes)>,
+    servers: Vec<NodeId>,
+    /// A thousandth of the time scale.
+    unit: Span,
+    /// Until when faults that stop servers wait for a successful operation.
+    waits_until: Span,
+    /// The servers that have sent the latest messages.
+    senders: VecDeque<NodeId>,
+}
+
+impl PlanStrategy {
+    /// Samples a plan without faults, and the source of its faults.
+    pub(in crate::simulate) fn sample_nemesis(
+        &self,
+        servers: Vec<NodeId>,
+        (seed, run): (u64, u64),
+    ) -> (Plan, Nemesis<'_>) {
+        let mut stream = stream(seed, run, Purpose::Plan);
+        let (mut plan, _) = self.sample_conditions(&mut stream, None);
+        if self.clients == 0 {
+            plan.stormy = self.fault_phase;
+        }
+        plan.loss /= 2;
+        plan.workload.clients = self.clients;
+        self.sample_workload(&mut stream, &mut plan);
+        let scale = pick(&mut stream, &[plan.stormy, plan.stormy.min(TIME_SCALE)]);
+        let mut nemesis = Nemesis {
+            strategy: self,
+            stream,
+            filter: self.fault_filter(&plan),
+            tactics: Vec::new(),
+            servers,
+            unit: (scale / 1_000).max(Span::micros(1)),
+            waits_until: scale / 1_000 * PATIENCE,
+            senders: VecDeque::new(),
+        };
+        nemesis.tactics = nemesis.tactics_of(seed, RunId::of(run));
+        (plan, nemesis)
+    }
+}
+
+impl Nemesis<'_> {
+    /// Returns the tactics of a run. Taking them in turn leaves none out of a short campaign.
+    fn tactics_of(&self, seed: u64, run: RunId) -> Vec<(Tactic, Shapes)> {
+        let lists = Vec::from_iter(ROTATION.iter().filter(|list| self.allows(list[0].action)));
+        let (RunId::Paced(timed, index), count @ 1..) = (run, lists.len() as u64) else {
+            return Vec::new();
+        };
+        // About the number of paced runs after a timed one, and a prime that reaches every list.
+        let stride = if count % 5 == 0 { 7 } else { 5 };
+        let list = lists[((seed % count + timed * stride + index) % count) as usize];
+        let allowed = list.iter().filter(|tactic| self.allows(tactic.action));
+        allowed.map(|tactic| (*tactic, Shapes::default())).collect()
+    }
+
+    fn allows(&self, action: Action) -> bool {
+        let PlanStrategy { kinds, nodes, may_crash, .. } = self.strategy;
+        match action {
+            Action::Hold => kinds.partitions && *nodes > 1,
+            Action::Cut | Action::CutBusiest => kinds.partitions && self.servers.len() > 1,
+            Action::Stall | Action::Pause => kinds.pauses,
+            Action::AlignClients => kinds.pauses && self.clients().len() > 1,
+            Action::Crash | Action::CrashDuringPause => !self.crash_kinds().is_empty(),
+            Action::CrashAll => !self.crash_kinds().is_empty() && may_crash.len() > 1,
+            Action::Any => self.strategy.has_paced_faults(),
+        }
+    }
+
+    fn clients(&self) -> Vec<NodeId> {
+        (0..self.strategy.nodes).map(NodeId).filter(|node| !self.servers.contains(node)).collect()
+    }
+
+    fn crash_kinds(&self) -> Vec<FaultChoice> {
+        let mut kinds = self.strategy.fault_choices(self.strategy.kinds);
+        kinds.retain(|kind| matches!(kind, FaultChoice::Crash | FaultChoice::PowerCut));
+        kinds
+    }
+
+    /// Appends the faults, usually none, that begin at `at` after a step of `node`. Returns the
+    /// indices of the earlier faults that now end sooner.
+    pub(in crate::simulate) fn after_step(
+        &mut self,
+        node: NodeId,
+        at: Span,
+        step: &StepSummary,
+        faults: &mut Vec<TimedFault>,
+    ) -> Vec<usize> {
+        self.observe(node, step);
+        let mut shortened = Vec::new();
+        for index in 0..self.tactics.len() {
+            let tactic = self.tactics[index].0;
+            for target in self.targets(index, node, at, step) {
+                if !self.is_ready(tactic, target, at, faults) {
+                    continue;
+                }
+                shortened.extend(end_replaced(tactic.action, at, faults));
+                let mut sampled = self.sample(tactic, (node, target), at);
+                sampled.retain_mut(|timed| self.filter.admits(timed));
+                faults.extend(sampled);
+                if stops_servers(tactic.action) {
+                    self.waits_until = at + self.unit * PATIENCE;
+                }
+            }
+        }
+        shortened
+    }
+
+    fn observe(&mut self, node: NodeId, step: &StepSummary) {
+        if step.has_succeeded {
+            self.waits_until = Span::ZERO;
+        }
+        if self.servers.contains(&node) {
+            step.sends.iter().for_each(|_| self.senders.push_front(node));
+            self.senders.truncate(RECENT_SENDS);
+        }
+    }
+
+    /// Returns the nodes at which a step triggers the tactic with this index.
+    fn targets(&mut self, index: usize, node: NodeId, at: Span, step: &StepSummary) -> Vec<NodeId> {
+        let (tactic, shapes) = &mut self.tactics[index];
+        let own = step.shape.map(|shape| (node, shape));
+        let mut candidates = match tactic.action {
+            Action::Hold => step.sends.clone(),
+            Action::Stall => step.sends.iter().copied().chain(own).collect(),
+            _ => Vec::from_iter(own),
+        };
+        candidates.retain(|(target, shape)| {
+            let is_eligible = match tactic.action {
+                Action::Crash | Action::CrashAll | Action::CrashDuringPause => {
+                    self.strategy.may_crash.contains(target)
+                }
+                Action::Stall | Action::Cut | Action::CutBusiest => self.servers.contains(target),
+                Action::Hold => *target != node,
+                Action::Pause | Action::AlignClients | Action::Any => true,
+            };
+            is_eligible
+                && shapes.triggers(tactic.trigger, (*shape, at), self.unit, &mut self.stream)
+        });
+        let sent = |server: &&NodeId| self.senders.iter().filter(|it| it == server).count();
+        let retarget = |(target, _)| match tactic.action {
+            Action::CutBusiest => *self.servers.iter().max_by_key(sent).unwrap_or(&target),
+            _ => target,
+        };
+        candidates.into_iter().map(retarget).collect()
+    }
+
+    /// Returns whether the earlier faults leave room for another.
+    fn is_ready(&self, tactic: Tactic, target: NodeId, at: Span, faults: &[TimedFault]) -> bool {
+        let is_waiting = at < self.waits_until && matches!(tactic.trigger, Trigger::Every(_));
+        if faults.len() >= MAX_FAULTS || is_waiting && stops_servers(tactic.action) {
+            return false;
+        }
+        let may_crash = faults.iter().filter(|timed| timed.fault.is_crash()).count() < MAX_CRASHES;
+        let mut active = faults.iter().filter(|timed| timed.at + timed.lasts > at);
+        match tactic.action {
+            Action::Crash | Action::CrashAll | Action::Any => may_crash,
+            Action::CrashDuringPause => {
+                may_crash && active.any(|timed| timed.at + timed.lasts / 2 < at)
+            }
+            Action::Pause => active.count() < 2,
+            Action::AlignClients => {
+                faults.last().is_none_or(|last| last.at + last.lasts + last.lasts / 8 < at)
+            }
+            Action::Cut | Action::CutBusiest => !active.any(
+                |timed| matches!(&timed.fault, Fault::Circle { nodes, .. } if nodes[0] == target),
+            ),
+            Action::Hold | Action::Stall => true,
+        }
+    }
+
+    fn sample(
+        &mut self,
+        tactic: Tactic,
+        (node, target): (NodeId, NodeId),
+        at: Span,
+    ) -> Vec<TimedFault> {
+        let lasts = self.sample_duration(tactic.durations);
+        let (strategy, clients, crash_kinds) = (self.strategy, self.clients(), self.crash_kinds());
+        let stream = &mut self.stream;
+        let timed = |fault| TimedFault { at, lasts, fault };
+        match tactic.action {
+            Action::Hold => vec![timed(ProgramFault::Hold { from: node, to: target }.into())],
+            Action::Stall => {
+                let calls = pick(stream, &STALL_CALLS);
+                let call = NonZeroU8::MIN.saturating_add(below(stream, calls) as u8);
+                vec![timed(ProgramFault::Stall { node: target, call }.into())]
+            }
+            Action::Pause => vec![timed(Fault::Pause(target))],
+            Action::AlignClients => clients.into_iter().map(Fault::Pause).map(timed).collect(),
+            Action::Crash | Action::CrashDuringPause | Action::CrashAll => {
+                let is_kill = pick(stream, &crash_kinds) == FaultChoice::Crash;
+                let crash = if is_kill { Fault::Crash } else { Fault::PowerCut };
+                let nodes = strategy.may_crash.iter().copied();
+                let nodes = nodes.filter(|it| *it == target || tactic.action == Action::CrashAll);
+                nodes.map(crash).map(timed).collect()
+            }
+            Action::Cut | Action::CutBusiest => {
+                let others = self.servers.iter().filter(|other| **other != target);
+                let cut = |other: &NodeId| Fault::Circle { nodes: vec![target, *other], reach: 0 };
+                let mut faults = Vec::from_iter(others.map(cut).map(timed));
+                // A client that misses the failover still asks the old leader.
+                if strategy.kinds.pauses && clients.len() > 1 && below(stream, 2) == 0 {
+                    let fault = Fault::Pause(pick(stream, &clients));
+                    faults.push(TimedFault { at, lasts: lasts * 3 / 4, fault });
+                }
+                faults
+            }
+            Action::Any => {
+                let kind = pick(stream, &strategy.fault_choices(strategy.kinds));
+                strategy.sample_after_step(stream, kind, target, at, lasts)
+            }
+        }
+    }
+
+    /// Samples a duration, about evenly over the powers of two.
+    fn sample_duration(&mut self, bounds: [u64; 2]) -> Span {
+        let [min, max] = bounds.map(|units| (self.unit * units).as_micros().max(1));
+        let top = max >> below(&mut self.stream, (max / min).ilog2().max(1).into());
+        whole_millis(between(&mut self.stream, min.max(top / 2), top) - 1)
+    }
+}
+
+fn stops_servers(action: Action) -> bool {
+    matches!(action, Action::Crash | Action::CrashAll | Action::Cut | Action::CutBusiest)
+}
+
+/// Ends the faults that give way to an action at `at`, and returns their indices.
+fn end_replaced(action: Action, at: Span, faults: &mut [TimedFault]) -> Vec<usize> {
+    let mut indices = Vec::new();
+    for (index, timed) in faults.iter_mut().enumerate() {
+        let end = match (action, &timed.fault) {
+            (Action::Cut | Action::CutBusiest, Fault::Circle { .. }) => at,
+            (Action::CrashDuringPause, Fault::Pause(_)) => at + RESTART_TIME,
+            _ => continue,
+        };
+        if timed.at < at && end < timed.at + timed.lasts {
+            timed.lasts = Span::micros(end.as_micros() - timed.at.as_micros());
+            indices.push(index);
+        }
+    }
+    indices
+}

@@ -1,0 +1,73 @@
+//! The combinations of faults that paced runs of programs have.
+//!
+//! A run with every kind of fault serves no client, and so shows no wrong answer. Each run
+//! therefore has one short list of tactics. Times are in thousandths of the run's time scale, which
+//! are milliseconds times ten if the fault phase has ten seconds.
+
+/// A kind of fault, and when to inject it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Tactic {
+    pub(super) action: Action,
+    pub(super) trigger: Trigger,
+    /// The shortest and the longest duration of a fault.
+    pub(super) durations: [u64; 2],
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Action {
+    /// Holds the connections on which the step has sent data.
+    Hold,
+    /// Stalls a thread of the node, or of one to which it has sent data.
+    Stall,
+    /// Pauses the node.
+    Pause,
+    /// Pauses all clients until the same time, so that their next operations overlap.
+    AlignClients,
+    /// Crashes the node.
+    Crash,
+    /// Crashes all nodes.
+    CrashAll,
+    /// Crashes the node during a pause of another, which then resumes.
+    CrashDuringPause,
+    /// Cuts the node off from the other servers, but not from clients, and ends the previous cut.
+    Cut,
+    /// Likewise for the server that has sent the most data lately, which is usually the leader.
+    CutBusiest,
+    /// Injects any fault that a timed run can have.
+    Any,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Trigger {
+    /// About once in this time, evenly over shapes: a rare step gets as many faults as a heartbeat.
+    Every(u64),
+    /// At each occurrence of one in this many shapes.
+    Shapes(u64),
+    /// At one in this many occurrences of a shape that has not occurred lately, such as a vote.
+    Rare(u64),
+}
+
+const fn tactic(action: Action, trigger: Trigger, durations: [u64; 2]) -> Tactic {
+    Tactic { action, trigger, durations }
+}
+
+/// The tactics of consecutive runs. A list is used if the scenario allows its first fault.
+pub(super) const ROTATION: &[&[Tactic]] = {
+    use Action::*;
+    use Trigger::*;
+    &[
+        &[tactic(Hold, Shapes(3), [20, 200])],
+        &[tactic(Crash, Every(50), [0, 0])],
+        &[tactic(Stall, Every(10), [5, 150])],
+        &[tactic(CutBusiest, Every(150), [200, 400])],
+        &[tactic(AlignClients, Every(10), [30, 60])],
+        &[tactic(Hold, Every(20), [10, 300])],
+        &[tactic(CrashAll, Every(150), [0, 0])],
+        &[tactic(Pause, Every(60), [100, 400]), tactic(CrashDuringPause, Every(60), [0, 0])],
+        &[tactic(CutBusiest, Every(150), [200, 400]), tactic(Cut, Rare(8), [200, 400])],
+        &[tactic(CutBusiest, Every(150), [200, 400]), tactic(Hold, Rare(3), [20, 100])],
+        &[tactic(CutBusiest, Every(150), [200, 400]), tactic(Crash, Rare(4), [0, 0])],
+        &[tactic(Any, Every(50), [5, 300])],
+        &[tactic(Hold, Shapes(6), [50, 300])],
+    ]
+};

@@ -1,0 +1,141 @@
+//! The faults that only programs can have.
+//!
+//! [`Fault`] and the types that contain it are exhaustive, so they cannot grow. A [`ProgramFault`]
+//! is therefore stored as a slow link from a node to itself, which is otherwise invalid. Only this
+//! file knows that encoding: files and messages name the fault.
+
+use std::fmt;
+use std::num::NonZeroU8;
+
+use serde::de::value::EnumAccessDeserializer;
+use serde::de::{DeserializeSeed, EnumAccess, IntoDeserializer, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::protocol::NodeId;
+use crate::simulate::plan::Fault;
+
+/// A fault of one connection or thread of an unmodified program. It converts to a [`Fault`], and
+/// [`Fault::program_fault`] converts it back.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[non_exhaustive]
+pub enum ProgramFault {
+    /// The next data to arrive on a link is delayed until the fault ends, with all that follows it
+    /// on its connection. It is allowed wherever partitions are.
+    Hold {
+        /// The sender.
+        from: NodeId,
+        /// The receiver.
+        to: NodeId,
+    },
+    /// A thread is suspended before a system call until the fault ends. It is allowed wherever
+    /// pauses are.
+    Stall {
+        /// The node.
+        node: NodeId,
+        /// The number of the call among the node's next ones for files and sockets.
+        call: NonZeroU8,
+    },
+}
+
+const HOLD: u8 = b'h';
+const STALL: u8 = b's';
+
+impl From<ProgramFault> for Fault {
+    fn from(fault: ProgramFault) -> Fault {
+        let (node, tag, argument) = match fault {
+            ProgramFault::Hold { from, to } => (from, HOLD, to.0),
+            ProgramFault::Stall { node, call } => (node, STALL, call.get()),
+        };
+        Fault::SlowLink { from: node, to: node, times: u32::from_be_bytes([tag, 0, 0, argument]) }
+    }
+}
+
+impl Fault {
+    /// Returns the hold or stall that this value stands for, if any. Call it before you match on a
+    /// fault in the plan of a program.
+    pub fn program_fault(&self) -> Option<ProgramFault> {
+        let Fault::SlowLink { from, to, times } = *self else { return None };
+        match times.to_be_bytes() {
+            _ if from != to => None,
+            [HOLD, 0, 0, to] => Some(ProgramFault::Hold { from, to: NodeId(to) }),
+            [STALL, 0, 0, call] => {
+                Some(ProgramFault::Stall { node: from, call: NonZeroU8::new(call)? })
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the partition or pause whose rules apply to a hold or stall.
+    pub(crate) fn widened(&self) -> Option<Fault> {
+        Some(match self.program_fault()? {
+            ProgramFault::Hold { from, to } => Fault::OneWay { from, to },
+            ProgramFault::Stall { node, .. } => Fault::Pause(node),
+        })
+    }
+}
+
+impl fmt::Display for ProgramFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ProgramFault::Hold { from, to } => {
+                write!(f, "a connection from {from} to {to} is held")
+            }
+            ProgramFault::Stall { node, call } => {
+                write!(f, "a thread of {node} stalls at I/O call {call}")
+            }
+        }
+    }
+}
+
+pub(super) fn serialize<S: Serializer>(fault: &Fault, serializer: S) -> Result<S::Ok, S::Error> {
+    match fault.program_fault().filter(|_| serializer.is_human_readable()) {
+        Some(fault) => fault.serialize(serializer),
+        None => fault.serialize(serializer),
+    }
+}
+
+/// Deserializes a variant of either enum.
+pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Fault, D::Error> {
+    if !deserializer.is_human_readable() {
+        return Fault::deserialize(deserializer);
+    }
+    deserializer.deserialize_enum("Fault", &[], AnyFault)
+}
+
+struct AnyFault;
+
+impl<'de> Visitor<'de> for AnyFault {
+    type Value = Fault;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("enum Fault")
+    }
+
+    fn visit_enum<A: EnumAccess<'de>>(self, data: A) -> Result<Fault, A::Error> {
+        let (name, content) = data.variant::<String>()?;
+        let variant = EnumAccessDeserializer::new(Variant::<A> { name: &name, content });
+        match name.as_str() {
+            "hold" | "stall" => ProgramFault::deserialize(variant).map(Fault::from),
+            _ => Fault::deserialize(variant),
+        }
+    }
+}
+
+/// A variant whose name has been read.
+struct Variant<'a, 'de, A: EnumAccess<'de>> {
+    name: &'a str,
+    content: A::Variant,
+}
+
+impl<'de, A: EnumAccess<'de>> EnumAccess<'de> for Variant<'_, 'de, A> {
+    type Error = A::Error;
+    type Variant = A::Variant;
+
+    fn variant_seed<V: DeserializeSeed<'de>>(
+        self,
+        seed: V,
+    ) -> Result<(V::Value, A::Variant), A::Error> {
+        seed.deserialize(self.name.into_deserializer()).map(|name| (name, self.content))
+    }
+}

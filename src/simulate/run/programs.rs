@@ -1,0 +1,108 @@
+//! The part of a run that only programs have: holds, stalls, and the faults of a [`Nemesis`].
+
+use rand::rand_core::Rng;
+
+use crate::protocol::pacing::{Pacing, ThreadStall};
+use crate::protocol::{Links, NodeId, Span};
+use crate::random::{Purpose, stream};
+use crate::simulate::plan::nemesis::Nemesis;
+use crate::simulate::plan::program_fault::ProgramFault;
+use crate::simulate::run::Run;
+use crate::simulate::{ProgramCounts, RunId};
+use crate::system::untyped::numbered_cluster::Cluster;
+
+/// Clients start with new random seeds after this many timed runs.
+const RUNS_PER_CLIENT_START: u64 = 4;
+
+pub(super) struct Programs<'a> {
+    /// Set while a paced run samples its faults.
+    pub(super) nemesis: Option<Nemesis<'a>>,
+    holds: Vec<Hold>,
+    /// The number of holds and stalls that have begun, and of holds that have delayed data.
+    pub(super) begun: u64,
+    held: u64,
+    /// Whether the run may end as soon as operations succeed after its faults.
+    pub(super) may_end_early: bool,
+}
+
+struct Hold {
+    link: (NodeId, NodeId),
+    /// `None` until data arrives.
+    connection: Option<u64>,
+    until: u64,
+}
+
+impl Programs<'_> {
+    pub(super) fn new(cluster: &mut dyn Cluster, nodes: usize, (seed, run): (u64, u64)) -> Self {
+        let run = RunId::of(run);
+        let starts = |period| stream(seed, period, Purpose::Starts).next_u32();
+        *cluster.pacing() = Pacing {
+            stalls: vec![None; nodes],
+            server_starts: starts(0),
+            client_starts: starts(run.timed() / RUNS_PER_CLIENT_START),
+            ..Pacing::default()
+        };
+        let may_end_early = matches!(run, RunId::Paced(_, 1..));
+        Programs { nemesis: None, holds: Vec::new(), begun: 0, held: 0, may_end_early }
+    }
+}
+
+impl Run<'_> {
+    pub(super) fn begin_program_fault(&mut self, fault: ProgramFault, duration: Span) {
+        let Some(programs) = &mut self.programs else { return };
+        let until = (Span::micros(self.now) + duration).min(self.fault_phase);
+        programs.begun += 1;
+        match fault {
+            ProgramFault::Hold { from, to } => {
+                let until = until.as_micros();
+                programs.holds.push(Hold { link: (from, to), connection: None, until });
+            }
+            ProgramFault::Stall { node, call } => {
+                let stall = ThreadStall { call: call.get(), until };
+                self.cluster.pacing().stalls[node.index()] = Some(stall);
+            }
+        }
+    }
+
+    /// Returns the time to which a hold delays a message that would arrive now.
+    #[cold]
+    pub(super) fn held_until(&mut self, link: (NodeId, NodeId), slot: u32) -> Option<u64> {
+        let Programs { holds, held, .. } = self.programs.as_deref_mut()?;
+        holds.retain(|hold| hold.until > self.now);
+        let flow = self.cluster.flow(slot)?;
+        // On a FIFO link, no connection may overtake another.
+        let connection = Some(if self.scenario.links == Links::Fifo { 0 } else { flow.connection });
+        let find = |wanted| holds.iter().position(|it| it.link == link && it.connection == wanted);
+        let index = find(connection).or_else(|| find(None).filter(|_| flow.has_data))?;
+        *held += u64::from(holds[index].connection.is_none());
+        holds[index].connection = connection;
+        Some(holds[index].until)
+    }
+
+    pub(super) fn count_for_programs(&mut self) {
+        let Some(programs) = &self.programs else { return };
+        let has_passed = self.scenario.storm.progress.is_some() && !self.is_over();
+        let is_short = self.progressed() && self.cluster.has_ended_early();
+        self.outcome.mark_counts(ProgramCounts {
+            holds: programs.held,
+            stalls: self.cluster.pacing().stalled,
+            full_runs: (has_passed && !is_short).into(),
+            shortened_runs: (has_passed && is_short).into(),
+        });
+    }
+
+    /// Shows the step that `me` has taken to the nemesis, and schedules its faults. As in any paced
+    /// run, they begin a microsecond later, so that the recorded plan gives the same run.
+    #[cold]
+    pub(super) fn consult_nemesis(&mut self, me: NodeId) {
+        let step = std::mem::take(&mut self.cluster.pacing().step);
+        let at = Span::micros(self.now + 1);
+        let nemesis = self.programs.as_mut().and_then(|programs| programs.nemesis.as_mut());
+        let Some(nemesis) = nemesis.filter(|_| at < self.fault_phase) else { return };
+        let known = self.faults.len();
+        let shortened = nemesis.after_step(me, at, &step, self.faults.to_mut());
+        self.active.resize(self.faults.len(), false);
+        shortened.into_iter().for_each(|index| self.schedule_end(index));
+        (known..self.faults.len()).for_each(|index| self.schedule_fault(index));
+    }
+}
