@@ -1,6 +1,6 @@
 //! Records what a guest is [refused](crate::refusal), and what it does afterwards.
 
-use libc::{AT_FDCWD, AT_SYMLINK_NOFOLLOW};
+use libc::{AT_FDCWD, AT_SYMLINK_NOFOLLOW, S_IFREG};
 
 use super::Kernel;
 use crate::executable::launch::is_kernel_path;
@@ -103,6 +103,13 @@ impl Kernel {
         self.restarts == 0 && self.refusals.counters.messages == 0
     }
 
+    /// Returns whether a refused path exists now. A real file that was sought beside the folder
+    /// does not count, although it may be visible at its real path.
+    fn has_appeared(&mut self, path: &str) -> bool {
+        self.status((AT_FDCWD, path), AT_SYMLINK_NOFOLLOW)
+            .is_ok_and(|status| status.kind != S_IFREG || !self.guest().overlay.is_listed(path))
+    }
+
     /// Returns the refusals, except for paths that the program has created since.
     pub(super) fn take_refusals(&mut self) -> Vec<Refusal> {
         let mut records = std::mem::take(&mut self.refusals.records);
@@ -112,7 +119,7 @@ impl Kernel {
             let names_it =
                 |effect: &Effect| matches!(effect, Effect::Log(line) if line.contains(path));
             (self.model.records_refusals() || is_recent || self.effects.iter().any(names_it))
-                && self.status((AT_FDCWD, path), AT_SYMLINK_NOFOLLOW).is_err()
+                && !self.has_appeared(path)
         });
         let Counters { calls, inputs, lookups, .. } = self.refusals.counters;
         let refusals =

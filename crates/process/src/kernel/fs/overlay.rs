@@ -200,7 +200,7 @@ impl Overlay {
         names
     }
 
-    fn is_listed(&self, path: &str) -> bool {
+    pub fn is_listed(&self, path: &str) -> bool {
         self.mounts.real_path(path).is_some() || is_within(path, FOLDER)
     }
 }
