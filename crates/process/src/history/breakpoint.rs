@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use splitbrain::NodeId;
 
 use super::child::ChildProcess;
-use super::pool::restore;
+use super::snapshots::Snapshots;
 use super::{History, Step};
 use crate::wire::Reply;
 
@@ -55,7 +55,7 @@ impl Breakpoint {
     pub fn run(&mut self, step: Step) -> Result<(History, Reply), String> {
         let mut process = match self.process.take() {
             Some((history, process)) if step.parent.as_ref() == Some(&history) => process,
-            _ => restore(&mut Vec::new(), step.entry, step.parent.as_ref())?,
+            _ => Snapshots::default().restore(step.entry, step.parent.as_ref(), &mut |_| None)?,
         };
         if let Some(on_stop) = self.on_stop.take() {
             on_stop(process.allow_debugger()?);

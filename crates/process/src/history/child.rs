@@ -1,7 +1,7 @@
 //! One process of a node, as the harness sees it.
 
 use std::io::{self, BufReader, PipeReader, PipeWriter, Write};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use super::{History, Step};
 use crate::sys::{self, Control};
@@ -10,16 +10,25 @@ use crate::wire::{self, Entry, Reply};
 /// The capacity that every pipe has. Sending more before reading replies could deadlock.
 const PIPE_CAPACITY: usize = 4096;
 
+/// Identifies a state that a process has saved, and that its copies can return to.
+pub(super) struct Checkpoint;
+
 /// The process exits when its pipes close.
 pub(super) struct ChildProcess {
     requests: PipeWriter,
     replies: BufReader<PipeReader>,
     control: Control,
+    checkpoint: Weak<Checkpoint>,
 }
 
 impl ChildProcess {
     fn new((requests, replies, control): (PipeWriter, PipeReader, Control)) -> ChildProcess {
-        ChildProcess { requests, replies: BufReader::new(replies), control }
+        ChildProcess {
+            requests,
+            replies: BufReader::new(replies),
+            control,
+            checkpoint: Weak::new(),
+        }
     }
 
     pub fn spawn(entry: Entry) -> Result<ChildProcess, String> {
@@ -28,7 +37,29 @@ impl ChildProcess {
 
     /// Returns an independent copy, if the process can make one.
     pub fn fork(&mut self) -> Option<ChildProcess> {
-        self.control.fork(&mut self.requests).ok().map(Self::new)
+        let copy = Self::new(self.control.fork(&mut self.requests).ok()?);
+        Some(ChildProcess { checkpoint: self.checkpoint.clone(), ..copy })
+    }
+
+    /// Saves the present state, if the process can.
+    pub fn save_checkpoint(&mut self) -> Option<Arc<Checkpoint>> {
+        let saved = self.control.save_checkpoint(&mut self.requests).then(|| Arc::new(Checkpoint));
+        self.checkpoint = saved.as_ref().map_or_else(Weak::new, Arc::downgrade);
+        saved
+    }
+
+    pub fn has_checkpoint(&self, checkpoint: &Arc<Checkpoint>) -> bool {
+        self.checkpoint.as_ptr() == Arc::as_ptr(checkpoint)
+    }
+
+    /// Returns whether it has the checkpoint of a snapshot that still exists.
+    pub fn is_reusable(&self) -> bool {
+        self.checkpoint.strong_count() > 0
+    }
+
+    /// Returns the process at its checkpoint, if it can get there.
+    pub fn rewind(mut self) -> Option<ChildProcess> {
+        (self.is_reusable() && self.control.rewind(&mut self.requests)).then_some(self)
     }
 
     /// Lets a debugger attach, and returns the real id of the process.

@@ -7,6 +7,7 @@
 mod breakpoint;
 mod child;
 mod pool;
+mod snapshots;
 
 use std::cmp::Ordering;
 use std::fmt;

@@ -2,18 +2,19 @@
 
 use std::cell::RefCell;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
-use super::child::ChildProcess;
+use super::child::{Checkpoint, ChildProcess};
+use super::snapshots::Snapshots;
 use super::{History, Step};
-use crate::wire::{self, Entry, ExitReason, Reply};
+use crate::wire::{self, ExitReason, Reply};
 
 /// The number of processes that a thread keeps for states that it may return to.
 const MAX_PROCESSES: usize = 48;
-/// The number of snapshots of each thread, and of shared starts.
-const MAX_SNAPSHOTS: usize = 128;
-/// Repeating fewer steps than this is cheaper than taking a snapshot.
-const SNAPSHOT_DISTANCE: usize = 64;
+/// A replay rewinds the oldest copy of a snapshot when this many are running.
+const MAX_COPIES: usize = 3;
+/// The number of processes that a thread keeps only to rewind them.
+const MAX_SPARES: usize = 32;
 /// The number of steps that a thread remembers outside of simulations.
 const CACHE_SIZE: usize = 1 << 16;
 
@@ -24,7 +25,9 @@ type Processes = Vec<(History, ChildProcess)>;
 pub(super) struct Pool {
     running: Processes,
     /// Processes that replays and searches copy.
-    snapshots: Processes,
+    snapshots: Snapshots,
+    /// Processes whose histories are no longer needed, most recently used last.
+    spares: Vec<ChildProcess>,
     /// Recent steps, in the slot that their hash selects. Searches and the shrinker repeat many.
     cache: Vec<Option<History>>,
 }
@@ -35,8 +38,8 @@ thread_local! {
 
 /// Returns the processes that have only started, which the simulated runs of all threads copy.
 /// Replays do not, so a violation has to repeat in processes that started independently.
-fn starts() -> MutexGuard<'static, Processes> {
-    static STARTS: Mutex<Processes> = Mutex::new(Vec::new());
+fn starts() -> MutexGuard<'static, Snapshots> {
+    static STARTS: LazyLock<Mutex<Snapshots>> = LazyLock::new(Mutex::default);
     STARTS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -44,19 +47,19 @@ impl Pool {
     /// Takes a step of a simulated run.
     pub fn simulate(&mut self, step: Step) -> Result<(History, Reply), String> {
         let is_shared = step.is_shared_start;
-        if is_shared
-            && let Some((start, _)) = starts().iter().find(|(start, _)| start.0.repeats(&step))
-        {
+        if is_shared && let Some(start) = starts().after(&step) {
             return Ok((start.clone(), wire::decode(&start.0.reply)));
         }
         let mut process = match self.take_running(step.parent.as_ref()) {
             Some(process) => process,
             None if step.parent.is_none() => ChildProcess::spawn(step.entry)?,
-            None => restore(&mut starts(), step.entry, step.parent.as_ref())?,
+            None => starts().restore(step.entry, step.parent.as_ref(), &mut |checkpoint| {
+                take_spare(&mut self.spares, checkpoint)
+            })?,
         };
         let (history, reply) = process.run(step)?;
         match reply.end {
-            None if is_shared => keep(&mut starts(), &history, process),
+            None if is_shared => starts().keep(&history, process),
             None => self.running.push((history.clone(), process)),
             Some(_) => {}
         }
@@ -65,7 +68,7 @@ impl Pool {
 
     pub fn share(&mut self, history: &History) {
         if let Some(process) = self.take_running(Some(history)) {
-            keep(&mut starts(), history, process);
+            starts().keep(history, process);
         }
     }
 
@@ -79,7 +82,12 @@ impl Pool {
         }
         let mut process = match self.take_running(step.parent.as_ref()) {
             Some(process) => process,
-            None => restore(&mut self.snapshots, step.entry, step.parent.as_ref())?,
+            None => {
+                self.snapshots.restore(step.entry, step.parent.as_ref(), &mut |checkpoint| {
+                    take_spare(&mut self.spares, checkpoint)
+                        .or_else(|| take_oldest_copy(&mut self.running, checkpoint))
+                })?
+            }
         };
         let (mut history, reply) = process.run(step)?;
         if let Some(cached) = cached {
@@ -103,64 +111,30 @@ impl Pool {
             return Some(self.running.remove(index).1);
         }
         // A history that only the pool holds belongs to a crashed node or a finished run.
-        self.running.retain(|(history, _)| Arc::strong_count(&history.0) > 1);
+        let unused = self.running.extract_if(.., |(history, _)| Arc::strong_count(&history.0) == 1);
+        self.spares.extend(unused.map(|(_, process)| process));
         if !self.cache.is_empty() {
-            self.running.drain(..self.running.len().saturating_sub(MAX_PROCESSES));
+            let oldest = self.running.drain(..self.running.len().saturating_sub(MAX_PROCESSES));
+            self.spares.extend(oldest.map(|(_, process)| process));
         }
+        self.spares.retain(ChildProcess::is_reusable);
+        self.spares.drain(..self.spares.len().saturating_sub(MAX_SPARES));
         None
     }
 }
 
-fn keep(snapshots: &mut Processes, history: &History, process: ChildProcess) {
-    if snapshots.len() == MAX_SNAPSHOTS {
-        snapshots.remove(0);
-    }
-    snapshots.push((history.clone(), process));
+fn take_spare(
+    spares: &mut Vec<ChildProcess>,
+    checkpoint: &Arc<Checkpoint>,
+) -> Option<ChildProcess> {
+    let index = spares.iter().rposition(|process| process.has_checkpoint(checkpoint))?;
+    Some(spares.remove(index))
 }
 
-/// Returns a new process with the history `target`. It is a copy of the nearest snapshot that has
-/// repeated the remaining steps.
-///
-/// It leaves a snapshot after half of these steps, after half of the rest, and so on. So the next
-/// target is near one, whether it is earlier or later.
-pub(super) fn restore(
-    snapshots: &mut Processes,
-    entry: Entry,
-    target: Option<&History>,
-) -> Result<ChildProcess, String> {
-    let mut missing = Vec::new();
-    let copy =
-        std::iter::successors(target, |history| history.0.parent.as_ref()).find_map(|history| {
-            copy_snapshot(snapshots, history).or_else(|| {
-                missing.push(history);
-                None
-            })
-        });
-    let mut process = copy.map_or_else(|| ChildProcess::spawn(entry), Ok)?;
-    missing.reverse();
-    let mut rest = &missing[..];
-    while let Some(count) = steps_to_snapshot(rest) {
-        process.replay(&rest[..count])?;
-        if let Some(copy) = process.fork() {
-            keep(snapshots, rest[count - 1], copy);
-        }
-        rest = &rest[count..];
-    }
-    process.replay(rest)?;
-    Ok(process)
-}
-
-/// Returns after how many of these steps the next snapshot is taken, if one is.
-fn steps_to_snapshot(steps: &[&History]) -> Option<usize> {
-    match steps.iter().position(|step| step.0.ends_setup.load(Relaxed)) {
-        Some(last) => Some(last + 1),
-        None if steps.first()?.0.is_slow_start => Some(1),
-        None => (steps.len() >= SNAPSHOT_DISTANCE).then(|| SNAPSHOT_DISTANCE.max(steps.len() / 2)),
-    }
-}
-
-fn copy_snapshot(snapshots: &mut Processes, target: &History) -> Option<ChildProcess> {
-    let index = snapshots.iter().position(|(history, _)| history == target)?;
-    snapshots[index..].rotate_left(1);
-    snapshots.last_mut()?.1.fork()
+/// The cache holds the histories of replays, so only their age shows that they are finished.
+fn take_oldest_copy(running: &mut Processes, checkpoint: &Arc<Checkpoint>) -> Option<ChildProcess> {
+    let mut copies =
+        (0..running.len()).filter(|index| running[*index].1.has_checkpoint(checkpoint));
+    let oldest = copies.next()?;
+    (1 + copies.count() >= MAX_COPIES).then(|| running.remove(oldest).1)
 }

@@ -3,12 +3,18 @@
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString};
 use std::mem::offset_of;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use libc::*;
 
 use super::filter::{OPEN_FLAGS, RealFd, real_syscall};
 
 const LISTING_BUFFER: usize = 32 << 10;
+
+/// Whether each descriptor has been opened since [`RealFile::mark_open_files`].
+static IS_NEW: [AtomicBool; 1024] = [const { AtomicBool::new(false) }; 1024];
+/// Whether an earlier file has been closed since, or a new one has too high a descriptor.
+static IS_MARK_LOST: AtomicBool = AtomicBool::new(false);
 
 /// A real file that is open for reading.
 pub(crate) struct RealFile(pub(crate) RealFd);
@@ -23,7 +29,20 @@ impl RealFile {
         let path = CString::new(path).map_err(|_| EINVAL)?;
         // SAFETY: the path ends with a NUL.
         let fd = unsafe { real_syscall(SYS_open, [path.as_ptr() as usize, OPEN_FLAGS as usize]) };
-        Ok(RealFile(RealFd(to_result(fd)? as i32)))
+        IS_NEW.get(to_result(fd)?).unwrap_or(&IS_MARK_LOST).store(true, Relaxed);
+        Ok(RealFile(RealFd(fd as i32)))
+    }
+
+    /// Records which files are open, for a checkpoint.
+    pub fn mark_open_files() {
+        IS_NEW.iter().chain([&IS_MARK_LOST]).for_each(|flag| flag.store(false, Relaxed));
+    }
+
+    /// Closes all later files. Returns whether exactly the marked ones are open now.
+    pub fn close_since_mark() -> bool {
+        let new = (0..).zip(&IS_NEW).filter(|(_, is_new)| is_new.load(Relaxed));
+        new.for_each(|(fd, _)| RealFd(fd).close());
+        !IS_MARK_LOST.load(Relaxed)
     }
 
     /// Returns the result of `lstat`.
@@ -71,14 +90,15 @@ impl RealFile {
     }
 
     pub fn read_at(&self, buffer: &mut [u8], offset: usize) -> Result<usize, i32> {
-        let arguments = [self.0.0 as usize, buffer.as_mut_ptr() as usize, buffer.len(), offset];
-        // SAFETY: the buffer is writable for its length.
-        to_result(unsafe { real_syscall(SYS_pread64, arguments) })
+        self.0.read_at(buffer, offset)
     }
 }
 
 impl Drop for RealFile {
     fn drop(&mut self) {
+        if !IS_NEW.get(self.0.0 as usize).is_some_and(|is_new| is_new.swap(false, Relaxed)) {
+            IS_MARK_LOST.store(true, Relaxed);
+        }
         self.0.close();
     }
 }

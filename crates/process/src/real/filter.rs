@@ -177,6 +177,13 @@ pub(crate) fn exit() -> ! {
 pub(crate) struct RealFd(pub i32);
 
 impl RealFd {
+    pub fn read_at(self, buffer: &mut [u8], offset: usize) -> Result<usize, i32> {
+        let arguments = [self.0 as usize, buffer.as_mut_ptr() as usize, buffer.len(), offset];
+        // SAFETY: the buffer is writable for its length.
+        let result = unsafe { real_syscall(SYS_pread64, arguments) };
+        usize::try_from(result).map_err(|_| -result as i32)
+    }
+
     pub fn close(self) {
         // SAFETY: the call takes no pointer.
         unsafe { real_syscall(SYS_close, [self.0 as usize, 0, 0]) };

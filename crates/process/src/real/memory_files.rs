@@ -115,11 +115,16 @@ impl Drop for MemoryFile {
     }
 }
 
+/// Returns whether the process has ever had such a file.
+pub(crate) fn are_used() -> bool {
+    LAST_ID.get() > 0
+}
+
 /// Gives the copy of a node its own files, without allocating, and returns whether that has
 /// succeeded. Its mappings still show the old ones.
 pub(crate) fn unshare_all() -> bool {
     // The first use of `ALL` allocates.
-    LAST_ID.get() == 0
+    !are_used()
         || ALL.with_borrow(|all| {
             all.iter().filter_map(Weak::upgrade).all(|file| file.unshare().is_some())
         })

@@ -13,12 +13,15 @@ use splitbrain::invariants::interrupt::poll_now;
 use splitbrain::testing::memory::CountedProcess;
 
 use super::filter::{self, RealFd, real_syscall};
+use super::guest::checkpoint::{self, Outcome};
 use super::shared_memory::{self, Views};
 use crate::kernel::Kernel;
 use crate::wire::EMPTY_FRAME;
 
 const FORK: isize = 0;
 const ALLOW_DEBUGGER: isize = 1;
+const SAVE_CHECKPOINT: isize = 2;
+const REWIND: isize = 3;
 /// How often limits are checked while a process computes.
 const POLL_MILLIS: c_int = 50;
 
@@ -91,7 +94,7 @@ impl Control {
         if let Some((pid, _)) = self.pid {
             return Ok(pid);
         }
-        let pid = self.read_pid()?;
+        let pid = self.read_answer()?;
         Ok(self.pid.insert((pid, CountedProcess::new(pid))).0)
     }
 
@@ -106,7 +109,7 @@ impl Control {
         }
     }
 
-    fn read_pid(&mut self) -> io::Result<u32> {
+    fn read_answer(&mut self) -> io::Result<u32> {
         let mut bytes = [0; size_of::<u32>()];
         self.socket.read_exact(&mut bytes)?;
         Ok(u32::from_ne_bytes(bytes))
@@ -128,10 +131,24 @@ impl Control {
 
     /// Lets a process other than an ancestor trace this one, and returns its id.
     pub fn allow_debugger(&mut self, requests: &mut PipeWriter) -> io::Result<u32> {
+        self.command(ALLOW_DEBUGGER, requests)
+    }
+
+    /// Replaces the checkpoint of the process. After a failure, it has none.
+    pub fn save_checkpoint(&mut self, requests: &mut PipeWriter) -> bool {
+        self.command(SAVE_CHECKPOINT, requests).is_ok_and(|answer| answer != 0)
+    }
+
+    /// Returns a process that has a checkpoint to that state. After a failure, it is gone.
+    pub fn rewind(&mut self, requests: &mut PipeWriter) -> bool {
+        self.command(REWIND, requests).is_ok()
+    }
+
+    fn command(&mut self, command: isize, requests: &mut PipeWriter) -> io::Result<u32> {
         self.pid()?;
-        self.socket.write_all(&ALLOW_DEBUGGER.to_ne_bytes())?;
+        self.socket.write_all(&command.to_ne_bytes())?;
         requests.write_all(&EMPTY_FRAME)?;
-        self.read_pid()
+        self.read_answer()
     }
 }
 
@@ -163,25 +180,46 @@ impl Descriptors {
         self.send_pid();
     }
 
-    fn send_pid(mut self) {
+    fn send_pid(self) {
         // SAFETY: the call takes no pointer.
-        let pid = unsafe { real_syscall(SYS_getpid, [0; 3]) } as u32;
-        if self.control.write_all(&pid.to_ne_bytes()).is_err() {
+        self.answer(unsafe { real_syscall(SYS_getpid, [0; 3]) } as u32);
+    }
+
+    fn answer(mut self, answer: u32) {
+        if self.control.write_all(&answer.to_ne_bytes()).is_err() {
             filter::exit();
         }
     }
 
-    /// Executes the next command. In a copy, it returns the copy's descriptors.
-    pub fn serve_command(mut self, kernel: Option<&Kernel>) -> Option<Descriptors> {
-        let (command, copy) = Descriptors::receive(self.control);
-        if command == ALLOW_DEBUGGER {
-            // SAFETY: the call takes no pointer. It fails only where it is not needed.
-            unsafe {
-                real_syscall(SYS_prctl, [PR_SET_PTRACER as usize, PR_SET_PTRACER_ANY as usize, 0])
-            };
-            self.send_pid();
-            return None;
+    /// Executes the next command. In a new or rewound copy, it returns the copy's descriptors.
+    pub fn serve_command(self, kernel: Option<&Kernel>) -> Option<Descriptors> {
+        match Descriptors::receive(self.control) {
+            (ALLOW_DEBUGGER, _) => {
+                // SAFETY: the call takes no pointer. It fails only where it is not needed.
+                unsafe {
+                    real_syscall(
+                        SYS_prctl,
+                        [PR_SET_PTRACER as usize, PR_SET_PTRACER_ANY as usize, 0],
+                    )
+                };
+                self.send_pid();
+            }
+            (SAVE_CHECKPOINT, _) => match checkpoint::save() {
+                Outcome::Failed => self.answer(0),
+                Outcome::Saved => self.send_pid(),
+                Outcome::Rewound(copy) => {
+                    copy.send_pid();
+                    return Some(copy);
+                }
+            },
+            // SAFETY: the harness sends this only to a process that has a checkpoint.
+            (REWIND, _) => unsafe { checkpoint::rewind(self) },
+            (_, copy) => return self.fork(copy, kernel),
         }
+        None
+    }
+
+    fn fork(mut self, copy: Descriptors, kernel: Option<&Kernel>) -> Option<Descriptors> {
         let mut views = Views::default();
         if self.control.read_exact(views.as_flattened_mut().as_flattened_mut()).is_err() {
             filter::exit();

@@ -8,6 +8,7 @@
 //! - `spaces`: copies and swaps that for its processes, one `region` at a time, with `pages`.
 //! - `vdso`, `processor`, `rdrand`: clocks, and the instructions that would not repeat.
 //! - `mutexes`: pauses loops that poll under a mutex.
+//! - `checkpoint`: rewinds the whole process, so that it can serve another run.
 //! - `trace`: prints its calls.
 //!
 //! # Invariants
@@ -23,6 +24,7 @@
 //!    of the current thread's process is at its own addresses. What was in its way is above [`END`].
 
 mod calls;
+pub(super) mod checkpoint;
 mod frame;
 pub(super) mod loader;
 pub(super) mod mappings;

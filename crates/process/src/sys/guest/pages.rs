@@ -12,7 +12,7 @@ use crate::kernel::{Result, unsupported};
 use crate::sys::RealFile;
 
 pub(in crate::sys) const READ_WRITE: i32 = PROT_READ | PROT_WRITE;
-const ANONYMOUS: i32 = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
+pub(super) const ANONYMOUS: i32 = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
 /// Linux puts programs above these addresses, and starts their mappings terabytes away.
 pub(super) const PARKING: Range<usize> = 0x3000_0000_0000..0x5400_0000_0000;
 /// What one page table maps. The real kernel moves whole tables if the addresses allow it.
@@ -21,8 +21,8 @@ const TABLE_SIZE: usize = 2 << 20;
 /// The bits of an entry in `/proc/self/pagemap`.
 const PRESENT_OR_SWAPPED: u64 = 0b11 << 62;
 const FILE_PAGE: u64 = 1 << 61;
-const ENTRY_SIZE: usize = size_of::<u64>();
-const ENTRIES_PER_READ: usize = 4096;
+pub(super) const ENTRY_SIZE: usize = size_of::<u64>();
+pub(super) const ENTRIES_PER_READ: usize = 4096;
 
 thread_local! {
     /// The end of each [`Parking`], by its start.
@@ -77,6 +77,12 @@ pub(super) unsafe fn move_real(from: usize, length: usize, to: Range<usize>) -> 
     checked(unsafe { mremap(from as _, length, to.len(), flags, to.start) } as isize)
 }
 
+/// Returns whether the page with this entry in the page map may differ from a new mapping.
+pub(super) fn is_private(entry: &[u8; ENTRY_SIZE]) -> bool {
+    let entry = u64::from_ne_bytes(*entry);
+    entry & PRESENT_OR_SWAPPED != 0 && entry & FILE_PAGE == 0
+}
+
 /// Copies the pages that may differ from a new mapping. Runtimes reserve far more than they use.
 ///
 /// # Safety
@@ -93,10 +99,6 @@ pub(super) unsafe fn copy_private_pages(
         if read != Ok(pages.len() * ENTRY_SIZE) {
             return no_page_map();
         }
-        let is_private = |entry: &[u8; ENTRY_SIZE]| {
-            let entry = u64::from_ne_bytes(*entry);
-            entry & PRESENT_OR_SWAPPED != 0 && entry & FILE_PAGE == 0
-        };
         let mut source = pages.start * PAGE_SIZE;
         for run in entries.chunk_by(|first, second| is_private(first) == is_private(second)) {
             let (target, size) = ((to + (source - from)) as *mut u8, run.len() * PAGE_SIZE);

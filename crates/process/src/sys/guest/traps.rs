@@ -114,7 +114,7 @@ extern "C" fn on_signal(signal: c_int, _: usize, context: usize) {
     }
 }
 
-fn thread_pointer() -> usize {
+pub(super) fn thread_pointer() -> usize {
     let pointer;
     // SAFETY: `exec` has checked that the instruction is available.
     unsafe { asm!("rdfsbase {}", out(reg) pointer, options(nomem, nostack)) };
