@@ -32,6 +32,8 @@ pub struct StepSummary {
     pub shape: Option<Shape>,
     /// The receiver and the shape of each message with data.
     pub sends: Vec<(NodeId, Shape)>,
+    /// Whether it has changed a file.
+    pub has_written: bool,
     /// Whether an operation has succeeded.
     pub has_succeeded: bool,
 }

@@ -53,6 +53,7 @@ impl Context<'_> {
         let shape = |bytes: &[u8]| shape(bytes, &self.settings.hosts);
         let mut parts = BTreeSet::new();
         for effect in &reply.effects {
+            pacing.step.has_written |= !effect.is_output();
             let content = match effect {
                 Effect::Segment(to, _, Segment::Data { bytes, .. })
                 | Effect::Datagram(to, Datagram { bytes, .. }) => {

@@ -2,18 +2,19 @@
 //!
 //! A program takes dozens of steps for one operation, and a run is too costly to waste. So faults
 //! follow only steps with an effect, and leave time for operations to succeed. `tactics` lists what
-//! is injected, and `shapes` decides when.
+//! is injected, and `triggers` decides when, from what `traffic` has seen.
 
-mod shapes;
 mod tactics;
+mod traffic;
+mod triggers;
 
-use std::collections::VecDeque;
 use std::num::NonZeroU8;
 
 use rand_chacha::ChaCha8Rng;
 
-use self::shapes::Shapes;
 use self::tactics::{Action, ROTATION, Tactic, Trigger};
+use self::triggers::TriggerState;
+use self::traffic::{Occasion, Traffic};
 use crate::protocol::pacing::StepSummary;
 use crate::protocol::{NodeId, Span};
 use crate::random::{Purpose, below, between, stream};
@@ -26,13 +27,13 @@ use crate::simulate::plan::{Fault, Plan, TimedFault};
 /// The usual time scale, unless the fault phase is shorter.
 const TIME_SCALE: Span = Span::seconds(10);
 /// The most crashes in a run, because restarts are costly, and the most faults of all kinds.
-const MAX_CRASHES: usize = 12;
+const MAX_CRASHES: usize = 15;
 const MAX_FAULTS: usize = 1_000;
 /// After a fault that stops servers, the next one waits for a successful operation, but no longer
 /// than this many thousandths of the time scale.
 const PATIENCE: u64 = 250;
-/// The number of recent messages that determine the busiest server.
-const RECENT_SENDS: usize = 16;
+/// A cut lasts at least this long before it moves to another server.
+const MIN_CUT: u64 = 20;
 /// A stall comes within one of these numbers of calls.
 const STALL_CALLS: [u64; 4] = [4, 8, 8, 32];
 /// The time that a crashed node gets to start, before a paused one resumes.
@@ -43,14 +44,12 @@ pub(in crate::simulate) struct Nemesis<'a> {
     strategy: &'a PlanStrategy,
     stream: ChaCha8Rng,
     filter: FaultFilter,
-    tactics: Vec<(Tactic, Shapes)>,
-    servers: Vec<NodeId>,
+    tactics: Vec<(Tactic, TriggerState)>,
+    traffic: Traffic,
     /// A thousandth of the time scale.
     unit: Span,
     /// Until when faults that stop servers wait for a successful operation.
     waits_until: Span,
-    /// The servers that have sent the latest messages.
-    senders: VecDeque<NodeId>,
 }
 
 impl PlanStrategy {
@@ -74,10 +73,9 @@ impl PlanStrategy {
             stream,
             filter: self.fault_filter(&plan),
             tactics: Vec::new(),
-            servers,
+traffic: Traffic::new(servers),
             unit: (scale / 1_000).max(Span::micros(1)),
             waits_until: scale / 1_000 * PATIENCE,
-            senders: VecDeque::new(),
         };
         nemesis.tactics = nemesis.tactics_of(seed, RunId::of(run));
         (plan, nemesis)
@@ -86,7 +84,7 @@ impl PlanStrategy {
 
 impl Nemesis<'_> {
     /// Returns the tactics of a run. Taking them in turn leaves none out of a short campaign.
-    fn tactics_of(&self, seed: u64, run: RunId) -> Vec<(Tactic, Shapes)> {
+    fn tactics_of(&self, seed: u64, run: RunId) -> Vec<(Tactic, TriggerState)> {
         let lists = Vec::from_iter(ROTATION.iter().filter(|list| self.allows(list[0].action)));
         let (RunId::Paced(timed, index), count @ 1..) = (run, lists.len() as u64) else {
             return Vec::new();
@@ -95,16 +93,16 @@ impl Nemesis<'_> {
         let stride = if count % 5 == 0 { 7 } else { 5 };
         let list = lists[((seed % count + timed * stride + index) % count) as usize];
         let allowed = list.iter().filter(|tactic| self.allows(tactic.action));
-        allowed.map(|tactic| (*tactic, Shapes::default())).collect()
+        allowed.map(|tactic| (*tactic, TriggerState::default())).collect()
     }
 
     fn allows(&self, action: Action) -> bool {
         let PlanStrategy { kinds, nodes, may_crash, .. } = self.strategy;
         match action {
             Action::Hold => kinds.partitions && *nodes > 1,
-            Action::Cut | Action::CutBusiest => kinds.partitions && self.servers.len() > 1,
+            Action::Cut | Action::CutBusiest => kinds.partitions && self.traffic.servers.len() > 1,
             Action::Stall | Action::Pause => kinds.pauses,
-            Action::AlignClients => kinds.pauses && self.clients().len() > 1,
+            Action::PauseClient | Action::AlignClients => kinds.pauses && self.clients().len() > 1,
             Action::Crash | Action::CrashDuringPause => !self.crash_kinds().is_empty(),
             Action::CrashAll => !self.crash_kinds().is_empty() && may_crash.len() > 1,
             Action::Any => self.strategy.has_paced_faults(),
@@ -112,7 +110,7 @@ impl Nemesis<'_> {
     }
 
     fn clients(&self) -> Vec<NodeId> {
-        (0..self.strategy.nodes).map(NodeId).filter(|node| !self.servers.contains(node)).collect()
+        (0..self.strategy.nodes).map(NodeId).filter(|node| !self.traffic.is_server(*node)).collect()
     }
 
     fn crash_kinds(&self) -> Vec<FaultChoice> {
@@ -130,11 +128,14 @@ impl Nemesis<'_> {
         step: &StepSummary,
         faults: &mut Vec<TimedFault>,
     ) -> Vec<usize> {
-        self.observe(node, step);
+        if step.has_succeeded {
+            self.waits_until = Span::ZERO;
+        }
+        let Some((own, messages)) = self.traffic.observe(node, at, step) else { return Vec::new() };
         let mut shortened = Vec::new();
         for index in 0..self.tactics.len() {
             let tactic = self.tactics[index].0;
-            for target in self.targets(index, node, at, step) {
+            for target in self.targets(index, own, &messages) {
                 if !self.is_ready(tactic, target, at, faults) {
                     continue;
                 }
@@ -142,6 +143,9 @@ impl Nemesis<'_> {
                 let mut sampled = self.sample(tactic, (node, target), at);
                 sampled.retain_mut(|timed| self.filter.admits(timed));
                 faults.extend(sampled);
+                if matches!(tactic.action, Action::Cut | Action::CutBusiest) {
+                    self.traffic.forget_rounds();
+                }
                 if stops_servers(tactic.action) {
                     self.waits_until = at + self.unit * PATIENCE;
                 }
@@ -150,48 +154,33 @@ impl Nemesis<'_> {
         shortened
     }
 
-    fn observe(&mut self, node: NodeId, step: &StepSummary) {
-        if step.has_succeeded {
-            self.waits_until = Span::ZERO;
-        }
-        if self.servers.contains(&node) {
-            step.sends.iter().for_each(|_| self.senders.push_front(node));
-            self.senders.truncate(RECENT_SENDS);
-        }
-    }
-
     /// Returns the nodes at which a step triggers the tactic with this index.
-    fn targets(&mut self, index: usize, node: NodeId, at: Span, step: &StepSummary) -> Vec<NodeId> {
-        let (tactic, shapes) = &mut self.tactics[index];
-        let own = step.shape.map(|shape| (node, shape));
-        let mut candidates = match tactic.action {
-            Action::Hold => step.sends.clone(),
-            Action::Stall => step.sends.iter().copied().chain(own).collect(),
-            _ => Vec::from_iter(own),
+    fn targets(&mut self, index: usize, step: Occasion, messages: &[Occasion]) -> Vec<NodeId> {
+        let (Tactic { action, trigger, .. }, state) = &mut self.tactics[index];
+        let mut occasions = match (*action, *trigger) {
+            (Action::Hold, _) | (_, Trigger::Takeover(_)) => messages.to_vec(),
+            (Action::Stall, _) => [messages, &[step]].concat(),
+            _ => vec![step],
         };
-        candidates.retain(|(target, shape)| {
-            let is_eligible = match tactic.action {
+        occasions.retain(|occasion| {
+            let is_server = self.traffic.is_server(occasion.node);
+            let is_eligible = match action {
                 Action::Crash | Action::CrashAll | Action::CrashDuringPause => {
-                    self.strategy.may_crash.contains(target)
+                    self.strategy.may_crash.contains(&occasion.node)
                 }
-                Action::Stall | Action::Cut | Action::CutBusiest => self.servers.contains(target),
-                Action::Hold => *target != node,
-                Action::Pause | Action::AlignClients | Action::Any => true,
+                Action::Stall | Action::Pause | Action::Cut | Action::CutBusiest => is_server,
+                Action::PauseClient => !is_server && !messages.is_empty(),
+                Action::Hold | Action::AlignClients | Action::Any => true,
             };
-            is_eligible
-                && shapes.triggers(tactic.trigger, (*shape, at), self.unit, &mut self.stream)
+            is_eligible && state.fires(*trigger, *occasion, self.unit, &mut self.stream)
         });
-        let sent = |server: &&NodeId| self.senders.iter().filter(|it| it == server).count();
-        let retarget = |(target, _)| match tactic.action {
-            Action::CutBusiest => *self.servers.iter().max_by_key(sent).unwrap_or(&target),
-            _ => target,
-        };
-        candidates.into_iter().map(retarget).collect()
+        let busiest = || self.traffic.busiest().filter(|_| *action == Action::CutBusiest);
+        occasions.iter().map(|occasion| busiest().unwrap_or(occasion.node)).collect()
     }
 
     /// Returns whether the earlier faults leave room for another.
     fn is_ready(&self, tactic: Tactic, target: NodeId, at: Span, faults: &[TimedFault]) -> bool {
-        let is_waiting = at < self.waits_until && matches!(tactic.trigger, Trigger::Every(_));
+        let is_waiting = at < self.waits_until && matches!(tactic.trigger, Trigger::Every(_) | Trigger::Acknowledgement(_));
         if faults.len() >= MAX_FAULTS || is_waiting && stops_servers(tactic.action) {
             return false;
         }
@@ -200,15 +189,17 @@ impl Nemesis<'_> {
         match tactic.action {
             Action::Crash | Action::CrashAll | Action::Any => may_crash,
             Action::CrashDuringPause => {
-                may_crash && active.any(|timed| timed.at + timed.lasts / 2 < at)
+                may_crash && active.any(|timed| long_paused(timed, at).is_some_and(|node| self.traffic.last_peer(node) == Some(target)))
             }
-            Action::Pause => active.count() < 2,
+            Action::Pause => active.count() == 0,
+Action::PauseClient => active.count() + 1 < self.clients().len(),
             Action::AlignClients => {
                 faults.last().is_none_or(|last| last.at + last.lasts + last.lasts / 8 < at)
             }
-            Action::Cut | Action::CutBusiest => !active.any(
-                |timed| matches!(&timed.fault, Fault::Circle { nodes, .. } if nodes[0] == target),
-            ),
+            Action::Cut | Action::CutBusiest => !active.any(|timed| {
+                let is_new = at < timed.at + self.unit * MIN_CUT;
+                matches!(&timed.fault, Fault::Circle { nodes, .. } if nodes[0] == target || is_new)
+            }),
             Action::Hold | Action::Stall => true,
         }
     }
@@ -230,7 +221,7 @@ impl Nemesis<'_> {
                 let call = NonZeroU8::MIN.saturating_add(below(stream, calls) as u8);
                 vec![timed(ProgramFault::Stall { node: target, call }.into())]
             }
-            Action::Pause => vec![timed(Fault::Pause(target))],
+            Action::Pause | Action::PauseClient => vec![timed(Fault::Pause(target))],
             Action::AlignClients => clients.into_iter().map(Fault::Pause).map(timed).collect(),
             Action::Crash | Action::CrashDuringPause | Action::CrashAll => {
                 let is_kill = pick(stream, &crash_kinds) == FaultChoice::Crash;
@@ -240,11 +231,11 @@ impl Nemesis<'_> {
                 nodes.map(crash).map(timed).collect()
             }
             Action::Cut | Action::CutBusiest => {
-                let others = self.servers.iter().filter(|other| **other != target);
+                let others = self.traffic.servers.iter().filter(|other| **other != target);
                 let cut = |other: &NodeId| Fault::Circle { nodes: vec![target, *other], reach: 0 };
                 let mut faults = Vec::from_iter(others.map(cut).map(timed));
                 // A client that misses the failover still asks the old leader.
-                if strategy.kinds.pauses && clients.len() > 1 && below(stream, 2) == 0 {
+                if tactic.action == Action::CutBusiest && strategy.kinds.pauses && clients.len() > 1 {
                     let fault = Fault::Pause(pick(stream, &clients));
                     faults.push(TimedFault { at, lasts: lasts * 3 / 4, fault });
                 }
@@ -265,6 +256,12 @@ impl Nemesis<'_> {
     }
 }
 
+/// Returns the node of a pause that is more than half over.
+fn long_paused(timed: &TimedFault, at: Span) -> Option<NodeId> {
+    let Fault::Pause(node) = timed.fault else { return None };
+    (timed.at + timed.lasts / 2 < at).then_some(node)
+}
+
 fn stops_servers(action: Action) -> bool {
     matches!(action, Action::Crash | Action::CrashAll | Action::Cut | Action::CutBusiest)
 }
@@ -275,7 +272,7 @@ fn end_replaced(action: Action, at: Span, faults: &mut [TimedFault]) -> Vec<usiz
     for (index, timed) in faults.iter_mut().enumerate() {
         let end = match (action, &timed.fault) {
             (Action::Cut | Action::CutBusiest, Fault::Circle { .. }) => at,
-            (Action::CrashDuringPause, Fault::Pause(_)) => at + RESTART_TIME,
+            (Action::CrashDuringPause, _) if long_paused(timed, at).is_some() => at + RESTART_TIME,
             _ => continue,
         };
         if timed.at < at && end < timed.at + timed.lasts {

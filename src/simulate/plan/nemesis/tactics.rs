@@ -21,13 +21,15 @@ pub(super) enum Action {
     Stall,
     /// Pauses the node.
     Pause,
+    /// Pauses a client that has just sent a request.
+    PauseClient,
     /// Pauses all clients until the same time, so that their next operations overlap.
     AlignClients,
     /// Crashes the node.
     Crash,
     /// Crashes all nodes.
     CrashAll,
-    /// Crashes the node during a pause of another, which then resumes.
+    /// Crashes the server that a paused client has last asked. The client then resumes.
     CrashDuringPause,
     /// Cuts the node off from the other servers, but not from clients, and ends the previous cut.
     Cut,
@@ -41,8 +43,15 @@ pub(super) enum Action {
 pub(super) enum Trigger {
     /// About once in this time, evenly over shapes: a rare step gets as many faults as a heartbeat.
     Every(u64),
-    /// At each occurrence of one in this many shapes.
-    Shapes(u64),
+    /// At each occurrence of one shape for this time, and then of another.
+    Focus(u64),
+    /// Likewise, but only for messages that make their receiver change a file.
+    FocusOnUpdates(u64),
+    /// At one in this many answers to a client that follow a change of a file.
+    Acknowledgement(u64),
+    /// When another server has answered this many rounds of a server since the last cut, as it does
+    /// for a new leader.
+    Takeover(u64),
     /// At one in this many occurrences of a shape that has not occurred lately, such as a vote.
     Rare(u64),
 }
@@ -56,7 +65,7 @@ pub(super) const ROTATION: &[&[Tactic]] = {
     use Action::*;
     use Trigger::*;
     &[
-        &[tactic(Hold, Shapes(3), [20, 200])],
+        &[tactic(Hold, Focus(150), [20, 200])],
         &[tactic(Crash, Every(50), [0, 0])],
         &[tactic(Stall, Every(10), [5, 150])],
         &[tactic(CutBusiest, Every(150), [200, 400])],
@@ -68,6 +77,6 @@ pub(super) const ROTATION: &[&[Tactic]] = {
         &[tactic(CutBusiest, Every(150), [200, 400]), tactic(Hold, Rare(3), [20, 100])],
         &[tactic(CutBusiest, Every(150), [200, 400]), tactic(Crash, Rare(4), [0, 0])],
         &[tactic(Any, Every(50), [5, 300])],
-        &[tactic(Hold, Shapes(6), [50, 300])],
+        &[tactic(Hold, Focus(150), [50, 300])],
     ]
 };
