@@ -13,8 +13,8 @@ use std::num::NonZeroU8;
 use rand_chacha::ChaCha8Rng;
 
 use self::tactics::{Action, ROTATION, Tactic, Trigger};
-use self::triggers::TriggerState;
 use self::traffic::{Occasion, Traffic};
+use self::triggers::TriggerState;
 use crate::protocol::pacing::StepSummary;
 use crate::protocol::{NodeId, Span};
 use crate::random::{Purpose, below, between, stream};
@@ -73,7 +73,7 @@ impl PlanStrategy {
             stream,
             filter: self.fault_filter(&plan),
             tactics: Vec::new(),
-traffic: Traffic::new(servers),
+            traffic: Traffic::new(servers),
             unit: (scale / 1_000).max(Span::micros(1)),
             waits_until: scale / 1_000 * PATIENCE,
         };
@@ -143,7 +143,7 @@ impl Nemesis<'_> {
                 let mut sampled = self.sample(tactic, (node, target), at);
                 sampled.retain_mut(|timed| self.filter.admits(timed));
                 faults.extend(sampled);
-                if matches!(tactic.action, Action::Cut | Action::CutBusiest) {
+                if tactic.action == Action::Cut {
                     self.traffic.forget_rounds();
                 }
                 if stops_servers(tactic.action) {
@@ -180,7 +180,8 @@ impl Nemesis<'_> {
 
     /// Returns whether the earlier faults leave room for another.
     fn is_ready(&self, tactic: Tactic, target: NodeId, at: Span, faults: &[TimedFault]) -> bool {
-        let is_waiting = at < self.waits_until && matches!(tactic.trigger, Trigger::Every(_) | Trigger::Acknowledgement(_));
+        let is_waiting = at < self.waits_until
+            && matches!(tactic.trigger, Trigger::Every(_) | Trigger::Acknowledgement(_));
         if faults.len() >= MAX_FAULTS || is_waiting && stops_servers(tactic.action) {
             return false;
         }
@@ -189,14 +190,19 @@ impl Nemesis<'_> {
         match tactic.action {
             Action::Crash | Action::CrashAll | Action::Any => may_crash,
             Action::CrashDuringPause => {
-                may_crash && active.any(|timed| long_paused(timed, at).is_some_and(|node| self.traffic.last_peer(node) == Some(target)))
+                may_crash
+                    && active.any(|timed| {
+                        long_paused(timed, at)
+                            .is_some_and(|node| self.traffic.last_peer(node) == Some(target))
+                    })
             }
             Action::Pause => active.count() == 0,
-Action::PauseClient => active.count() + 1 < self.clients().len(),
+            Action::CutBusiest => !active.any(|timed| timed.fault.is_partition()),
+            Action::PauseClient => active.count() + 1 < self.clients().len(),
             Action::AlignClients => {
                 faults.last().is_none_or(|last| last.at + last.lasts + last.lasts / 8 < at)
             }
-            Action::Cut | Action::CutBusiest => !active.any(|timed| {
+            Action::Cut => !active.any(|timed| {
                 let is_new = at < timed.at + self.unit * MIN_CUT;
                 matches!(&timed.fault, Fault::Circle { nodes, .. } if nodes[0] == target || is_new)
             }),
@@ -235,9 +241,15 @@ Action::PauseClient => active.count() + 1 < self.clients().len(),
                 let cut = |other: &NodeId| Fault::Circle { nodes: vec![target, *other], reach: 0 };
                 let mut faults = Vec::from_iter(others.map(cut).map(timed));
                 // A client that misses the failover still asks the old leader.
-                if tactic.action == Action::CutBusiest && strategy.kinds.pauses && clients.len() > 1 {
-                    let fault = Fault::Pause(pick(stream, &clients));
-                    faults.push(TimedFault { at, lasts: lasts * 3 / 4, fault });
+                if tactic.action == Action::CutBusiest && strategy.kinds.pauses && clients.len() > 1
+                {
+                    let (spared, lasts) = (pick(stream, &clients), lasts * 3 / 4);
+                    let paused = clients.into_iter().filter(|client| *client != spared);
+                    faults.extend(paused.map(|it| TimedFault {
+                        at,
+                        lasts,
+                        fault: Fault::Pause(it),
+                    }));
                 }
                 faults
             }
@@ -271,7 +283,7 @@ fn end_replaced(action: Action, at: Span, faults: &mut [TimedFault]) -> Vec<usiz
     let mut indices = Vec::new();
     for (index, timed) in faults.iter_mut().enumerate() {
         let end = match (action, &timed.fault) {
-            (Action::Cut | Action::CutBusiest, Fault::Circle { .. }) => at,
+            (Action::Cut, Fault::Circle { .. }) => at,
             (Action::CrashDuringPause, _) if long_paused(timed, at).is_some() => at + RESTART_TIME,
             _ => continue,
         };

@@ -65,18 +65,18 @@ pub(super) const ROTATION: &[&[Tactic]] = {
     use Action::*;
     use Trigger::*;
     &[
-        &[tactic(Hold, Focus(150), [20, 200])],
+        &[tactic(Hold, FocusOnUpdates(300), [150, 300])],
         &[tactic(Crash, Every(50), [0, 0])],
-        &[tactic(Stall, Every(10), [5, 150])],
-        &[tactic(CutBusiest, Every(150), [200, 400])],
+        &[tactic(Stall, Every(3), [5, 80])],
+        &[tactic(CutBusiest, Every(30), [200, 400])],
         &[tactic(AlignClients, Every(10), [30, 60])],
-        &[tactic(Hold, Every(20), [10, 300])],
-        &[tactic(CrashAll, Every(150), [0, 0])],
-        &[tactic(Pause, Every(60), [100, 400]), tactic(CrashDuringPause, Every(60), [0, 0])],
-        &[tactic(CutBusiest, Every(150), [200, 400]), tactic(Cut, Rare(8), [200, 400])],
-        &[tactic(CutBusiest, Every(150), [200, 400]), tactic(Hold, Rare(3), [20, 100])],
-        &[tactic(CutBusiest, Every(150), [200, 400]), tactic(Crash, Rare(4), [0, 0])],
+        &[tactic(Hold, Focus(150), [30, 300])],
+        &[tactic(CrashAll, Acknowledgement(2), [0, 0])],
+        &[tactic(Cut, Takeover(2), [200, 400])],
+        &[tactic(PauseClient, Every(20), [250, 500]), tactic(CrashDuringPause, Every(10), [0, 0])],
+        &[tactic(Hold, FocusOnUpdates(150), [50, 200]), tactic(Stall, Every(30), [10, 200])],
+        &[tactic(Cut, Acknowledgement(1), [200, 400]), tactic(Hold, Rare(3), [30, 60])],
         &[tactic(Any, Every(50), [5, 300])],
-        &[tactic(Hold, Focus(150), [50, 300])],
+        &[tactic(Hold, Every(15), [10, 300]), tactic(Crash, Rare(8), [0, 0])],
     ]
 };

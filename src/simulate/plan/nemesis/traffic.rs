@@ -91,7 +91,15 @@ impl Traffic {
         let answers = step.has_succeeded || step.sends.iter().any(|(to, _)| !self.is_server(*to));
         let is_acknowledgement =
             is_server && answers && std::mem::take(&mut self.has_unacknowledged_write);
-        let own = Occasion { node, shape, at, is_internal: false, is_update: false, is_acknowledgement, rounds: 0 };
+        let own = Occasion {
+            node,
+            shape,
+            at,
+            is_internal: false,
+            is_update: false,
+            is_acknowledgement,
+            rounds: 0,
+        };
         let sends = step.sends.iter().filter(|(to, _)| *to != node);
         Some((own, sends.map(|&(to, shape)| self.observe_message(own, to, shape)).collect()))
     }

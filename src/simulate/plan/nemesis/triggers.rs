@@ -53,12 +53,18 @@ impl TriggerState {
                 (seen.occurrences == 1 || gap >= unit.as_micros() * RARE_GAP)
                     && below(stream, odds) == 0
             }
-            Trigger::FocusOnUpdates(_) if !occasion.is_update && self.focus.is_none_or(|(focus, _)| focus != key) => false,
+            Trigger::FocusOnUpdates(_)
+                if !occasion.is_update && self.focus.is_none_or(|(focus, _)| focus != key) =>
+            {
+                false
+            }
             Trigger::Focus(period) | Trigger::FocusOnUpdates(period) => {
                 self.focus.take_if(|(_, until)| *until <= at);
                 // Except for updates, a shape that has had its turn is less likely to get another.
-                let weight = if occasion.is_internal || occasion.is_update { INTERNAL_WEIGHT } else { 1 };
-                let odds = (unit * period).as_micros() * if occasion.is_update { 1 } else { (1 + seen.times_in_focus).pow(3) };
+                let weight =
+                    if occasion.is_internal || occasion.is_update { INTERNAL_WEIGHT } else { 1 };
+                let odds = (unit * period).as_micros()
+                    * if occasion.is_update { 1 } else { (1 + seen.times_in_focus).pow(3) };
                 if self.focus.is_none()
                     && seen.occurrences > 1
                     && below(stream, odds * 2) < (gap * weight).min(odds)
