@@ -3,7 +3,8 @@
 
 use std::fs::read_to_string;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 /// Returns the resident memory of this process in bytes, if the system reports it.
 pub fn resident() -> Option<u64> {
@@ -13,36 +14,60 @@ pub fn resident() -> Option<u64> {
 /// Makes another process count toward memory limits, until this is dropped.
 #[doc(hidden)]
 #[derive(Debug)]
-pub struct CountedProcess(u32);
+pub struct CountedProcess(Arc<Usage>);
 
-fn counted_processes() -> MutexGuard<'static, Vec<u32>> {
-    static PIDS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
-    PIDS.lock().unwrap_or_else(PoisonError::into_inner)
+/// The memory of a process. Most are idle snapshots, which need not be read again.
+#[derive(Debug)]
+struct Usage {
+    pid: u32,
+    resident: AtomicU64,
+    is_stale: AtomicBool,
+}
+
+impl Usage {
+    fn read(&self, file: &str, name: &str) -> u64 {
+        kilobytes(&format!("/proc/{}/{file}", self.pid), name).unwrap_or(0)
+    }
+
+    fn resident(&self) -> u64 {
+        if self.is_stale.swap(false, Relaxed) {
+            self.resident.store(self.read("status", "VmRSS:"), Relaxed);
+        }
+        self.resident.load(Relaxed)
+    }
+}
+
+fn counted_processes() -> MutexGuard<'static, Vec<Arc<Usage>>> {
+    static PROCESSES: Mutex<Vec<Arc<Usage>>> = Mutex::new(Vec::new());
+    PROCESSES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl CountedProcess {
     pub fn new(pid: u32) -> CountedProcess {
-        counted_processes().push(pid);
-        CountedProcess(pid)
+        let usage = Arc::new(Usage { pid, resident: 0.into(), is_stale: true.into() });
+        counted_processes().push(Arc::clone(&usage));
+        CountedProcess(usage)
+    }
+
+    /// Records that the process has run, so that it may have grown.
+    pub fn note_activity(&self) {
+        self.0.is_stale.store(true, Relaxed);
     }
 }
 
 impl Drop for CountedProcess {
     fn drop(&mut self) {
-        counted_processes().retain(|pid| *pid != self.0);
+        counted_processes().retain(|usage| !Arc::ptr_eq(usage, &self.0));
     }
 }
 
 /// Returns whether this process and the counted ones together use at least `bytes`.
 pub(super) fn has_reached(bytes: u64) -> bool {
     let Some(own) = resident() else { return false };
-    let pids = counted_processes().clone();
-    let total = |file: &str, name| {
-        let sizes = pids.iter().filter_map(|pid| kilobytes(&format!("/proc/{pid}/{file}"), name));
-        own + sizes.sum::<u64>()
-    };
+    let others = counted_processes().clone();
+    let total = |size: fn(&Usage) -> u64| own + others.iter().map(|it| size(it)).sum::<u64>();
     // The first sum is cheap, but counts the pages that forks share once for each of them.
-    total("status", "VmRSS:") >= bytes && total("smaps_rollup", "Pss:") >= bytes
+    total(Usage::resident) >= bytes && total(|it| it.read("smaps_rollup", "Pss:")) >= bytes
 }
 
 /// Returns the resident memory that this process should stay below, in bytes, if the system reports

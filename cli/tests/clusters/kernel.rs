@@ -57,3 +57,14 @@ fn a_script_finds_the_programs_in_the_callers_path_with_their_data() {
     let output = project.command("run cluster.toml --logs").env("PATH", path).output().unwrap();
     assert!(output.status.success(), "{output:?}");
 }
+
+#[test]
+fn a_run_sees_nothing_that_an_earlier_one_has_left_in_its_process() {
+    let nodes = "[[nodes]]\nnames = ['a', 'b', 'c', 'd']\ncommand = './leftovers'\n\
+                 [simulation]\nsnapshots = 1\n[[clients]]";
+    let project = Project::new(&[("[[clients]]", nodes), (r#"["kill"]"#, r#"["pause"]"#)]);
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clusters/leftovers.c");
+    let compiled = Command::new("cc").args([source, "-o"]).arg(project.path("leftovers")).status();
+    assert!(compiled.unwrap().success());
+    project.run(exit::HOLDS);
+}

@@ -77,6 +77,8 @@ impl Pool {
         let slot = step.hash as usize % CACHE_SIZE;
         self.cache.resize(CACHE_SIZE, None);
         let cached = self.cache[slot].clone().filter(|cached| cached.0.repeats(&step));
+        let cached =
+            cached.or_else(|| step.is_slow_start.then(|| self.snapshots.after(&step))?.cloned());
         if let Some(cached) = cached.as_ref().filter(|cached| cached.0.is_confirmed.load(Relaxed)) {
             return Ok((cached.clone(), wire::decode(&cached.0.reply)));
         }
@@ -99,8 +101,13 @@ impl Pool {
             history.0.is_confirmed.store(true, Relaxed);
         }
         self.cache[slot] = Some(history.clone());
-        if reply.end.is_none() {
-            self.running.push((history.clone(), process));
+        match reply.end {
+            // A start that was needed twice will be needed again.
+            None if history.0.is_slow_start && history.0.is_confirmed.load(Relaxed) => {
+                self.snapshots.keep(&history, process)
+            }
+            None => self.running.push((history.clone(), process)),
+            Some(_) => {}
         }
         Ok((history, reply))
     }

@@ -105,13 +105,22 @@ impl Control {
         let mut wanted = pollfd { fd: replies.as_raw_fd(), events: POLLIN, revents: 0 };
         // SAFETY: the call gets one valid `pollfd`.
         while unsafe { poll(&mut wanted, 1, POLL_MILLIS) } <= 0 {
+            self.note_activity();
             poll_now();
+        }
+        self.note_activity();
+    }
+
+    fn note_activity(&self) {
+        if let Some((_, process)) = &self.pid {
+            process.note_activity();
         }
     }
 
     fn read_answer(&mut self) -> io::Result<u32> {
         let mut bytes = [0; size_of::<u32>()];
         self.socket.read_exact(&mut bytes)?;
+        self.note_activity();
         Ok(u32::from_ne_bytes(bytes))
     }
 
