@@ -12,6 +12,7 @@ mod golden;
 mod histories;
 mod kernel;
 mod layout;
+mod sampler;
 mod saved;
 mod setup;
 

@@ -71,6 +71,8 @@ static struct addrinfo *find(const char *host) {
 }
 
 static void request(int udp) {
+    unsigned seed;
+    if (getenv("LOG_SEED") && getrandom(&seed, sizeof seed, 0)) fprintf(stderr, "seed=%u\n", seed);
     struct timeval timeout = {.tv_usec = 100000};
     if (!getenv("NO_TIMEOUT")) setsockopt(udp, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     for (int id = 1;; id++) {
@@ -88,7 +90,8 @@ static void request(int udp) {
         record("invoke", f, sent.value);
         send(udp, &sent, sizeof sent, 0);
         while (reply.id != id && recv(udp, &reply, sizeof reply, 0) > 0) {}
-        record(reply.id != id ? "info" : reply.value == -1 ? "fail" : "ok", f, reply.value);
+        const char *timed_out = getenv("FAIL_ON_TIMEOUT") ? "fail" : "info";
+        record(reply.id != id ? timed_out : reply.value == -1 ? "fail" : "ok", f, reply.value);
     }
 }
 

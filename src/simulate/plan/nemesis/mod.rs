@@ -97,14 +97,15 @@ impl Nemesis<'_> {
     }
 
     fn allows(&self, action: Action) -> bool {
-        let PlanStrategy { kinds, nodes, may_crash, .. } = self.strategy;
+        let PlanStrategy { kinds, nodes, .. } = self.strategy;
         match action {
             Action::Hold => kinds.partitions && *nodes > 1,
             Action::Cut | Action::CutBusiest => kinds.partitions && self.traffic.servers.len() > 1,
-            Action::Stall | Action::Pause => kinds.pauses,
+            Action::Stall => kinds.pauses,
             Action::PauseClient | Action::AlignClients => kinds.pauses && self.clients().len() > 1,
-            Action::Crash | Action::CrashDuringPause => !self.crash_kinds().is_empty(),
-            Action::CrashAll => !self.crash_kinds().is_empty() && may_crash.len() > 1,
+            Action::Crash | Action::CrashAll | Action::CrashDuringPause => {
+                !self.crash_kinds().is_empty()
+            }
             Action::Any => self.strategy.has_paced_faults(),
         }
     }
@@ -168,7 +169,7 @@ impl Nemesis<'_> {
                 Action::Crash | Action::CrashAll | Action::CrashDuringPause => {
                     self.strategy.may_crash.contains(&occasion.node)
                 }
-                Action::Stall | Action::Pause | Action::Cut | Action::CutBusiest => is_server,
+                Action::Stall | Action::Cut | Action::CutBusiest => is_server,
                 Action::PauseClient => !is_server && !messages.is_empty(),
                 Action::Hold | Action::AlignClients | Action::Any => true,
             };
@@ -196,7 +197,6 @@ impl Nemesis<'_> {
                             .is_some_and(|node| self.traffic.last_peer(node) == Some(target))
                     })
             }
-            Action::Pause => active.count() == 0,
             Action::CutBusiest => !active.any(|timed| timed.fault.is_partition()),
             Action::PauseClient => active.count() + 1 < self.clients().len(),
             Action::AlignClients => {
@@ -227,7 +227,7 @@ impl Nemesis<'_> {
                 let call = NonZeroU8::MIN.saturating_add(below(stream, calls) as u8);
                 vec![timed(ProgramFault::Stall { node: target, call }.into())]
             }
-            Action::Pause | Action::PauseClient => vec![timed(Fault::Pause(target))],
+            Action::PauseClient => vec![timed(Fault::Pause(target))],
             Action::AlignClients => clients.into_iter().map(Fault::Pause).map(timed).collect(),
             Action::Crash | Action::CrashDuringPause | Action::CrashAll => {
                 let is_kill = pick(stream, &crash_kinds) == FaultChoice::Crash;

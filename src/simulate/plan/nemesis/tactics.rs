@@ -1,8 +1,8 @@
 //! The combinations of faults that paced runs of programs have.
 //!
 //! A run with every kind of fault serves no client, and so shows no wrong answer. Each run
-//! therefore has one short list of tactics. Times are in thousandths of the run's time scale, which
-//! are milliseconds times ten if the fault phase has ten seconds.
+//! therefore has one short list of tactics. Times are in thousandths of the run's time scale: 10 ms
+//! with the default `duration`. `benches/programs` measures what a change here gains.
 
 /// A kind of fault, and when to inject it.
 #[derive(Clone, Copy, Debug)]
@@ -19,8 +19,6 @@ pub(super) enum Action {
     Hold,
     /// Stalls a thread of the node, or of one to which it has sent data.
     Stall,
-    /// Pauses the node.
-    Pause,
     /// Pauses a client that has just sent a request.
     PauseClient,
     /// Pauses all clients until the same time, so that their next operations overlap.
@@ -33,7 +31,8 @@ pub(super) enum Action {
     CrashDuringPause,
     /// Cuts the node off from the other servers, but not from clients, and ends the previous cut.
     Cut,
-    /// Likewise for the server that has sent the most data lately, which is usually the leader.
+    /// Cuts off the server that has sent the most messages lately, which is usually the leader, and
+    /// pauses all clients but one.
     CutBusiest,
     /// Injects any fault that a timed run can have.
     Any,
@@ -65,7 +64,7 @@ pub(super) const ROTATION: &[&[Tactic]] = {
     use Action::*;
     use Trigger::*;
     &[
-        &[tactic(Hold, FocusOnUpdates(300), [150, 300])],
+        &[tactic(Hold, FocusOnUpdates(400), [150, 300])],
         &[tactic(Crash, Every(50), [0, 0])],
         &[tactic(Stall, Every(3), [5, 80])],
         &[tactic(CutBusiest, Every(30), [200, 400])],

@@ -1,0 +1,126 @@
+//! The faults and the runs that only programs have.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use super::{Project, exit};
+
+const KILLS: &str = r#"["kill"]"#;
+const ALL_KINDS: (&str, &str) = (KILLS, r#"["partition", "pause", "kill"]"#);
+const HOLD: &str = "hold = { from = 'c1', to = 'n1' }";
+const STALL: &str = "stall = { node = 'n1', call = 1 }";
+const RUN_PLAN: &str = "run cluster.toml --plan plan.toml --runs 1";
+
+impl Project {
+    /// Writes a plan whose faults last for 200 ms from these times. The client writes at 100 ms and
+    /// just after 500 ms.
+    fn write_plan(&self, faults: &[(u32, &str)]) {
+        let faults = faults.iter().map(|(at, fault)| {
+            format!("[[faults]]\nat = '{at}ms'\nlasts = '200ms'\nfault = {{ {fault} }}\n")
+        });
+        let plan = format!("duration = '1s'\n{}", String::from_iter(faults));
+        fs::write(self.path("plan.toml"), plan).unwrap();
+    }
+
+    fn printed(&self, line: &str) -> String {
+        String::from_utf8(self.command(line).output().unwrap().stdout).unwrap()
+    }
+}
+
+#[test]
+fn a_hold_or_a_stall_lets_a_write_take_effect_after_its_timeout() {
+    let correct = Project::new(&[ALL_KINDS]);
+    let wrong = Project::new(&[ALL_KINDS, ("CLIENT_BUG", "FAIL_ON_TIMEOUT")]);
+    for (fault, count) in [(HOLD, "holds"), (STALL, "stalls")] {
+        wrong.write_plan(&[(480, fault)]);
+        let found = wrong.expect(exit::VIOLATED, RUN_PLAN);
+        let replay = format!("replay {} --cluster cluster.toml", found["saved"].as_str().unwrap());
+        assert_eq!(wrong.expect(exit::VIOLATED, &replay)["replays"][0]["as_recorded"], true);
+        correct.write_plan(&[(150, fault)]);
+        assert_eq!(correct.expect(exit::HOLDS, RUN_PLAN)["programs"][count], 1);
+    }
+    wrong.write_plan(&[(480, "one_way = { from = 'c1', to = 'n1' }")]);
+    wrong.expect(exit::HOLDS, RUN_PLAN);
+}
+
+#[test]
+fn shrinking_removes_a_needless_stall() {
+    let project = Project::new(&[ALL_KINDS, ("SERVER_BUG", "FORGET")]);
+    project.write_plan(&[(50, STALL), (620, "kill = 'n1'")]);
+    let run = "run cluster.toml --plan plan.toml --runs 20 --details";
+    let stall = "a stall of one thread before `write`";
+    assert!(project.printed(&format!("{run} --no-shrink")).contains(stall));
+    let shrunk = project.printed(run);
+    assert!(shrunk.contains("violated") && !shrunk.contains(stall), "{shrunk}");
+}
+
+#[test]
+fn holds_come_only_with_partitions_and_stalls_only_with_pauses() {
+    for kind in ["partition", "pause", "kill"] {
+        let project = Project::new(&[(KILLS, &format!("['{kind}']"))]);
+        let counts = &project.run(exit::HOLDS)["programs"];
+        for (fault, count, needs) in [(HOLD, "holds", "partition"), (STALL, "stalls", "pause")] {
+            assert_eq!(counts[count] != 0, kind == needs, "{kind}: {counts}");
+            project.write_plan(&[(150, fault)]);
+            project.expect(if kind == needs { exit::HOLDS } else { exit::USAGE }, RUN_PLAN);
+        }
+    }
+}
+
+#[test]
+fn a_written_fault_that_never_takes_effect_is_inconclusive() {
+    let project = Project::new(&[ALL_KINDS]);
+    for fault in [(999, HOLD), (150, "stall = { node = 'n1', call = 200 }")] {
+        project.write_plan(&[fault]);
+        project.expect(exit::INCONCLUSIVE, RUN_PLAN);
+    }
+}
+
+#[test]
+fn a_paced_run_equals_the_run_of_its_printed_plan() {
+    let hosts = [(r#"["n1"]"#, "['n1', 'n2']"), (r#"["c1"]"#, "['c1', 'c2', 'c3']")];
+    let project = Project::new(&[ALL_KINDS, hosts[0], hosts[1], (r#""1s""#, "'2s'")]);
+    let mut plans = String::new();
+    for index in 0..13 {
+        let run = format!("run cluster.toml --first-run 0.{index} --runs 1 --only no-crash");
+        let plan = project.printed(&format!("{run} --print-plan"));
+        fs::write(project.path("plan.toml"), &plan).unwrap();
+        let [paced, planned] = ["", " --plan plan.toml"].map(|flag| {
+            let report = project.printed(&format!("{run}{flag} --json"));
+            serde_json::from_str::<serde_json::Value>(&report).unwrap()["digest"].take()
+        });
+        assert!(paced.is_string() && paced == planned, "{plan}");
+        plans += &plan;
+    }
+    for fault in ["hold", "stall", "circle", "pause", "crash"] {
+        assert!(plans.contains(fault), "no plan has a {fault}");
+    }
+}
+
+#[test]
+fn a_pass_needs_a_run_with_the_full_time_to_settle() {
+    let project = Project::new(&[("200ms", "2s")]);
+    let report = project.run(exit::HOLDS);
+    let [full, short] =
+        ["full_runs", "shortened_runs"].map(|it| report["programs"][it].as_u64().unwrap());
+    assert!(full >= 16 && short > 0, "{full} and {short}");
+    assert_eq!(report["paced"]["runs"], full + short - 8);
+    let only_short = "run cluster.toml --first-run 0.1 --runs 6 --no-shrink";
+    project.expect(exit::INCONCLUSIVE, only_short);
+    // A run ends early only if the service has recovered.
+    project.edit("cluster.toml", "SERVER_BUG", "READ_ONLY");
+    assert_eq!(project.expect(exit::VIOLATED, only_short)["invariant"], "progress");
+}
+
+#[test]
+fn the_start_of_a_client_depends_on_the_seed_and_changes_between_runs() {
+    let one_snapshot = ("[checks]", "[simulation]\nsnapshots = 1\n[checks]");
+    let project = Project::new(&[("CLIENT_BUG", "LOG_SEED"), one_snapshot]);
+    let [first, next, later, other] = [(1, 0), (1, 1), (1, 20), (2, 0)].map(|(seed, run)| {
+        let logs =
+            project.printed(&format!("run cluster.toml --logs --seed {seed} --first-run {run}"));
+        logs.split_whitespace().find(|word| word.starts_with("seed=")).expect(&logs).to_string()
+    });
+    assert_eq!(first, next);
+    assert_eq!(BTreeSet::from([first, later, other]).len(), 3);
+}
