@@ -62,7 +62,7 @@ fn holds_come_only_with_partitions_and_stalls_only_with_pauses() {
         for (fault, count, needs) in [(HOLD, "holds", "partition"), (STALL, "stalls", "pause")] {
             assert_eq!(counts[count] != 0, kind == needs, "{kind}: {counts}");
             project.write_plan(&[(150, fault)]);
-            project.expect(if kind == needs { exit::HOLDS } else { exit::USAGE }, RUN_PLAN);
+            project.expect(if kind == needs { exit::HOLDS } else { exit::ERROR }, RUN_PLAN);
         }
     }
 }
@@ -103,8 +103,8 @@ fn a_pass_needs_a_run_with_the_full_time_to_settle() {
     let report = project.run(exit::HOLDS);
     let [full, short] =
         ["full_runs", "shortened_runs"].map(|it| report["programs"][it].as_u64().unwrap());
-    assert!(full >= 16 && short > 0, "{full} and {short}");
-    assert_eq!(report["paced"]["runs"], full + short - 8);
+    assert!(full >= 8 && short > 0, "{full} and {short}");
+    assert_eq!(report["paced"]["runs"], full + short - 4);
     let only_short = "run cluster.toml --first-run 0.1 --runs 6 --no-shrink";
     project.expect(exit::INCONCLUSIVE, only_short);
     // A run ends early only if the service has recovered.

@@ -16,16 +16,13 @@ use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
 use crate::simulate::plan::Plan;
+use crate::simulate::plan::nemesis::AUDITED_PACED_RUNS;
 use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
-
-/// The steps of paced runs for each step of an audited timed run, which mostly waits for the nodes
-/// to settle.
-const AUDITED_PACED_SHARE: u64 = 3;
 
 /// Returns whether a violation is known, so that it ends only its own run.
 pub(crate) type IsKnown<'a> = &'a (dyn Fn(&Violation) -> bool + Sync);
@@ -207,13 +204,15 @@ impl<'a> Runner<'a> {
         Some(found)
     }
 
-    /// Adds paced runs, at least one, until they have about as many steps as the timed run, or a
-    /// multiple of that if it is audited.
+    /// Adds paced runs, at least one, until they have about as many steps as the timed run. An
+    /// audited one, which mostly waits for the nodes to settle, gets a fixed number instead.
     fn add_paced(&self, round: &mut Round, timed: u64) {
-        let is_audited = self.prepared.scenario.failure_policy().is_some();
-        let budget = round.outcome.tally.steps * if is_audited { AUDITED_PACED_SHARE } else { 1 };
+        let (runs, budget) = match self.prepared.scenario.failure_policy() {
+            Some(_) => (AUDITED_PACED_RUNS, u64::MAX),
+            None => (PACED_PER_TIMED, round.outcome.tally.steps),
+        };
         let mut spent = 0;
-        for index in 0..PACED_PER_TIMED {
+        for index in 0..runs {
             let (entry, mut outcome) = self.execute(RunId::Paced(timed, index).number());
             round.known.extend(self.take_known(&entry, &mut outcome));
             round.paced.runs += 1;

@@ -24,10 +24,12 @@ use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 
+/// The number of paced runs after each timed run of a cluster file.
+pub(in crate::simulate) const AUDITED_PACED_RUNS: u64 = 6;
 /// The usual time scale, unless the fault phase is shorter.
 const TIME_SCALE: Span = Span::seconds(10);
 /// The most crashes in a run, because restarts are costly, and the most faults of all kinds.
-const MAX_CRASHES: usize = 15;
+const MAX_CRASHES: usize = 9;
 const MAX_FAULTS: usize = 1_000;
 /// After a fault that stops servers, the next one waits for a successful operation, but no longer
 /// than this many thousandths of the time scale.
@@ -89,9 +91,9 @@ impl Nemesis<'_> {
         let (RunId::Paced(timed, index), count @ 1..) = (run, lists.len() as u64) else {
             return Vec::new();
         };
-        // About the number of paced runs after a timed one, and a prime that reaches every list.
-        let stride = if count % 5 == 0 { 7 } else { 5 };
-        let list = lists[((seed % count + timed * stride + index) % count) as usize];
+        // Each rotation starts one list further, so that the first paced runs alone reach all.
+        let position = timed * AUDITED_PACED_RUNS + index;
+        let list = lists[((seed % count + position + position / count) % count) as usize];
         let allowed = list.iter().filter(|tactic| self.allows(tactic.action));
         allowed.map(|tactic| (*tactic, TriggerState::default())).collect()
     }

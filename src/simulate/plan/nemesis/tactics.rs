@@ -65,7 +65,7 @@ pub(super) const ROTATION: &[&[Tactic]] = {
     use Trigger::*;
     &[
         &[tactic(Hold, FocusOnUpdates(400), [150, 300])],
-        &[tactic(Crash, Every(50), [0, 0])],
+        &[tactic(Crash, Every(70), [0, 0])],
         &[tactic(Stall, Every(3), [5, 80])],
         &[tactic(CutBusiest, Every(30), [200, 400])],
         &[tactic(AlignClients, Every(10), [30, 60])],
@@ -73,9 +73,9 @@ pub(super) const ROTATION: &[&[Tactic]] = {
         &[tactic(CrashAll, Acknowledgement(2), [0, 0])],
         &[tactic(Cut, Takeover(2), [200, 400])],
         &[tactic(PauseClient, Every(20), [250, 500]), tactic(CrashDuringPause, Every(10), [0, 0])],
-        &[tactic(Hold, FocusOnUpdates(150), [50, 200]), tactic(Stall, Every(30), [10, 200])],
+        &[tactic(Hold, FocusOnUpdates(200), [60, 250]), tactic(Stall, Every(50), [10, 200])],
         &[tactic(Cut, Acknowledgement(1), [200, 400]), tactic(Hold, Rare(3), [30, 60])],
-        &[tactic(Any, Every(50), [5, 300])],
-        &[tactic(Hold, Every(15), [10, 300]), tactic(Crash, Rare(8), [0, 0])],
+        &[tactic(Any, Every(70), [5, 300])],
+        &[tactic(Hold, Every(15), [10, 300])],
     ]
 };
