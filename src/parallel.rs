@@ -16,7 +16,7 @@ use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 /// The stack size of the pool's threads. It is the usual size for a main thread, so that user code
 /// which fits there also fits in the pool.
-const STACK_BYTES: usize = 8 << 20;
+pub(crate) const STACK_BYTES: usize = 8 << 20;
 
 /// The number of parts per thread. Having several lets a fast thread take over from a slow one.
 const PARTS_PER_THREAD: usize = 4;

@@ -118,8 +118,8 @@ pub(crate) struct Watcher {
     resumed: usize,
     /// The number of threads for shrinking and for confirming a fix.
     pub(crate) threads: usize,
-    /// Whether a violation gets a line at once, because shrinking is slow.
-    pub(crate) announces: bool,
+    /// The title of announcements, if they are printed even without progress.
+    pub(crate) announces_as: Option<String>,
     /// Whether the command has `--reduce`, and whether to suggest it once the search is slow.
     has_reduce_flag: bool,
     suggests_reduce: bool,
@@ -219,7 +219,7 @@ impl Watcher {
             checkpoint_interval: Duration::MAX,
             resumed: 0,
             threads: cores(),
-            announces: false,
+            announces_as: None,
             has_reduce_flag: false,
             suggests_reduce: false,
         })
@@ -312,12 +312,14 @@ impl Observer for Watcher {
                 line.set_prefix(format!("{}: {violation}", line.prefix()));
                 line.set_message("shrinking");
             }
-            Display::Lines { title, .. } => {
-                *title = format!("{title}: {violation}");
-                if self.announces {
-                    to_stderr(title);
-                }
-            }
+            Display::Lines { title, .. } => *title = format!("{title}: {violation}"),
+        }
+    }
+
+    fn announce(&mut self, message: &str) {
+        match (&self.display, &self.announces_as) {
+            (Display::Hidden, Some(title)) => to_stderr(&format!("{title}: {message}")),
+            (display, _) => display.say(message),
         }
     }
 

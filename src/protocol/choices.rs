@@ -1,5 +1,7 @@
 //! The nondeterministic choices of a handler: their source, and the record of their results.
 
+use std::ops::Range;
+
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::Span;
@@ -47,6 +49,8 @@ pub struct Choices {
     pub(crate) activities: Option<Vec<Activity>>,
     /// It is `None` unless programs are being simulated.
     pub(crate) pacing: Option<Box<Pacing>>,
+    /// The choices last marked as a fault, until the shrinker takes them.
+    pub(crate) fault: Option<Range<usize>>,
 }
 
 impl Default for Choices {
@@ -73,6 +77,7 @@ impl Choices {
             descriptions,
             activities: None,
             pacing: None,
+            fault: None,
         }
     }
 
@@ -155,6 +160,12 @@ impl Choices {
         };
         self.recorded.push(Choice { taken, of: 0 });
         taken
+    }
+
+    /// Marks the last `count` choices as a fault, which the shrinker may replace with a single 0.
+    #[doc(hidden)]
+    pub fn mark_fault(&mut self, count: usize) {
+        self.fault = Some(self.recorded.len() - count..self.recorded.len());
     }
 
     /// Returns what a simulated run of programs shares with its handlers.

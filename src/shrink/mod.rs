@@ -308,6 +308,7 @@ struct Shrinker<'a, F> {
     /// The number of steps that further attempts may take.
     steps_left: u64,
     observer: &'a mut dyn Observer,
+    workers: costly::Workers,
     stopped: bool,
     /// Whether the budget has ended a stage on which minimality depends.
     is_cut_short: bool,
@@ -339,6 +340,7 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
             effort,
             steps_left,
             observer,
+            workers: costly::Workers::default(),
             stopped,
             is_cut_short: false,
             stages,

@@ -113,6 +113,12 @@ pub trait Observer {
         let _ = description;
     }
 
+    /// Called when a run of programs has just failed, and again if the failure is not confirmed.
+    #[doc(hidden)]
+    fn announce(&mut self, message: &str) {
+        let _ = message;
+    }
+
     /// Returns whether an open-ended campaign has done enough runs. Called periodically. The
     /// default ends it at once.
     fn enough(&mut self) -> bool {

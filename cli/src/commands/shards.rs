@@ -216,6 +216,10 @@ impl Observer for Writer<'_> {
         self.watcher.interrupt(grace)
     }
 
+    fn announce(&mut self, message: &str) {
+        self.watcher.announce(message);
+    }
+
     fn threads(&self) -> usize {
         self.watcher.threads()
     }

@@ -262,7 +262,7 @@ pub(super) fn run_and_report(
     let title = format!("{} {scenario}", model.name());
     let mut watcher = Watcher::new(&title, resources, session.progress)?;
     watcher.threads = campaign.threads;
-    watcher.announces = session.runs_programs();
+    watcher.announces_as = Some(title);
     let ((mut report, paced, mut facts), mut save_error) =
         run_campaign(session, model, request, campaign, effort, flags, &mut watcher)?;
     // The assumptions of the kernel qualify a pass, and would bury any other result.

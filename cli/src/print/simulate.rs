@@ -46,7 +46,7 @@ pub(crate) fn print(
     let named = SystemReport { scenario: context.scenario.to_string(), ..report.system.clone() };
     page.fit(style.width);
     let is_brief =
-        style.is_brief(report.failure.as_ref().is_some_and(|run| run.counterexample.is_some()));
+        !style.details && report.failure.as_ref().is_some_and(|run| run.counterexample.is_some());
     headline(page, Engine::Simulate, &named, &report.verdict);
     // Shrinking can change the reason. The one at the top must describe the diagram below it.
     match (

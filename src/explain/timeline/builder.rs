@@ -17,7 +17,7 @@ pub(super) fn rows(scenario: &AnyScenario, trace: &[AnyStep]) -> (Vec<Row>, Vec<
         scenario,
         rows: Vec::new(),
         notes: Vec::new(),
-        links: Links::default(),
+        links: Links::new(scenario.protocol.runtime().max_latency()),
         suspended: vec![None; scenario.nodes],
         is_down: vec![false; scenario.nodes],
     };

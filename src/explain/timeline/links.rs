@@ -13,6 +13,8 @@ use crate::words::pluralize;
 
 /// The shortest delay or silence that is pointed out.
 const LONG_DELAY: Span = Span::millis(500);
+/// The same for a message on a network with a low bound on latency.
+const MIN_DELAY: Span = Span::millis(20);
 
 /// Where and when something happens.
 #[derive(Clone, Copy)]
@@ -32,8 +34,13 @@ impl Moment {
 
     /// Returns the time until `end`, if it is long.
     fn long_delay(self, end: Option<Span>) -> Option<Span> {
+        self.delay_from(LONG_DELAY, end)
+    }
+
+    /// Returns the time until `end`, if it is at least `min`.
+    fn delay_from(self, min: Span, end: Option<Span>) -> Option<Span> {
         let delay = Span::micros(end?.as_micros().checked_sub(self.latest?.as_micros())?);
-        (delay >= LONG_DELAY).then_some(delay)
+        (delay >= min).then_some(delay)
     }
 }
 
@@ -79,9 +86,14 @@ pub(super) struct Links {
     /// Past backlogs, with their durations.
     silences: Vec<(Backlog, Span)>,
     latest: Option<Span>,
+    max_latency: Option<Span>,
 }
 
 impl Links {
+    pub fn new(max_latency: Option<Span>) -> Links {
+        Links { max_latency, ..Links::default() }
+    }
+
     /// Starts a step.
     pub fn advance(&mut self, step: usize, node: NodeId, time: Option<Span>) -> Moment {
         self.latest = self.latest.max(time);
@@ -167,8 +179,11 @@ impl Links {
                 }
             }
         }
+        // Well above the bound on latency, a delay is a fault.
+        let late =
+            self.max_latency.map_or(LONG_DELAY, |max| (max * 2).clamp(MIN_DELAY, LONG_DELAY));
         let row = |message: Message| {
-            let delay = message.sent.long_delay(now.time);
+            let delay = message.sent.delay_from(late, now.time);
             let delay = delay.map(|delay| format!("sent {} earlier", seconds(delay)));
             let remark = is_duplicate.then(|| "duplicate".to_string()).or(delay);
             message.row(now, RowKind::Message, remark)

@@ -5,11 +5,13 @@
 //! step is gone too, the delivery is skipped: removing a step removes the exchange that it began.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
+use std::ops::Range;
+use std::sync::Arc;
 
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Violation;
 use crate::shrink::costly::crashes::adds_power_failure;
+use crate::shrink::costly::{delays, restart_cost};
 use crate::shrink::lenient::same_failure;
 use crate::system::sent_messages::{SendOrigin, SentMessages};
 use crate::system::starts::initial_step_count;
@@ -28,6 +30,10 @@ pub(super) enum Edit {
     Remove,
     /// Omits the choices that only postpone the step's effects.
     Simplify,
+    /// Omits the fault that the plan has imposed on the step, such as the stall of a thread.
+    OmitFault,
+    /// Delivers a late message on time.
+    Hasten,
 }
 
 /// A step with its effects.
@@ -36,6 +42,8 @@ pub(super) struct Record {
     pub(super) step: AnyStep,
     /// The number of choices that [`Edit::Simplify`] keeps, if it changes the step.
     pub(super) essential_choices: Option<usize>,
+    /// The choices that [`Edit::OmitFault`] replaces.
+    pub(super) fault_choices: Option<Range<usize>>,
     /// Whether the step neither sent a message nor emitted an event.
     pub(super) is_silent: bool,
     sends: Vec<(NodeId, Value)>,
@@ -46,9 +54,10 @@ pub(super) struct Record {
 pub(super) struct Baseline {
     starts: Vec<AnyStep>,
     initial: SearchState,
-    pub(super) records: Vec<Rc<Record>>,
+    pub(super) records: Vec<Arc<Record>>,
     /// For each record, the id of the step that sent its message.
     origins: Vec<Option<SendOrigin>>,
+    positions: BTreeMap<StepId, usize>,
 }
 
 impl Baseline {
@@ -59,9 +68,7 @@ impl Baseline {
         for (id, step) in trace.iter().enumerate().skip(initial_step_count(trace)) {
             replay.take(id, step.clone());
         }
-        let mut baseline = Baseline { starts, initial, records: Vec::new(), origins: Vec::new() };
-        baseline.replace(replay.records);
-        baseline
+        Baseline::from_records(starts, initial, replay.records)
     }
 
     pub(super) fn trace(&self) -> Vec<AnyStep> {
@@ -69,35 +76,62 @@ impl Baseline {
     }
 
     pub(super) fn position(&self, id: StepId) -> Option<usize> {
-        self.records.binary_search_by_key(&id, |record| record.id).ok()
+        self.positions.get(&id).copied()
     }
 
-    /// Edits the steps with the sorted `ids`, and keeps the result if it fails like `target`.
-    /// Returns the number of steps replayed, and the violation.
+    /// Returns the position of the step that sent the message of the step at `position`.
+    pub(super) fn sender(&self, position: usize) -> Option<usize> {
+        self.position(self.origins[position]?.step)
+    }
+
+    /// Edits the steps with the sorted `ids`. Returns the cost in steps, and the result if it fails
+    /// like `target`.
     pub(super) fn attempt(
-        &mut self,
+        &self,
         scenario: &AnyScenario,
         edit: Edit,
         ids: &[StepId],
         target: &Violation,
-    ) -> (usize, Option<Violation>) {
-        let first = self.position(ids[0]).expect("the step is in the trace");
+    ) -> (u64, Option<(Baseline, Violation)>) {
+        let is_selected = |record: &Record| ids.binary_search(&record.id).is_ok();
+        let schedule = match edit {
+            Edit::Hasten => delays::hasten(scenario, self, is_selected),
+            _ => (0..self.records.len()).map(|position| (position, None)).collect(),
+        };
+        let is_changed = |index: &usize| {
+            schedule[*index] != (*index, None) || is_selected(&self.records[*index])
+        };
+        let first = (0..schedule.len()).find(is_changed).expect("a step is selected");
         let checkpoint = |index: usize| Some((index, self.records[index].before.as_ref()?));
         let (start, state) = (0..=first).rev().find_map(checkpoint).unwrap_or((0, &self.initial));
         let mut replay =
             Replay::new(scenario, state.clone(), &self.records[..start], self.records.len());
         let mut violation = None;
-        for (record, origin) in self.records.iter().zip(&self.origins).skip(start) {
+        let mut hastened = BTreeSet::new();
+        for &(position, time) in &schedule[start..] {
+            let (record, origin) = (&self.records[position], &self.origins[position]);
             let mut step = record.step.clone();
+            if let Some(time) = time {
+                delays::set_time(&mut step, time);
+                hastened.insert(step.node);
+            } else if hastened.contains(&step.node) {
+                replay.mark_overdue(record);
+            }
             match ids.binary_search(&record.id).map(|_| edit) {
                 Ok(Edit::Remove) => {
-                    replay.remove(record);
+                    replay.mark_overdue(record);
                     continue;
                 }
                 Ok(Edit::Simplify) => {
                     step.choices.truncate(record.essential_choices.unwrap_or(usize::MAX));
                 }
-                Err(_) => {}
+                Ok(Edit::OmitFault) => {
+                    if let Some(range) = record.fault_choices.clone() {
+                        step.choices.resize(step.choices.len().max(range.end), 0);
+                        step.choices.splice(range, [0]);
+                    }
+                }
+                Ok(Edit::Hasten) | Err(_) => {}
             }
             let Some(step) = replay.adapt(step, *origin) else { continue };
             replay.take(record.id, step);
@@ -107,28 +141,28 @@ impl Baseline {
                 break;
             }
         }
-        let steps = replay.records.len() - start;
-        let violation = violation.filter(|_| {
-            let shrunk = Vec::from_iter(replay.records.iter().map(|record| record.step.clone()));
-            !adds_power_failure(scenario, &self.trace(), &shrunk)
-        });
-        if violation.is_some() {
-            self.replace(replay.records);
-        }
-        (steps, violation)
+        let taken = replay.records[start..].iter().map(|record| &record.step);
+        let cost = taken.len() as u64 + restart_cost(scenario, taken);
+        let Some(violation) = violation else { return (cost, None) };
+        let shrunk = Self::from_records(self.starts.clone(), self.initial.clone(), replay.records);
+        let is_better = !adds_power_failure(scenario, &self.trace(), &shrunk.trace())
+            && (edit != Edit::Hasten
+                || delays::count(scenario, &shrunk) < delays::count(scenario, self));
+        (cost, is_better.then_some((shrunk, violation)))
     }
 
-    fn replace(&mut self, records: Vec<Rc<Record>>) {
+    fn from_records(starts: Vec<AnyStep>, initial: SearchState, records: Vec<Arc<Record>>) -> Self {
         let mut messages = SentMessages::default();
-        self.origins.clear();
+        let mut origins = Vec::new();
         for record in &records {
-            self.origins.push(messages.take(&record.step));
+            origins.push(messages.take(&record.step));
             for (index, (to, message)) in record.sends.iter().enumerate() {
                 let origin = SendOrigin { step: record.id, index };
                 messages.add(record.step.node, *to, message, Some(origin));
             }
         }
-        self.records = records;
+        let positions = records.iter().map(|record| record.id).zip(0..).collect();
+        Baseline { starts, initial, records, origins, positions }
     }
 }
 
@@ -136,13 +170,13 @@ struct Replay<'a> {
     scenario: &'a AnyScenario,
     state: SearchState,
     out: AnyOutbox,
-    records: Vec<Rc<Record>>,
+    records: Vec<Arc<Record>>,
     checkpoint_interval: usize,
     /// The messages that replace those of the baseline, by sending step and index.
     replaced: BTreeMap<(StepId, usize), Value>,
     /// The messages that replace none, by sender and receiver.
     added: BTreeMap<(NodeId, NodeId), Vec<Value>>,
-    /// The timers whose last timeout had an effect, and was removed.
+    /// The timers whose last timeout had an effect and was removed, or that were set earlier.
     overdue: BTreeSet<(NodeId, Value)>,
 }
 
@@ -150,7 +184,7 @@ impl<'a> Replay<'a> {
     fn new(
         scenario: &'a AnyScenario,
         state: SearchState,
-        prefix: &[Rc<Record>],
+        prefix: &[Arc<Record>],
         length: usize,
     ) -> Self {
         Replay {
@@ -165,7 +199,7 @@ impl<'a> Replay<'a> {
         }
     }
 
-    fn remove(&mut self, record: &Record) {
+    fn mark_overdue(&mut self, record: &Record) {
         if let AnyAct::Timeout(timer) = &record.step.act
             && !record.is_silent
         {
@@ -218,10 +252,11 @@ impl<'a> Replay<'a> {
             self.out.choices.recorded.len().checked_sub(incidental).filter(|_| incidental > 0);
         let sends = self.out.sends.clone();
         let is_silent = sends.is_empty() && self.out.events.is_empty();
-        self.records.push(Rc::new(Record {
+        self.records.push(Arc::new(Record {
             id,
             step,
             essential_choices,
+            fault_choices: self.out.choices.fault.take(),
             is_silent,
             sends,
             before,

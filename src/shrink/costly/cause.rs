@@ -8,10 +8,14 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{NodeId, Span};
 use crate::random::{Purpose, below, between, stream};
+use crate::scenario::Violation;
+use crate::shrink::costly::workers::Attempt;
 use crate::shrink::lenient::same_kind;
 use crate::shrink::{Origin, TraceShrinker};
+use crate::simulate::campaign::sampler::PACED_PER_TIMED;
 use crate::simulate::plan::strategy::pick;
-use crate::simulate::{Fault, Plan, record};
+use crate::simulate::{Fault, Plan, RunId, record};
+use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Removing steps is the better way to shrink a trace of this length.
 const SHORT_ENOUGH: usize = 100;
@@ -56,7 +60,10 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
     let trace = shrinker.failing.clone();
     let violation = shrinker.violation.clone();
     // This fails for a trace that was shrunk before, whose run is longer.
-    let Some(mut best) = attempt(shrinker, origin.clone(), trace.len() as u64) else { return };
+    let repeat = Simulator::of(shrinker).attempt(origin.clone(), trace.len());
+    let (steps, found) = repeat();
+    shrinker.count_attempt(steps);
+    let Some(mut best) = found.map(|found| keep(shrinker, found)) else { return };
     let mut random = stream(origin.seed, origin.run, Purpose::Plan);
     let [first, second] = PHASES;
     shrinker.with_half_budget(|shrinker| improve(shrinker, &mut best, first, &mut random));
@@ -72,40 +79,93 @@ fn improve(
     variations: &[Variation],
     random: &mut ChaCha8Rng,
 ) {
-    let mut misses = 0;
-    while misses < PATIENCE && shrinker.failing.len() > SHORT_ENOUGH && !shrinker.is_exhausted() {
-        let mut candidate = best.clone();
-        candidate.vary(pick(random, variations), shrinker.scenario.nodes, random);
-        if is_heads(random) {
-            simplify_network(&mut candidate.origin.plan, random);
-        }
-        if is_heads(random) || candidate.origin == best.origin {
-            candidate.origin.run = shrinker.tries;
-        }
-        // A run that goes on for twice as long as expected has missed the failure.
+    let mut give_up_at = shrinker.tries + PATIENCE;
+    while shrinker.failing.len() > SHORT_ENOUGH {
+        let simulator = Simulator::of(shrinker);
         let steps = shrinker.failing.len();
-        let expected = (steps as u64).saturating_mul(candidate.end) / best.end;
-        let limit = (2 * expected + SHORT_ENOUGH as u64).min(steps as u64);
-        if let Some(failed) = attempt(shrinker, candidate.origin, limit) {
-            *best = failed;
+        let mut cursor = (random.clone(), shrinker.tries..give_up_at);
+        let found = shrinker.first_success(&mut cursor, |(random, numbers)| {
+            let number = numbers.next()?;
+            let mut candidate = best.clone();
+            candidate.vary(pick(random, variations), simulator.scenario.nodes, random);
+            if is_heads(random) {
+                simplify_network(&mut candidate.origin.plan, random);
+            }
+            if is_heads(random) || candidate.origin == best.origin {
+                candidate.origin.run = other_run(&simulator.scenario, best.origin.run, number);
+            }
+            // A run that goes on for twice as long as expected has missed the failure.
+            let expected = (steps as u64).saturating_mul(candidate.end) / best.end;
+            let limit = (2 * expected as usize + SHORT_ENOUGH).min(steps);
+            Some(simulator.attempt(candidate.origin, limit))
+        });
+        *random = cursor.0;
+        let Some(found) = found else { return };
+        *best = keep(shrinker, found);
+        if shrinker.failing.len() < steps {
+            give_up_at = shrinker.tries + PATIENCE;
         }
-        misses = if shrinker.failing.len() < steps { 0 } else { misses + 1 };
     }
 }
 
-/// Simulates up to `limit` steps, and keeps the trace if it fails in the same way and is no longer.
-fn attempt(shrinker: &mut TraceShrinker<'_>, mut origin: Origin, limit: u64) -> Option<Candidate> {
-    let mut scenario = shrinker.scenario.clone();
-    scenario.storm.steps = limit;
-    let only = Some(shrinker.violation.invariant.as_str());
-    let (outcome, trace) = record(&scenario, &origin.plan, (origin.seed, origin.run), only);
-    shrinker.count_attempt(outcome.tally.steps);
-    let violation = outcome.violation.filter(|found| {
-        trace.len() <= shrinker.failing.len() && same_kind(&scenario, found, &shrinker.violation)
-    })?;
+/// Returns a run with other random streams. The programs of an audited run are slow to start, so it
+/// stays among the runs that share their first starts.
+fn other_run(scenario: &AnyScenario, run: u64, number: u64) -> u64 {
+    match scenario.failure_policy() {
+        Some(_) => {
+            let index = 1 + number % (PACED_PER_TIMED - 1);
+            RunId::Paced(RunId::of(run).timed(), index).number()
+        }
+        None => number,
+    }
+}
+
+fn keep(shrinker: &mut TraceShrinker<'_>, found: FailedRun) -> Candidate {
+    let FailedRun { mut origin, trace, violation, end } = found;
     shrinker.accept(trace, violation);
-    origin.plan.faults.retain(|timed| timed.at <= outcome.lasted);
-    Some(Candidate { origin, end: outcome.lasted.as_micros().max(1) })
+    origin.plan.faults.retain(|timed| timed.at <= end);
+    Candidate { origin, end: end.as_micros().max(1) }
+}
+
+/// A run that fails in the same way as the original.
+pub(super) struct FailedRun {
+    pub(super) origin: Origin,
+    pub(super) trace: Vec<AnyStep>,
+    pub(super) violation: Violation,
+    end: Span,
+}
+
+/// Creates the attempts that simulate a plan.
+#[derive(Clone)]
+pub(super) struct Simulator {
+    scenario: AnyScenario,
+    target: Violation,
+    /// The length of the longest trace that is a success.
+    pub(super) max_len: usize,
+}
+
+impl Simulator {
+    pub(super) fn of(shrinker: &TraceShrinker<'_>) -> Simulator {
+        let (scenario, target) = (shrinker.scenario.clone(), shrinker.violation.clone());
+        Simulator { scenario, target, max_len: shrinker.failing.len() }
+    }
+
+    /// Returns an attempt that simulates up to `limit` steps.
+    pub(super) fn attempt(&self, origin: Origin, limit: usize) -> Attempt<FailedRun> {
+        let Simulator { mut scenario, target, max_len } = self.clone();
+        scenario.storm.steps = limit as u64;
+        Box::new(move || {
+            let streams = (origin.seed, origin.run);
+            let (outcome, trace) =
+                record(&scenario, &origin.plan, streams, Some(&target.invariant));
+            let cost = outcome.tally.steps + super::restart_cost(&scenario, &trace);
+            let violation = outcome
+                .violation
+                .filter(|found| trace.len() <= max_len && same_kind(&scenario, found, &target));
+            let end = outcome.lasted;
+            (cost, violation.map(|violation| FailedRun { origin, trace, violation, end }))
+        })
+    }
 }
 
 impl Candidate {

@@ -3,32 +3,41 @@
 //! Only about a thousand attempts are affordable, and a trace may have more steps than that. So:
 //!
 //! - `cause` simulates again with less time and fewer faults, clients and requests.
-//! - `prune` removes groups of steps, and `baseline` replays what remains.
+//! - `prune` removes groups of steps, and `baseline` replays what remains. `delays` finds the
+//!   messages that may not need to be late.
 //! - The stages for plain state machines follow only if the trace has become short. `timing`
 //!   rejects their results if those depend on impossible times, and `crashes` on other faults.
 //!
 //! `stall` shrinks the plan of a run that makes no progress, and `whole_runs` that of a trace from
-//! which no step may be removed.
+//! which no step may be removed. `workers` spreads the attempts over threads.
 
 mod baseline;
 mod cause;
 mod crashes;
+mod delays;
 mod prune;
 pub(super) mod stall;
 mod timing;
 mod whole_runs;
+mod workers;
+
+pub(super) use workers::Workers;
 
 use crate::protocol::Protocol;
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, TraceShrinker, steps};
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::AnyScenario;
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
 /// The default budget in steps, for each state that a search can afford: the least and the most.
 const STEPS_PER_STATE: [u64; 2] = [12, 60];
 /// Within these limits, the budget pays for this many attempts of the original length.
 const FULL_ATTEMPTS: u64 = 60;
+/// Simulating an audited run again may cost this many attempts of the original length.
+const AUDITED_RERUNS: u64 = 16;
 /// Starting or restoring a node counts as this many steps.
 const STEPS_PER_NODE: u64 = 10;
+/// Likewise for a restart in an audited run, which loads an executable.
+const STEPS_PER_RESTART: u64 = 100;
 /// The longest trace from which all pairs of steps are removed in turn.
 const MAX_LEN_FOR_PAIRS: usize = 28;
 /// The longest trace for which a search has a chance to finish.
@@ -55,6 +64,12 @@ pub(super) fn cost(scenario: &AnyScenario, steps: u64) -> u64 {
     steps + STEPS_PER_NODE * scenario.nodes as u64
 }
 
+/// Returns the number of steps that the restarts among `steps` count as.
+fn restart_cost<'a>(scenario: &AnyScenario, steps: impl IntoIterator<Item = &'a AnyStep>) -> u64 {
+    let restarts = steps.into_iter().filter(|it| matches!(it.act, AnyAct::Restart | AnyAct::Wiped));
+    scenario.failure_policy().map_or(0, |_| STEPS_PER_RESTART * restarts.count() as u64)
+}
+
 pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) -> Minimality {
     if whole_runs::are_needed(shrinker) {
         return match origin {
@@ -65,7 +80,13 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) 
     // The last stages ignore times, on which the nodes of an audited run depend.
     let is_audited = shrinker.scenario.failure_policy().is_some();
     if let Some(origin) = origin {
+        // A rare failure seldom recurs in another run, so pruning gets most of the budget.
+        let share = AUDITED_RERUNS * (shrinker.failing.len() as u64).max(400);
+        let is_limited = is_audited && shrinker.effort.has_default_tries();
+        let reserved = if is_limited { shrinker.steps_left.saturating_sub(2 * share) } else { 0 };
+        shrinker.steps_left -= reserved;
         shrinker.with_optional_budget(|shrinker| cause::shrink(shrinker, origin));
+        shrinker.steps_left += reserved;
         shrinker.stage("fault plan");
     }
     if is_audited || length(shrinker) > MAX_LEN_FOR_SEARCH {

@@ -2,11 +2,14 @@
 //! always tried next, so the first attempts gain the most.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
+use std::sync::Arc;
 
 use crate::protocol::NodeId;
 use crate::shrink::costly::baseline::{Baseline, Edit, Record, StepId};
+use crate::shrink::costly::delays;
 use crate::shrink::{TraceShrinker, steps};
-use crate::system::untyped::{AnyAct, Value};
+use crate::system::untyped::{AnyAct, AnyScenario, Value};
 
 /// The groups that a step can belong to.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -24,42 +27,128 @@ enum Group {
     LossAndDuplication,
     Crashes,
     Inputs,
+    Single(StepId),
 }
 
-/// Groups of steps to edit. Each is halved at most `depth` times.
+/// Groups of steps to edit.
 struct Pass {
     edit: Edit,
-    depth: u32,
-    groups: fn(&Record) -> Vec<Group>,
+    split: Split,
+    groups: fn(&Place<'_>) -> Vec<Group>,
 }
 
-const PASSES: [Pass; 5] = [
-    // Stalls go first, because any step, even an ACK, may be the one that ends a stall.
-    Pass { edit: Edit::Simplify, depth: 5, groups: postponed },
-    Pass { edit: Edit::Remove, depth: 1, groups: network_faults },
-    Pass { edit: Edit::Remove, depth: 1, groups: classes },
-    Pass { edit: Edit::Remove, depth: u32::MAX, groups: exchanges },
-    Pass { edit: Edit::Remove, depth: u32::MAX, groups: chunks },
+/// What is tried after a group has turned out to be needed.
+#[derive(Clone, Copy)]
+enum Split {
+    /// Both halves, down to this depth.
+    Halves(u32),
+    /// Its later half.
+    Tail,
+}
+
+const FULLY: Split = Split::Halves(u32::MAX);
+
+/// A step in its trace.
+struct Place<'a> {
+    scenario: &'a AnyScenario,
+    baseline: &'a Baseline,
+    position: usize,
+}
+
+impl Deref for Place<'_> {
+    type Target = Record;
+
+    fn deref(&self) -> &Record {
+        &self.baseline.records[self.position]
+    }
+}
+
+const fn remove(groups: fn(&Place<'_>) -> Vec<Group>, split: Split) -> Pass {
+    Pass { edit: Edit::Remove, split, groups }
+}
+
+/// This goes first, because any step, even an ACK, may be the one that applies postponed effects.
+const POSTPONED: Pass = Pass { edit: Edit::Simplify, split: Split::Halves(5), groups: postponed };
+const STALLS: Pass = Pass { edit: Edit::OmitFault, split: FULLY, groups: imposed_faults };
+const DELAYS: Pass = Pass { edit: Edit::Hasten, split: FULLY, groups: late_deliveries };
+
+/// The passes that prepare a trace for the stages of plain state machines.
+const PASSES: &[Pass] = &[
+    POSTPONED,
+    remove(network_faults, Split::Halves(1)),
+    remove(classes, Split::Halves(1)),
+    STALLS,
+    remove(exchanges, FULLY),
+    remove(chunks, FULLY),
 ];
 
-fn postponed(record: &Record) -> Vec<Group> {
+/// The passes for an audited run, whose attempts cost more. The first stage hardly changes what the
+/// programs see, so their steps are cached. The second removes only whole exchanges.
+const TRANSPORT: &[Pass] =
+    &[POSTPONED, remove(network_faults, Split::Halves(1)), remove(timers, Split::Halves(0))];
+const EXCHANGES: &[Pass] = &[
+    remove(nodes, Split::Tail),
+    remove(crashes, FULLY),
+    remove(silent, Split::Halves(1)),
+    STALLS,
+    remove(openings, FULLY),
+];
+const DETAILS: &[Pass] = &[POSTPONED, remove(singles, FULLY), STALLS, DELAYS];
+
+fn imposed_faults(record: &Place<'_>) -> Vec<Group> {
+    Vec::from_iter(record.fault_choices.as_ref().map(|_| Group::All))
+}
+
+fn late_deliveries(place: &Place<'_>) -> Vec<Group> {
+    Vec::from_iter(
+        delays::delay(place.scenario, place.baseline, place.position).map(|_| Group::All),
+    )
+}
+
+fn timers(record: &Place<'_>) -> Vec<Group> {
+    let AnyAct::Timeout(timer) = &record.step.act else { return Vec::new() };
+    vec![Group::Timer(timer.clone())]
+}
+
+fn nodes(record: &Place<'_>) -> Vec<Group> {
+    vec![Group::Node(record.step.node)]
+}
+
+fn crashes(record: &Place<'_>) -> Vec<Group> {
+    Vec::from_iter((record.step.act == AnyAct::Crash).then_some(Group::Crashes))
+}
+
+fn silent(record: &Place<'_>) -> Vec<Group> {
+    if record.is_silent { exchanges(record) } else { Vec::new() }
+}
+
+/// Leaves out immediate replies, which disappear with the step that opens their exchange.
+fn openings(record: &Place<'_>) -> Vec<Group> {
+    let sender = record.baseline.sender(record.position);
+    match sender.map(|sender| &record.baseline.records[sender].step.act) {
+        Some(AnyAct::Deliver { from, .. }) if *from == record.step.node => Vec::new(),
+        _ => exchanges(record).into_iter().take(1).collect(),
+    }
+}
+
+fn singles(record: &Place<'_>) -> Vec<Group> {
+    vec![Group::Single(record.id)]
+}
+
+fn postponed(record: &Place<'_>) -> Vec<Group> {
     Vec::from_iter(record.essential_choices.map(|_| Group::All))
 }
 
-fn network_faults(record: &Record) -> Vec<Group> {
+fn network_faults(record: &Place<'_>) -> Vec<Group> {
     let is_fault = matches!(record.step.act, AnyAct::Drop { .. } | AnyAct::Duplicate { .. });
     Vec::from_iter(is_fault.then_some(Group::LossAndDuplication))
 }
 
-fn classes(record: &Record) -> Vec<Group> {
-    let node = Group::Node(record.step.node);
-    match &record.step.act {
-        AnyAct::Timeout(timer) => vec![node, Group::Timer(timer.clone())],
-        _ => vec![node],
-    }
+fn classes(record: &Place<'_>) -> Vec<Group> {
+    nodes(record).into_iter().chain(timers(record)).collect()
 }
 
-fn exchanges(record: &Record) -> Vec<Group> {
+fn exchanges(record: &Place<'_>) -> Vec<Group> {
     let node = record.step.node;
     match &record.step.act {
         AnyAct::Timeout(timer) if record.is_silent => vec![Group::SilentTimeouts(timer.clone())],
@@ -75,7 +164,7 @@ fn exchanges(record: &Record) -> Vec<Group> {
     }
 }
 
-fn chunks(record: &Record) -> Vec<Group> {
+fn chunks(record: &Place<'_>) -> Vec<Group> {
     vec![Group::All, Group::Node(record.step.node)]
 }
 
@@ -83,56 +172,135 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>) {
     if shrinker.is_exhausted() {
         return;
     }
-    steps::keep_causal_past(shrinker);
-    let mut baseline = Baseline::new(&shrinker.scenario, &shrinker.failing);
+    if shrinker.scenario.failure_policy().is_none() {
+        steps::keep_causal_past(shrinker);
+        return Pruner::new(shrinker).repeat(PASSES);
+    }
+    Pruner::new(shrinker).run_all(TRANSPORT);
+    // Without acknowledgements, far fewer steps precede the failure causally.
+    if !shrinker.is_exhausted() {
+        steps::keep_causal_past(shrinker);
+    }
+    let mut pruner = Pruner::new(shrinker);
     loop {
-        let before = shrinker.failing.len();
-        let mut tried = BTreeSet::new();
-        for pass in &PASSES {
-            pass.run(shrinker, &mut baseline, &mut tried);
+        let before = pruner.baseline.records.len();
+        pruner.run_all(EXCHANGES);
+        // Another round is worth its cost only after one that has removed a third.
+        if 3 * pruner.baseline.records.len() >= 2 * before {
+            break;
         }
-        if shrinker.failing.len() >= before {
-            return;
+    }
+    pruner.repeat(DETAILS);
+}
+
+struct Pruner<'a, 'b> {
+    shrinker: &'a mut TraceShrinker<'b>,
+    baseline: Arc<Baseline>,
+    /// For each edit so far, the number of edits that had succeeded before it.
+    tried: Tried,
+    successes: usize,
+}
+
+type Tried = BTreeMap<(Edit, Arc<[StepId]>), usize>;
+
+/// The state of a pass.
+#[derive(Clone)]
+struct Cursor {
+    /// The size, steps and depth of each group. Of equally large groups the latest goes first: it is
+    /// cheapest, and frees earlier steps.
+    queue: BTreeSet<(usize, Arc<[StepId]>, u32)>,
+    /// The group of the last attempt. It is split unless that has succeeded.
+    last: Option<(Arc<[StepId]>, u32)>,
+    /// The groups that were tried on the current baseline.
+    tried: Vec<Arc<[StepId]>>,
+}
+
+impl Cursor {
+    fn next(&mut self, pass: &Pass, baseline: &Baseline, tried: &Tried) -> Option<Arc<[StepId]>> {
+        loop {
+            if let Some((ids, depth)) = self.last.take().filter(|(ids, _)| ids.len() > 1) {
+                let count = match pass.split {
+                    Split::Halves(max) if depth >= max => 0,
+                    Split::Halves(_) => 2,
+                    Split::Tail => 1,
+                };
+                let halves = ids.chunks(ids.len().div_ceil(2)).rev().take(count);
+                self.queue.extend(halves.map(|half| (half.len(), half.into(), depth + 1)));
+            }
+            let (size, ids, depth) = self.queue.pop_last().filter(|(size, ..)| *size > 0)?;
+            let ids: Arc<[StepId]> =
+                ids.iter().copied().filter(|id| baseline.position(*id).is_some()).collect();
+            if ids.len() < size {
+                self.queue.insert((ids.len(), ids, depth));
+                continue;
+            }
+            self.last = Some((ids.clone(), depth));
+            if !tried.contains_key(&(pass.edit, ids.clone())) && !self.tried.contains(&ids) {
+                self.tried.push(ids.clone());
+                return Some(ids);
+            }
         }
     }
 }
 
-impl Pass {
-    fn run(
-        &self,
-        shrinker: &mut TraceShrinker<'_>,
-        baseline: &mut Baseline,
-        tried: &mut BTreeSet<(Edit, Vec<StepId>)>,
-    ) {
-        let mut groups: BTreeMap<Group, Vec<StepId>> = BTreeMap::new();
-        for record in &baseline.records {
-            for group in (self.groups)(record) {
-                groups.entry(group).or_default().push(record.id);
+impl<'a, 'b> Pruner<'a, 'b> {
+    fn new(shrinker: &'a mut TraceShrinker<'b>) -> Self {
+        let baseline = Arc::new(Baseline::new(&shrinker.scenario, &shrinker.failing));
+        Pruner { shrinker, baseline, tried: Tried::new(), successes: 0 }
+    }
+
+    /// Runs `passes` until they remove neither a step nor a fault.
+    fn repeat(&mut self, passes: &[Pass]) {
+        loop {
+            let before = self.size();
+            self.run_all(passes);
+            if self.size() >= before {
+                return;
             }
         }
-        // Of equally large groups the latest goes first: it is cheapest, and frees earlier steps.
-        let mut queue = BTreeSet::from_iter(groups.into_values().map(|ids| (ids.len(), ids, 0)));
-        while let Some((size @ 1.., mut ids, depth)) = queue.pop_last()
-            && !shrinker.is_exhausted()
-        {
-            ids.retain(|id| baseline.position(*id).is_some());
-            if ids.len() < size {
-                queue.insert((ids.len(), ids, depth));
-                continue;
+    }
+
+    fn size(&self) -> [usize; 3] {
+        let records = &self.baseline.records;
+        let stalls = records.iter().filter(|record| record.fault_choices.is_some()).count();
+        [records.len(), stalls, delays::count(&self.shrinker.scenario, &self.baseline)]
+    }
+
+    /// Runs each pass once. No edit is tried twice in this round, or twice on the same trace.
+    fn run_all(&mut self, passes: &[Pass]) {
+        self.tried.retain(|_, successes| *successes == self.successes);
+        for pass in passes {
+            self.run(pass);
+        }
+    }
+
+    fn run(&mut self, pass: &Pass) {
+        let Pruner { shrinker, baseline, tried, successes } = self;
+        let scenario = Arc::new(shrinker.scenario.clone());
+        let mut groups: BTreeMap<Group, BTreeSet<StepId>> = BTreeMap::new();
+        for position in 0..baseline.records.len() {
+            let place = Place { scenario: &scenario, baseline, position };
+            for group in (pass.groups)(&place) {
+                groups.entry(group).or_default().insert(place.id);
             }
-            if tried.insert((self.edit, ids.clone())) {
-                let (steps, violation) =
-                    baseline.attempt(&shrinker.scenario, self.edit, &ids, &shrinker.violation);
-                shrinker.count_attempt(steps as u64);
-                if let Some(violation) = violation {
-                    shrinker.accept(baseline.trace(), violation);
-                    continue;
-                }
-            }
-            if size > 1 && depth < self.depth {
-                let halves = ids.chunks(size.div_ceil(2));
-                queue.extend(halves.map(|half| (half.len(), half.to_vec(), depth + 1)));
-            }
+        }
+        let queue = groups.into_values().map(|ids| (ids.len(), Arc::from_iter(ids), 0)).collect();
+        let mut cursor = Cursor { queue, last: None, tried: Vec::new() };
+        let edit = pass.edit;
+        loop {
+            let target = shrinker.violation.clone();
+            let found = shrinker.first_success(&mut cursor, |cursor| {
+                let ids = cursor.next(pass, baseline, tried)?;
+                let (scenario, baseline, target) =
+                    (scenario.clone(), baseline.clone(), target.clone());
+                Some(Box::new(move || baseline.attempt(&scenario, edit, &ids, &target)))
+            });
+            tried.extend(cursor.tried.drain(..).map(|ids| ((edit, ids), *successes)));
+            let Some((shrunk, violation)) = found else { return };
+            shrinker.accept(shrunk.trace(), violation);
+            *baseline = Arc::new(shrunk);
+            *successes += 1;
+            cursor.last = None;
         }
     }
 }

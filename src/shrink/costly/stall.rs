@@ -55,39 +55,49 @@ fn halve_fault_phase(shrinker: &mut Shrinker<'_, Rerun>) {
         let mut halves =
             vec![plan.without_period(half, end), plan.without_period(Span::ZERO, rest)];
         halves.dedup();
-        let mut streams = (0..STREAMS).map(|offset| run.wrapping_add(offset));
-        if !streams.any(|run| halves.iter().any(|half| attempt(shrinker, half.clone(), run))) {
+        let runs = (0..STREAMS).map(|offset| run.wrapping_add(offset));
+        let mut plans = runs.flat_map(|run| halves.iter().map(move |half| (half.clone(), run)));
+        if !keep_first(shrinker, &mut plans, Iterator::next) {
             return;
         }
     }
 }
 
 fn simplify(shrinker: &mut Shrinker<'_, Rerun>) {
-    let mut tree = PlanTree::new(shrinker.failing.plan.clone());
     let run = shrinker.failing.run;
-    let mut more = tree.simplify();
-    while more && !shrinker.is_exhausted() {
-        let stalls = attempt(shrinker, tree.current(), run);
-        more = if stalls { tree.simplify() } else { tree.try_another() };
+    let next = |(tree, was_kept): &mut (PlanTree, bool)| {
+        let has_more = if std::mem::take(was_kept) { tree.simplify() } else { tree.try_another() };
+        has_more.then(|| (tree.current(), run))
+    };
+    let mut cursor = (PlanTree::new(shrinker.failing.plan.clone()), true);
+    while keep_first(shrinker, &mut cursor, next) {
+        cursor.1 = true;
     }
 }
 
-/// Keeps `plan` if its run with the number `run` stalls. Returns whether it does.
-fn attempt(shrinker: &mut Shrinker<'_, Rerun>, plan: Plan, run: u64) -> bool {
+/// Keeps the first plan and run number from `next` whose run stalls. Returns whether there is one.
+fn keep_first<C: Clone>(
+    shrinker: &mut Shrinker<'_, Rerun>,
+    cursor: &mut C,
+    next: impl Fn(&mut C) -> Option<(Plan, u64)>,
+) -> bool {
     let tiny = |plan: &Plan| plan.faults.iter().filter(|timed| timed.lasts < MIN_DURATION).count();
-    if shrinker.is_exhausted()
-        || tiny(&plan) > tiny(&shrinker.failing.plan)
-        || plan.validate_for(&shrinker.scenario).is_err()
-    {
-        return false;
-    }
+    let (best, target) = (shrinker.failing.clone(), shrinker.violation.clone());
     let mut scenario = shrinker.scenario.clone();
-    scenario.storm.steps = scenario.storm.steps.min(MAX_GROWTH * (shrinker.failing.steps + 1));
-    let candidate = Rerun { plan, run, ..shrinker.failing };
-    let (outcome, journal) = candidate.count(&scenario, &shrinker.violation.invariant);
-    shrinker.count_attempt(journal.count);
-    let stall = outcome.violation.filter(|found| same_kind(&scenario, found, &shrinker.violation));
-    let Some(violation) = stall else { return false };
-    shrinker.accept(Rerun { steps: journal.count, ..candidate }, violation);
+    scenario.storm.steps = scenario.storm.steps.min(MAX_GROWTH * (best.steps + 1));
+    let found = shrinker.first_success(cursor, |cursor| {
+        let (plan, run) = std::iter::from_fn(|| next(cursor)).find(|(plan, _)| {
+            tiny(plan) <= tiny(&best.plan) && plan.validate_for(&scenario).is_ok()
+        })?;
+        let candidate = Rerun { plan, run, ..best };
+        let (scenario, target) = (scenario.clone(), target.clone());
+        Some(Box::new(move || {
+            let (outcome, journal) = candidate.count(&scenario, &target.invariant);
+            let stall = outcome.violation.filter(|found| same_kind(&scenario, found, &target));
+            (journal.count, stall.map(|found| (Rerun { steps: journal.count, ..candidate }, found)))
+        }))
+    });
+    let Some((run, violation)) = found else { return false };
+    shrinker.accept(run, violation);
     true
 }

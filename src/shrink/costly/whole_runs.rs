@@ -4,15 +4,15 @@
 //! time, such as one of convergence. In a whole run, they have had it.
 
 use crate::protocol::Span;
-use crate::shrink::lenient::same_kind;
+use crate::shrink::costly::cause::Simulator;
 use crate::shrink::{Minimality, Origin, TraceShrinker};
-use crate::simulate::{Plan, record};
+use crate::simulate::Plan;
 use crate::system::untyped::AnyAct;
 
 /// The default number of attempts.
 const ATTEMPTS: u64 = 80;
 /// The number of times that the end of the fault phase is bisected.
-const BISECTIONS: u32 = 5;
+const BISECTIONS: usize = 5;
 /// The number of random streams with which an earlier start is tried.
 const STREAMS: u64 = 3;
 /// Likewise for half of the fault phase, which is tried if more than a few faults remain.
@@ -58,24 +58,33 @@ impl Search<'_, '_> {
     /// Shortens the fault phase. The run stays the same up to its new end.
     fn end_earlier(&mut self) {
         let mut too_short = Span::ZERO;
-        for _ in 0..BISECTIONS {
-            let end = self.best.plan.stormy;
-            let middle = (too_short + end) / 2;
-            if !self.attempt(self.best.plan.without_period(middle, end), 0) {
-                too_short = middle;
-            }
+        let mut left = BISECTIONS;
+        loop {
+            let plan = self.best.plan.clone();
+            let bounds = std::iter::successors(Some(too_short), |it| Some((*it + plan.stormy) / 2));
+            let bounds = Vec::from_iter(bounds.take(left + 1));
+            let plans = bounds[1..].iter().map(|end| (plan.without_period(*end, plan.stormy), 0));
+            let Some(index) = self.keep_first(plans) else { return };
+            too_short = bounds[index];
+            left -= index + 1;
         }
     }
 
     /// Removes ever smaller groups of faults, the latest first.
     fn remove_faults(&mut self) {
-        self.attempt(Plan { loss: 0, duplication: 0, ..self.best.plan.clone() }, 0);
+        self.keep_first([(Plan { loss: 0, duplication: 0, ..self.best.plan.clone() }, 0)]);
         let mut size = self.best.plan.faults.len();
         while size > 0 {
-            for start in (0..self.best.plan.faults.len()).step_by(size).rev() {
-                let mut plan = self.best.plan.clone();
-                plan.faults.drain(start..plan.faults.len().min(start + size));
-                self.attempt(plan, 0);
+            let mut starts = Vec::from_iter((0..self.best.plan.faults.len()).step_by(size).rev());
+            loop {
+                let plan = self.best.plan.clone();
+                let without = |&start: &usize| {
+                    let mut plan = plan.clone();
+                    plan.faults.drain(start..plan.faults.len().min(start + size));
+                    (plan, 0)
+                };
+                let Some(index) = self.keep_first(starts.iter().map(without)) else { break };
+                starts.drain(..=index);
             }
             size = size.min(self.best.plan.faults.len()) / 2;
         }
@@ -85,11 +94,10 @@ impl Search<'_, '_> {
     fn start_later(&mut self) {
         let plan = self.best.plan.clone();
         let first = plan.faults.iter().map(|timed| timed.at).min().unwrap_or(plan.stormy);
-        for kept in [first / 8, first / 2] {
-            if (0..STREAMS).any(|offset| self.attempt(plan.without_period(kept, first), offset)) {
-                return;
-            }
-        }
+        let plans = [first / 8, first / 2].map(|kept| plan.without_period(kept, first));
+        self.keep_first(
+            plans.iter().flat_map(|it| (0..STREAMS).map(|offset| (it.clone(), offset))),
+        );
     }
 
     /// Tries each half of the fault phase with new random streams. If a crash has to hit a narrow
@@ -99,33 +107,31 @@ impl Search<'_, '_> {
         let middle = plan.stormy / 2;
         let halves =
             [plan.without_period(middle, plan.stormy), plan.without_period(Span::ZERO, middle)];
-        plan.faults.len() > FEW_FAULTS
-            && (1..=RESAMPLES)
-                .any(|offset| halves.iter().any(|half| self.attempt(half.clone(), offset)))
+        let plans = (1..=RESAMPLES).flat_map(|offset| halves.clone().map(|half| (half, offset)));
+        plan.faults.len() > FEW_FAULTS && self.keep_first(plans).is_some()
     }
 
-    /// Keeps `plan` if its run fails in the same way, with fewer steps or faults. `offset` changes
-    /// the random stream.
-    fn attempt(&mut self, plan: Plan, offset: u64) -> bool {
+    /// Keeps the first plan whose run fails in the same way, with fewer steps or faults, and returns
+    /// its index. Each plan has an offset that changes the random stream.
+    fn keep_first(
+        &mut self,
+        plans: impl IntoIterator<Item = (Plan, u64), IntoIter: Clone>,
+    ) -> Option<usize> {
         let Search { shrinker, best, max_steps } = self;
-        if plan == best.plan || plan.stormy < MIN_DURATION || shrinker.is_exhausted() {
-            return false;
-        }
-        let has_fewer_faults = plan.faults.len() < best.plan.faults.len();
-        let limit = if has_fewer_faults { *max_steps } else { shrinker.failing.len() - 1 };
-        let mut scenario = shrinker.scenario.clone();
-        scenario.storm.steps = limit as u64;
-        let run = best.run.wrapping_add(offset);
-        let only = Some(shrinker.violation.invariant.as_str());
-        let (outcome, trace) = record(&scenario, &plan, (best.seed, run), only);
-        shrinker.count_attempt(outcome.tally.steps);
-        let Some(violation) = outcome.violation.filter(|found| {
-            trace.len() <= limit && same_kind(&scenario, found, &shrinker.violation)
-        }) else {
-            return false;
-        };
-        shrinker.accept(trace, violation);
-        (best.plan, best.run) = (plan, run);
-        true
+        let simulator = Simulator::of(shrinker);
+        let mut cursor = (plans.into_iter().enumerate(), 0);
+        let found = shrinker.first_success(&mut cursor, |(plans, last)| {
+            let (index, (plan, offset)) =
+                plans.find(|(_, (plan, _))| *plan != best.plan && plan.stormy >= MIN_DURATION)?;
+            *last = index;
+            let has_fewer_faults = plan.faults.len() < best.plan.faults.len();
+            let mut simulator = simulator.clone();
+            simulator.max_len = if has_fewer_faults { *max_steps } else { simulator.max_len - 1 };
+            let origin = Origin { seed: best.seed, run: best.run.wrapping_add(offset), plan };
+            Some(simulator.attempt(origin, simulator.max_len))
+        })?;
+        shrinker.accept(found.trace, found.violation);
+        *best = found.origin;
+        Some(cursor.1)
     }
 }

@@ -7,6 +7,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::facts::Note;
 use crate::observer::{Observer, Progress};
 use crate::scenario::DETERMINISTIC;
+use crate::simulate::campaign::announcement::Announcement;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId};
@@ -28,6 +29,7 @@ impl CampaignTotals {
         runner: &Runner<'_>,
         kinds: &mut FailureKinds,
         on_round: &mut dyn FnMut(Round, bool),
+        announcement: &mut Announcement,
         observer: &mut dyn Observer,
     ) -> Option<String> {
         let campaign = runner.campaign;
@@ -52,8 +54,12 @@ impl CampaignTotals {
             }
             let count = BATCH.min(campaign.end() - campaign.first - self.results.runs);
             let elapsed = self.results.virtual_micros;
-            let mut rounds =
-                runner.batch(self.results.runs, count, &interrupt, &last_start).into_iter();
+            let on_failure = &mut |run, violation| {
+                announcement.make(runner.prepared.scenario, run, &violation, observer);
+            };
+            let mut rounds = runner
+                .batch(self.results.runs, count, &interrupt, &last_start, on_failure)
+                .into_iter();
             let mut interrupted = None;
             for round in
                 rounds.by_ref().map_while(|round| round.map_err(|why| interrupted = Some(why)).ok())

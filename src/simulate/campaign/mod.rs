@@ -2,11 +2,13 @@
 //!
 //! - `batches` is the main loop, and `runner` executes the runs, which `sampler` numbers.
 //! - `recording` records a failing run, and `confirmation` decides whether it counts.
+//!   `announcement` reports it before that.
 //! - `corpus` holds runs to repeat, and `declared` counts known violations and the goals of programs.
 //! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `shards` divides a campaign among machines.
 //! - `rerun` is a saved run, and `determinism` checks determinism.
 
+mod announcement;
 mod batches;
 mod confirmation;
 pub(crate) mod corpus;
@@ -28,6 +30,7 @@ use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
 use crate::random::{Purpose, stream};
 use crate::scenario::{InvariantKind, Scenario, Violation};
+use crate::simulate::campaign::announcement::Announcement;
 use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
@@ -256,7 +259,9 @@ pub(crate) fn simulate(
         known.extend(round.known);
         last = Some(round.entry);
     };
-    let stopped = stopped.or_else(|| totals.run_batches(&runner, &mut kinds, on_round, observer));
+    let mut announcement = Announcement::default();
+    let stopped = stopped
+        .or_else(|| totals.run_batches(&runner, &mut kinds, on_round, &mut announcement, observer));
     if let Some((entry, violation)) = totals.later_failure.take() {
         totals.results.failures += 1;
         if kinds.record(entry.run, &violation, 1) {
@@ -275,6 +280,7 @@ pub(crate) fn simulate(
     let mut simulation = totals.finish(scenario, campaign, failures, &kinds, stopped);
     if scenario.runs_programs() {
         simulation.confirm(&runner.prepared, &interrupt);
+        announcement.correct(&simulation, observer);
     }
     if runner.lacks_paced {
         let note = "the campaign began without paced runs, and continues without them";

@@ -1,7 +1,7 @@
 //! Executes the runs of a campaign. Each depends only on the seed and its number.
 
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock, mpsc};
 use std::thread;
 
 use splitbrain_invariants::interrupt::Interrupt;
@@ -233,18 +233,21 @@ impl<'a> Runner<'a> {
 
     /// Executes the rounds `first..first + count` in parallel and returns them in order. Rounds
     /// after an interrupted one, or after a failure that ends the campaign, may be omitted. Once
-    /// `last_start` has fired, only the first round starts.
+    /// `last_start` has fired, only the first round starts. `on_failure` is called on this thread as
+    /// soon as a run fails.
     pub(super) fn batch(
         &self,
         first: u64,
         count: u64,
         interrupt: &Interrupt,
         last_start: &Interrupt,
+        on_failure: &mut dyn FnMut(u64, Violation),
     ) -> Vec<Result<Round, String>> {
         let Campaign { threads, keep_going, .. } = *self.campaign;
         let next = AtomicU64::new(first);
-        let end = AtomicU64::new(first + count);
-        let work = || {
+        let end = Arc::new(AtomicU64::new(first + count));
+        let cancels = threads > 1 && self.prepared.scenario.runs_programs();
+        let work = |on_failure: &mut dyn FnMut(u64, Violation)| {
             let mut done = Vec::new();
             loop {
                 if next.load(Ordering::Relaxed) > first && last_start.reason().is_some() {
@@ -254,7 +257,13 @@ impl<'a> Runner<'a> {
                 if index >= end.load(Ordering::Relaxed) {
                     return done;
                 }
-                let round = interrupt.run(|| self.round(index));
+                let cancellable = cancels.then(|| cancel_past(&end, index, interrupt));
+                let round = cancellable.as_ref().unwrap_or(interrupt).run(|| self.round(index));
+                if let Ok(Round { entry, outcome, .. }) = &round
+                    && let Some(violation) = &outcome.violation
+                {
+                    on_failure(entry.run, violation.clone());
+                }
                 let ends = |round: &Round| round.outcome.violation.is_some() && !keep_going;
                 if round.as_ref().map_or(true, ends) {
                     end.fetch_min(index + 1, Ordering::Relaxed);
@@ -263,16 +272,32 @@ impl<'a> Runner<'a> {
             }
         };
         let mut rounds: Vec<(u64, Result<Round, String>)> = if threads <= 1 {
-            work()
+            work(on_failure)
         } else {
             thread::scope(|scope| {
-                let threads: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
+                let (sender, failures) = mpsc::channel();
+                let spawn = |sender: mpsc::Sender<_>| {
+                    scope.spawn(move || work(&mut |run, found| drop(sender.send((run, found)))))
+                };
+                let threads: Vec<_> = std::iter::repeat_n(sender, threads).map(spawn).collect();
+                failures.into_iter().for_each(|(run, violation)| on_failure(run, violation));
                 threads.into_iter().flat_map(|thread| thread.join().expect("a run")).collect()
             })
         };
         rounds.shared_sort_by_key(|(index, _)| *index);
         rounds.into_iter().map(|(_, round)| round).collect()
     }
+}
+
+/// Extends `interrupt` to fire once the round `index` is past the `end` of its batch.
+fn cancel_past(end: &Arc<AtomicU64>, index: u64, interrupt: &Interrupt) -> Interrupt {
+    let (end, interrupt) = (end.clone(), interrupt.clone());
+    Interrupt::when(move || {
+        let is_past = index >= end.load(Ordering::Relaxed);
+        interrupt
+            .reason()
+            .or_else(|| is_past.then(|| "an earlier run has ended the campaign".into()))
+    })
 }
 
 /// Executes a paced run, and returns its plan. No invariant ends the run early.

@@ -50,7 +50,7 @@ impl FromStr for Sampler {
 const FIRST_PACED: u64 = 1_000_000_000_000_000;
 
 /// The maximum number of paced runs that follow one timed run.
-pub(super) const PACED_PER_TIMED: u64 = 1_000;
+pub(crate) const PACED_PER_TIMED: u64 = 1_000;
 
 /// The difference between the numbers of two paced runs that follow the same timed run.
 const STRIDE: u64 = FIRST_PACED / PACED_PER_TIMED;

@@ -11,6 +11,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::Observer;
 use crate::simulate::campaign::Campaign;
+use crate::simulate::campaign::announcement::Announcement;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::Sampler;
@@ -40,7 +41,8 @@ pub(crate) fn run(
         }
     }
     let on_round = &mut |round: Round, _| on_digest(round.outcome.digest);
-    let stopped = totals.run_batches(&runner, &mut kinds, on_round, observer);
+    let announcement = &mut Announcement::default();
+    let stopped = totals.run_batches(&runner, &mut kinds, on_round, announcement, observer);
     Ok((totals.to_save(&kinds), stopped))
 }
 

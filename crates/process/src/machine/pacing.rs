@@ -89,6 +89,7 @@ impl Machine {
         };
         let left = stall.map_or(0, |stall| stall.until.as_micros() - self.now);
         let left = choices.imposed(left.try_into().unwrap_or(u32::MAX));
+        choices.mark_fault(2);
         Some(PlannedStall { call, until: self.clock.to_local(self.now + u64::from(left)) })
     }
 }
