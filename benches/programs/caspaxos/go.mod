@@ -1,0 +1,3 @@
+module caspaxos
+
+go 1.21
