@@ -72,7 +72,7 @@ pub trait RuntimeHooks<P: Protocol> {
         None
     }
 
-    /// Returns the connection of a message. Only the simulator calls it, on the typed protocol.
+    /// Returns the connection of a message.
     fn flow(&self, _message: &P::Message) -> Option<Flow> {
         None
     }
@@ -135,6 +135,12 @@ pub trait Wrapper {
     fn wrapped(&self) -> &Self::Inner;
     /// Returns the outer protocol for another configuration of the inner one.
     fn rewrap(&self, inner: Self::Inner) -> Self::Outer;
+    /// Returns the inner protocol's message, if it can be unwrapped. Otherwise it is never held.
+    fn unwrap_message(
+        _: &<Self::Outer as Protocol>::Message,
+    ) -> Option<&<Self::Inner as Protocol>::Message> {
+        None
+    }
     /// Passes a crash to the inner node.
     fn crash(&self, state: &mut <Self::Outer as Protocol>::State, out: &mut Outbox<Self::Outer>);
 }
@@ -183,9 +189,8 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
         self.wrapped().runtime().paced_servers()
     }
 
-    fn flow(&self, _: &P::Message) -> Option<Flow> {
-        // A message cannot be unwrapped, so it is never held.
-        None
+    fn flow(&self, message: &P::Message) -> Option<Flow> {
+        self.wrapped().runtime().flow(W::unwrap_message(message)?)
     }
 
     fn incidental_choices(&self, state: &P::State) -> usize {

@@ -382,8 +382,14 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
 
     /// Runs `stage` with half of the remaining attempts and steps.
     fn with_half_budget(&mut self, stage: impl FnOnce(&mut Self)) {
-        let reserved_tries = self.effort.tries.saturating_sub(self.tries) / 2;
-        let reserved_steps = self.steps_left / 2;
+        self.with_share(50, stage);
+    }
+
+    /// Runs `stage` with a percentage of the remaining attempts and steps.
+    fn with_share(&mut self, percent: u64, stage: impl FnOnce(&mut Self)) {
+        let rest = |all: u64| (u128::from(all) * u128::from(100 - percent) / 100) as u64;
+        let reserved_tries = rest(self.effort.tries.saturating_sub(self.tries));
+        let reserved_steps = rest(self.steps_left);
         self.effort.tries -= reserved_tries;
         self.steps_left -= reserved_steps;
         stage(self);
@@ -393,8 +399,12 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
 
     /// Like [`Self::with_half_budget`], for a stage on which minimality does not depend.
     fn with_optional_budget(&mut self, stage: impl FnOnce(&mut Self)) {
+        self.with_optional_share(50, stage);
+    }
+
+    fn with_optional_share(&mut self, percent: u64, stage: impl FnOnce(&mut Self)) {
         let was_cut_short = self.is_cut_short;
-        self.with_half_budget(stage);
+        self.with_share(percent, stage);
         self.is_cut_short = was_cut_short;
     }
 

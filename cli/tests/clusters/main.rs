@@ -15,6 +15,7 @@ mod layout;
 mod sampler;
 mod saved;
 mod setup;
+mod shrinking;
 
 use std::fs;
 use std::path::{Path, PathBuf};

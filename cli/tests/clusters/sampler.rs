@@ -6,15 +6,15 @@ use std::fs;
 use super::{Project, exit};
 
 const KILLS: &str = r#"["kill"]"#;
-const ALL_KINDS: (&str, &str) = (KILLS, r#"["partition", "pause", "kill"]"#);
-const HOLD: &str = "hold = { from = 'c1', to = 'n1' }";
+pub(super) const ALL_KINDS: (&str, &str) = (KILLS, r#"["partition", "pause", "kill"]"#);
+pub(super) const HOLD: &str = "hold = { from = 'c1', to = 'n1' }";
 const STALL: &str = "stall = { node = 'n1', call = 1 }";
 const RUN_PLAN: &str = "run cluster.toml --plan plan.toml --runs 1";
 
 impl Project {
     /// Writes a plan whose faults last for 200 ms from these times. The client writes at 100 ms and
     /// just after 500 ms.
-    fn write_plan(&self, faults: &[(u32, &str)]) {
+    pub(super) fn write_plan(&self, faults: &[(u32, &str)]) {
         let faults = faults.iter().map(|(at, fault)| {
             format!("[[faults]]\nat = '{at}ms'\nlasts = '200ms'\nfault = {{ {fault} }}\n")
         });
@@ -22,7 +22,7 @@ impl Project {
         fs::write(self.path("plan.toml"), plan).unwrap();
     }
 
-    fn printed(&self, line: &str) -> String {
+    pub(super) fn printed(&self, line: &str) -> String {
         String::from_utf8(self.command(line).output().unwrap().stdout).unwrap()
     }
 }
@@ -52,6 +52,7 @@ fn shrinking_removes_a_needless_stall() {
     assert!(project.printed(&format!("{run} --no-shrink")).contains(stall));
     let shrunk = project.printed(run);
     assert!(shrunk.contains("violated") && !shrunk.contains(stall), "{shrunk}");
+    assert!(!shrunk.contains("30.000s"), "a choice of the kill has become its time: {shrunk}");
 }
 
 #[test]

@@ -19,6 +19,9 @@ const CLUE: i32 = 50;
 /// A value is no clue to a kind of row if more than this many have it, and more than a quarter.
 const MAX_MENTIONS: usize = 6;
 const MAX_SHARE: usize = 4;
+/// The bonus for a late or duplicated message, if there are only a few, as in a shrunk trace.
+const LATE: i32 = 50;
+const MAX_LATE: usize = 4;
 /// The bonus of the last row. It falls to 0 at the first.
 const RECENCY: usize = 20;
 /// The penalty for each doubling of the rows with the same pattern, or of the log lines in a step.
@@ -139,6 +142,7 @@ fn scores(
 ) -> Vec<i32> {
     let frequencies = count(patterns.iter().copied());
     let bursts = count(rows.iter().filter(|row| is_log(row)).map(|row| row.step));
+    let late = rows.iter().filter(|row| is_late(row)).count();
     let mut scores = Vec::new();
     for (index, row) in rows.iter().enumerate() {
         let burst = if is_log(row) { bursts[&row.step] } else { 1 };
@@ -150,6 +154,7 @@ fn scores(
             (_, None) => -penalty,
         };
         let bonus = role_bonus(roles[index]).map_or(bonus, |least| least.max(bonus));
+        let bonus = bonus + if is_late(row) && late <= MAX_LATE { LATE } else { 0 };
         scores.push(base_score(row.kind) + (RECENCY * index / rows.len()) as i32 + bonus);
         // The reply before an event shows which server has answered.
         if row.kind == RowKind::Event
@@ -175,6 +180,10 @@ fn scores(
         scores[index] += CLUE;
     }
     scores
+}
+
+fn is_late(row: &Row) -> bool {
+    row.kind == RowKind::Message && row.remark.is_some()
 }
 
 fn is_log(row: &Row) -> bool {

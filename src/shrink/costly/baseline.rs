@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::{Choice, NodeId, Protocol};
 use crate::scenario::Violation;
 use crate::shrink::costly::crashes::adds_power_failure;
 use crate::shrink::costly::{delays, restart_cost};
@@ -46,6 +46,7 @@ pub(super) struct Record {
     pub(super) fault_choices: Option<Range<usize>>,
     /// Whether the step neither sent a message nor emitted an event.
     pub(super) is_silent: bool,
+    choices: Vec<Choice>,
     sends: Vec<(NodeId, Value)>,
     before: Option<SearchState>,
 }
@@ -133,7 +134,10 @@ impl Baseline {
                 }
                 Ok(Edit::Hasten) | Err(_) => {}
             }
-            let Some(step) = replay.adapt(step, *origin) else { continue };
+            let Some(mut step) = replay.adapt(step, *origin) else { continue };
+            if step.act == AnyAct::Crash {
+                step.choices = replay.align_choices(&step, &record.choices);
+            }
             replay.take(record.id, step);
             replay.match_sends(record);
             violation = same_failure(scenario, &replay.state, Some(record.step.node), target);
@@ -240,6 +244,16 @@ impl<'a> Replay<'a> {
         world.possible(self.scenario, &step).is_ok().then_some(step)
     }
 
+    /// Returns the `old` choices of a crash, in the places that they have now. Without the write
+    /// that a kill has undone, that choice would otherwise be read as a time.
+    fn align_choices(&mut self, crash: &AnyStep, old: &[Choice]) -> Vec<u32> {
+        self.state.clone().take(self.scenario, crash, &mut self.out);
+        let [mut alternatives, mut samples] =
+            [false, true].map(|is_sample| old.iter().filter(move |it| (it.of == 0) == is_sample));
+        let next = |new: &Choice| if new.of == 0 { samples.next() } else { alternatives.next() };
+        self.out.choices.recorded.iter().map(next).map(|old| old.map_or(0, |it| it.taken)).collect()
+    }
+
     fn take(&mut self, id: StepId, mut step: AnyStep) {
         let is_checkpoint = self.records.len().is_multiple_of(self.checkpoint_interval);
         let before = is_checkpoint.then(|| self.state.clone());
@@ -258,6 +272,7 @@ impl<'a> Replay<'a> {
             essential_choices,
             fault_choices: self.out.choices.fault.take(),
             is_silent,
+            choices: self.out.choices.recorded.clone(),
             sends,
             before,
         }));

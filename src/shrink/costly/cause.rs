@@ -10,19 +10,24 @@ use crate::protocol::{NodeId, Span};
 use crate::random::{Purpose, below, between, stream};
 use crate::scenario::Violation;
 use crate::shrink::costly::workers::Attempt;
+use crate::shrink::costly::{delays, is_audited};
 use crate::shrink::lenient::same_kind;
 use crate::shrink::{Origin, TraceShrinker};
 use crate::simulate::campaign::sampler::PACED_PER_TIMED;
 use crate::simulate::plan::strategy::pick;
 use crate::simulate::{Fault, Plan, RunId, record};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Removing steps is the better way to shrink a trace of this length.
 const SHORT_ENOUGH: usize = 100;
 /// A phase ends after this many attempts in a row without a shorter run.
 const PATIENCE: u64 = 100;
+const AUDITED_PATIENCE: u64 = 30;
 /// A sampled part of a run is at most the whole, a half, a quarter and so on, in this many scales.
 const SCALES: u64 = 5;
+/// An audited run tries the shortest of this many variations, which costs least and gains most.
+const AUDITED_SAMPLES: u64 = 6;
 
 #[derive(Clone, Copy)]
 enum Variation {
@@ -59,16 +64,22 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
     }
     let trace = shrinker.failing.clone();
     let violation = shrinker.violation.clone();
-    // This fails for a trace that was shrunk before, whose run is longer.
-    let repeat = Simulator::of(shrinker).attempt(origin.clone(), trace.len());
-    let (steps, found) = repeat();
-    shrinker.count_attempt(steps);
-    let Some(mut best) = found.map(|found| keep(shrinker, found)) else { return };
     let mut random = stream(origin.seed, origin.run, Purpose::Plan);
     let [first, second] = PHASES;
-    shrinker.with_half_budget(|shrinker| improve(shrinker, &mut best, first, &mut random));
-    improve(shrinker, &mut best, second, &mut random);
-    if !shrinker.still_fails(&shrinker.failing) {
+    if is_audited(&shrinker.scenario) {
+        let Some(end) = trace.iter().filter_map(delays::time).max() else { return };
+        let mut best = Candidate::new(origin.clone(), Span::micros(end));
+        // Pruning does the work of the second phase for less.
+        improve(shrinker, &mut best, first, &mut random);
+    } else {
+        // This fails for a trace that was shrunk before, whose run is longer.
+        let (steps, found) = Simulator::of(shrinker).attempt(origin.clone(), trace.len())();
+        shrinker.count_attempt(steps);
+        let Some(mut best) = found.map(|found| keep(shrinker, found)) else { return };
+        shrinker.with_half_budget(|shrinker| improve(shrinker, &mut best, first, &mut random));
+        improve(shrinker, &mut best, second, &mut random);
+    }
+    if shrinker.failing != trace && !shrinker.still_fails(&shrinker.failing) {
         shrinker.accept(trace, violation);
     }
 }
@@ -79,15 +90,24 @@ fn improve(
     variations: &[Variation],
     random: &mut ChaCha8Rng,
 ) {
-    let mut give_up_at = shrinker.tries + PATIENCE;
+    let (samples, patience) = if is_audited(&shrinker.scenario) {
+        (AUDITED_SAMPLES, AUDITED_PATIENCE)
+    } else {
+        (1, PATIENCE)
+    };
+    let mut give_up_at = shrinker.tries + patience;
     while shrinker.failing.len() > SHORT_ENOUGH {
         let simulator = Simulator::of(shrinker);
         let steps = shrinker.failing.len();
         let mut cursor = (random.clone(), shrinker.tries..give_up_at);
         let found = shrinker.first_success(&mut cursor, |(random, numbers)| {
             let number = numbers.next()?;
-            let mut candidate = best.clone();
-            candidate.vary(pick(random, variations), simulator.scenario.nodes, random);
+            let sample = |_| {
+                let mut candidate = best.clone();
+                candidate.vary(pick(random, variations), simulator.scenario.nodes, random);
+                candidate
+            };
+            let mut candidate = (0..samples).map(sample).min_by_key(|candidate| candidate.end)?;
             if is_heads(random) {
                 simplify_network(&mut candidate.origin.plan, random);
             }
@@ -103,7 +123,7 @@ fn improve(
         let Some(found) = found else { return };
         *best = keep(shrinker, found);
         if shrinker.failing.len() < steps {
-            give_up_at = shrinker.tries + PATIENCE;
+            give_up_at = shrinker.tries + patience;
         }
     }
 }
@@ -121,10 +141,8 @@ fn other_run(scenario: &AnyScenario, run: u64, number: u64) -> u64 {
 }
 
 fn keep(shrinker: &mut TraceShrinker<'_>, found: FailedRun) -> Candidate {
-    let FailedRun { mut origin, trace, violation, end } = found;
-    shrinker.accept(trace, violation);
-    origin.plan.faults.retain(|timed| timed.at <= end);
-    Candidate { origin, end: end.as_micros().max(1) }
+    shrinker.accept(found.trace, found.violation);
+    Candidate::new(found.origin, found.end)
 }
 
 /// A run that fails in the same way as the original.
@@ -158,7 +176,8 @@ impl Simulator {
             let streams = (origin.seed, origin.run);
             let (outcome, trace) =
                 record(&scenario, &origin.plan, streams, Some(&target.invariant));
-            let cost = outcome.tally.steps + super::restart_cost(&scenario, &trace);
+            let cost = outcome.tally.steps
+                + super::restart_cost(&scenario, &trace[initial_step_count(&trace)..]);
             let violation = outcome
                 .violation
                 .filter(|found| trace.len() <= max_len && same_kind(&scenario, found, &target));
@@ -169,6 +188,11 @@ impl Simulator {
 }
 
 impl Candidate {
+    fn new(mut origin: Origin, end: Span) -> Candidate {
+        origin.plan.faults.retain(|timed| timed.at <= end);
+        Candidate { origin, end: end.as_micros().max(1) }
+    }
+
     fn vary(&mut self, variation: Variation, nodes: usize, random: &mut ChaCha8Rng) {
         let plan = &mut self.origin.plan;
         match variation {

@@ -12,7 +12,7 @@ use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 const TIME_CHOICES: usize = 2;
 
 /// Returns the time of a step in microseconds.
-fn time(step: &AnyStep) -> Option<u64> {
+pub(super) fn time(step: &AnyStep) -> Option<u64> {
     let choice = |index: usize| u64::from(step.choices.get(index).copied().unwrap_or(0));
     let has_time = !matches!(step.act, AnyAct::Crash | AnyAct::Wiped) && !step.choices.is_empty();
     has_time.then(|| choice(0) | choice(1) << u32::BITS)

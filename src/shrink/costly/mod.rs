@@ -32,8 +32,12 @@ use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 const STEPS_PER_STATE: [u64; 2] = [12, 60];
 /// Within these limits, the budget pays for this many attempts of the original length.
 const FULL_ATTEMPTS: u64 = 60;
-/// Simulating an audited run again may cost this many attempts of the original length.
-const AUDITED_RERUNS: u64 = 16;
+/// The least budget and the number of full attempts for pruning an audited run. The steps of its
+/// executables are slower, and its timeline shows only the relevant ones.
+const AUDITED_MIN_STEPS: u64 = 48_000;
+const AUDITED_FULL_ATTEMPTS: u64 = 20;
+/// The percentage of that budget for simulating again. A rare failure seldom recurs in another run.
+const AUDITED_RERUN_PERCENT: u64 = 35;
 /// Starting or restoring a node counts as this many steps.
 const STEPS_PER_NODE: u64 = 10;
 /// Likewise for a restart in an audited run, which loads an executable.
@@ -78,23 +82,16 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) 
         };
     }
     // The last stages ignore times, on which the nodes of an audited run depend.
-    let is_audited = shrinker.scenario.failure_policy().is_some();
+    if is_audited(&shrinker.scenario) {
+        return shrink_audited(shrinker, origin);
+    }
     if let Some(origin) = origin {
-        // A rare failure seldom recurs in another run, so pruning gets most of the budget.
-        let share = AUDITED_RERUNS * (shrinker.failing.len() as u64).max(400);
-        let is_limited = is_audited && shrinker.effort.has_default_tries();
-        let reserved = if is_limited { shrinker.steps_left.saturating_sub(2 * share) } else { 0 };
-        shrinker.steps_left -= reserved;
         shrinker.with_optional_budget(|shrinker| cause::shrink(shrinker, origin));
-        shrinker.steps_left += reserved;
         shrinker.stage("fault plan");
     }
-    if is_audited || length(shrinker) > MAX_LEN_FOR_SEARCH {
+    if length(shrinker) > MAX_LEN_FOR_SEARCH {
         prune::shrink(shrinker);
         shrinker.stage("groups");
-    }
-    if is_audited {
-        return Minimality::LocallyMinimal;
     }
     // The remaining stages count only attempts.
     let affordable = shrinker.steps_left / cost(&shrinker.scenario, length(shrinker) as u64);
@@ -115,6 +112,25 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) 
         shrinker.effort.states = states;
     }
     shrinker.minimize()
+}
+
+fn shrink_audited(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) -> Minimality {
+    if shrinker.effort.has_default_tries() {
+        let steps = (AUDITED_FULL_ATTEMPTS * length(shrinker) as u64).max(AUDITED_MIN_STEPS);
+        shrinker.steps_left = shrinker.steps_left.min(steps);
+    }
+    if let Some(origin) = origin {
+        shrinker.with_optional_share(AUDITED_RERUN_PERCENT, |it| cause::shrink(it, origin));
+        shrinker.stage("fault plan");
+    }
+    prune::shrink_audited(shrinker);
+    shrinker.stage("groups");
+    Minimality::LocallyMinimal
+}
+
+/// Returns whether the scenario is that of a cluster file.
+fn is_audited(scenario: &AnyScenario) -> bool {
+    scenario.failure_policy().is_some()
 }
 
 fn length(shrinker: &TraceShrinker<'_>) -> usize {

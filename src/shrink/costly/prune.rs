@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
-use crate::protocol::NodeId;
+use crate::protocol::{NodeId, Protocol};
 use crate::shrink::costly::baseline::{Baseline, Edit, Record, StepId};
 use crate::shrink::costly::delays;
 use crate::shrink::{TraceShrinker, steps};
@@ -42,9 +42,16 @@ struct Pass {
 enum Split {
     /// Both halves, down to this depth.
     Halves(u32),
+    /// Both halves or, if it is small, its single steps.
+    Coarse,
     /// Its later half.
     Tail,
 }
+
+/// The largest group that [`Split::Coarse`] does not halve.
+const SMALL_GROUP: usize = 6;
+/// The percentage of the budget for exchanges. The rest ensures that stalls and delays are tried.
+const EXCHANGE_PERCENT: u64 = 85;
 
 const FULLY: Split = Split::Halves(u32::MAX);
 
@@ -84,16 +91,20 @@ const PASSES: &[Pass] = &[
 
 /// The passes for an audited run, whose attempts cost more. The first stage hardly changes what the
 /// programs see, so their steps are cached. The second removes only whole exchanges.
-const TRANSPORT: &[Pass] =
-    &[POSTPONED, remove(network_faults, Split::Halves(1)), remove(timers, Split::Halves(0))];
+const TRANSPORT: &[Pass] = &[
+    POSTPONED,
+    remove(network_faults, Split::Halves(1)),
+    remove(timers, Split::Halves(0)),
+    remove(idle_packets, Split::Halves(3)),
+];
 const EXCHANGES: &[Pass] = &[
     remove(nodes, Split::Tail),
-    remove(crashes, FULLY),
-    remove(silent, Split::Halves(1)),
+    remove(crashes, Split::Coarse),
+    remove(silent_timeouts, Split::Halves(1)),
     STALLS,
-    remove(openings, FULLY),
+    remove(openings, Split::Coarse),
 ];
-const DETAILS: &[Pass] = &[POSTPONED, remove(singles, FULLY), STALLS, DELAYS];
+const DETAILS: &[Pass] = &[POSTPONED, STALLS, DELAYS, remove(singles, FULLY)];
 
 fn imposed_faults(record: &Place<'_>) -> Vec<Group> {
     Vec::from_iter(record.fault_choices.as_ref().map(|_| Group::All))
@@ -118,8 +129,15 @@ fn crashes(record: &Place<'_>) -> Vec<Group> {
     Vec::from_iter((record.step.act == AnyAct::Crash).then_some(Group::Crashes))
 }
 
-fn silent(record: &Place<'_>) -> Vec<Group> {
-    if record.is_silent { exchanges(record) } else { Vec::new() }
+fn silent_timeouts(record: &Place<'_>) -> Vec<Group> {
+    if record.is_silent { timers(record) } else { Vec::new() }
+}
+
+/// Groups the deliveries that have neither data nor output. Most of them close a connection.
+fn idle_packets(record: &Place<'_>) -> Vec<Group> {
+    let AnyAct::Deliver { message, .. } = &record.step.act else { return Vec::new() };
+    let flow = record.scenario.protocol.runtime().flow(message);
+    Vec::from_iter(flow.filter(|flow| record.is_silent && !flow.has_data).map(|_| Group::All))
 }
 
 /// Leaves out immediate replies, which disappear with the step that opens their exchange.
@@ -172,15 +190,24 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>) {
     if shrinker.is_exhausted() {
         return;
     }
-    if shrinker.scenario.failure_policy().is_none() {
-        steps::keep_causal_past(shrinker);
-        return Pruner::new(shrinker).repeat(PASSES);
+    steps::keep_causal_past(shrinker);
+    Pruner::new(shrinker).repeat(PASSES);
+}
+
+pub(super) fn shrink_audited(shrinker: &mut TraceShrinker<'_>) {
+    if shrinker.is_exhausted() {
+        return;
     }
     Pruner::new(shrinker).run_all(TRANSPORT);
     // Without acknowledgements, far fewer steps precede the failure causally.
     if !shrinker.is_exhausted() {
         steps::keep_causal_past(shrinker);
     }
+    shrinker.with_optional_share(EXCHANGE_PERCENT, remove_exchanges);
+    Pruner::new(shrinker).repeat(DETAILS);
+}
+
+fn remove_exchanges(shrinker: &mut TraceShrinker<'_>) {
     let mut pruner = Pruner::new(shrinker);
     loop {
         let before = pruner.baseline.records.len();
@@ -190,7 +217,6 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>) {
             break;
         }
     }
-    pruner.repeat(DETAILS);
 }
 
 struct Pruner<'a, 'b> {
@@ -219,13 +245,15 @@ impl Cursor {
     fn next(&mut self, pass: &Pass, baseline: &Baseline, tried: &Tried) -> Option<Arc<[StepId]>> {
         loop {
             if let Some((ids, depth)) = self.last.take().filter(|(ids, _)| ids.len() > 1) {
-                let count = match pass.split {
-                    Split::Halves(max) if depth >= max => 0,
-                    Split::Halves(_) => 2,
-                    Split::Tail => 1,
+                let half = ids.len().div_ceil(2);
+                let (size, count) = match pass.split {
+                    Split::Halves(max) if depth >= max => (half, 0),
+                    Split::Coarse if ids.len() <= SMALL_GROUP => (1, ids.len()),
+                    Split::Halves(_) | Split::Coarse => (half, 2),
+                    Split::Tail => (half, 1),
                 };
-                let halves = ids.chunks(ids.len().div_ceil(2)).rev().take(count);
-                self.queue.extend(halves.map(|half| (half.len(), half.into(), depth + 1)));
+                let parts = ids.chunks(size).rev().take(count);
+                self.queue.extend(parts.map(|part| (part.len(), part.into(), depth + 1)));
             }
             let (size, ids, depth) = self.queue.pop_last().filter(|(size, ..)| *size > 0)?;
             let ids: Arc<[StepId]> =

@@ -260,6 +260,10 @@ impl<P: Protocol> Wrapper for Typed<P> {
         AnyProtocol(Arc::new(Typed { scenario, codec: self.codec.clone(), ..*self }))
     }
 
+    fn unwrap_message(message: &Value) -> Option<&P::Message> {
+        Some(message.as_typed())
+    }
+
     fn crash(&self, node: &mut AnyState, out: &mut AnyOutbox) {
         self.handle(node, Occurrence::Crash, out);
     }
