@@ -32,16 +32,16 @@ use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 const STEPS_PER_STATE: [u64; 2] = [12, 60];
 /// Within these limits, the budget pays for this many attempts of the original length.
 const FULL_ATTEMPTS: u64 = 60;
-/// The least budget and the number of full attempts for pruning an audited run. The steps of its
-/// executables are slower, and its timeline shows only the relevant ones.
-const AUDITED_MIN_STEPS: u64 = 48_000;
-const AUDITED_FULL_ATTEMPTS: u64 = 20;
+/// The budget for an audited run of up to the given length. Each further step adds its full attempts.
+/// The steps of executables are slower, and a timeline shows only the relevant ones.
+const AUDITED_STEPS: u64 = 32_000;
+const AUDITED_LEN: usize = 3_000;
 /// The percentage of that budget for simulating again. A rare failure seldom recurs in another run.
-const AUDITED_RERUN_PERCENT: u64 = 35;
+const AUDITED_RERUN_PERCENT: u64 = 30;
 /// Starting or restoring a node counts as this many steps.
 const STEPS_PER_NODE: u64 = 10;
 /// Likewise for a restart in an audited run, which loads an executable.
-const STEPS_PER_RESTART: u64 = 100;
+const STEPS_PER_RESTART: u64 = 150;
 /// The longest trace from which all pairs of steps are removed in turn.
 const MAX_LEN_FOR_PAIRS: usize = 28;
 /// The longest trace for which a search has a chance to finish.
@@ -116,7 +116,8 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) 
 
 fn shrink_audited(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) -> Minimality {
     if shrinker.effort.has_default_tries() {
-        let steps = (AUDITED_FULL_ATTEMPTS * length(shrinker) as u64).max(AUDITED_MIN_STEPS);
+        let further = length(shrinker).saturating_sub(AUDITED_LEN) as u64;
+        let steps = AUDITED_STEPS + FULL_ATTEMPTS * further;
         shrinker.steps_left = shrinker.steps_left.min(steps);
     }
     if let Some(origin) = origin {
