@@ -99,18 +99,30 @@ fn a_paced_run_equals_the_run_of_its_printed_plan() {
 }
 
 #[test]
-fn a_pass_needs_a_run_with_the_full_time_to_settle() {
+fn only_added_paced_runs_end_before_the_nodes_have_settled() {
     let project = Project::new(&[("200ms", "2s")]);
     let report = project.run(exit::HOLDS);
     let [full, short] =
         ["full_runs", "shortened_runs"].map(|it| report["programs"][it].as_u64().unwrap());
     assert!(full >= 8 && short > 0, "{full} and {short}");
     assert_eq!(report["paced"]["runs"], full + short - 4);
-    let only_short = "run cluster.toml --first-run 0.1 --runs 6 --no-shrink";
-    project.expect(exit::INCONCLUSIVE, only_short);
-    // A run ends early only if the service has recovered.
-    project.edit("cluster.toml", "SERVER_BUG", "READ_ONLY");
-    assert_eq!(project.expect(exit::VIOLATED, only_short)["invariant"], "progress");
+    let requested = project.expect(exit::HOLDS, "run cluster.toml --first-run 0.1 --runs 6");
+    assert_eq!(requested["programs"]["full_runs"], 6);
+    // A short plan does not shorten the run either.
+    fs::write(project.path("plan.toml"), "duration = '1ms'").unwrap();
+    assert!(project.expect(exit::HOLDS, RUN_PLAN)["virtual_micros"].as_u64() > Some(3_000_000));
+}
+
+#[test]
+fn a_hold_that_delays_nothing_is_no_evidence() {
+    let project = Project::new(&[ALL_KINDS, ("CLIENT_BUG", "WRITE_ONCE")]);
+    let before_the_write = format!("{{ at = '90ms', lasts = '50ms', fault = {{ {HOLD} }} }}");
+    for (lasts, code) in [("1us", exit::VACUOUS), ("150ms", exit::HOLDS)] {
+        let later = format!("{{ at = '300ms', lasts = '{lasts}', fault = {{ {HOLD} }} }}");
+        let plan = format!("duration = '1s'\nfaults = [{before_the_write}, {later}]");
+        fs::write(project.path("plan.toml"), plan).unwrap();
+        project.expect(code, RUN_PLAN);
+    }
 }
 
 #[test]

@@ -23,7 +23,7 @@ impl ProgramCounts {
     /// and none took effect.
     pub(super) fn missing(self, plans: &Plans) -> Option<Omission> {
         if self.shortened_runs > 0 && self.full_runs == 0 {
-            let why = "no run gave progress its full time; include a timed run";
+            let why = "only shortened runs got to their end, so progress never had its full time";
             return Some(Omission::Unchecked(why.to_string()));
         }
         let Plans::Given(plan) = plans else { return None };

@@ -127,10 +127,15 @@ impl<'a> Runner<'a> {
         if !self.is_paced(run) {
             return self.repeat(self.timed_entry(run));
         }
+        self.execute_paced(run, false)
+    }
+
+    fn execute_paced(&self, run: u64, may_end_early: bool) -> (Entry, Outcome) {
         let seed = self.campaign.seed;
         let only = self.campaign.only.as_deref();
         let profile = || *self.profile.get_or_init(|| self.prepared.profile(&self.strategy));
-        let (plan, outcome) = self.prepared.paced(&self.strategy, &profile, (seed, run), only);
+        let (plan, outcome) =
+            self.prepared.paced(&self.strategy, &profile, (seed, run), only, may_end_early);
         let entry = Entry { seed, run, plan };
         if self.campaign.twice && outcome.violation.is_none() {
             self.repeat(entry)
@@ -213,7 +218,8 @@ impl<'a> Runner<'a> {
         };
         let mut spent = 0;
         for index in 0..runs {
-            let (entry, mut outcome) = self.execute(RunId::Paced(timed, index).number());
+            let (entry, mut outcome) =
+                self.execute_paced(RunId::Paced(timed, index).number(), index > 0);
             round.known.extend(self.take_known(&entry, &mut outcome));
             round.paced.runs += 1;
             round.paced.steps += outcome.tally.steps;
@@ -307,7 +313,7 @@ pub(in crate::simulate) fn paced_plan(
     streams: (u64, u64),
 ) -> Plan {
     let prepared = PreparedScenario::new(scenario);
-    prepared.paced(strategy, &|| prepared.profile(strategy), streams, Some(NO_PANIC)).0
+    prepared.paced(strategy, &|| prepared.profile(strategy), streams, Some(NO_PANIC), false).0
 }
 
 impl Outcome {

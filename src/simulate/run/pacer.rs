@@ -49,13 +49,15 @@ impl PreparedScenario<'_> {
         Profile { scales, steps: steps / PILOT_RUNS }
     }
 
-    /// Executes a paced run, and returns the plan that reproduces it.
+    /// Executes a paced run, and returns the plan that reproduces it. If the run ends early, it is a
+    /// prefix of the run of that plan.
     pub(in crate::simulate) fn paced(
         &self,
         strategy: &PlanStrategy,
         profile: &dyn Fn() -> Profile,
         streams: (u64, u64),
         only: Option<&str>,
+        may_end_early: bool,
     ) -> (Plan, Outcome) {
         let (mut plan, pace, nemesis) = match self.scenario.protocol.runtime().paced_servers() {
             Some(servers) => {
@@ -73,6 +75,7 @@ impl PreparedScenario<'_> {
         run.pacer = pace.map(|pace| Box::new(Pacer { filter: strategy.fault_filter(&plan), pace }));
         if let Some(programs) = &mut run.programs {
             programs.nemesis = nemesis;
+            programs.may_end_early = may_end_early;
         }
         run.execute();
         let faults = std::mem::take(&mut run.faults).into_owned();

@@ -18,8 +18,7 @@ pub(super) struct Programs<'a> {
     /// Set while a paced run samples its faults.
     pub(super) nemesis: Option<Nemesis<'a>>,
     holds: Vec<Hold>,
-    /// The number of holds and stalls that have begun, and of holds that have delayed data.
-    pub(super) begun: u64,
+    /// The number of holds that have delayed data.
     held: u64,
     /// Whether the run may end as soon as operations succeed after its faults.
     pub(super) may_end_early: bool,
@@ -42,8 +41,7 @@ impl Programs<'_> {
             client_starts: starts(run.timed() / RUNS_PER_CLIENT_START),
             ..Pacing::default()
         };
-        let may_end_early = matches!(run, RunId::Paced(_, 1..));
-        Programs { nemesis: None, holds: Vec::new(), begun: 0, held: 0, may_end_early }
+        Programs { nemesis: None, holds: Vec::new(), held: 0, may_end_early: false }
     }
 }
 
@@ -51,7 +49,6 @@ impl Run<'_> {
     pub(super) fn begin_program_fault(&mut self, fault: ProgramFault, duration: Span) {
         let Some(programs) = &mut self.programs else { return };
         let until = (Span::micros(self.now) + duration).min(self.fault_phase);
-        programs.begun += 1;
         match fault {
             ProgramFault::Hold { from, to } => {
                 let until = until.as_micros();
@@ -77,6 +74,11 @@ impl Run<'_> {
         *held += u64::from(holds[index].connection.is_none());
         holds[index].connection = connection;
         Some(holds[index].until)
+    }
+
+    /// Returns the number of holds and stalls that have taken effect.
+    pub(super) fn program_faults(&mut self) -> u64 {
+        self.programs.as_ref().map_or(0, |programs| programs.held + self.cluster.pacing().stalled)
     }
 
     pub(super) fn count_for_programs(&mut self) {

@@ -35,7 +35,8 @@ impl Run<'_> {
     /// Shows the step that `me` has just taken to the audit, before its messages are sent.
     #[cold]
     pub(super) fn audit(&mut self, me: NodeId) {
-        self.audited_progress = self.cluster.audit(me, self.status(), &self.output);
+        let status = self.status();
+        self.audited_progress = self.cluster.audit(me, status, &self.output);
     }
 
     /// Gives the nodes the inputs that the audit has for them. Returns whether it had any.
@@ -43,7 +44,8 @@ impl Run<'_> {
     pub(super) fn give_audit_inputs(&mut self, is_time_up: bool) -> bool {
         let mut has_inputs = false;
         while !self.is_over()
-            && let Some(node) = self.cluster.audit_input(self.status(), is_time_up)
+            && let status = self.status()
+            && let Some(node) = self.cluster.audit_input(status, is_time_up)
         {
             has_inputs = true;
             self.warm_up = Span::micros(self.now);
@@ -54,10 +56,9 @@ impl Run<'_> {
         has_inputs
     }
 
-    fn status(&self) -> RunStatus {
+    fn status(&mut self) -> RunStatus {
         let Tally { lost, duplicated, partitions, pauses, crashes, slowed, .. } =
             self.outcome.tally;
-        let programs = self.programs.as_ref();
         RunStatus {
             now: Span::micros(self.now),
             healed: (!self.in_fault_phase).then_some(self.fault_phase),
@@ -67,8 +68,8 @@ impl Run<'_> {
                 + pauses
                 + crashes
                 + slowed
-                + programs.map_or(0, |programs| programs.begun),
-            may_end_early: programs.is_some_and(|programs| programs.may_end_early),
+                + self.program_faults(),
+            may_end_early: self.programs.as_ref().is_some_and(|programs| programs.may_end_early),
         }
     }
 

@@ -10,9 +10,7 @@ mod refusals;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use splitbrain::engine::{
-    AuditedStep, Required, RunAudit, RunStatus, RuntimeHooks, escape_controls,
-};
+use splitbrain::engine::{AuditedStep, Required, RunAudit, RunStatus, escape_controls};
 use splitbrain::{Goal, NodeId};
 use splitbrain_process::supervision::Control;
 
@@ -141,14 +139,10 @@ pub(crate) fn goals(cluster: &Nodes) -> Vec<Goal<Cluster>> {
 
 /// Starts the audit of a run.
 pub(crate) fn start(cluster: &Cluster) -> Box<dyn RunAudit<Cluster>> {
-    // `SIGTERM` does not stop with the faults of the plan, and a run that an earlier release has
-    // saved must end as it did.
-    let knows_end = cluster.paced_servers().is_some()
-        && !cluster.program.faults.kinds.contains(&FaultKind::Sigterm);
-    let settling = if knows_end { Settling::AfterFaults } else { Settling::AfterDuration };
     let cluster = &cluster.program;
-    // A final check may be the only one, so no run skips it.
-    let may_end_early = knows_end && cluster.final_host().is_none();
+    // A final check may be the only one, and `SIGTERM` does not stop with the faults of the plan.
+    let may_end_early =
+        cluster.final_host().is_none() && !cluster.faults.kinds.contains(&FaultKind::Sigterm);
     let needed = Evidence::needed(cluster).into_iter();
     let goals = needed.map(|(evidence, _)| (evidence.name(cluster), evidence)).collect();
     Box::new(Audit {
@@ -156,7 +150,7 @@ pub(crate) fn start(cluster: &Cluster) -> Box<dyn RunAudit<Cluster>> {
         reads: Reads::new(cluster),
         crash_loops: CrashLoops::new(cluster),
         backlog: cluster.checks.is_queue().then(Backlog::default),
-        recovery: Recovery::new(cluster, settling),
+        recovery: Recovery::new(cluster, Settling::Full),
         early_recovery: may_end_early.then(|| Recovery::new(cluster, Settling::None)),
         has_ended_early: false,
         ending: Ending::new(cluster),

@@ -62,10 +62,9 @@ enum Stall<'a> {
 pub(super) enum Settling {
     /// As soon as faults stop.
     None,
-    /// `settle` after that.
-    AfterFaults,
-    /// Likewise, but no earlier than if faults had lasted for all of `duration`.
-    AfterDuration,
+    /// `settle` after `duration`. Counting from an earlier end of the faults would hide bugs that
+    /// take a while to appear.
+    Full,
 }
 
 pub(super) struct Recovery {
@@ -152,8 +151,8 @@ impl Recovery {
             let after_faults = healed + self.cluster.checks.settle.0;
             self.settled = Some(match self.settling {
                 Settling::None => healed,
-                Settling::AfterFaults => after_faults,
-                Settling::AfterDuration => after_faults.max(self.cluster.settled()),
+                // A written plan may outlast `duration`.
+                Settling::Full => after_faults.max(self.cluster.settled()),
             });
         }
         self.hosts[me].is_running = step.node.state.is_running();
