@@ -36,7 +36,7 @@ fn correct_servers_hold() {
     let report = Project::new(&[]).run(exit::HOLDS);
     assert!(report["tally"]["crashes"].as_u64() > Some(0));
     Project::new(&[POWER, ("SERVER_BUG", "SYNC")]).run(exit::HOLDS);
-    Project::new(&[("kill", "sigterm")]).run(exit::HOLDS);
+    Project::new(&[("kill", "sigterm")]).expect(exit::HOLDS, "run cluster.toml --runs 20");
     Project::new(&[LOGS, (r#""kill""#, "'partition', 'pause', 'loss', 'slow'")]).run(exit::HOLDS);
 }
 

@@ -7,6 +7,7 @@
 use crate::protocol::{NodeId, Protocol, Span};
 use crate::random::{Purpose, stream};
 use crate::scenario::NO_PANIC;
+use crate::simulate::RunId;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::pace::{Pace, Profile};
@@ -18,6 +19,11 @@ use crate::system::untyped::numbered_cluster::RecordLevel;
 /// The number of runs that measure a [`Profile`], and the most steps in each.
 const PILOT_RUNS: u64 = 8;
 const PILOT_STEPS: u64 = 200;
+
+/// After one in this many timed runs of programs, faults come every few steps. Such runs serve few
+/// clients, so a cluster file gets fewer of them.
+const DENSE_PERIOD: u64 = 2;
+const AUDITED_DENSE_PERIOD: u64 = 8;
 
 /// Samples faults, and rejects those that the scenario forbids.
 pub(super) struct Pacer<'a> {
@@ -49,6 +55,15 @@ impl PreparedScenario<'_> {
         Profile { scales, steps: steps / PILOT_RUNS }
     }
 
+    /// Returns the servers if a nemesis paces this run. Some runs of programs are paced like those
+    /// of models, because only faults every few steps interrupt a start or a recovery again and again.
+    fn servers_for_nemesis(&self, run: u64) -> Option<Vec<NodeId>> {
+        let servers = self.scenario.protocol.runtime().paced_servers()?;
+        let is_audited = self.scenario.failure_policy().is_some();
+        let period = if is_audited { AUDITED_DENSE_PERIOD } else { DENSE_PERIOD };
+        (RunId::of(run).timed() % period != period - 1).then_some(servers)
+    }
+
     /// Executes a paced run, and returns the plan that reproduces it. If the run ends early, it is a
     /// prefix of the run of that plan.
     pub(in crate::simulate) fn paced(
@@ -59,7 +74,7 @@ impl PreparedScenario<'_> {
         only: Option<&str>,
         may_end_early: bool,
     ) -> (Plan, Outcome) {
-        let (mut plan, pace, nemesis) = match self.scenario.protocol.runtime().paced_servers() {
+        let (mut plan, pace, nemesis) = match self.servers_for_nemesis(streams.1) {
             Some(servers) => {
                 let (plan, nemesis) = strategy.sample_nemesis(servers, streams);
                 (plan, None, Some(nemesis))

@@ -86,14 +86,20 @@ impl PlanStrategy {
 
 impl Nemesis<'_> {
     /// Returns the tactics of a run. Taking them in turn leaves none out of a short campaign.
-    fn tactics_of(&self, seed: u64, run: RunId) -> Vec<(Tactic, TriggerState)> {
+    fn tactics_of(&mut self, seed: u64, run: RunId) -> Vec<(Tactic, TriggerState)> {
         let lists = Vec::from_iter(ROTATION.iter().filter(|list| self.allows(list[0].action)));
         let (RunId::Paced(timed, index), count @ 1..) = (run, lists.len() as u64) else {
             return Vec::new();
         };
         // Each rotation starts one list further, so that the first paced runs alone reach all.
+        // Without client hosts, the number of paced runs varies, so the list is sampled.
         let position = timed * AUDITED_PACED_RUNS + index;
-        let list = lists[((seed % count + position + position / count) % count) as usize];
+        let turn = (seed % count + position + position / count) % count;
+        let list = if self.clients().is_empty() {
+            pick(&mut self.stream, &lists)
+        } else {
+            lists[turn as usize]
+        };
         let allowed = list.iter().filter(|tactic| self.allows(tactic.action));
         allowed.map(|tactic| (*tactic, TriggerState::default())).collect()
     }
