@@ -22,7 +22,7 @@ impl Announcement {
     ) {
         if self.0.is_none() && scenario.runs_programs() && invariant != DETERMINISTIC {
             self.0 = Some(run);
-            let reason = scenario.with_node_names(&without_signature(reason));
+            let reason = scenario.with_node_names(without_signature(reason));
             let reason = escape_controls(reason.lines().next().unwrap_or_default());
             let run = RunId::of(run);
             observer.announce(&format!("{run} violates `{invariant}` (to be confirmed): {reason}"));
