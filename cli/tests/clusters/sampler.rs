@@ -137,3 +137,12 @@ fn the_start_of_a_client_depends_on_the_seed_and_changes_between_runs() {
     assert_eq!(first, next);
     assert_eq!(BTreeSet::from([first, later, other]).len(), 3);
 }
+
+#[test]
+fn hosts_that_start_together_read_different_times() {
+    let date = ("./register serve {address}", "sh -c 'date +time=%s.%N; exec sleep 100'");
+    let project = Project::new(&[(r#"["n1"]"#, "['n1', 'n2', 'n3']"), date]);
+    let logs = project.printed("run cluster.toml --logs");
+    let times = logs.split_whitespace().filter(|word| word.starts_with("time=1"));
+    assert_eq!(BTreeSet::from_iter(times).len(), 3, "{logs}");
+}

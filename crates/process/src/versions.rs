@@ -255,6 +255,11 @@ impl Model {
         self >= Model::V3
     }
 
+    /// Returns whether executables that start together read different nanoseconds.
+    pub fn has_distinct_wall_clocks(self) -> bool {
+        self >= Model::V3
+    }
+
     /// Returns whether a simulation paces its faults by the effects of steps, can stall threads,
     /// and derives the seeds of shared starts from its own.
     pub fn is_paced_by_effects(self) -> bool {

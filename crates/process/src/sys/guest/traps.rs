@@ -49,7 +49,7 @@ pub(super) fn enter() -> ! {
         let thread = kernel.threads.current();
         OWN_TLS.store(thread.registers.tls, Relaxed);
         let id = thread.id;
-        vdso::install().and_then(|()| allocate_stack(kernel, id))
+        vdso::install(kernel).and_then(|()| allocate_stack(kernel, id))
     });
     TRAP_STACK.store(stack.unwrap_or_else(|_| refuse("a lack of real memory")), Relaxed);
     let flags = (SA_SIGINFO | SA_NODEFER | SA_ONSTACK | SA_RESTORER) as usize;

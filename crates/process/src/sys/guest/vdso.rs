@@ -8,8 +8,8 @@ use object::elf::{DT_HASH, DT_STRTAB, DT_SYMTAB, DT_VERDEF, DT_VERSYM, STB_GLOBA
 
 use super::pages::{READ_WRITE, map_zeros, protect_real};
 use crate::contents::PAGE_SIZE;
-use crate::kernel::Result;
 use crate::kernel::regions::VDSO;
+use crate::kernel::{Kernel, Result};
 use crate::sys::calls::{clock, split_micros};
 
 /// The address of the image, which takes one page. The next one has the [`Clocks`].
@@ -23,6 +23,9 @@ const READS_PER_CALL: i64 = 1000;
 const LOCKS_PER_CALL: i64 = 10_000;
 pub(super) const LOCKS_LEFT: usize = CLOCKS + offset_of!(Clocks, locks_left);
 const NANOS_PER_MICRO: u64 = 1000;
+/// The wall clocks of consecutive hosts are this many nanoseconds apart, modulo half a microsecond.
+/// Programs seed their generators with the time, and with equal seeds etcd may never elect a leader.
+const NANOS_PER_HOST: u64 = 37;
 /// The ELF hash of `LINUX_2.6`.
 const VERSION_HASH: u32 = 0x3ae_75f6;
 
@@ -37,6 +40,8 @@ struct Clocks {
     nanos: u64,
     /// A `timespec` for each clock id.
     times: [[u64; 2]; CLOCK_BOOTTIME as usize + 1],
+    /// The value of `nanos` at the start of each microsecond.
+    first_nanos: u64,
 }
 
 unsafe extern "C" {
@@ -123,12 +128,17 @@ fn with_clocks<T>(f: impl FnOnce(&mut Clocks) -> T) -> T {
     f(unsafe { &mut *(CLOCKS as *mut Clocks) })
 }
 
-pub(super) fn install() -> Result<()> {
+pub(super) fn install(kernel: &Kernel) -> Result<()> {
     // SAFETY: the pages are the guest's (invariant 6), and the image is constant.
     unsafe {
         std::ptr::write(map_zeros(START, 2 * PAGE_SIZE, READ_WRITE)? as *mut _, splitbrain_vdso);
-        protect_real(START, PAGE_SIZE, PROT_READ | PROT_EXEC).map(drop)
+        protect_real(START, PAGE_SIZE, PROT_READ | PROT_EXEC)?;
     }
+    if kernel.model.has_distinct_wall_clocks() {
+        let nanos = u64::from(kernel.me.0) * NANOS_PER_HOST % (NANOS_PER_MICRO / 2);
+        with_clocks(|clocks| clocks.first_nanos = nanos);
+    }
+    Ok(())
 }
 
 /// Returns whether the current call comes from a loop that waits for the clock or another thread.
@@ -148,7 +158,7 @@ pub(super) fn update() {
         let is_stale = |id: clockid_t| clocks.times[id as usize] != time(id);
         if is_stale(CLOCK_REALTIME) || is_stale(CLOCK_MONOTONIC) {
             clocks.times = std::array::from_fn(|id| time(id as clockid_t));
-            clocks.nanos = 0;
+            clocks.nanos = clocks.first_nanos;
         }
         for id in [CLOCK_PROCESS_CPUTIME_ID, CLOCK_THREAD_CPUTIME_ID] {
             clocks.times[id as usize] = time(id);
