@@ -115,7 +115,11 @@ fn only_added_paced_runs_end_before_the_nodes_have_settled() {
 
 #[test]
 fn a_hold_that_delays_nothing_is_no_evidence() {
-    let project = Project::new(&[ALL_KINDS, ("CLIENT_BUG", "WRITE_ONCE")]);
+    let project = Project::new(&[
+        (KILLS, "['partition']"),
+        ("CLIENT_BUG", "FINITE = '1'\nenv.WRITE_ONCE"),
+        ("[checks]", "[checks]\nprogress = 'exit'"),
+    ]);
     let before_the_write = format!("{{ at = '90ms', lasts = '50ms', fault = {{ {HOLD} }} }}");
     for (lasts, code) in [("1us", exit::VACUOUS), ("150ms", exit::HOLDS)] {
         let later = format!("{{ at = '300ms', lasts = '{lasts}', fault = {{ {HOLD} }} }}");

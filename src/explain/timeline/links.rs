@@ -13,8 +13,9 @@ use crate::words::pluralize;
 
 /// The shortest delay or silence that is pointed out.
 const LONG_DELAY: Span = Span::millis(500);
-/// The same for a message on a network with a low bound on latency.
-const MIN_DELAY: Span = Span::millis(20);
+/// The same for a message on a network with a low bound on latency. A crash point can delay it by
+/// half as much without any fault.
+const MIN_DELAY: Span = Span::millis(100);
 
 /// Where and when something happens.
 #[derive(Clone, Copy)]

@@ -8,7 +8,7 @@ use std::fmt;
 use std::num::NonZeroU8;
 
 use serde::de::value::EnumAccessDeserializer;
-use serde::de::{DeserializeSeed, EnumAccess, IntoDeserializer, Visitor};
+use serde::de::{DeserializeSeed, EnumAccess, Error, IntoDeserializer, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::protocol::NodeId;
@@ -136,6 +136,10 @@ impl<'de, A: EnumAccess<'de>> EnumAccess<'de> for Variant<'_, 'de, A> {
         self,
         seed: V,
     ) -> Result<(V::Value, A::Variant), A::Error> {
-        seed.deserialize(self.name.into_deserializer()).map(|name| (name, self.content))
+        let name =
+            seed.deserialize(self.name.into_deserializer()).map_err(|unknown: A::Error| {
+                A::Error::custom(format_args!("{unknown} or, for programs, `hold` or `stall`"))
+            })?;
+        Ok((name, self.content))
     }
 }
