@@ -359,11 +359,11 @@ fn the_plans_in_the_docs_parse() {
         Plan::from_toml(text).unwrap_or_else(|error| panic!("{error}\n{text}"));
     }
     let rows: Vec<&str> = page.split("\n| `{ ").skip(1).collect();
-    assert_eq!(rows.len(), 14 + 8, "faults and latencies");
+    assert_eq!(rows.len(), 16 + 8, "faults and latencies");
     for (at, row) in rows.into_iter().enumerate() {
         let value = row.split("` |").next().expect("its end");
         let text = match at {
-            ..14 => format!("[[faults]]\nat = \"1s\"\nlasts = \"1s\"\nfault = {{ {value}"),
+            ..16 => format!("[[faults]]\nat = \"1s\"\nlasts = \"1s\"\nfault = {{ {value}"),
             _ => format!("latency = {{ {value}"),
         };
         let read = Plan::from_toml(&format!("stormy = \"9s\"\n{text}"));

@@ -74,6 +74,7 @@ static void request(int udp) {
     unsigned seed;
     if (getenv("LOG_SEED") && getrandom(&seed, sizeof seed, 0)) fprintf(stderr, "seed=%u\n", seed);
     struct timeval timeout = {.tv_usec = 100000};
+    if (getenv("PATIENT")) timeout.tv_usec = 300000;
     if (!getenv("NO_TIMEOUT")) setsockopt(udp, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     for (int id = 1;; id++) {
         usleep(100000);

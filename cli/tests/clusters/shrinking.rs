@@ -60,9 +60,8 @@ fn a_hold_is_shown_and_a_needless_one_is_removed() {
     needed.write_plan(&[(480, HOLD)]);
     assert!(is_late(&needed.printed(&format!("{run} --no-shrink"))));
     // The lost write has to arrive, but not late.
-    let needless = Project::new(&[ALL_KINDS, FORGET]);
+    let needless = Project::new(&[ALL_KINDS, FORGET, ("CLIENT_BUG", "PATIENT")]);
     needless.write_plan(&[(90, HOLD), (300, "kill = 'n1'")]);
-    needless.edit("plan.toml", "'90ms'\nlasts = '200ms'", "'90ms'\nlasts = '80ms'");
     assert!(is_late(&needless.printed(&format!("{run} --no-shrink"))));
     let shrunk = needless.printed(run);
     assert!(shrunk.contains("violated") && !is_late(&shrunk), "{shrunk}");
