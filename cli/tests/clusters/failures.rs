@@ -23,6 +23,23 @@ fn distinct_crashes_are_kept_apart_and_quoted_as_written() {
 }
 
 #[test]
+fn a_campaign_that_stops_after_a_failure_says_why() {
+    let project = Project::new(&[("SERVER_BUG", "TWO_CRASHES")]);
+    let mut command = project.command("run cluster.toml --runs 1000000 --keep-going --no-shrink");
+    let text = String::from_utf8(interrupt_at(&mut command, "no-crash").stdout).unwrap();
+    assert!(text.contains("the remaining runs were not made"), "{text}");
+}
+
+/// Sends `SIGTERM` once a violation of `property` is announced.
+fn interrupt_at(command: &mut Command, property: &str) -> std::process::Output {
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().contains(property)));
+    Command::new("sh").args(["-c", &format!("kill {}", child.id())]).status().unwrap();
+    child.wait_with_output().unwrap()
+}
+
+#[test]
 fn a_crash_whose_output_does_not_repeat_is_inconclusive() {
     assert!(is_x86_feature_detected!("rdrand"));
     Project::new(&[("SERVER_BUG", "RANDOM_DEVICE")]).run(exit::INCONCLUSIVE);
@@ -43,12 +60,7 @@ fn limits_cover_a_host_in_the_middle_of_a_step() {
 #[test]
 fn an_interrupt_during_shrinking_keeps_the_violation() {
     let project = Project::new(&[("SERVER_BUG", "FORGET")]);
-    let mut command = project.command("run cluster.toml");
-    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
-    assert!(lines.any(|line| line.unwrap().contains("linearizable")));
-    Command::new("sh").args(["-c", &format!("kill {}", child.id())]).status().unwrap();
-    let output = child.wait_with_output().unwrap();
+    let output = interrupt_at(&mut project.command("run cluster.toml"), "linearizable");
     assert_eq!(output.status.code(), Some(exit::VIOLATED.into()));
     assert!(String::from_utf8_lossy(&output.stdout).contains("ok read"), "{output:?}");
     let saved = "found/run-cluster.toml-linearizable-simulated.json";

@@ -116,10 +116,15 @@ impl CampaignTotals {
         let failure = failures.next();
         let others = failures.collect::<Vec<_>>();
         let violation = failure.as_ref().map(|failure| &failure.violation);
+        // Only an inconclusive verdict gives this reason itself.
+        let cut_off = stopped.clone().filter(|_| campaign.keep_going && violation.is_some());
         let evidence = self.evidence(scenario, campaign, violation, stopped);
         let results = &mut self.results;
         let mut notes = untested(scenario, &results.unmoved, results.came_to_rest);
         let mut add_note = |text| notes.push(Note::Other(text));
+        if let Some(why) = cut_off {
+            add_note(format!("the remaining runs were not made: {why}"));
+        }
         for known in scenario.known_violations() {
             add_note(results.describe_known(known));
         }
