@@ -144,6 +144,7 @@ pub(crate) fn http2(bytes: &[u8], notes: &[&str]) -> Option<String> {
 
 /// Renders a log line, and guesses its importance.
 pub(crate) fn log(line: &str) -> Activity {
+    let line = &without_colours(line);
     let text = structured_log(line).unwrap_or_else(|| without_timestamp(line).replace('\t', " "));
     let lowercase = text.to_lowercase();
     if NOTABLE.iter().any(|part| lowercase.contains(part)) {
@@ -151,6 +152,20 @@ pub(crate) fn log(line: &str) -> Activity {
     } else {
         Activity::Log(text)
     }
+}
+
+/// Removes the escape sequences that colour a terminal, and no others.
+fn without_colours(line: &str) -> String {
+    const START: &str = "\x1b[";
+    let mut parts = line.split(START);
+    let mut plain = parts.next().unwrap_or_default().to_string();
+    for part in parts {
+        match part.trim_start_matches(|ch| matches!(ch, '0'..='9' | ';')).strip_prefix('m') {
+            Some(text) => plain.push_str(text),
+            None => plain.extend([START, part]),
+        }
+    }
+    plain
 }
 
 /// Renders a JSON log line as its level and message, followed by its other fields.
@@ -221,8 +236,9 @@ mod tests {
     }
 
     #[test]
-    fn log_lines_lose_their_timestamps() {
+    fn log_lines_lose_their_timestamps_and_colours() {
         for (line, expected) in [
+            ("[\x1b[1;32mINF\x1b[0m] \x1b[2Jam", Activity::Log("[INF] \x1b[2Jam".into())),
             ("2024-01-01T00:00:01.5Z  INFO ready", Activity::Log("INFO ready".into())),
             ("7:M 01 Jan 2024 00:00:01.500 * ready", Activity::Log("* ready".into())),
             ("expires at 00:00:05 today", Activity::Log("expires at 00:00:05 today".into())),
