@@ -34,8 +34,14 @@ pub enum ProgramFault {
         /// The node.
         node: NodeId,
         /// The number of the call among the node's next ones for files and sockets.
+        #[serde(deserialize_with = "deserialize_call")]
         call: NonZeroU8,
     },
+}
+
+fn deserialize_call<'de, D: Deserializer<'de>>(deserializer: D) -> Result<NonZeroU8, D::Error> {
+    NonZeroU8::deserialize(deserializer)
+        .map_err(|_| D::Error::custom("`call` must be a number from 1 to 255"))
 }
 
 const HOLD: u8 = b'h';

@@ -142,7 +142,7 @@ impl ParsedPlan {
         let invalid = |line: Option<usize>, why: &str| PlanError {
             line,
             why: format!(
-                "{}; `splitbrain simulate MODEL --print-plan` shows how plans are written",
+                "{}; `--print-plan` shows how plans are written",
                 why.trim_end().replace('\n', ", ")
             ),
         };
