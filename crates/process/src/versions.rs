@@ -201,7 +201,12 @@ impl Model {
         self >= Model::V3
     }
 
-    /// Returns whether a spinning thread yields.
+    /// Returns whether a spinning thread of a Go executable yields.
+    pub fn interrupts_spins_of_go(self) -> bool {
+        self >= Model::V3
+    }
+
+    /// Returns whether a spinning thread of a linked program yields.
     pub fn interrupts_spins(self) -> bool {
         self >= Model::V2
     }

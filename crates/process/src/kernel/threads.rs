@@ -299,10 +299,21 @@ impl Kernel {
         result
     }
 
+    /// Returns whether the current thread yields if it spins. Of executables, only Go does: its
+    /// collector spins, whereas unoptimised C that counts in memory only seems to.
+    pub fn interrupts_spins(&self) -> bool {
+        if !self.has_guest() {
+            return self.model.interrupts_spins();
+        }
+        let current = self.threads.all.get(self.threads.current).map(|thread| thread.process);
+        self.model.interrupts_spins_of_go()
+            && self.processes.all.iter().any(|process| process.is_go && Some(process.id) == current)
+    }
+
     /// Returns the seed of the point at which to interrupt the current thread if it spins, or
     /// `None` if that would be of no use.
     pub fn spin_seed(&self) -> Option<u32> {
-        (self.model.interrupts_spins() && !self.has_guest() && self.threads.others_may_run())
+        (self.interrupts_spins() && self.threads.others_may_run())
             .then_some(self.threads.tickets as u32)
     }
 

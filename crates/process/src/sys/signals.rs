@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use libc::*;
 
 use super::filter::real_syscall;
-use super::{node, spin};
+use super::{guest, node, spin};
 use crate::kernel::Kernel;
 use crate::wire::ExitReason;
 
@@ -65,7 +65,9 @@ extern "C" fn on_signal(signal: c_int, info: &siginfo_t, context: *mut ucontext_
 }
 
 fn on_tick(context: &mut mcontext_t) {
-    if spin::on_tick(context, || node::inspect_kernel(Kernel::spin_seed).flatten()) {
+    let may_trace = !guest::is_running() || (context.gregs[REG_RIP as usize] as usize) < guest::END;
+    let seed = || node::inspect_kernel(Kernel::spin_seed).flatten().filter(|_| may_trace);
+    if spin::on_tick(context, seed) {
         return;
     }
     let limit = CPU_LIMIT.load(Relaxed);

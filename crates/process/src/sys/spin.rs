@@ -15,14 +15,14 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use libc::*;
 use rustc_hash::FxBuildHasher;
 
-use super::node;
+use super::{guest, node};
 use crate::kernel::Kernel;
 use crate::random::Random;
 
 /// The number of the system call with which a spinning thread yields. Linux has no such call.
 pub(super) const SYS_SPIN: c_long = 0x5b1a;
 /// The flag that raises `SIGTRAP` after each instruction.
-const TRAP_FLAG: i64 = 0x100;
+pub(super) const TRAP_FLAG: i64 = 0x100;
 /// The bytes below the stack pointer that a function may use.
 const RED_ZONE: usize = 128;
 /// A trace is periodic if it has this many instructions and this many periods.
@@ -35,11 +35,15 @@ const TRACED_TICKS: [Range<u32>; 3] = [2..6, 10..50, 150..550];
 /// The same once the process has had a long cycle, which is likely to come again.
 const EAGER_TICKS: [Range<u32>; 2] = [2..140, 150..550];
 
+/// The same for a guest, which computes far more often than it spins. They are too short for two
+/// rounds of a loop that its clock reads or locks have not paused by then.
+const GUEST_TICKS: [Range<u32>; 3] = [30..34, 100..120, 300..340];
+
 /// The number of ticks since the kernel was last entered.
 static IDLE_TICKS: AtomicU32 = AtomicU32::new(0);
 /// Whether the next trap is the first after a yield.
 static HAS_RESUMED: AtomicBool = AtomicBool::new(false);
-/// Only the handlers of `SIGPROF` and `SIGTRAP` lock it, and neither interrupts the other. It
+/// Only the handlers of `SIGPROF` and `SIGTRAP` lock it, and neither waits for the other. It
 /// starts as zeros, so it takes no memory until it is used.
 static TRACE: Mutex<Trace> = Mutex::new(Trace {
     states: [0; MAX_STEPS],
@@ -71,7 +75,11 @@ struct Trace {
 
 impl Trace {
     fn windows(&self) -> &'static [Range<u32>] {
-        if self.is_eager { &EAGER_TICKS } else { &TRACED_TICKS }
+        match self.is_eager {
+            _ if guest::is_running() => &GUEST_TICKS,
+            true => &EAGER_TICKS,
+            false => &TRACED_TICKS,
+        }
     }
 
     fn start(&mut self, seed: u32, is_resumed: bool) {
@@ -124,44 +132,61 @@ pub(super) fn on_tick(context: &mut mcontext_t, seed: impl FnOnce() -> Option<u3
     was_traced
 }
 
-/// Handles the trap after an instruction.
+/// Handles the trap after an instruction of a linked program.
 pub(super) fn on_step(context: &mut mcontext_t) {
+    if record_step(context, super::anchor()) {
+        // This handler runs on the signal stack, which all threads share, so it cannot switch
+        // threads itself.
+        let registers = &mut context.gregs;
+        registers[REG_RSP as usize] -= (RED_ZONE + size_of::<usize>()) as i64;
+        let top = registers[REG_RSP as usize] as *mut i64;
+        // SAFETY: the thread's own stack is unused below the red zone.
+        unsafe { top.write_unaligned(registers[REG_RIP as usize]) };
+        registers[REG_RIP as usize] = yield_and_return as *const () as i64;
+    }
+}
+
+/// Records that a thread that has yielded is about to be traced again.
+pub(super) fn resume() {
+    HAS_RESUMED.store(true, Relaxed);
+}
+
+/// Records an instruction, and returns whether the thread should yield after it. The addresses of
+/// code, relative to `base`, must be the same in every run.
+pub(super) fn record_step(context: &mut mcontext_t, base: usize) -> bool {
     let registers = &mut context.gregs;
     registers[REG_EFL as usize] &= !TRAP_FLAG;
-    let Ok(mut trace) = TRACE.try_lock() else { return };
+    let Ok(mut trace) = TRACE.try_lock() else { return false };
     if HAS_RESUMED.swap(false, Relaxed) {
-        let Some(seed) = node::inspect_kernel(Kernel::spin_seed).flatten() else { return };
+        let Some(seed) = node::inspect_kernel(Kernel::spin_seed).flatten() else { return false };
         trace.start(seed, true);
         IDLE_TICKS.store(trace.windows()[0].start, Relaxed);
     }
     let ticks = IDLE_TICKS.load(Relaxed);
     if trace.length == MAX_STEPS || !trace.windows().iter().any(|traced| traced.contains(&ticks)) {
-        return;
+        return false;
     }
     // SAFETY: the kernel has saved the vector registers in the frame of this signal.
     let vectors: &[u8; size_of::<[_libc_xmmreg; 16]>()] =
         unsafe { &*(&raw const (*context.fpregs)._xmm).cast() };
     let state = FxBuildHasher.hash_one((&registers[..=REG_RIP as usize], vectors));
     let instruction = registers[REG_RIP as usize];
-    let relative = (instruction as u64).wrapping_sub(super::anchor() as u64);
+    let relative = (instruction as u64).wrapping_sub(base as u64);
     let rank = Random::from_seeds([trace.seed.into(), relative, 0]).next();
     let position = (registers[REG_RSP as usize], rank, state);
     trace.target = trace.target.max(position);
     if trace.push(state) && position == trace.target {
         trace.is_eager |= ticks >= TRACED_TICKS[0].end;
         trace.last_period = trace.period();
-        // This handler runs on the signal stack, which all threads share, so it cannot switch
-        // threads itself.
-        registers[REG_RSP as usize] -= (RED_ZONE + size_of::<usize>()) as i64;
-        // SAFETY: the thread's own stack is unused below the red zone.
-        unsafe { (registers[REG_RSP as usize] as *mut i64).write_unaligned(instruction) };
-        registers[REG_RIP as usize] = yield_and_return as *const () as i64;
-    } else if trace.is_resumed && trace.period() > trace.last_period {
+        return true;
+    }
+    if trace.is_resumed && trace.period() > trace.last_period {
         // The thread has left its cycle. If it enters another, the timer finds that.
         reset();
     } else {
         registers[REG_EFL as usize] |= TRAP_FLAG;
     }
+    false
 }
 
 /// Makes the call [`SYS_SPIN`], and returns across the red zone with all registers unchanged.

@@ -11,6 +11,7 @@ use crate::kernel::Result;
 use crate::kernel::signals::{Delivery, SignalInfo, SignalSet};
 use crate::sys::node;
 use crate::sys::pointer::Pointer;
+use crate::sys::spin::TRAP_FLAG;
 use crate::wire::{ExitReason, GuestExit};
 
 /// The bytes below the stack pointer that a function may use.
@@ -58,6 +59,19 @@ impl Frame {
 
     pub fn arguments(&self) -> [usize; 6] {
         [REG_RDI, REG_RSI, REG_RDX, REG_R10, REG_R8, REG_R9].map(|register| self[register])
+    }
+
+    pub fn machine_context(&mut self) -> &mut mcontext_t {
+        // SAFETY: `registers`, `vectors` and `reserved` are the fields of that type.
+        unsafe { &mut *(&raw mut *self).byte_add(offset_of!(Frame, registers)).cast() }
+    }
+
+    /// Clears the trap flag, and the copy of it that a `syscall` instruction makes.
+    pub fn end_trace(&mut self) {
+        self[REG_EFL] &= !TRAP_FLAG as usize;
+        if self.info.signal == SIGSYS {
+            self[REG_R11] &= !TRAP_FLAG as usize;
+        }
     }
 
     fn vector_size(&self) -> usize {

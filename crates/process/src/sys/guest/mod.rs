@@ -56,7 +56,7 @@ pub(super) use spaces::activate;
 pub(super) use traps::Context;
 
 /// Linux puts a position-independent program and its mappings above this address, in every layout.
-const END: usize = crate::kernel::regions::MAPPABLE.end;
+pub(super) const END: usize = crate::kernel::regions::MAPPABLE.end;
 
 static LAUNCH: OnceLock<Launch> = OnceLock::new();
 

@@ -17,8 +17,8 @@ use crate::kernel::signals::{Delivery, ERESTARTSYS};
 use crate::kernel::threads::Registers;
 use crate::kernel::{Kernel, Result};
 use crate::sys::filter::real_syscall;
-use crate::sys::node;
 use crate::sys::pointer::Pointer;
+use crate::sys::{node, spin};
 use crate::wire::{ExitReason, GuestExit};
 
 const TRAP_STACK_SIZE: usize = 1 << 20;
@@ -90,6 +90,9 @@ fn allocate_stack(kernel: &mut Kernel, id: usize) -> Result {
 extern "C" fn on_signal(signal: c_int, _: usize, context: usize) {
     // SAFETY: Linux passes the context within a frame, which only this handler uses.
     let frame = unsafe { &mut *((context - Frame::CONTEXT_OFFSET) as *mut Frame) };
+    if is_traced_step(frame) && !spin::record_step(frame.machine_context(), 0) {
+        return;
+    }
     if signal == SIGSEGV && frame.info.code == SI_KERNEL && processor::emulate(frame) {
         return;
     }
@@ -124,8 +127,18 @@ pub(super) fn thread_pointer() -> usize {
 extern "C" fn on_trap(frame: &mut Frame, tls: usize, top: usize) -> ! {
     let info = frame.info;
     let mut context = Context { frame, tls };
+    if context.frame[REG_EFL] & spin::TRAP_FLAG as usize != 0
+        && node::with_kernel(|kernel| kernel.interrupts_spins())
+    {
+        context.frame.end_trace();
+    }
     if info.signal == SIGSYS {
         on_call(&mut context);
+    } else if is_traced_step(context.frame) {
+        node::pause_if_busy(false);
+        node::call(Kernel::wait_in_spin).expect("a yield cannot fail");
+        spin::resume();
+        context.frame[REG_EFL] |= spin::TRAP_FLAG as usize;
     } else if repair(context.frame) {
         // SAFETY: the frame is at the top of this trap stack, and there is nothing to drop.
         unsafe { context.frame.resume(tls) }
@@ -133,6 +146,12 @@ extern "C" fn on_trap(frame: &mut Frame, tls: usize, top: usize) -> ! {
         deliver(context.frame, &node::with_kernel(|kernel| kernel.take_fault(info)));
     }
     resume(context.frame, context.tls, top)
+}
+
+/// Returns whether [`spin`] has caused the trap.
+fn is_traced_step(frame: &Frame) -> bool {
+    (frame.info.signal, frame.info.code) == (SIGTRAP, TRAP_TRACE)
+        && node::inspect_kernel(Kernel::interrupts_spins) == Some(true)
 }
 
 /// Handles a fault that this crate has arranged, and returns whether it was one.

@@ -79,6 +79,16 @@ fn go_repeats() {
 }
 
 #[test]
+#[ignore = "needs Go"]
+fn a_spinning_thread_of_go_yields_at_the_same_point_each_time() {
+    let folder = tempdir().unwrap();
+    on_linux(folder.path(), r#"CGO_ENABLED=0 go build "$NODES/spinning.go""#);
+    for snapshots in [0, 2] {
+        assert_repeats(&Command::new("./spinning").folder(folder.path()), 6, snapshots);
+    }
+}
+
+#[test]
 #[ignore = "needs Node.js"]
 fn node_js_repeats() {
     assert_repeats(&Command::new("node").arg("noisy.js").folder(NODES), 100, 0);
