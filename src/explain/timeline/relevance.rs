@@ -29,6 +29,8 @@ const FREQUENCY: i32 = 3;
 /// The penalties for each selected row with the same pattern, and for each of the same kind.
 const SAME_PATTERN: i32 = 10;
 const SAME_KIND: i32 = 2;
+/// The same for a fault within a node, such as a stall, if those alone would fill the summary.
+const ROUTINE_FAULT: i32 = 20;
 /// The score that an exact repeat of a selected row needs to be shown, and not only counted.
 const MIN_REPEAT_SCORE: i32 = 50;
 /// The score that a handshake needs, which it has only as a clue or a cause.
@@ -87,6 +89,8 @@ pub(super) fn select(
     candidates.retain(|&index| {
         has_room || roles[index] != Role::Handshake || scores[index] >= MIN_HANDSHAKE_SCORE
     });
+    let is_local_fault = |row: &Row| row.kind == RowKind::Fault && row.node.is_some();
+    let has_routine_faults = rows.iter().filter(|row| is_local_fault(row)).count() > budget;
     for _ in 0..budget {
         let Some(&best) = candidates.iter().max_by_key(|&&index| scores[index]) else { break };
         is_kept[best] = true;
@@ -95,6 +99,9 @@ pub(super) fn select(
             scores[index] -= SAME_PATTERN
                 * i32::from(!is_detail && patterns[index] == patterns[best])
                 + SAME_KIND * i32::from(rows[index].kind == rows[best].kind);
+            if has_routine_faults && is_local_fault(&rows[best]) && is_local_fault(&rows[index]) {
+                scores[index] -= ROUTINE_FAULT;
+            }
             let is_repeat =
                 similarity(index) == similarity(best) && rows[index].text == rows[best].text;
             index != best
@@ -285,5 +292,35 @@ fn shorten(Row { kind, text, .. }: &Row, clue: Option<usize>) -> String {
             folded(text, WIDTH - 2 * CONTEXT) + &folded(&around, 2 * CONTEXT)
         }
         _ => folded(text, WIDTH),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::protocol::NodeId;
+
+    #[test]
+    fn dozens_of_stalls_leave_room_for_the_events() {
+        let row = |step, kind, text| Row {
+            step,
+            time: None,
+            node: Some(NodeId(0)),
+            sender: None,
+            kind,
+            text,
+            repeats: 0,
+            remark: None,
+            position: None,
+        };
+        let rows = Vec::from_iter(('a'..='z').enumerate().flat_map(|(step, name)| {
+            [
+                row(step, RowKind::Fault, format!("a stall before {name}")),
+                row(step, RowKind::Event, name.to_string()),
+            ]
+        }));
+        let (shown, _) = select(&rows, "", &[], 20, None);
+        let stalls = shown.iter().filter(|(_, row)| row.kind == RowKind::Fault).count();
+        assert!((1..=5).contains(&stalls), "{stalls}");
     }
 }
