@@ -35,9 +35,9 @@ const TRACED_TICKS: [Range<u32>; 3] = [2..6, 10..50, 150..550];
 /// The same once the process has had a long cycle, which is likely to come again.
 const EAGER_TICKS: [Range<u32>; 2] = [2..140, 150..550];
 
-/// The same for a guest, which computes far more often than it spins. They are too short for two
-/// rounds of a loop that its clock reads or locks have not paused by then.
-const GUEST_TICKS: [Range<u32>; 3] = [30..34, 100..120, 300..340];
+/// The same for a guest. It computes far more often than it spins, so the first applies only after
+/// a cycle. All are too short for two rounds of a loop that its clock reads or locks would pause.
+const GUEST_TICKS: [Range<u32>; 4] = [4..6, 30..34, 100..120, 300..340];
 
 /// The number of ticks since the kernel was last entered.
 static IDLE_TICKS: AtomicU32 = AtomicU32::new(0);
@@ -75,10 +75,11 @@ struct Trace {
 
 impl Trace {
     fn windows(&self) -> &'static [Range<u32>] {
-        match self.is_eager {
-            _ if guest::is_running() => &GUEST_TICKS,
-            true => &EAGER_TICKS,
-            false => &TRACED_TICKS,
+        match (guest::is_running(), self.is_eager) {
+            (true, true) => &GUEST_TICKS,
+            (true, false) => &GUEST_TICKS[1..],
+            (false, true) => &EAGER_TICKS,
+            (false, false) => &TRACED_TICKS,
         }
     }
 
