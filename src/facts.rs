@@ -26,6 +26,8 @@ pub struct Facts {
     pub caveats: Vec<Note>,
     /// The requested work that was not done.
     pub omitted: Vec<Omission>,
+    /// The runs that left a liveness property undecided.
+    pub undecided_runs: Vec<UndecidedRun>,
     /// Why a search ended early. If it was interrupted within a batch, only `omitted` says why.
     pub stop: Option<StopReason>,
     /// Advice on how to make the state space of that search smaller.
@@ -34,6 +36,19 @@ pub struct Facts {
     pub reduction: Option<Reduction>,
     /// The counts of a simulation, if its nodes are programs.
     pub programs: Option<ProgramCounts>,
+}
+
+/// A run on which a liveness property was neither proved nor refuted. It is no counterexample: the
+/// system might recover after its last step.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct UndecidedRun {
+    /// The name of the invariant.
+    pub invariant: &'static str,
+    /// A description of each field that keeps growing, so that the run never repeats a state.
+    pub growing: Vec<String>,
+    /// The diagram of the run, in which repeated rounds take one row.
+    pub diagram: String,
 }
 
 /// What a simulation of programs counts besides its [`Tally`](crate::simulate::Tally).
@@ -132,6 +147,9 @@ pub enum RecoveryBound {
     /// One timed run from each state takes at most `max`. It loses the messages in flight if `loss`
     /// is set, and otherwise starts only where there are none.
     Time { max: Span, loss: bool },
+    /// On every schedule that the delays of timers allow, the predicate eventually stays true.
+    #[non_exhaustive]
+    Stable { loss: InFlightLoss },
 }
 
 /// Which messages in flight may be lost when faults stop.
@@ -149,17 +167,19 @@ pub enum InFlightLoss {
 impl fmt::Display for RecoveryBound {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let long = f.alternate();
+        let describe = |loss| match loss {
+            InFlightLoss::Never => ", with the messages in flight delivered",
+            InFlightLoss::WithinBudget => {
+                ", with the messages in flight delivered or lost within the budget of drops"
+            }
+            InFlightLoss::All if long => ", even if all messages in flight are lost",
+            InFlightLoss::All => ", with the messages in flight delivered or all lost",
+        };
         match *self {
+            Self::Stable { loss } => write!(f, "eventually stays true{}", describe(loss)),
             Self::Timeouts { max, loss } => {
                 let within = if long { "holds within" } else { "within at most" };
-                let cases = loss.map_or("", |loss| match loss {
-                    InFlightLoss::Never => ", with the messages in flight delivered",
-                    InFlightLoss::WithinBudget => {
-                        ", with the messages in flight delivered or lost within the budget of drops"
-                    }
-                    InFlightLoss::All if long => ", even if all messages in flight are lost",
-                    InFlightLoss::All => ", with the messages in flight delivered or all lost",
-                });
+                let cases = loss.map_or("", describe);
                 write!(f, "{within} {}{cases}", pluralize(max, "timeout"))
             }
             Self::Time { max, loss } => {

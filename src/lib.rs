@@ -214,6 +214,7 @@ pub use scenario::budget::Faults;
 pub use scenario::invariant::{Goal, Invariant, InvariantKind, Observed, Violation};
 pub use scenario::recovery::RecoveryConfig;
 pub use scenario::refinement::Mapping;
+pub use scenario::responses::Obligations;
 pub use scenario::temporal::Temporal;
 pub use scenario::{Scenario, To};
 pub use verdict::{Evidence, Omission, Verdict};

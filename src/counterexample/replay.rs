@@ -10,7 +10,7 @@ use crate::explain::{
 };
 use crate::protocol::Protocol;
 use crate::reason_format::matches_recorded;
-use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Scope, Violation};
+use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Violation};
 use crate::system::Replay;
 use crate::system::replay::{replay, replay_all};
 use crate::system::untyped::untyped_steps;
@@ -37,9 +37,9 @@ impl<P: Protocol> Counterexample<P> {
         };
         if self.kind() != Some(ViolationKind::Recovery { loss: false })
             && let Some(index) = scenario.invariants.iter().position(is_own)
-            && let Scope::Recovers(rules, _) = &mut scenario.to_mut().invariants[index].scope
         {
-            rules.despite_loss = true;
+            let invariant = &mut scenario.to_mut().invariants[index];
+            *invariant = invariant.clone().despite_loss();
         }
         scenario
     }

@@ -1,8 +1,13 @@
 //! Counterexamples to liveness: a trace with a fault-free continuation that does not recover, or a
 //! lasso of a transition system.
 
+use crate::explain::CompactDiagram;
+use crate::explain::renderer::render_from;
+use crate::facts::UndecidedRun;
 use crate::lists::SharedSort;
-use crate::scenario::Violation;
+use crate::protocol::node::try_user_code;
+use crate::recovery::{FailingRun, UnfinishedRun};
+use crate::scenario::{Scope, Violation};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, SearchState};
@@ -44,6 +49,8 @@ impl Unrecovered {
             index => trace_len + index,
         });
         let mut remarks = vec![(trace_len + run.dropped, "faults stop here".to_string())];
+        let changes = stability_remarks(scenario, &violation.invariant, state, &run);
+        remarks.extend(changes.into_iter().map(|(steps, remark)| (trace_len + steps, remark)));
         if let Some(loop_start) = run.loop_start {
             remarks.push((trace_len + loop_start, REPEATS.to_string()));
         }
@@ -78,6 +85,65 @@ impl Unrecovered {
             remarks,
         }
     }
+}
+
+/// Marks where the predicate of `stabilizes` last becomes true and false in a run from `state`.
+fn stability_remarks(
+    scenario: &AnyScenario,
+    name: &str,
+    state: &SearchState,
+    run: &FailingRun,
+) -> Vec<(usize, String)> {
+    let invariant = scenario.find_invariant(name).filter(|invariant| invariant.is_stability());
+    let Some(Scope::Recovers(_, predicate)) = invariant.map(|invariant| &invariant.scope) else {
+        return Vec::new();
+    };
+    let holds = |state: &SearchState| {
+        matches!(try_user_code(|| predicate(&scenario.protocol, &state.world.nodes)), Ok(Ok(())))
+    };
+    let (mut state, mut out) = (state.clone(), scenario.outbox());
+    let mut held = holds(&state);
+    let mut remarks = Vec::new();
+    for (taken, step) in (1..).zip(&run.steps) {
+        state.take(scenario, step, &mut out);
+        if state.panicked.is_none() && holds(&state) != held {
+            held = !held;
+            remarks.push((taken, format!("`{name}` {}", if held { "holds" } else { "is lost" })));
+        }
+    }
+    remarks.split_off(remarks.len().saturating_sub(2))
+}
+
+/// The lines that are kept at each end of an undecided run whose rounds differ too much to fold.
+const UNDECIDED_LINES: usize = 25;
+
+/// Renders a trace, and the run after it that the recovery search gave up on.
+pub(crate) fn render_undecided(
+    scenario: &AnyScenario,
+    invariant: &'static str,
+    trace: &[AnyStep],
+    UnfinishedRun { run, growing, .. }: UnfinishedRun,
+) -> UndecidedRun {
+    let steps = [trace, &run.steps].concat();
+    let (mut rendered, _) = render_from(scenario, &[], &steps);
+    rendered.remarks = vec![(trace.len() + run.dropped, "faults stop here".to_string())];
+    rendered.remarks.extend(
+        run.loop_start
+            .map(|start| (trace.len() + start, "the following steps can repeat".to_string())),
+    );
+    let end = match run.reason.as_str() {
+        "" => format!("the check gives up here: `{invariant}` holds, but may be lost later"),
+        reason => format!("the check gives up here: {}", scenario.with_node_names(reason)),
+    };
+    rendered.remarks.push((steps.len(), end));
+    let text = CompactDiagram::from_trace(rendered).to_text();
+    let mut lines = Vec::from_iter(text.lines());
+    let omitted = lines.len().saturating_sub(2 * UNDECIDED_LINES);
+    let gap = format!("… {omitted} more lines …");
+    if omitted > 1 {
+        lines.splice(UNDECIDED_LINES..UNDECIDED_LINES + omitted, [gap.as_str()]);
+    }
+    UndecidedRun { invariant, growing, diagram: lines.join("\n") + "\n" }
 }
 
 const REPEATS: &str = "the following steps repeat forever";

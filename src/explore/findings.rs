@@ -50,16 +50,11 @@ pub(super) trait Search<'a>: Sized {
     fn states(&self) -> usize;
     /// Returns the approximate memory in bytes.
     fn bytes(&self) -> usize;
-    /// Visits the first state for each distinct tuple of nodes or, if `with_messages` is set, of
-    /// nodes and messages in flight.
+    /// Visits each state in which no handler has panicked, in the order of discovery.
     ///
     /// # Errors
     /// Fails if the states are no longer available, or if `visit` fails.
-    fn for_each_world(
-        &self,
-        with_messages: bool,
-        visit: &mut OriginVisitor<'_>,
-    ) -> Result<(), String>;
+    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), String>;
     /// Proves that the result of a recovery search also holds for the states that symmetry
     /// reduction left out.
     ///
@@ -428,6 +423,7 @@ fn report<'a, S: Search<'a>>(
     let mut facts = Facts {
         recovery: recovered.summaries,
         stop: recovered.stop,
+        undecided_runs: recovered.undecided,
         growth_hint: growth.and_then(|coverage| coverage.growth_hint(false)),
         ..Facts::default()
     };
@@ -515,7 +511,7 @@ fn continuation_marks(scenario: &AnyScenario, found: &Found) -> Vec<&'static str
             let (state, _) = SearchState::after_trace(scenario, &found.trace);
             convergence_marks(scenario, &state.world.nodes, *within, &**predicate)
         }
-        Some(Scope::Recovers(..)) => {
+        Some(Scope::Recovers(..) | Scope::History(_)) => {
             let (mut state, _) = SearchState::after_trace(scenario, &found.trace);
             let lost = state.recovery_violation(scenario, Some(&found.invariant));
             let steps = lost.into_iter().flat_map(|(_, lost)| lost.steps);

@@ -1,12 +1,12 @@
 //! The search that follows the main search, and checks that the system recovers from every reached
 //! state.
 
+use crate::explain::liveness::render_undecided;
 use crate::explore::Limits;
 use crate::explore::findings::{Search, SearchEnd};
-use crate::facts::{RecoveryBound, StopReason};
+use crate::facts::{RecoveryBound, StopReason, UndecidedRun};
 use crate::observer::{Observer, Progress};
-use crate::recovery::interned::InFlightFate;
-use crate::recovery::{Batching, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
+use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
 use crate::scenario::{Scope, Violation};
 use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -28,6 +28,8 @@ pub(super) struct RecoveryResults {
     pub(super) shifts_terms: bool,
     /// Why the remaining invariants are undecided.
     pub(super) unknown: Vec<Omission>,
+    /// The runs that left them undecided.
+    pub(super) undecided: Vec<UndecidedRun>,
 }
 
 /// Checks the requested recovery invariants, if the search after `prefix` was exhaustive.
@@ -54,15 +56,13 @@ pub(super) fn check_recovery<'a>(
             let bound = RecoveryBound::Time { max: *within, loss: scenario.allows_implicit_loss() };
             results.summaries.push((invariant.name, bound));
         }
-        let Scope::Recovers(rules, predicate) = &invariant.scope else { continue };
+        let Some(rules) = invariant.recovery_rules() else { continue };
         if !is_requested || !limits.all_invariants && !results.found.is_empty() {
             continue;
         }
         let batching = Batching { threads: limits.threads, is_forced: limits.force_parallel };
-        let mut recovery = Recovery::new(scenario, *rules, &**predicate).in_batches(batching);
-        let origins = |fate, visit: &mut OriginVisitor<'_>| {
-            search.for_each_world(fate == InFlightFate::Delivered, visit)
-        };
+        let mut recovery = Recovery::new(scenario, invariant).in_batches(batching);
+        let origins = |visit: &mut OriginVisitor<'_>| search.for_each_world(visit);
         let result = loop {
             let main = RecoverySize { states: search.states(), bytes: search.bytes() };
             let result = recovery.check(
@@ -83,8 +83,7 @@ pub(super) fn check_recovery<'a>(
             && !discarded.is_empty()
             && let Err(reason) = recovery.parts().verify_obsolete(&discarded)
         {
-            let reason =
-                format!("after faults stop, {reason}; --keep-obsolete searches without the claim");
+            let reason = format!("after faults stop, {reason}");
             results.unknown.push(Omission::UnsoundReduction(reason));
             continue;
         }
@@ -92,11 +91,29 @@ pub(super) fn check_recovery<'a>(
         match result {
             RecoveryResult::Within(timeouts) => {
                 results.shifts_terms |= recovery.parts().terms.are_declared();
-                results.within.push((name, timeouts));
-                let bound = RecoveryBound::Timeouts { max: timeouts, loss: rules.loss(scenario) };
+                let bound = match rules.loss(scenario) {
+                    Some(loss) if rules.is_stability() => RecoveryBound::Stable { loss },
+                    loss => {
+                        results.within.push((name, timeouts));
+                        RecoveryBound::Timeouts { max: timeouts, loss }
+                    }
+                };
                 results.summaries.push((name, bound));
             }
             RecoveryResult::Unknown(reason) => {
+                results
+                    .unknown
+                    .push(Omission::Recovery { invariant: name.to_string(), why: reason });
+            }
+            RecoveryResult::Undecided { origin, mut reason } => {
+                let trace = [prefix, &search.trace_to(origin)].concat();
+                let (state, _) = SearchState::after_trace(scenario, &trace);
+                if let Some(run) =
+                    Recovery::new(scenario, invariant).undecided_run(Origin::State(&state))
+                {
+                    reason += &run.advice;
+                    results.undecided.push(render_undecided(scenario, name, &trace, run));
+                }
                 results
                     .unknown
                     .push(Omission::Recovery { invariant: name.to_string(), why: reason });

@@ -12,7 +12,7 @@ use crate::explore::findings::{self, Findings, Parent, Search, SearchEnd, explor
 use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::Observer;
 use crate::protocol::{Chooser, Protocol, Step};
-use crate::recovery::OriginVisitor;
+use crate::recovery::{Origin, OriginVisitor};
 use crate::scenario::{Bound, DETERMINISTIC, Scenario, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
 use crate::system::{Answer, Observations, SearchState, Start, UnchangedMonitors};
@@ -155,16 +155,10 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
         self.states.len() * (state_bytes(self.scenario) + size_of::<Parent>())
     }
 
-    fn for_each_world(
-        &self,
-        with_messages: bool,
-        visit: &mut OriginVisitor<'_>,
-    ) -> Result<(), String> {
-        let mut known = IndexSet::<_, FxBuildHasher>::default();
+    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), String> {
         for (number, state) in self.states.iter().enumerate() {
-            let mailboxes = with_messages.then_some(&state.world.mail);
-            if state.panicked.is_none() && known.insert((&state.world.nodes, mailboxes)) {
-                visit((number, self.findings.depth_of(number)), &state.world)?;
+            if state.panicked.is_none() {
+                visit((number, self.findings.depth_of(number)), Origin::State(state))?;
             }
         }
         Ok(())

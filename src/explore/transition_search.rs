@@ -27,7 +27,7 @@ use crate::facts::StopReason;
 use crate::observer::{Observer, Progress};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Panicked, Protocol, Shared, Steps, StoredStates};
-use crate::recovery::OriginVisitor;
+use crate::recovery::{Origin, OriginVisitor};
 use crate::scenario::{Bound, RefinementKind, Scope, TimerBound, Violation};
 use crate::shape::Shape;
 use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep};
@@ -211,11 +211,11 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
         self.bytes_with(0)
     }
 
-    fn for_each_world(&self, _: bool, visit: &mut OriginVisitor<'_>) -> Result<(), String> {
+    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), String> {
         let mut world = self.worker.current.world.clone();
         for number in 0..self.states() {
             world.nodes[0] = Shared::new(self.system.node(&self.state(number)));
-            visit((number, self.findings.depth_of(number)), &world)?;
+            visit((number, self.findings.depth_of(number)), Origin::World(&world, None))?;
         }
         Ok(())
     }

@@ -27,7 +27,7 @@ use crate::lists::distinct;
 use crate::observer::Observer;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Links, Protocol, Step};
-use crate::scenario::{Scenario, Scope, Violation};
+use crate::scenario::{Scenario, Violation};
 use crate::shape::simplified_debug;
 use crate::system::causality::{causes, conflicting_steps};
 use crate::system::replay::without_monitors;
@@ -384,8 +384,7 @@ impl Play {
 
     /// Whether the states of a run are not enough to check an invariant.
     fn needs_search(&self, invariant: &AnyInvariant) -> bool {
-        matches!(invariant.scope, Scope::Recovers(..))
-            || invariant.has_claims(&self.scenario.protocol)
+        invariant.recovery_rules().is_some() || invariant.has_claims(&self.scenario.protocol)
     }
 
     /// Returns the initial state.

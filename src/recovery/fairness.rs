@@ -19,7 +19,7 @@ use crate::recovery::terms::PartId;
 /// The classification of a component's loops.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum LoopFairness {
-    /// Every loop withholds a delivery or a restart, so every fair run leaves the component.
+    /// Every loop withholds a step that is enabled, so every fair run leaves the component.
     Unfair,
     /// Messages can flow forever, but a timer stays set all the time. Only the rule that timers
     /// wait for messages keeps it from firing, so the loop proves nothing.
@@ -44,6 +44,9 @@ pub(super) struct Cycles {
     steps: IndexMap<u32, (Vec<Obligation>, Vec<InnerStep>), FxBuildHasher>,
     /// The messages that can be delivered in some of its states, and are deferred somewhere.
     deliverable: BTreeSet<u32>,
+    /// For `stabilizes`: the timers that can fire in some of its states. Zones, unlike overtake
+    /// counts, let a loop of zero delays pass over a timer.
+    due: Option<Vec<Obligation>>,
 }
 
 /// Returns the message that an obligation is to deliver.
@@ -59,10 +62,11 @@ impl Cycles {
     pub(super) fn new(graph: &mut Graph<'_>, members: &[u32]) -> Cycles {
         let mut steps = IndexMap::default();
         let mut deliverable = BTreeSet::new();
+        let mut due = graph.parts.rules.is_stability().then(Vec::new);
         let deferred: BTreeSet<u32> =
             collect_by_insert(graph.parts.waiting().into_iter().map(|pair| pair.1));
         for &world in members {
-            let key = graph.worlds[world as usize].clone();
+            let key = graph.worlds.key(world);
             let obligations = graph.parts.obligations(&key);
             deliverable.extend(
                 obligations.iter().filter_map(delivered).filter(|id| deferred.contains(id)),
@@ -71,10 +75,15 @@ impl Cycles {
             let mut inner = Vec::new();
             graph.parts.steps(&key, |step, next| successors.push((step, next)));
             for (step, next) in successors {
+                if let (Some(due), RecoveryAction::Timeout(index)) = (&mut due, step.action) {
+                    let (timer, _) = &graph.parts.node(&key, step.node).timers[index as usize];
+                    let timer = Obligation::Timer(step.node, timer.clone());
+                    due.extend((!due.contains(&timer)).then_some(timer));
+                }
                 let to = step.panicked.is_none().then(|| graph.find(&next)).flatten();
                 let Some(to) = to.filter(|to| members.binary_search(to).is_ok()) else { continue };
                 let lowering = graph.parts.lowering(&next);
-                let remaining = graph.parts.obligations(&graph.worlds[to as usize]);
+                let remaining = graph.parts.obligations(&graph.worlds.key(to));
                 let mut served = obligations.clone();
                 served.retain(|obligation| match obligation {
                     _ if !remaining.contains(obligation) => true,
@@ -84,7 +93,7 @@ impl Cycles {
                     Obligation::Action(node, action) => {
                         // The terms of one message cannot be lowered forever, so a loop that
                         // renumbers a message delivers it under another number.
-                        let renumbered = action.message().zip(lowering.as_ref());
+                        let renumbered = action.message().zip(lowering);
                         (*node, *action) == (step.node, step.action)
                             || renumbered.is_some_and(|(message, change)| {
                                 graph.parts.shifted(PartId::Message(message), change) != message
@@ -99,7 +108,6 @@ impl Cycles {
                     if step.action.message() == Some(message)
                         || step.flushed.contains(&message)
                         || lowering
-                            .as_ref()
                             .is_some_and(|change| graph.parts.shifted(part, change) != message)
                     {
                         served.push(Obligation::Deferred(message));
@@ -110,7 +118,7 @@ impl Cycles {
             }
             steps.insert(world, (obligations, inner));
         }
-        Cycles { steps, deliverable }
+        Cycles { steps, deliverable, due }
     }
 
     /// Whether a message that is deferred somewhere can be delivered in the component.
@@ -145,8 +153,12 @@ impl Cycles {
     /// Returns what a fair loop through a state must serve. A timeout shows that nothing else was
     /// pending.
     fn obligations_from(&self, first: u32) -> Vec<Obligation> {
-        let mut obligations =
-            if self.is_timed() { vec![Obligation::Timeout] } else { self.steps[&first].0.clone() };
+        let mut obligations = self.steps[&first].0.clone();
+        if self.is_timed() {
+            obligations
+                .retain(|pending| self.due.is_some() && matches!(pending, Obligation::Timer(..)));
+            obligations.push(Obligation::Timeout);
+        }
         obligations.extend(self.deliverable.iter().map(|message| Obligation::Deferred(*message)));
         obligations
     }
@@ -160,7 +172,10 @@ impl Cycles {
         }
         if unserved.is_empty() {
             LoopFairness::Livelock
-        } else if unserved.iter().any(|obligation| matches!(obligation, Obligation::Action(..))) {
+        } else if unserved.iter().any(|obligation| {
+            matches!(obligation, Obligation::Action(..))
+                || self.due.as_ref().is_some_and(|due| due.contains(obligation))
+        }) {
             LoopFairness::Unfair
         } else {
             LoopFairness::StarvesTimer

@@ -1,4 +1,5 @@
-//! The graph of the states after faults stop in which the system has not recovered yet.
+//! The graph of the states after faults stop in which the system has not recovered yet. For
+//! `stabilizes`, it also has those in which it has.
 //!
 //! States are expanded by fewest timeouts, then by fewest messages in flight. If terms grow, an
 //! unfair schedule can pile up messages without bound. This order reaches the fair loops, which
@@ -10,17 +11,16 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
-use indexmap::{IndexMap, IndexSet};
-use rustc_hash::FxBuildHasher;
 use splitbrain_invariants::{InvariantResult, interrupt};
 
 use crate::protocol::node::try_user_code;
-use crate::recovery::interned::{InFlightFate, InternedParts, Key, WorldStep};
-use crate::recovery::lookahead::{Batching, CachedStep, CachedTarget, Lookahead};
-use crate::recovery::{RecoveryLimit, RecoverySize};
+use crate::recovery::interned::{InFlightFate, InternedParts, Key, SHARED_IDS};
+use crate::recovery::lookahead::{Batching, Lookahead, Lookups, StepLabel};
+use crate::recovery::tables::{KeySet, PackedKey};
+use crate::recovery::{FIRST_ANALYSIS, Origins, RecoveryLimit, RecoverySize};
+use crate::scenario::Scope;
 use crate::scenario::invariant::panic_as_violation;
-use crate::scenario::{NodesFn, RecoveryRules};
-use crate::system::untyped::{AnyProtocol, AnyScenario, AnyWorld};
+use crate::system::untyped::{AnyInvariant, AnyScenario};
 
 /// The target of a step, and whether a timer fires in it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -83,12 +83,14 @@ pub(super) struct Graph<'a> {
     /// Without it, states are taken from the frontier one at a time.
     pub(super) batching: Option<Batching>,
     pub(super) parts: InternedParts<'a>,
-    predicate: &'a NodesFn<AnyProtocol, InvariantResult>,
-    /// What the invariant says, cached by the ids of the nodes.
-    pub(super) statuses: IndexMap<Box<[u32]>, RecoveryStatus, FxBuildHasher>,
-    pub(super) worlds: IndexSet<Box<[u32]>, FxBuildHasher>,
-    /// The total size of the keys in `worlds`.
-    key_bytes: usize,
+    invariant: &'a AnyInvariant,
+    /// The distinct inputs of the invariant: tuples of nodes, or sets of open obligations.
+    pub(super) inputs: KeySet,
+    /// By input: what the invariant says, and the fewest timeouts after which a state had it.
+    pub(super) results: Vec<(RecoveryStatus, u16)>,
+    pub(super) worlds: KeySet,
+    /// By state: what the invariant says.
+    statuses: Vec<RecoveryStatus>,
     /// The origins of the case that is being searched, by increasing depth.
     pub(super) origins: Vec<RecoveryOrigin>,
     /// The states to expand, by timeouts and messages in flight, each with the steps that led to
@@ -103,32 +105,32 @@ pub(super) struct Graph<'a> {
     absolute: Vec<u32>,
     /// The number of states that were taken from the frontier.
     pub(super) expanded: usize,
-    /// The limit that first kept a state from being expanded.
-    pub(super) cut_off: Option<CutOff>,
+    /// The limit that first kept a state from being expanded, and that state.
+    pub(super) cut_off: Option<(CutOff, u32)>,
     /// The states in which a handler panics, with its message.
     pub(super) panics: BTreeMap<u32, String>,
-    /// A buffer for the steps from one state.
-    reached: Vec<(WorldStep, Key)>,
+    /// A buffer for one packed key.
+    words: Vec<u32>,
 }
 
 const UNEXPANDED: Range<u32> = u32::MAX..u32::MAX;
 
-/// The most states and edges that 32-bit numbers can address, with room for one more expansion.
+/// The number of origins that a large search looks up together.
+const ORIGIN_BATCH: usize = 128;
+
+/// The most states and edges that 32-bit numbers can address, with room for more expansions.
 const CAPACITY: usize = 2_000_000_000;
 
 impl<'a> Graph<'a> {
-    pub(super) fn new(
-        scenario: &'a AnyScenario,
-        rules: RecoveryRules,
-        predicate: &'a NodesFn<AnyProtocol, InvariantResult>,
-    ) -> Graph<'a> {
+    pub(super) fn new(scenario: &'a AnyScenario, invariant: &'a AnyInvariant) -> Graph<'a> {
         Graph {
             batching: None,
-            parts: InternedParts::new(scenario, rules),
-            predicate,
-            statuses: IndexMap::default(),
-            worlds: IndexSet::default(),
-            key_bytes: 0,
+            parts: InternedParts::new(scenario, invariant),
+            invariant,
+            inputs: KeySet::new(0),
+            results: Vec::new(),
+            worlds: KeySet::new(scenario.nodes + SHARED_IDS),
+            statuses: Vec::new(),
             origins: Vec::new(),
             frontier: BTreeMap::new(),
             ranges: Vec::new(),
@@ -138,16 +140,13 @@ impl<'a> Graph<'a> {
             expanded: 0,
             cut_off: None,
             panics: BTreeMap::new(),
-            reached: Vec::new(),
+            words: Vec::new(),
         }
     }
 
     /// Returns a new graph for the same invariant.
     pub(super) fn empty_like(&self) -> Graph<'a> {
-        Graph {
-            batching: self.batching,
-            ..Graph::new(self.parts.scenario, self.parts.rules, self.predicate)
-        }
+        Graph { batching: self.batching, ..Graph::new(self.parts.scenario, self.invariant) }
     }
 
     /// Removes all states, and keeps the cached handler results.
@@ -161,20 +160,19 @@ impl<'a> Graph<'a> {
         self.absolute.clear();
         self.panics.clear();
         self.expanded = 0;
-        self.key_bytes = 0;
+        self.statuses.clear();
         self.cut_off = None;
     }
 
     /// Returns the number of states, and the approximate memory of the graph and its analysis.
     pub(super) fn size(&self) -> RecoverySize {
-        // An entry of an index with its allocation, and what the search and the analysis add.
-        const ENTRY: usize = 56;
-        const PER_STATE: usize = ENTRY + 64;
+        // What the search and the analysis add to a key.
+        const PER_STATE: usize = 40;
         let states = self.worlds.len();
-        let nodes = self.parts.scenario.nodes;
-        let bytes = self.key_bytes
+        let bytes = self.worlds.bytes()
             + states * PER_STATE
-            + self.statuses.len() * (ENTRY + nodes * size_of::<u32>())
+            + self.inputs.bytes()
+            + size_of_val(&*self.results)
             + size_of_val(&*self.edges)
             + size_of_val(&*self.origins)
             + self.parts.bytes();
@@ -183,96 +181,166 @@ impl<'a> Graph<'a> {
 
     /// Evaluates the invariant in a state.
     pub(super) fn check(&self, key: &[u32]) -> InvariantResult {
+        let Scope::Recovers(_, predicate) = &self.invariant.scope else {
+            return self.parts.responses.check(key[self.parts.scenario.nodes]);
+        };
         let nodes = self.parts.nodes(key);
-        panic_as_violation(try_user_code(|| {
-            (self.predicate)(&self.parts.scenario.protocol, &nodes)
-        }))
+        panic_as_violation(try_user_code(|| predicate(&self.parts.scenario.protocol, &nodes)))
+    }
+
+    /// Returns why the invariant does not hold in a state, or nothing if it does.
+    pub(super) fn reason(&self, key: &[u32]) -> String {
+        self.check(key).err().map(|reason| reason.to_string()).unwrap_or_default()
     }
 
     /// Like [`check`](Self::check), but distinguishes a panic.
     pub(super) fn status(&self, key: &[u32]) -> RecoveryStatus {
+        let Scope::Recovers(_, predicate) = &self.invariant.scope else {
+            return self.parts.responses.status(key[self.parts.scenario.nodes]);
+        };
         let nodes = self.parts.nodes(key);
-        match try_user_code(|| (self.predicate)(&self.parts.scenario.protocol, &nodes)) {
+        match try_user_code(|| predicate(&self.parts.scenario.protocol, &nodes)) {
             Ok(Ok(())) => RecoveryStatus::Recovered,
             Ok(Err(_)) => RecoveryStatus::Pending,
             Err(_) => RecoveryStatus::Panics,
         }
     }
 
-    /// Whether the invariant panics in a state of the graph.
-    fn invariant_panics(&self, world: u32) -> bool {
-        let nodes = &self.worlds[world as usize][..self.parts.scenario.nodes];
-        self.statuses.get(nodes) == Some(&RecoveryStatus::Panics)
+    /// Whether the predicate is true in a state of the graph, which needs `stabilizes`.
+    #[inline]
+    pub(super) fn holds_in(&self, world: u32) -> bool {
+        self.parts.rules.is_stability()
+            && self.statuses[world as usize] == RecoveryStatus::Recovered
     }
 
-    fn cached_status(&mut self, key: &[u32]) -> RecoveryStatus {
-        let nodes = &key[..self.parts.scenario.nodes];
-        if let Some(cached) = self.statuses.get(nodes) {
-            return *cached;
+    /// Returns the index in `results` of what the invariant reads of a state.
+    fn evaluate(&mut self, key: &[u32]) -> usize {
+        let nodes = self.parts.scenario.nodes;
+        let input = if self.parts.responses.monitor.is_some() {
+            &key[nodes..=nodes]
+        } else {
+            &key[..nodes]
+        };
+        self.words.clear();
+        let input = self.inputs.pack(input, &mut self.words);
+        let index = self.inputs.find(input).unwrap_or_else(|| self.inputs.push(input)) as usize;
+        if index == self.results.len() {
+            self.results.push((self.status(key), u16::MAX));
         }
-        let status = self.status(key);
-        self.statuses.insert(nodes.into(), status);
-        status
+        index
+    }
+
+    pub(super) fn cached_status(&mut self, key: &[u32]) -> RecoveryStatus {
+        let index = self.evaluate(key);
+        self.results[index].0
     }
 
     /// Returns the number of a state that is in the graph.
     pub(super) fn find(&mut self, key: &[u32]) -> Option<u32> {
         let normal = self.parts.normal(key);
-        self.worlds.get_index_of(normal.as_deref().unwrap_or(key)).map(|number| number as u32)
+        self.words.clear();
+        self.worlds.find(self.worlds.pack(normal.as_deref().unwrap_or(key), &mut self.words))
     }
 
-    /// Returns the number of a state, or `None` if the system has recovered there. A new state
-    /// joins the frontier.
-    fn intern(&mut self, key: Key, steps: u32, timeouts: u16) -> Option<u32> {
+    /// Returns the number of a state, or `None` if a run need not be followed from there. A new
+    /// state joins the frontier.
+    fn intern(
+        &mut self,
+        (key, packed): (&[u32], PackedKey<'_>),
+        steps: u32,
+        mut timeouts: u16,
+    ) -> Option<u32> {
         // Every stored state is in normal form.
-        if let Some(number) = self.worlds.get_index_of(&*key) {
-            return Some(number as u32);
+        if let Some(number) = self.worlds.find(packed) {
+            return Some(number);
         }
-        let normal = self.parts.normal(&key);
-        let status = self.cached_status(&key);
-        if normal.as_ref().is_some_and(|normal| self.cached_status(normal) != status) {
+        let normal = self.parts.normal(key);
+        let actual = self.evaluate(key);
+        let input = normal.as_ref().map_or(actual, |normal| self.evaluate(normal));
+        let status = self.results[actual].0;
+        if self.results[input].0 != status {
             self.parts.terms.invariant_differs();
         }
-        if status == RecoveryStatus::Recovered {
+        if self.parts.rules.is_stability() {
+            // Timers that drift against each other pass through many zones with the same nodes.
+            // There are finitely many of those, so they do not count toward the limit.
+            timeouts = timeouts.min(self.results[input].1);
+            self.results[input].1 = timeouts;
+        } else if status == RecoveryStatus::Recovered {
             return None;
         }
-        let in_flight = self.parts.in_flight(&key).len();
-        let is_merged = normal.is_some();
-        let key = normal.unwrap_or(key).into();
-        Some(self.insert(key, is_merged, (timeouts, in_flight), steps))
-    }
-
-    /// Returns the number of a state in normal form. A new one joins the frontier at `rank`.
-    fn insert(&mut self, key: Box<[u32]>, is_merged: bool, rank: (u16, usize), steps: u32) -> u32 {
-        let (number, is_new) = self.worlds.insert_full(key);
-        if is_new {
-            self.key_bytes += size_of_val(&*self.worlds[number]);
-            self.ranges.push(UNEXPANDED);
-            self.is_merged.push(false);
-            self.frontier.entry(rank).or_default().push_back((number as u32, steps));
+        let mut packed = packed;
+        if let Some(normal) = &normal {
+            self.words.clear();
+            packed = self.worlds.pack(normal, &mut self.words);
+            if let Some(number) = self.worlds.find(packed) {
+                self.is_merged[number as usize] = true;
+                return Some(number);
+            }
         }
-        self.is_merged[number] |= is_merged;
-        number as u32
+        let number = self.worlds.push(packed);
+        self.ranges.push(UNEXPANDED);
+        self.statuses.push(status);
+        self.is_merged.push(normal.is_some());
+        let rank = (timeouts, self.parts.in_flight(key).len());
+        self.frontier.entry(rank).or_default().push_back((number, steps));
+        Some(number)
     }
 
-    /// Adds a state of the main search, given with its number and depth, as an origin.
-    pub(super) fn add_origin(
+    /// Replaces the origins. No failing run passes through the states of earlier ones.
+    ///
+    /// # Errors
+    /// Returns the reason for which `origins` or `limit` ended the search.
+    pub(super) fn set_origins(
         &mut self,
-        state: usize,
-        depth: u32,
-        world: &AnyWorld,
+        origins: &Origins<'_>,
         fate: InFlightFate,
-    ) {
-        let nodes = self.parts.intern_nodes(world);
-        if self.cached_status(&nodes) == RecoveryStatus::Recovered {
-            return;
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Result<(), String> {
+        self.origins.clear();
+        let mut batch = Lookups::default();
+        let mut key = Key::new();
+        let mut visited = 0_usize;
+        origins(&mut |(state, depth), origin| {
+            self.parts.begin_key(origin, &mut key);
+            if self.parts.rules.is_stability()
+                || self.cached_status(&key) != RecoveryStatus::Recovered
+            {
+                self.parts.complete_key(origin, fate, &mut key);
+                self.parts.flush(&mut key, |_, _| true);
+                batch.push(&self.worlds, &key, (state as u32, depth));
+            }
+            visited += 1;
+            if visited < FIRST_ANALYSIS || batch.entries.len() == ORIGIN_BATCH {
+                self.add_origins(&mut batch);
+            }
+            if visited.is_multiple_of(4_096) { self.check_size(limit) } else { Ok(()) }
+        })?;
+        self.add_origins(&mut batch);
+        Ok(())
+    }
+
+    /// Empties a batch of states of the main search, each labelled with its number and depth.
+    fn add_origins(&mut self, batch: &mut Lookups<(u32, u32)>) {
+        batch.look_up(&self.worlds);
+        for entry in batch.entries.iter().filter(|entry| entry.stored.is_none()) {
+            let world = self.worlds.len() as u32;
+            if self.intern(batch.key(entry), 0, 0) == Some(world) {
+                let (state, depth) = entry.label;
+                self.origins.push(RecoveryOrigin { world, state, depth });
+            }
         }
-        let mut key = self.parts.initial_key(world, fate);
-        let known = self.worlds.len();
-        self.parts.flush(&mut key, |_, _| true);
-        if let Some(world) = self.intern(key, 0, 0).filter(|world| *world as usize >= known) {
-            self.origins.push(RecoveryOrigin { world, state: state as u32, depth });
+        batch.clear();
+    }
+
+    fn check_size(&self, limit: &mut RecoveryLimit<'_>) -> Result<(), String> {
+        if self.edges.len().max(self.worlds.len()) > CAPACITY
+            || self.worlds.is_full()
+            || self.inputs.is_full()
+        {
+            return Err("the recovery search has more states than it can index".to_string());
         }
+        limit(self.size()).map_or(Ok(()), Err)
     }
 
     /// Whether no state is left to expand.
@@ -292,36 +360,37 @@ impl<'a> Graph<'a> {
         let end = self.expanded + count;
         let mut batch = Vec::new();
         let mut lookahead = Lookahead::default();
+        let mut uncached = Lookups::default();
         while self.expanded < end && !self.is_complete() && !self.parts.terms.merged_wrongly() {
             let size = self.batching.map_or(1, |batching| batching.size(self.expanded));
             self.take_batch(size.min(end - self.expanded), &mut batch);
-            lookahead.compute(self, &batch);
+            let mut computed = 0..0;
             for (index, &from) in batch.iter().enumerate() {
                 if self.parts.terms.merged_wrongly() {
                     break;
                 }
                 if self.expanded.is_multiple_of(1_024) {
-                    limit(self.size()).map_or(Ok(()), Err)?;
-                }
-                if self.edges.len().max(self.worlds.len()) > CAPACITY {
-                    return Err("the recovery search has more states than it can index".to_string());
+                    self.check_size(limit)?;
                 }
                 interrupt::poll();
                 self.expanded += 1;
-                if self.invariant_panics(from.world) {
+                if self.statuses[from.world as usize] == RecoveryStatus::Panics {
                     self.ranges[from.world as usize] = 0..0;
                     continue;
                 }
                 if let Some(limit) = self.cuts_off(from) {
-                    self.cut_off.get_or_insert(limit);
+                    self.cut_off.get_or_insert((limit, from.world));
                     continue;
                 }
-                let first = self.edges.len();
-                match lookahead.steps_of(index, &self.parts.terms) {
-                    Some(steps) => self.add_cached_steps(from, steps),
-                    None => self.add_steps(from),
+                if index >= computed.end {
+                    computed = index..index + lookahead.compute(self, &batch[index..]);
                 }
-                self.ranges[from.world as usize] = first as u32..self.edges.len() as u32;
+                if let Some((steps, range)) = lookahead.steps_of(index - computed.start) {
+                    self.add_edges(from, steps, range);
+                } else {
+                    self.take_steps(from.world, &mut uncached);
+                    self.add_edges(from, &uncached, 0..uncached.entries.len());
+                }
             }
         }
         self.check_merges();
@@ -345,7 +414,7 @@ impl<'a> Graph<'a> {
     }
 
     /// Returns the limit that keeps a state from being expanded, if any.
-    pub(super) fn cuts_off(&self, state: QueuedWorld) -> Option<CutOff> {
+    fn cuts_off(&self, state: QueuedWorld) -> Option<CutOff> {
         let config = self.parts.rules.config;
         if state.steps >= config.steps() {
             Some(CutOff::Steps)
@@ -354,59 +423,38 @@ impl<'a> Graph<'a> {
         }
     }
 
-    /// Takes every step from a state, and adds the edges.
-    fn add_steps(&mut self, QueuedWorld { world, steps, timeouts }: QueuedWorld) {
-        let first = self.edges.len();
-        let mut reached = std::mem::take(&mut self.reached);
-        self.parts.steps(&self.worlds[world as usize], |taken, next| reached.push((taken, next)));
-        for (taken, next) in reached.drain(..) {
-            let fires = taken.fires();
-            if self.parts.terms.is_absolute(taken.before, taken.action) {
-                self.absolute.push(world);
-            }
+    /// Replaces `steps` with those from a state, and fills the tables that they need.
+    fn take_steps(&mut self, world: u32, steps: &mut Lookups<StepLabel>) {
+        let mut reached = Vec::new();
+        self.parts.steps(&self.worlds.key(world), |taken, next| reached.push((taken, next)));
+        steps.clear();
+        for (taken, next) in reached {
+            let is_absolute = self.parts.terms.is_absolute(taken.before, taken.action);
             if let Some(message) = taken.panicked {
+                self.absolute.extend(is_absolute.then_some(world));
                 self.panics.entry(world).or_insert(message);
-                continue;
+            } else {
+                steps.push(&self.worlds, &next, StepLabel { fires: taken.fires(), is_absolute });
             }
-            let to = self.intern(next, steps + 1, timeouts + u16::from(fires));
-            self.add_edge(first, to, fires);
         }
-        self.reached = reached;
     }
 
-    /// Has the same effect as [`add_steps`](Self::add_steps), for steps that are computed already.
-    fn add_cached_steps(&mut self, from: QueuedWorld, steps: &mut [CachedStep]) {
+    /// Adds a range of `steps` as the edges of a state.
+    fn add_edges(&mut self, from: QueuedWorld, steps: &Lookups<StepLabel>, range: Range<usize>) {
         let first = self.edges.len();
-        for step in steps {
-            if step.is_absolute {
+        for step in &steps.entries[range] {
+            let StepLabel { fires, is_absolute } = step.label;
+            if is_absolute {
                 self.absolute.push(from.world);
             }
-            for (nodes, status) in step.statuses.drain(..) {
-                self.statuses.entry(nodes).or_insert(status);
+            let timeouts = from.timeouts + u16::from(fires);
+            let to = step.stored.or_else(|| self.intern(steps.key(step), from.steps + 1, timeouts));
+            let edge = Edge::new(to.unwrap_or(Edge::RECOVERED), fires);
+            if !self.edges[first..].contains(&edge) {
+                self.edges.push(edge);
             }
-            let to = match &mut step.target {
-                CachedTarget::Recovered => None,
-                CachedTarget::Stored(world) => {
-                    if step.is_merged {
-                        self.is_merged[*world as usize] = true;
-                    }
-                    Some(*world)
-                }
-                CachedTarget::New { key, in_flight } => {
-                    let rank = (from.timeouts + u16::from(step.fires), *in_flight);
-                    Some(self.insert(std::mem::take(key), step.is_merged, rank, from.steps + 1))
-                }
-            };
-            self.add_edge(first, to, step.fires);
         }
-    }
-
-    /// Adds an edge, unless it is among those from `first` on.
-    fn add_edge(&mut self, first: usize, to: Option<u32>, fires: bool) {
-        let edge = Edge::new(to.unwrap_or(Edge::RECOVERED), fires);
-        if !self.edges[first..].contains(&edge) {
-            self.edges.push(edge);
-        }
+        self.ranges[from.world as usize] = first as u32..self.edges.len() as u32;
     }
 
     /// Stops merging if a merged state leads to a step that depends on the absolute values of
@@ -431,9 +479,11 @@ impl<'a> Graph<'a> {
     /// Whether the invariant holds in a merged state once its terms are raised. A loop through such
     /// a state may end by itself.
     pub(super) fn recovers_with_higher_terms(&mut self, world: u32) -> bool {
-        let mut nodes = self.worlds[world as usize][..self.parts.scenario.nodes].to_vec();
-        while self.is_merged[world as usize] && self.parts.raise(&mut nodes) {
-            if self.check(&nodes).is_ok() {
+        let mut key = self.worlds.key(world);
+        let nodes = self.parts.scenario.nodes;
+        let may_differ = self.is_merged[world as usize] && !self.holds_in(world);
+        while may_differ && self.parts.raise(&mut key[..nodes]) {
+            if self.check(&key).is_ok() {
                 return true;
             }
         }
@@ -441,18 +491,23 @@ impl<'a> Graph<'a> {
     }
 
     /// Whether the steps from a state are known.
+    #[inline]
     pub(super) fn is_expanded(&self, world: u32) -> bool {
         self.ranges[world as usize] != UNEXPANDED
     }
 
     /// Returns the known steps from a state.
+    #[inline]
     pub(super) fn edges(&self, world: u32) -> &[Edge] {
         let Range { start, end } = self.ranges[world as usize];
         self.edges.get(start as usize..end as usize).unwrap_or_default()
     }
 
-    /// Whether a run can end in a state: no step is enabled, or a handler or the invariant panics.
+    /// Whether a run can end in a state without having recovered: no step is enabled, or a handler
+    /// or the invariant panics.
+    #[inline]
     pub(super) fn is_end(&self, world: u32) -> bool {
-        self.is_expanded(world) && self.edges(world).is_empty() || self.panics.contains_key(&world)
+        self.is_expanded(world) && self.edges(world).is_empty() && !self.holds_in(world)
+            || self.panics.contains_key(&world)
     }
 }

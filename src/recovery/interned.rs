@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use indexmap::{IndexMap, IndexSet};
+use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use crate::protocol::{
@@ -13,23 +13,30 @@ use crate::protocol::{
     Shared, Step,
 };
 use crate::recovery::obsolete::ObsoleteCache;
+use crate::recovery::origins::OriginCache;
+use crate::recovery::responses::ResponseTables;
+use crate::recovery::tables::PairMap;
 use crate::recovery::terms::TermTables;
+use crate::recovery::timing::{TimerChange, TimerSource, Timings};
 use crate::scenario::RecoveryRules;
 use crate::system::untyped::{
-    AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, AnyWorld, Value,
+    AnyInvariant, AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, Value,
 };
 
-/// A global state in normal form: the ids of its nodes, then how often each set timer was
-/// overtaken, then the ids of the messages in flight.
+/// A global state: the ids of its nodes, of its open obligations and of its timing, and then those
+/// of the messages in flight.
 pub(super) type Key = Vec<u32>;
 
-/// Added to the overtake count of a timer that was set at an unknown time before faults stopped.
-const SET_BEFORE_RECOVERY: u32 = 1 << 16;
+/// The number of ids between the nodes and the messages of a key.
+pub(super) const SHARED_IDS: usize = 2;
+
+/// An action with the index of its node.
+pub(super) type NodeAction = (usize, RecoveryAction);
 
 /// A message or a failure report in flight to a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct InFlight {
-    to: NodeId,
+    pub(super) to: NodeId,
     pub(super) payload: InFlightPayload,
 }
 
@@ -58,7 +65,25 @@ pub(crate) enum RecoveryAction {
 }
 
 impl RecoveryAction {
+    /// Returns a number that identifies the action.
+    #[inline]
+    fn code(self) -> u32 {
+        match self {
+            RecoveryAction::Restart => 0,
+            RecoveryAction::Deliver(message) => 3 * message + 1,
+            RecoveryAction::Lost(message) => 3 * message + 2,
+            RecoveryAction::Timeout(index) => 3 * index + 3,
+        }
+    }
+
+    /// Whether the action is a timeout.
+    #[inline]
+    pub(super) fn fires(self) -> bool {
+        matches!(self, RecoveryAction::Timeout(_))
+    }
+
     /// Returns the message that the action delivers or loses.
+    #[inline]
     pub(crate) fn message(self) -> Option<u32> {
         match self {
             RecoveryAction::Deliver(message) | RecoveryAction::Lost(message) => Some(message),
@@ -83,6 +108,10 @@ pub(crate) struct RecoveryOutcome {
     pub(crate) messages: Vec<u32>,
     /// For each timer that is set: its previous index, or `None` if the handler set it.
     pub(crate) kept: Vec<Option<u32>>,
+    /// The id of its change to the timers, if there is one.
+    timers: Option<u32>,
+    /// The id of what the monitor observes, if that may close obligations.
+    pub(crate) response: Option<u32>,
     pub(crate) panicked: Option<String>,
 }
 
@@ -93,6 +122,8 @@ pub(super) struct WorldStep {
     pub(super) before: u32,
     pub(super) action: RecoveryAction,
     pub(super) choices: Vec<u32>,
+    /// The id of its change to the timers, if there is one.
+    pub(super) timers: Option<u32>,
     /// The obsolete messages that are delivered right after it.
     pub(super) flushed: Vec<u32>,
     pub(super) panicked: Option<String>,
@@ -100,7 +131,7 @@ pub(super) struct WorldStep {
 
 impl WorldStep {
     pub(super) fn fires(&self) -> bool {
-        matches!(self.action, RecoveryAction::Timeout(_))
+        self.action.fires()
     }
 }
 
@@ -129,28 +160,35 @@ pub(crate) struct InternedParts<'a> {
     pub(super) rules: RecoveryRules,
     pub(super) nodes: IndexSet<(NodeId, Shared<AnyNode>), FxBuildHasher>,
     pub(super) messages: IndexSet<InFlight, FxBuildHasher>,
-    calls: IndexMap<(u32, RecoveryAction), Arc<[RecoveryOutcome]>, FxBuildHasher>,
+    calls: Vec<((u32, RecoveryAction), Arc<[RecoveryOutcome]>)>,
+    /// By local state and the code of an action: the index in `calls`.
+    call_indices: PairMap,
+    pub(super) timings: Timings,
+    pub(crate) responses: ResponseTables,
     pub(crate) terms: TermTables,
     pub(super) obsolete: ObsoleteCache,
     /// The pairs of a local state and a message that it deferred.
-    waiting: IndexSet<(u32, u32), FxBuildHasher>,
-    /// The nodes of the last starting state, with their numbers.
-    last_nodes: Vec<Option<(Shared<AnyNode>, u32)>>,
-    out: AnyOutbox,
+    pub(super) waiting: IndexSet<(u32, u32), FxBuildHasher>,
+    pub(super) origins: OriginCache,
+    pub(super) out: AnyOutbox,
 }
 
 impl<'a> InternedParts<'a> {
-    pub(super) fn new(scenario: &'a AnyScenario, rules: RecoveryRules) -> InternedParts<'a> {
+    pub(super) fn new(scenario: &'a AnyScenario, invariant: &AnyInvariant) -> InternedParts<'a> {
+        let rules = invariant.recovery_rules().expect("a recovery invariant");
         InternedParts {
             scenario,
             rules,
             nodes: IndexSet::default(),
             messages: IndexSet::default(),
-            calls: IndexMap::default(),
+            calls: Vec::new(),
+            call_indices: PairMap::default(),
+            timings: Timings::new(rules),
+            responses: ResponseTables::new(scenario, invariant),
             terms: TermTables::default(),
             obsolete: ObsoleteCache::new(scenario.links),
             waiting: IndexSet::default(),
-            last_nodes: vec![None; scenario.nodes],
+            origins: OriginCache::default(),
             out: scenario.outbox(),
         }
     }
@@ -161,6 +199,11 @@ impl<'a> InternedParts<'a> {
         self.nodes.len() * (size_of::<AnyNode>() + node + 64)
             + self.messages.len() * (size_of::<InFlight>() + message + 32)
             + self.calls.len() * (size_of::<RecoveryOutcome>() + 96)
+            + self.call_indices.bytes()
+            + self.timings.bytes()
+            + self.responses.bytes()
+            + self.origins.bytes()
+            + self.obsolete.known.bytes()
     }
 
     /// Returns the id of a local state. Byzantine nodes are silent after faults stop, so the timers
@@ -181,11 +224,13 @@ impl<'a> InternedParts<'a> {
     }
 
     /// Returns the node and the local state with this id.
+    #[inline]
     pub(crate) fn node_of(&self, number: u32) -> &(NodeId, Shared<AnyNode>) {
         &self.nodes[number as usize]
     }
 
     /// Returns the receiver of a message.
+    #[inline]
     pub(crate) fn receiver(&self, message: u32) -> NodeId {
         self.messages[message as usize].to
     }
@@ -201,7 +246,12 @@ impl<'a> InternedParts<'a> {
     }
 
     /// Whether the local state with this id defers a message.
+    #[inline]
     pub(crate) fn defers(&self, node: u32, message_id: u32) -> bool {
+        // A handler is called only for a message that is not deferred.
+        if self.cached_outcomes(node, RecoveryAction::Deliver(message_id)).is_some() {
+            return false;
+        }
         let (me, node) = self.node_of(node);
         let InFlightPayload::Message { from, message } =
             &self.messages[message_id as usize].payload
@@ -213,115 +263,29 @@ impl<'a> InternedParts<'a> {
 
     /// Returns the local state and the action of every cached handler call.
     pub(crate) fn calls(&self) -> Vec<(u32, RecoveryAction)> {
-        self.calls.keys().copied().collect()
-    }
-
-    /// Returns the state in which recovery starts. Messages in flight that are lost are left out.
-    pub(super) fn initial_key(&mut self, world: &AnyWorld, fate: InFlightFate) -> Key {
-        let mut key = self.intern_nodes(world);
-        let timers: usize = (0..key.len()).map(|index| self.node(&key, index).timers.len()).sum();
-        key.resize(key.len() + timers, SET_BEFORE_RECOVERY);
-        let mut messages = Vec::new();
-        if fate == InFlightFate::Delivered {
-            for (to, mailbox) in self.scenario.node_ids().zip(&world.mail) {
-                messages.extend(
-                    mailbox.envelopes().iter().map(|envelope| self.intern_message(to, envelope)),
-                );
-            }
-            if self.scenario.links == Links::Set {
-                let sent = messages.clone();
-                messages.retain(|&message| self.has_effect(&key, message, &sent));
-            }
-        }
-        let mut reports = Vec::new();
-        self.add_reports(world, &mut reports);
-        messages
-            .extend(reports.into_iter().map(|report| self.messages.insert_full(report).0 as u32));
-        self.enqueue(&mut key, &messages);
-        key
-    }
-
-    /// Returns the numbers of the nodes. Consecutive states share most nodes, which are not hashed
-    /// again.
-    pub(super) fn intern_nodes(&mut self, world: &AnyWorld) -> Key {
-        let mut numbers = Key::with_capacity(world.nodes.len());
-        for (index, node) in world.nodes.iter().enumerate() {
-            let number = match &self.last_nodes[index] {
-                Some((last, number)) if std::ptr::eq(&**last, &**node) => *number,
-                _ => {
-                    let number = self.intern_node(NodeId::at(index), node);
-                    self.last_nodes[index] = Some((node.clone(), number));
-                    number
-                }
-            };
-            numbers.push(number);
-        }
-        numbers
-    }
-
-    /// Set links keep every message that was ever `sent`. As in TLA+, one counts as in flight if
-    /// delivering it would change its node or add a message.
-    fn has_effect(&mut self, key: &[u32], message: u32, sent: &[u32]) -> bool {
-        let index = self.receiver(message).index();
-        let node = key[index];
-        if !self.node(key, index).up || self.is_obsolete(node, message) {
-            return false;
-        }
-        if self.defers(node, message) {
-            self.waiting.insert((node, message));
-            return true;
-        }
-        self.outcomes(node, RecoveryAction::Deliver(message)).iter().any(|outcome| {
-            let is_new = |reply: &u32| {
-                !sent.contains(reply)
-                    && !self.is_obsolete(key[self.receiver(*reply).index()], *reply)
-            };
-            outcome.node != node
-                || outcome.panicked.is_some()
-                || outcome.messages.iter().any(is_new)
-        })
-    }
-
-    /// Adds the reports of a perfect failure detector about the nodes that are down.
-    fn add_reports(&self, world: &AnyWorld, messages: &mut Vec<InFlight>) {
-        let scenario = self.scenario;
-        for (script, client) in scenario.lanes.iter().zip(0..) {
-            for (to, input) in &script.inputs {
-                let subject =
-                    scenario.input_subject(input).and_then(|node| world.nodes.get(node.index()));
-                if subject.is_some_and(|node| {
-                    !node.up && scenario.rules().guard_allows_about(input, node)
-                }) {
-                    let report = |_| InFlightPayload::Report {
-                        client: ClientId(client),
-                        input: input.clone(),
-                    };
-                    let nodes = scenario.node_ids().filter(|me| to.admits(*me));
-                    messages.extend(nodes.map(|to| InFlight { to, payload: report(to) }));
-                }
-            }
-        }
+        self.calls.iter().map(|(call, _)| *call).collect()
     }
 
     /// Adds messages in flight to `key`. A message to a node that never restarts is lost.
     pub(super) fn enqueue(&self, key: &mut Key, messages: &[u32]) {
         let first = key.len() - self.in_flight(key).len();
         for &message in messages {
-            let to = self.messages[message as usize].to;
-            if self.scenario.faults.restarts == 0 && !self.node(key, to.index()).up {
+            if self.scenario.faults.restarts == 0
+                && !self.node(key, self.receiver(message).index()).up
+            {
                 continue;
             }
-            let in_flight = &key[first..];
-            let index = match self.scenario.links {
-                Links::Fifo => {
-                    let link = self.link(message);
-                    in_flight.partition_point(|&other| self.link(other) <= link)
-                }
-                Links::Unordered | Links::Set => {
-                    in_flight.partition_point(|&other| other < message)
-                }
+            let mut index = key.len();
+            key.push(message);
+            let is_after = |other: u32| match self.scenario.links {
+                Links::Fifo => self.link(other) > self.link(message),
+                Links::Unordered | Links::Set => other > message,
             };
-            key.insert(first + index, message);
+            while index > first && is_after(key[index - 1]) {
+                key[index] = key[index - 1];
+                index -= 1;
+            }
+            key[index] = message;
         }
     }
 
@@ -334,7 +298,8 @@ impl<'a> InternedParts<'a> {
         }
     }
 
-    fn node(&self, key: &[u32], index: usize) -> &Shared<AnyNode> {
+    #[inline]
+    pub(super) fn node(&self, key: &[u32], index: usize) -> &Shared<AnyNode> {
         &self.nodes[key[index] as usize].1
     }
 
@@ -344,17 +309,23 @@ impl<'a> InternedParts<'a> {
     }
 
     /// Returns the messages in flight.
+    #[inline]
     pub(super) fn in_flight<'k>(&self, key: &'k [u32]) -> &'k [u32] {
-        let timers: usize =
-            (0..self.scenario.nodes).map(|index| self.node(key, index).timers.len()).sum();
-        &key[self.scenario.nodes + timers..]
+        &key[self.scenario.nodes + SHARED_IDS..]
+    }
+
+    /// Returns the index of the timing in a key. The open obligations come just before it.
+    #[inline]
+    pub(super) fn timing_index(&self) -> usize {
+        self.scenario.nodes + 1
     }
 
     /// Returns what is pending in a state. A timer that the scenario holds back is not.
     pub(super) fn obligations(&self, key: &[u32]) -> Vec<Obligation> {
-        let actions = self.pending(key, &mut Vec::new()).into_iter();
+        let mut actions = Vec::new();
+        self.pending(key, &mut actions, &mut Vec::new());
         let mut obligations: Vec<Obligation> =
-            actions.map(|(node, action)| Obligation::Action(node, action)).collect();
+            actions.into_iter().map(|(node, action)| Obligation::Action(node, action)).collect();
         for index in 0..self.scenario.nodes {
             let timers = self.node(key, index).timers.iter().map(|(timer, _)| timer);
             let running = timers.filter(|timer| !self.is_held_back(key, index, timer));
@@ -382,33 +353,52 @@ impl<'a> InternedParts<'a> {
     /// Returns the enabled actions, each with its node.
     pub(super) fn actions(&mut self, key: &[u32]) -> Vec<(usize, RecoveryAction)> {
         let mut deferred = Vec::new();
-        let actions = self.enabled(key, &mut deferred);
+        let mut actions = Vec::new();
+        self.enabled(key, &mut actions, &mut deferred);
         self.waiting.extend(deferred);
         actions
     }
 
     /// Like [`actions`](Self::actions), but adds to `deferred` the pairs that `waiting` lacks.
-    fn enabled(&self, key: &[u32], deferred: &mut Vec<(u32, u32)>) -> Vec<(usize, RecoveryAction)> {
-        let pending = self.pending(key, deferred);
-        if pending.is_empty() { self.timeouts(key) } else { pending }
+    fn enabled(&self, key: &[u32], actions: &mut Vec<NodeAction>, deferred: &mut Vec<(u32, u32)>) {
+        actions.clear();
+        self.pending(key, actions, deferred);
+        if actions.is_empty() {
+            self.timeouts(key, actions);
+        }
     }
 
-    /// Like [`steps`](Self::steps), but only reads the tables. `visit` receives the action and the
-    /// next state. Returns `None` if an entry is missing, a handler panics or `visit` fails.
+    /// Like [`steps`](Self::steps), but only reads the tables, and reuses two buffers. `visit`
+    /// receives the action and the next state. Returns `None` if an entry is missing or a handler
+    /// panics.
+    #[inline]
     pub(super) fn cached_steps(
         &self,
         key: &[u32],
-        mut visit: impl FnMut((usize, RecoveryAction), &[u32]) -> Option<()>,
+        (actions, next): &mut (Vec<NodeAction>, Key),
+        mut visit: impl FnMut(NodeAction, &[u32]),
     ) -> Option<()> {
         let mut deferred = Vec::new();
-        for (node, action) in self.enabled(key, &mut deferred) {
-            for outcome in &**self.calls.get(&(key[node], action))? {
+        let (open, timing) = (self.scenario.nodes, self.timing_index());
+        self.enabled(key, actions, &mut deferred);
+        for &(node, action) in &*actions {
+            if action.fires() && !self.overdue(key).is_empty() {
+                return None;
+            }
+            for outcome in &**self.cached_outcomes(key[node], action)? {
                 outcome.panicked.is_none().then_some(())?;
-                let mut next = self.after_step(key, node, action, outcome);
-                self.cached_flush(&mut next, |to, message| {
-                    to == node || outcome.messages.contains(&message)
+                self.after_step(key, (node, action), outcome, next);
+                if let Some(change) = outcome.timers {
+                    next[timing] = self.timings.cached_after(key[timing], change)?;
+                }
+                if let Some(response) = outcome.response {
+                    next[open] = self.responses.cached_after(key[open], response)?;
+                }
+                let has_changed = outcome.node != key[node];
+                self.cached_flush(next, |to, message| {
+                    to == node && has_changed || outcome.messages.contains(&message)
                 })?;
-                visit((node, action), &next)?;
+                visit((node, action), next);
             }
         }
         deferred.is_empty().then_some(())
@@ -421,24 +411,32 @@ impl<'a> InternedParts<'a> {
         (node, action): (usize, RecoveryAction),
         mut visit: impl FnMut(WorldStep, Key),
     ) {
+        let (open, timing) = (self.scenario.nodes, self.timing_index());
+        let overdue = if action.fires() { self.overdue(key) } else { Vec::new() };
         for outcome in &*self.outcomes(key[node], action) {
             let mut next = Vec::new();
             let mut flushed = Vec::new();
             if outcome.panicked.is_none() {
-                next = self.after_step(key, node, action, outcome);
+                self.after_step(key, (node, action), outcome, &mut next);
+                if let Some(change) = outcome.timers {
+                    next[timing] = self.timings.after(key[timing], change, &overdue);
+                }
+                if let Some(response) = outcome.response {
+                    next[open] = self.after_response(key[open], response);
+                }
                 flushed = self.flush(&mut next, |to, message| {
                     to == node || outcome.messages.contains(&message)
                 });
             }
             let choices = outcome.choices.clone();
             let panicked = outcome.panicked.clone();
-            visit(WorldStep { node, before: key[node], action, choices, flushed, panicked }, next);
+            let (before, timers) = (key[node], outcome.timers);
+            visit(WorldStep { node, before, action, choices, timers, flushed, panicked }, next);
         }
     }
 
-    /// Returns the deliveries and restarts that must happen before any timer fires.
-    fn pending(&self, key: &[u32], deferred: &mut Vec<(u32, u32)>) -> Vec<(usize, RecoveryAction)> {
-        let mut actions = Vec::new();
+    /// Adds the deliveries and restarts that must happen before any timer fires.
+    fn pending(&self, key: &[u32], actions: &mut Vec<NodeAction>, deferred: &mut Vec<(u32, u32)>) {
         let mut last = None;
         for &message in self.in_flight(key) {
             let is_next = match (self.scenario.links, last) {
@@ -455,7 +453,6 @@ impl<'a> InternedParts<'a> {
             let down = (0..self.scenario.nodes).filter(|&index| !self.node(key, index).up);
             actions.extend(down.map(|index| (index, RecoveryAction::Restart)));
         }
-        actions
     }
 
     /// Returns the action that delivers or loses a message now, or `None` if the message waits.
@@ -477,9 +474,7 @@ impl<'a> InternedParts<'a> {
                 return None;
             }
             _ if !node.up => false,
-            InFlightPayload::Message { from, message }
-                if node.defers(protocol, *to, *from, message) =>
-            {
+            InFlightPayload::Message { .. } if self.defers(key[index], message_id) => {
                 let pair = (key[index], message_id);
                 deferred.extend((!self.waiting.contains(&pair)).then_some(pair));
                 return None;
@@ -508,32 +503,39 @@ impl<'a> InternedParts<'a> {
         ))
     }
 
-    /// Returns the timers that may fire.
-    ///
-    /// A timer that was overtaken too often fires first. A timer also precedes another if it was
-    /// set no later and its longest delay is below the other's shortest. Messages take no time, so
-    /// a timer was set no later if it was overtaken at least as often.
-    fn timeouts(&self, key: &[u32]) -> Vec<(usize, RecoveryAction)> {
-        let mut ages = key[self.scenario.nodes..].iter();
-        let mut all = Vec::new();
-        for index in 0..self.scenario.nodes {
-            for (timer_index, (timer, delay)) in (0..).zip(&self.node(key, index).timers) {
-                let age = *ages.next().expect("an age for each timer");
-                if !self.is_held_back(key, index, timer) {
-                    all.push((age, *delay, (index, RecoveryAction::Timeout(timer_index))));
+    /// Returns the timers that are held back, or those that are not. Each has its position among
+    /// all timers and its delay, and then the action that fires it.
+    fn timers(&self, key: &[u32], held_back: bool) -> Vec<((usize, Delay), NodeAction)> {
+        let mut timers = Vec::new();
+        let mut position = 0;
+        for node in 0..self.scenario.nodes {
+            for (index, (timer, delay)) in (0..).zip(&self.node(key, node).timers) {
+                if self.is_held_back(key, node, timer) == held_back {
+                    timers.push(((position, *delay), (node, RecoveryAction::Timeout(index))));
                 }
+                position += 1;
             }
         }
-        let overtaken = |age: u32| age % SET_BEFORE_RECOVERY;
-        let oldest = all.iter().map(|(age, ..)| overtaken(*age)).max().unwrap_or(0);
-        let may_fire = |(age, delay, _): &&(u32, Delay, _)| {
-            let comes_first = |(other, before, _): &(u32, Delay, _)| {
-                *age < SET_BEFORE_RECOVERY && other >= age && before.most < delay.least
-            };
-            (oldest < u32::from(self.rules.config.overtaken) || overtaken(*age) == oldest)
-                && !all.iter().any(comes_first)
-        };
-        all.iter().filter(may_fire).map(|(.., action)| *action).collect()
+        timers
+    }
+
+    /// Adds the timers that may fire.
+    fn timeouts(&self, key: &[u32], actions: &mut Vec<NodeAction>) {
+        let running = self.timers(key, false);
+        for &(timer, action) in &running {
+            let others = running.iter().map(|(other, _)| *other);
+            if self.timings.may_fire(key[self.timing_index()], timer, others) {
+                actions.push(action);
+            }
+        }
+    }
+
+    /// Returns the timers of a zone that may outlast their delay, because they are held back.
+    fn overdue(&self, key: &[u32]) -> Vec<(usize, Delay)> {
+        if !self.rules.is_stability() || self.in_flight(key).is_empty() {
+            return Vec::new();
+        }
+        self.timers(key, true).into_iter().map(|(timer, _)| timer).collect()
     }
 
     /// Whether a timing assumption makes a timer wait for a message that is deferred.
@@ -554,18 +556,28 @@ impl<'a> InternedParts<'a> {
         })
     }
 
+    #[inline]
+    fn cached_outcomes(
+        &self,
+        before: u32,
+        action: RecoveryAction,
+    ) -> Option<&Arc<[RecoveryOutcome]>> {
+        Some(&self.calls[self.call_indices.get(before, action.code())? as usize].1)
+    }
+
     /// Returns the outcomes of an action, calling the handler if they are not cached.
     pub(crate) fn outcomes(
         &mut self,
         before: u32,
         action: RecoveryAction,
     ) -> Arc<[RecoveryOutcome]> {
-        if let Some(cached) = self.calls.get(&(before, action)) {
+        if let Some(cached) = self.cached_outcomes(before, action) {
             return Arc::clone(cached);
         }
         let outcomes: Arc<[RecoveryOutcome]> = self.call(before, action).into();
         self.check_terms(before, action, &outcomes);
-        self.calls.insert((before, action), Arc::clone(&outcomes));
+        self.call_indices.insert(before, action.code(), self.calls.len() as u32);
+        self.calls.push(((before, action), Arc::clone(&outcomes)));
         outcomes
     }
 
@@ -592,7 +604,7 @@ impl<'a> InternedParts<'a> {
             };
             let index = |timer: &Value| node.timers.iter().position(|(other, _)| other == timer);
             let timers = self.node_of(next).1.timers.iter().map(|(timer, _)| timer);
-            let kept = timers
+            let kept: Vec<Option<u32>> = timers
                 .map(|timer| index(timer).filter(|_| !set(timer)).map(|index| index as u32))
                 .collect();
             let sends = std::mem::take(&mut self.out.sends).into_iter();
@@ -607,7 +619,12 @@ impl<'a> InternedParts<'a> {
                 choices: self.out.choices.taken(),
                 node: next,
                 messages,
+                timers: self.timer_change(node.timers.len(), action, next, &kept),
                 kept,
+                response: panicked
+                    .is_none()
+                    .then(|| self.intern_response(before, action, next))
+                    .flatten(),
                 panicked: panicked.map(|panicked| panicked.reason(me)),
             });
             match self.out.choices.next_script() {
@@ -615,6 +632,30 @@ impl<'a> InternedParts<'a> {
                 None => return outcomes,
             }
         }
+    }
+
+    /// Returns the id of what an action that leads to the local state `next` does to its node's
+    /// `count` timers, unless it does nothing.
+    fn timer_change(
+        &mut self,
+        count: usize,
+        action: RecoveryAction,
+        next: u32,
+        kept: &[Option<u32>],
+    ) -> Option<u32> {
+        let fired = match action {
+            RecoveryAction::Timeout(index) => Some(index),
+            _ if kept.iter().copied().eq((0..count as u32).map(Some)) => return None,
+            _ => None,
+        };
+        let (node, next) = self.node_of(next);
+        let timers = next
+            .timers
+            .iter()
+            .zip(kept)
+            .map(|((_, delay), kept)| kept.map_or(TimerSource::Set(*delay), TimerSource::Kept));
+        let change = TimerChange { node: *node, fired, timers: timers.collect() };
+        Some(self.timings.intern_change(change))
     }
 
     fn occurrence(
@@ -638,37 +679,25 @@ impl<'a> InternedParts<'a> {
         })
     }
 
-    /// Returns the state after a step.
+    /// Replaces `next` with the state after a step, but with the old timing and obligations.
+    #[inline]
     fn after_step(
         &self,
         key: &[u32],
-        node: usize,
-        action: RecoveryAction,
+        (node, action): NodeAction,
         outcome: &RecoveryOutcome,
-    ) -> Key {
-        let mut next = Key::with_capacity(key.len() + outcome.kept.len() + outcome.messages.len());
-        next.extend_from_slice(&key[..self.scenario.nodes]);
+        next: &mut Key,
+    ) {
+        next.clear();
+        next.reserve(key.len() + outcome.messages.len());
+        next.extend_from_slice(key);
         next[node] = outcome.node;
-        let fired = u32::from(matches!(action, RecoveryAction::Timeout(_)));
-        let mut ages = &key[self.scenario.nodes..];
-        for index in 0..self.scenario.nodes {
-            let (own, others) = ages.split_at(self.node(key, index).timers.len());
-            ages = others;
-            if index == node {
-                let age = |kept: &Option<u32>| kept.map_or(0, |old| own[old as usize] + fired);
-                next.extend(outcome.kept.iter().map(age));
-            } else {
-                next.extend(own.iter().map(|age| age + fired));
-            }
+        if let Some(message) = action.message() {
+            let in_flight = self.in_flight(key);
+            let index = in_flight.iter().position(|&other| other == message);
+            next.remove(key.len() - in_flight.len() + index.expect("a message that was in flight"));
         }
-        next.extend_from_slice(ages);
-        if let RecoveryAction::Deliver(message) | RecoveryAction::Lost(message) = action {
-            let first = next.len() - ages.len();
-            let index = ages.iter().position(|&other| other == message);
-            next.remove(first + index.expect("a message that was in flight"));
-        }
-        self.enqueue(&mut next, &outcome.messages);
-        next
+        self.enqueue(next, &outcome.messages);
     }
 
     /// Converts a step to trace steps, followed by the deliveries that it flushed.

@@ -3,14 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use crate::graph::shortest_path;
 use crate::lists::collect_by_insert;
+use crate::protocol::{Act, Chooser, Envelope, Step};
 use crate::reason_format::recovery_prefix;
 use crate::recovery::fairness::{Cycles, LoopFairness};
 use crate::recovery::graph::Graph;
 use crate::recovery::interned::{Key, RecoveryAction, WorldStep};
 use crate::recovery::loops::{LoopSummary, Recoverability, components_within};
 use crate::recovery::terms::PartId;
-use crate::system::untyped::AnyStep;
+use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 use crate::words::pluralize;
 
 /// How many states of each kind of loop are tried as the start of a loop, the nearest first.
@@ -18,11 +20,13 @@ const MAX_LOOP_STARTS: usize = 60;
 
 const STARVES_TIMER: &str = "messages can flow forever while a timer stays set, and timers fire \
                              only when no message is in flight";
+const STOPS_TIME: &str = "timers without a delay can fire forever, so that no time passes and \
+                          another timer never fires";
 const NO_BOUND: &str = "timers can fire any number of times while a node accepts a message only \
     intermittently, and defers it otherwise";
 
 /// A run that does not recover.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct FailingRun {
     /// The steps after faults stop.
     pub(crate) steps: Vec<AnyStep>,
@@ -34,6 +38,8 @@ pub(crate) struct FailingRun {
     pub(crate) unrecoverable_at: Option<usize>,
     /// Whether some other schedule is known to recover from the last state.
     pub(crate) can_recover: bool,
+    /// Whether the predicate of `stabilizes` holds in some state of the loop.
+    pub(crate) relapses: bool,
     /// Why the invariant does not hold in the last state.
     pub(crate) reason: String,
 }
@@ -48,6 +54,62 @@ impl FailingRun {
         self.steps.splice(..0, drops);
         self
     }
+
+    /// The search discards messages to nodes that stay down, but in a replay from `world` they
+    /// would hold back the timers that wait for them. If they do, adds the steps that drop them.
+    pub(super) fn unblocked(self, scenario: &AnyScenario, world: &AnyWorld) -> FailingRun {
+        if scenario.patience.is_empty() || scenario.faults.restarts > 0 {
+            return self;
+        }
+        let mut out = scenario.outbox();
+        let mut take = |world: &mut AnyWorld, step: &AnyStep| {
+            out.choices.chooser = Chooser::Script(step.choices.clone());
+            // Only the last step can panic.
+            let _ = world.apply(scenario, step, &mut out);
+        };
+        let (mut undropped, mut world) = (world.clone(), world.clone());
+        let blocks = |world: &AnyWorld, step: &AnyStep| match &step.act {
+            Act::Timeout(timer) => world.blocking_assumption(scenario, step.node, timer).is_some(),
+            _ => false,
+        };
+        let mut is_blocked = false;
+        let mut steps = Vec::new();
+        // By step: its new index.
+        let mut indices = Vec::new();
+        for index in 0..=self.steps.len() {
+            for to in scenario
+                .node_ids()
+                .filter(|_| index < self.steps.len() || self.loop_start.is_some())
+            {
+                while !world.nodes[to.index()].up
+                    && let Some(envelope) = world.mail[to.index()].envelopes().first()
+                {
+                    let Envelope { from, message } = envelope.clone();
+                    let drop = Step::new(to, Act::Drop { from, message });
+                    take(&mut world, &drop);
+                    steps.push(drop);
+                }
+            }
+            indices.push(steps.len());
+            if let Some(step) = self.steps.get(index) {
+                is_blocked |= blocks(&undropped, step);
+                take(&mut undropped, step);
+                take(&mut world, step);
+                steps.push(step.clone());
+            }
+        }
+        // The first round of a loop may block the second.
+        let cycle = &self.steps[self.loop_start.unwrap_or(self.steps.len())..];
+        if !is_blocked
+            && !cycle.iter().any(|step| blocks(&undropped, step) && !blocks(&world, step))
+        {
+            return self;
+        }
+        let moved = |index: usize| indices.get(index).copied().unwrap_or(steps.len());
+        let loop_start = self.loop_start.map(moved);
+        let unrecoverable_at = self.unrecoverable_at.map(|at| if at == 0 { 0 } else { moved(at) });
+        FailingRun { steps, loop_start, unrecoverable_at, ..self }
+    }
 }
 
 impl fmt::Display for FailingRun {
@@ -58,7 +120,8 @@ impl fmt::Display for FailingRun {
         let Some(loop_start) = self.loop_start else { return write!(f, "a run ends: {reason}") };
         let cycle = pluralize(self.steps.len() - loop_start, "step");
         let loops = if self.unrecoverable_at.is_some() { "loops" } else { "can loop" };
-        write!(f, "a run {loops} forever ({cycle}): {reason}")?;
+        let relapses = if self.relapses { ", and keeps losing the property" } else { "" };
+        write!(f, "a run {loops} forever ({cycle}){relapses}: {reason}")?;
         if self.can_recover {
             f.write_str("; it could recover, but nothing forces it to")
         } else {
@@ -150,8 +213,8 @@ pub(super) struct Analysis {
     pub(super) summary: LoopSummary,
     /// A short run that does not recover.
     pub(super) lasso: Option<Lasso>,
-    /// Why a loop that is no counterexample still prevents a proof.
-    pub(super) undecided: Option<&'static str>,
+    /// Why a loop that is no counterexample still prevents a proof, and a state on it.
+    pub(super) undecided: Option<(&'static str, u32)>,
 }
 
 impl Analysis {
@@ -159,26 +222,34 @@ impl Analysis {
         let mut summary = LoopSummary::new(graph);
         let mut livelocks = Vec::new();
         let mut undecided = None;
-        let mut components = summary.looping_components(graph.parts.has_deferred());
+        let may_starve = graph.parts.timings.may_starve;
+        let mut components = summary.looping_components(graph.parts.has_deferred() || may_starve);
         while let Some(members) = components.pop() {
             let cycles = Cycles::new(graph, &members);
-            if cycles.can_deliver_deferred() {
+            if cycles.can_deliver_deferred() || may_starve {
                 summary.clear_timed_loop(members[0]);
             } else if summary.is_on_timed_loop(members[0]) {
                 continue;
             }
             if let Some(rest) = cycles.without_withheld() {
-                undecided = undecided.or(cycles.is_timed().then_some(NO_BOUND));
+                let lacks_bound = cycles.is_timed() && !graph.parts.rules.is_stability();
+                undecided = undecided.or(lacks_bound.then_some((NO_BOUND, members[0])));
                 components.extend(components_within(graph, &rest));
                 continue;
             }
             match cycles.fairness() {
                 LoopFairness::Unfair => {}
-                LoopFairness::StarvesTimer => undecided = Some(STARVES_TIMER),
+                LoopFairness::StarvesTimer => {
+                    let reason = if cycles.is_timed() { STOPS_TIME } else { STARVES_TIMER };
+                    undecided = Some((reason, members[0]));
+                }
+                LoopFairness::Livelock if members.iter().all(|world| graph.holds_in(*world)) => {}
                 LoopFairness::Livelock => livelocks.push(members),
             }
         }
-        let fails = |world: u32| graph.is_end(world) || summary.is_on_timed_loop(world);
+        let fails = |world: u32| {
+            graph.is_end(world) || summary.is_on_timed_loop(world) && !graph.holds_in(world)
+        };
         let has_run = !livelocks.is_empty() || (0..graph.worlds.len() as u32).any(fails);
         let lasso = has_run.then(|| shortest(graph, &summary, &livelocks));
         Analysis { summary, lasso, undecided }
@@ -189,9 +260,12 @@ impl Analysis {
 /// of its loop. A panic comes before all others.
 fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]) -> Lasso {
     let paths = ShortestPaths::new(graph);
-    let order = || paths.order.iter().copied();
+    // A loop is shown from a state in which the predicate is false.
+    let failing =
+        Vec::from_iter(paths.order.iter().copied().filter(|world| !graph.holds_in(*world)));
+    let order = || failing.iter().copied();
     let length = |world: u32| paths.length[world as usize] as usize;
-    if let Some(world) = order().find(|world| graph.panics.contains_key(world)) {
+    if let Some(&world) = paths.order.iter().find(|world| graph.panics.contains_key(world)) {
         return paths.lasso(graph, world, Vec::new());
     }
     let end = order().find(|world| graph.is_end(*world));
@@ -227,6 +301,23 @@ fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]
 }
 
 impl Lasso {
+    /// Returns a shortest path to a state, and then round a shortest loop if the state is on one.
+    pub(super) fn through(graph: &Graph<'_>, world: u32) -> Option<Lasso> {
+        let paths = ShortestPaths::new(graph);
+        let edges = |from: usize| {
+            let targets = graph.edges(from as u32).iter().filter_map(|edge| edge.to());
+            targets.map(move |to| ((from as u32, None), to as usize))
+        };
+        let cycle = shortest_path(world as usize, edges, |_, to| to == world as usize);
+        (paths.length[world as usize] != u32::MAX)
+            .then(|| paths.lasso(graph, world, cycle.unwrap_or_default()))
+    }
+
+    /// Returns its states in normal form.
+    pub(super) fn keys(&self, graph: &Graph<'_>) -> Vec<Key> {
+        self.worlds.iter().map(|(world, _)| graph.worlds.key(*world)).collect()
+    }
+
     /// Returns the states of its loop.
     pub(super) fn cycle(&self) -> impl Iterator<Item = u32> {
         self.worlds[self.loop_start.unwrap_or(self.worlds.len())..].iter().map(|(world, _)| *world)
@@ -253,15 +344,15 @@ impl Lasso {
             if self.loop_start == Some(index) {
                 loop_start = Some(steps.len());
             }
-            let next = self.worlds.get(index + 1).map(|&(next, _)| &*worlds[next as usize]);
+            let next = self.worlds.get(index + 1).map(|&(next, _)| worlds.key(next));
             let lowering = parts.lowering(&state);
             let mut successors = Vec::new();
             parts.steps(&state, |step, successor| successors.push((step, successor)));
             let is_next_step = |(step, successor): &(WorldStep, Key)| {
-                let Some(next) = next else {
+                let Some(next) = &next else {
                     return self.panicked.is_some() && step.panicked.is_some();
                 };
-                let action = match (step.action.message(), &lowering) {
+                let action = match (step.action.message(), lowering) {
                     (Some(message), Some(change)) => {
                         let lowered = parts.shifted(PartId::Message(message), change);
                         step.action.with_message(|_| lowered)
@@ -277,17 +368,25 @@ impl Lasso {
                 state = successor;
             }
         }
+        let relapses = self.cycle().any(|world| graph.holds_in(world));
         // The end of the loop may repeat the steps just before it.
         while let Some(first) = loop_start
+            && !relapses
             && first > 0
             && steps[first - 1] == steps[steps.len() - 1]
         {
             steps.pop();
             loop_start = Some(first - 1);
         }
-        let reason = self.panicked.clone();
-        let reason = reason.or_else(|| graph.check(&state).err().map(|reason| reason.to_string()));
-        let reason = reason.unwrap_or_default();
-        FailingRun { steps, dropped: 0, loop_start, unrecoverable_at, can_recover, reason }
+        let reason = self.panicked.clone().unwrap_or_else(|| graph.reason(&state));
+        FailingRun {
+            steps,
+            dropped: 0,
+            loop_start,
+            unrecoverable_at,
+            can_recover,
+            relapses,
+            reason,
+        }
     }
 }

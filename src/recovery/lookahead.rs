@@ -1,4 +1,5 @@
-//! Computes the steps from a batch of states in parallel, before the recovery search adds them.
+//! Computes the steps from a batch of states and looks up their targets, before the recovery search
+//! adds them. That lets cache misses overlap, and threads share the work.
 //!
 //! The threads only read the tables, and call no handler. A state that needs a missing entry is
 //! left to the search, which then adds the same edges and states as it would have on one thread.
@@ -8,9 +9,9 @@ use std::ops::Range;
 use crate::parallel::for_each;
 use crate::protocol::node::try_user_code;
 use crate::recovery::FIRST_ANALYSIS;
-use crate::recovery::graph::{Graph, QueuedWorld, RecoveryStatus};
-use crate::recovery::interned::RecoveryAction;
-use crate::recovery::terms::{TermAssumptions, TermTables};
+use crate::recovery::graph::{Graph, QueuedWorld};
+use crate::recovery::interned::{Key, NodeAction};
+use crate::recovery::tables::{KeySet, PackedKey};
 
 /// The number of states in a batch, and in the part of it that a thread takes at a time.
 const BATCH: usize = 2_048;
@@ -42,26 +43,73 @@ impl Batching {
     }
 }
 
-/// A step from a state of the batch.
-pub(super) struct CachedStep {
-    pub(super) target: CachedTarget,
+/// Keys that are looked up together, each with a label.
+pub(super) struct Lookups<T> {
+    ids: Vec<u32>,
+    words: Vec<u32>,
+    pub(super) entries: Vec<Lookup<T>>,
+}
+
+pub(super) struct Lookup<T> {
+    pub(super) label: T,
+    /// The number of the state, if it was stored when the keys were looked up.
+    pub(super) stored: Option<u32>,
+    ids: Range<usize>,
+    words: Range<usize>,
+    hash: u32,
+}
+
+impl<T> Default for Lookups<T> {
+    fn default() -> Self {
+        Lookups { ids: Vec::new(), words: Vec::new(), entries: Vec::new() }
+    }
+}
+
+impl<T> Lookups<T> {
+    pub(super) fn clear(&mut self) {
+        self.ids.clear();
+        self.words.clear();
+        self.entries.clear();
+    }
+
+    #[inline]
+    pub(super) fn push(&mut self, set: &KeySet, key: &[u32], label: T) {
+        let ids = self.ids.len()..self.ids.len() + key.len();
+        self.ids.extend_from_slice(key);
+        let first = self.words.len();
+        let hash = set.pack(key, &mut self.words).hash;
+        self.entries.push(Lookup {
+            label,
+            stored: None,
+            ids,
+            words: first..self.words.len(),
+            hash,
+        });
+    }
+
+    pub(super) fn look_up(&mut self, set: &KeySet) {
+        set.prefetch(self.entries.iter().map(|entry| entry.hash));
+        for Lookup { stored, words, hash, .. } in &mut self.entries {
+            *stored = set.find(PackedKey { words: &self.words[words.clone()], hash: *hash });
+        }
+    }
+
+    /// Returns the key of an entry in both forms.
+    #[inline]
+    pub(super) fn key(&self, entry: &Lookup<T>) -> (&[u32], PackedKey<'_>) {
+        (
+            &self.ids[entry.ids.clone()],
+            PackedKey { words: &self.words[entry.words.clone()], hash: entry.hash },
+        )
+    }
+}
+
+/// What the graph records of a step besides its target.
+#[derive(Clone, Copy)]
+pub(super) struct StepLabel {
     pub(super) fires: bool,
     /// Whether the step depends on the absolute values of terms.
     pub(super) is_absolute: bool,
-    /// Whether the target represents a state with higher terms.
-    pub(super) is_merged: bool,
-    /// The tuples of nodes in which the invariant had to be evaluated, with the result.
-    pub(super) statuses: Vec<(Box<[u32]>, RecoveryStatus)>,
-}
-
-pub(super) enum CachedTarget {
-    Recovered,
-    Stored(u32),
-    /// A state in normal form that was not stored when the batch began.
-    New {
-        key: Box<[u32]>,
-        in_flight: usize,
-    },
 }
 
 /// The steps from consecutive states of the batch. The alignment keeps threads from writing to the
@@ -69,102 +117,71 @@ pub(super) enum CachedTarget {
 #[derive(Default)]
 #[repr(align(128))]
 struct LookaheadChunk {
-    steps: Vec<CachedStep>,
+    steps: Lookups<StepLabel>,
     /// By state: the range of its steps, unless it is left to the search.
     ranges: Vec<Option<Range<usize>>>,
+    key: Key,
+    buffers: (Vec<NodeAction>, Key),
 }
 
-/// The steps from the states of a batch.
+impl LookaheadChunk {
+    fn compute(&mut self, graph: &Graph<'_>, states: &[QueuedWorld]) {
+        let LookaheadChunk { steps, ranges, key, buffers } = self;
+        steps.clear();
+        ranges.clear();
+        graph.worlds.prefetch_keys(states.iter().map(|state| state.world));
+        // After a panic, the search takes the steps again and reports it.
+        let _ = try_user_code(|| {
+            for state in states {
+                let first = steps.entries.len();
+                graph.worlds.unpack(state.world, key);
+                let done = graph.parts.cached_steps(key, buffers, |(node, action), next| {
+                    let is_absolute = graph.parts.terms.is_absolute(key[node], action);
+                    steps.push(
+                        &graph.worlds,
+                        next,
+                        StepLabel { fires: action.fires(), is_absolute },
+                    );
+                });
+                ranges.push(done.map(|()| first..steps.entries.len()));
+            }
+        });
+        ranges.resize(states.len(), None);
+        steps.look_up(&graph.worlds);
+    }
+}
+
+/// The steps from the first states of a batch.
 #[derive(Default)]
 pub(super) struct Lookahead {
     chunks: Vec<LookaheadChunk>,
     chunk_size: usize,
-    /// What the steps depend on, or `None` if none were computed.
-    assumptions: Option<TermAssumptions>,
 }
 
 impl Lookahead {
-    /// Computes the steps from `batch`, if the graph has several threads and the batch is large.
-    pub(super) fn compute(&mut self, graph: &Graph<'_>, batch: &[QueuedWorld]) {
-        self.assumptions = None;
-        let Some(Batching { threads: threads @ 2.., is_forced }) = graph.batching else { return };
-        if batch.len() < MIN_BATCH && !is_forced {
-            return;
-        }
+    /// Computes the steps from the first states of `batch`, and returns the number of those states.
+    /// A single thread takes only one chunk, which is then still in its cache when it is added.
+    pub(super) fn compute(&mut self, graph: &Graph<'_>, batch: &[QueuedWorld]) -> usize {
+        let Batching { threads, is_forced } =
+            graph.batching.unwrap_or(Batching { threads: 1, is_forced: false });
         self.chunk_size = if is_forced { FORCED_CHUNK } else { CHUNK };
         let parts = batch.chunks(self.chunk_size);
         self.chunks.resize_with(parts.len().max(self.chunks.len()), LookaheadChunk::default);
+        if threads < 2 || batch.len() < MIN_BATCH && !is_forced {
+            let count = batch.len().min(self.chunk_size);
+            self.chunks[0].compute(graph, &batch[..count]);
+            return count;
+        }
         for_each("recovery", threads, parts.zip(&mut self.chunks), &|_, (states, chunk)| {
-            let LookaheadChunk { steps, ranges } = chunk;
-            steps.clear();
-            ranges.clear();
-            for &state in states {
-                let first = steps.len();
-                // After a panic, the search takes the steps again and reports it.
-                let is_done = graph.cuts_off(state).is_none()
-                    && try_user_code(|| add_steps(graph, state.world, steps)) == Ok(Some(()));
-                ranges.push(is_done.then_some(first..steps.len()));
-            }
+            chunk.compute(graph, states)
         });
-        self.assumptions = Some(graph.parts.terms.assumptions());
+        batch.len()
     }
 
-    /// Returns the steps from the state with this index in the batch, if they are known and still
-    /// valid.
-    pub(super) fn steps_of(
-        &mut self,
-        index: usize,
-        terms: &TermTables,
-    ) -> Option<&mut [CachedStep]> {
-        self.assumptions.filter(|assumptions| *assumptions == terms.assumptions())?;
-        let chunk = &mut self.chunks[index / self.chunk_size];
-        Some(&mut chunk.steps[chunk.ranges[index % self.chunk_size].clone()?])
+    /// Returns the steps from the state with this index in the batch, if they are known.
+    #[inline]
+    pub(super) fn steps_of(&self, index: usize) -> Option<(&Lookups<StepLabel>, Range<usize>)> {
+        let chunk = &self.chunks[index / self.chunk_size];
+        Some((&chunk.steps, chunk.ranges[index % self.chunk_size].clone()?))
     }
-}
-
-/// Appends the steps from a state. Returns `None` if they would change the tables.
-fn add_steps(graph: &Graph<'_>, world: u32, steps: &mut Vec<CachedStep>) -> Option<()> {
-    let key = &graph.worlds[world as usize];
-    graph.parts.cached_steps(key, |(node, action), next| {
-        let mut statuses = Vec::new();
-        let (target, is_merged) = target_of(graph, next, &mut statuses)?;
-        let fires = matches!(action, RecoveryAction::Timeout(_));
-        let is_absolute = graph.parts.terms.is_absolute(key[node], action);
-        steps.push(CachedStep { target, fires, is_absolute, is_merged, statuses });
-        Some(())
-    })
-}
-
-/// Looks up the state after a step, and returns whether it was merged with another one.
-fn target_of(
-    graph: &Graph<'_>,
-    key: &[u32],
-    statuses: &mut Vec<(Box<[u32]>, RecoveryStatus)>,
-) -> Option<(CachedTarget, bool)> {
-    let stored = |key: &[u32]| Some(CachedTarget::Stored(graph.worlds.get_index_of(key)? as u32));
-    if let Some(target) = stored(key) {
-        return Some((target, false));
-    }
-    let mut status_of = |key: &[u32]| {
-        let nodes = &key[..graph.parts.scenario.nodes];
-        graph.statuses.get(nodes).copied().unwrap_or_else(|| {
-            let status = graph.status(key);
-            statuses.push((nodes.into(), status));
-            status
-        })
-    };
-    let normal = graph.parts.cached_normal(key)?;
-    let status = status_of(key);
-    if normal.as_ref().is_some_and(|normal| status_of(normal) != status) {
-        return None;
-    }
-    let target = if status == RecoveryStatus::Recovered {
-        CachedTarget::Recovered
-    } else {
-        normal.as_deref().and_then(stored).unwrap_or_else(|| CachedTarget::New {
-            key: normal.as_deref().unwrap_or(key).into(),
-            in_flight: graph.parts.in_flight(key).len(),
-        })
-    };
-    Some((target, normal.is_some()))
 }

@@ -15,7 +15,8 @@ pub(super) enum Recoverability {
     /// No path recovers.
     #[default]
     Unrecoverable,
-    /// No known path recovers, but some lead to states that were not expanded.
+    /// No known path recovers, but some lead to states that were not expanded, or in which the
+    /// predicate of `stabilizes` holds.
     Unknown,
     /// Some path recovers.
     Recoverable,
@@ -39,31 +40,30 @@ pub(super) struct LoopSummary {
 
 impl LoopSummary {
     pub(super) fn new(graph: &Graph<'_>) -> LoopSummary {
-        let (scc, order) = find_sccs(graph.worlds.len(), |world| graph.edges(world));
-        let count = scc.iter().max().map_or(0, |last| *last as usize + 1);
-        let mut components = vec![Component::default(); count];
+        let mut components: Vec<Component> = Vec::new();
         let recovered =
             Component { recoverability: Recoverability::Recoverable, ..Component::default() };
-        // The successors of a component come before it.
-        for world in order {
-            let number = scc[world as usize];
-            let mut own = components[number as usize];
-            if !graph.is_expanded(world) {
-                own.recoverability = Recoverability::Unknown;
-            }
-            for edge in graph.edges(world) {
-                let to = edge.to().map(|to| scc[to as usize]);
-                if to == Some(number) {
-                    own.has_loop = true;
-                    own.has_timed_loop |= edge.fires();
-                } else {
-                    let next = to.map_or(recovered, |to| components[to as usize]);
-                    own.recoverability = own.recoverability.max(next.recoverability);
-                    own.timeouts = own.timeouts.max(next.timeouts + u32::from(edge.fires()));
+        let summarize = |members: &[u32], scc: &[u32]| {
+            let mut own = Component::default();
+            for &world in members {
+                if !graph.is_expanded(world) || graph.holds_in(world) {
+                    own.recoverability = own.recoverability.max(Recoverability::Unknown);
+                }
+                for edge in graph.edges(world) {
+                    // The successors of a component come before it, so only its own is missing.
+                    let component = |to: u32| components.get(scc[to as usize] as usize);
+                    if let Some(next) = edge.to().map_or(Some(&recovered), component) {
+                        own.recoverability = own.recoverability.max(next.recoverability);
+                        own.timeouts = own.timeouts.max(next.timeouts + u32::from(edge.fires()));
+                    } else {
+                        own.has_loop = true;
+                        own.has_timed_loop |= edge.fires();
+                    }
                 }
             }
-            components[number as usize] = own;
-        }
+            components.push(own);
+        };
+        let scc = find_sccs(graph.worlds.len(), |world| graph.edges(world), summarize);
         LoopSummary { scc, components }
     }
 
@@ -130,7 +130,7 @@ pub(super) fn components_within(graph: &Graph<'_>, members: &[u32]) -> Vec<Vec<u
         indices.map(|index| Edge::new(index as u32, false)).collect()
     };
     let edges: Vec<Vec<Edge>> = members.iter().map(inner).collect();
-    let (scc, _) = find_sccs(members.len(), |index| &edges[index as usize]);
+    let scc = find_sccs(members.len(), |index| &edges[index as usize], |_, _| {});
     let mut components: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
     for (index, &world) in members.iter().enumerate() {
         if edges[index].iter().filter_map(|edge| edge.to()).any(|to| scc[to as usize] == scc[index])
@@ -141,11 +141,15 @@ pub(super) fn components_within(graph: &Graph<'_>, members: &[u32]) -> Vec<Vec<u
     components.into_values().collect()
 }
 
-/// Returns the strongly connected component of each state, and all states ordered by component.
-fn find_sccs<'e>(count: usize, edges: impl Fn(u32) -> &'e [Edge]) -> (Vec<u32>, Vec<u32>) {
+/// Returns the strongly connected component of each state. `on_component` receives the members of
+/// each, and the result so far.
+fn find_sccs<'e>(
+    count: usize,
+    edges: impl Fn(u32) -> &'e [Edge],
+    mut on_component: impl FnMut(&[u32], &[u32]),
+) -> Vec<u32> {
     let mut tarjan = Tarjan::new(count, |_| true);
     let mut scc = vec![0; count];
-    let mut order = Vec::with_capacity(count);
     let mut number = 0;
     let targets = |state, taken: usize| edges(state)[taken..].iter().map(|edge| edge.to());
     let poll = || {
@@ -155,9 +159,9 @@ fn find_sccs<'e>(count: usize, edges: impl Fn(u32) -> &'e [Edge]) -> (Vec<u32>, 
     for root in 0..count as u32 {
         let Ok(()) = tarjan.search(root, targets, poll, |states| {
             states.iter().for_each(|&state| scc[state as usize] = number);
-            order.extend_from_slice(states);
+            on_component(states, &scc);
             number += 1;
         });
     }
-    (scc, order)
+    scc
 }

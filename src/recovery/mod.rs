@@ -18,36 +18,47 @@
 //! A run that ends or loops fairly among the states that have not recovered is a violation. If
 //! there is none, the longest path gives the number of timeouts that recovery takes.
 //!
-//! - `interned` implements the rules; `terms` and `obsolete` merge equivalent states;
+//! `responds` is the same check, with the obligations that have stayed open since faults stopped as
+//! a part of the state. `stabilizes` continues past the states that have recovered, and fails if a
+//! fair loop has any state that has not. It replaces the last two rules with the exact delays.
+//!
+//! - `interned` implements the rules, with `timing` for timers and `responses` for obligations;
+//! - `origins` converts the states of the main search; `terms` and `obsolete` merge equivalent ones;
 //! - `graph` is the search, `loops` finds its components, and `fairness` classifies their loops;
-//! - `lookahead` computes the steps of a large search in parallel;
-//! - `lasso` extracts a counterexample, and `sampling` replaces the search in simulation.
+//! - `lookahead` computes steps in batches, and `tables` has the hash tables;
+//! - `lasso` extracts a run, and `growth` names what keeps an undecided one from looping;
+//! - `sampling` replaces the search in simulation, and `clock` samples its delays.
 
+mod clock;
 mod fairness;
 mod graph;
+mod growth;
 pub(crate) mod interned;
 mod lasso;
 mod lookahead;
 mod loops;
 mod obsolete;
+mod origins;
+mod responses;
 mod sampling;
+mod tables;
 pub(crate) mod terms;
-
-use splitbrain_invariants::InvariantResult;
+mod timing;
 
 use crate::protocol::{Act, Links, Step};
 use crate::recovery::graph::{CutOff, Graph, RecoveryStatus};
-use crate::recovery::interned::{InFlightFate, InternedParts};
-use crate::recovery::lasso::Analysis;
+use crate::recovery::interned::{InFlightFate, InternedParts, Key};
+use crate::recovery::lasso::{Analysis, Lasso};
 use crate::recovery::loops::Recoverability;
 use crate::recovery::sampling::{Sample, sample};
-use crate::scenario::{NodesFn, RecoveryRules, Scope, Violation};
+use crate::scenario::Violation;
 use crate::system::SearchState;
-use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, AnyWorld};
+use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, AnyWorld};
 use crate::words::pluralize;
 
 pub(crate) use lasso::FailingRun;
 pub(crate) use lookahead::Batching;
+pub(crate) use origins::Origin;
 
 /// The state limit of a search that has a single origin.
 pub(crate) const MAX_STATES: usize = 2_000_000;
@@ -62,8 +73,20 @@ pub(crate) enum RecoveryResult {
     Within(u32),
     /// Some run does not if faults stop in the state of this number.
     Fails(usize),
-    /// The search could not decide, for this reason.
+    /// A run from the state of this number neither recovers nor is a counterexample.
+    Undecided { origin: usize, reason: String },
+    /// The search could not finish, for this reason.
     Unknown(String),
+}
+
+/// A run that the search or a sample gave up on.
+#[derive(Clone, Debug)]
+pub(crate) struct UnfinishedRun {
+    pub(crate) run: FailingRun,
+    /// Descriptions of the fields that keep growing.
+    pub(crate) growing: Vec<String>,
+    /// What may make the check conclusive, to be appended to the reason.
+    pub(crate) advice: String,
 }
 
 /// The size of a recovery search.
@@ -77,24 +100,21 @@ pub(crate) struct RecoverySize {
 pub(crate) type RecoveryLimit<'l> = dyn FnMut(RecoverySize) -> Option<String> + 'l;
 
 /// Receives a state in which faults stop, with its number and its depth.
-pub(crate) type OriginVisitor<'s> = dyn FnMut((usize, u32), &AnyWorld) -> Result<(), String> + 's;
+pub(crate) type OriginVisitor<'s> = dyn FnMut((usize, u32), Origin<'_>) -> Result<(), String> + 's;
 
 /// Visits the states in which faults stop, by increasing depth.
-pub(crate) type Origins<'o> =
-    dyn Fn(InFlightFate, &mut OriginVisitor<'_>) -> Result<(), String> + 'o;
+pub(crate) type Origins<'o> = dyn Fn(&mut OriginVisitor<'_>) -> Result<(), String> + 'o;
 
 /// The search for runs that do not recover.
 pub(crate) struct Recovery<'a> {
     graph: Graph<'a>,
+    /// The first run of the last search that prevents a proof, and why it does.
+    undecided: Option<(Lasso, String)>,
 }
 
 impl<'a> Recovery<'a> {
-    pub(crate) fn new(
-        scenario: &'a AnyScenario,
-        rules: RecoveryRules,
-        predicate: &'a NodesFn<AnyProtocol, InvariantResult>,
-    ) -> Recovery<'a> {
-        Recovery { graph: Graph::new(scenario, rules, predicate) }
+    pub(crate) fn new(scenario: &'a AnyScenario, invariant: &'a AnyInvariant) -> Recovery<'a> {
+        Recovery { graph: Graph::new(scenario, invariant), undecided: None }
     }
 
     /// Lets a large search expand its states in batches, on several threads.
@@ -119,31 +139,65 @@ impl<'a> Recovery<'a> {
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
     ) -> RecoveryResult {
-        let config = self.graph.parts.rules.config;
-        let reason = match self.search(self.cases(), origins, limit) {
-            Err(reason) => reason,
-            Ok((_, Analysis { lasso: Some(lasso), .. })) => {
-                return RecoveryResult::Fails(lasso.start);
+        match (self.search(self.cases(), origins, limit), self.undecided.take()) {
+            (Err(reason), _) => RecoveryResult::Unknown(reason),
+            (Ok((_, Analysis { lasso: Some(lasso), .. })), _) => RecoveryResult::Fails(lasso.start),
+            (Ok(_), Some((lasso, reason))) => {
+                RecoveryResult::Undecided { origin: lasso.start, reason }
             }
-            Ok((_, Analysis { undecided: Some(reason), .. })) => {
-                return RecoveryResult::Unknown(reason.to_string());
-            }
-            Ok((_, analysis)) => match self.graph.cut_off {
-                None => return RecoveryResult::Within(analysis.summary.timeouts()),
-                Some(CutOff::Timeouts) => {
-                    let max = pluralize(config.timeouts, "timeout");
-                    format!("a run has not recovered after {max} (RecoveryConfig::timeouts)")
-                }
-                Some(CutOff::Steps) => {
-                    let max = pluralize(config.steps(), "step");
-                    format!(
-                        "a run has not recovered after {max} (100 times RecoveryConfig::timeouts)"
-                    )
-                }
+            (Ok((_, analysis)), None) => match self.obstacle(&analysis) {
+                None => RecoveryResult::Within(analysis.summary.timeouts()),
+                Some((reason, _)) => RecoveryResult::Unknown(reason),
             },
+        }
+    }
+
+    /// Returns what prevents a proof although no run fails, and the state in which it does.
+    fn obstacle(&self, analysis: &Analysis) -> Option<(String, u32)> {
+        if let Some((reason, world)) = analysis.undecided {
+            return Some((reason.to_string(), world));
+        }
+        let (limit, world) = self.graph.cut_off?;
+        let rules = self.graph.parts.rules;
+        let (max, factor) = match limit {
+            CutOff::Timeouts => (pluralize(rules.config.timeouts, "timeout"), ""),
+            CutOff::Steps => (pluralize(rules.config.steps(), "step"), "100 times "),
         };
-        let advice = if self.graph.expanded > 0 { self.graph.parts.terms.advice() } else { "" };
-        RecoveryResult::Unknown(reason + advice)
+        let fails =
+            if rules.is_stability() { "still reaches new states" } else { "has not recovered" };
+        Some((format!("a run {fails} after {max} ({factor}RecoveryConfig::timeouts)"), world))
+    }
+
+    /// Returns a run from a state that leaves the check undecided. Where there are too many states
+    /// to try all runs, it is a sampled one.
+    pub(crate) fn undecided_run(&mut self, origin: Origin<'_>) -> Option<UnfinishedRun> {
+        for &fate in self.cases() {
+            self.graph.clear();
+            let searched = self.search_from(&[fate], origin, FIRST_ANALYSIS * 8);
+            let first = self.graph.parts.initial_key(origin, fate);
+            let (run, keys) = match (searched, self.undecided.take()) {
+                (Ok((_, analysis)), Some((lasso, _))) => {
+                    (lasso.run(&mut self.graph, &analysis.summary, first), lasso.keys(&self.graph))
+                }
+                _ => {
+                    let Sample::CutOff(run, keys) = sample(&mut self.graph, &first) else {
+                        continue;
+                    };
+                    let normal = |key: Key| self.graph.parts.normal(&key).unwrap_or(key);
+                    (run, keys.into_iter().map(normal).collect())
+                }
+            };
+            let (growing, advice) = match run.loop_start {
+                Some(_) => Default::default(),
+                None => self.graph.parts.explain_growth(&keys),
+            };
+            return Some(UnfinishedRun {
+                run: self.with_drops(run, origin, fate),
+                growing,
+                advice,
+            });
+        }
+        None
     }
 
     /// After the answer [`Fails`](RecoveryResult::Fails), returns the origin from which a run fails
@@ -164,16 +218,25 @@ impl<'a> Recovery<'a> {
         limit: &mut RecoveryLimit<'_>,
     ) -> Result<(InFlightFate, Analysis), String> {
         let mut next = 0;
+        self.undecided = None;
         loop {
             let analysis = self.search_case(cases[next], origins, limit)?;
             if self.graph.parts.terms.take_invalidated() {
                 self.graph.clear();
+                self.undecided = None;
                 next = 0;
-            } else if analysis.lasso.is_some() || next + 1 == cases.len() {
-                return Ok((cases[next], analysis));
-            } else {
-                next += 1;
+                continue;
             }
+            if analysis.lasso.is_none()
+                && self.undecided.is_none()
+                && let Some((reason, world)) = self.obstacle(&analysis)
+            {
+                self.undecided = Lasso::through(&self.graph, world).map(|lasso| (lasso, reason));
+            }
+            if analysis.lasso.is_some() || next + 1 == cases.len() {
+                return Ok((cases[next], analysis));
+            }
+            next += 1;
         }
     }
 
@@ -184,14 +247,7 @@ impl<'a> Recovery<'a> {
         limit: &mut RecoveryLimit<'_>,
     ) -> Result<Analysis, String> {
         let graph = &mut self.graph;
-        // No failing run passes through the states of earlier cases.
-        graph.origins.clear();
-        let mut visited = 0_usize;
-        origins(fate, &mut |(state, depth), world| {
-            visited += 1;
-            graph.add_origin(state, depth, world, fate);
-            visited.is_multiple_of(4_096).then(|| limit(graph.size())).flatten().map_or(Ok(()), Err)
-        })?;
+        graph.set_origins(origins, fate, limit)?;
         loop {
             graph.expand(graph.expanded.max(FIRST_ANALYSIS), limit)?;
             let analysis = Analysis::new(graph);
@@ -216,44 +272,45 @@ impl<'a> Recovery<'a> {
     fn search_from(
         &mut self,
         cases: &[InFlightFate],
-        world: &AnyWorld,
+        origin: Origin<'_>,
         max: usize,
     ) -> Result<(InFlightFate, Analysis), String> {
         let limit = &mut |size: RecoverySize| (size.states > max).then(String::new);
-        self.search(cases, &|_, visit| visit((0, 0), world), limit)
+        self.search(cases, &|visit| visit((0, 0), origin), limit)
     }
 
     /// Returns a short run that does not recover if faults stop in this state. Where there are too
     /// many states to try all runs, it may be a sampled one.
-    pub(crate) fn failing_run(&mut self, world: &AnyWorld) -> Option<FailingRun> {
-        self.failing_run_within(world, MAX_STATES)
+    pub(crate) fn failing_run(&mut self, origin: Origin<'_>) -> Option<FailingRun> {
+        self.failing_run_within(origin, MAX_STATES)
     }
 
-    fn failing_run_within(&mut self, world: &AnyWorld, max: usize) -> Option<FailingRun> {
-        let mut found = self.search_from(self.cases(), world, max).ok();
+    fn failing_run_within(&mut self, origin: Origin<'_>, max: usize) -> Option<FailingRun> {
+        let mut found = self.search_from(self.cases(), origin, max).ok();
         if matches!(found, Some((_, Analysis { lasso: None, .. }))) && !self.flushed_soundly() {
-            found = self.search_from(self.cases(), world, max).ok();
+            found = self.search_from(self.cases(), origin, max).ok();
         }
         let Some((fate, Analysis { summary, lasso: Some(lasso), .. })) = found else {
             let is_decided = found.is_some() && self.graph.cut_off.is_none();
-            return if is_decided { None } else { self.sample(world).ok().flatten() };
+            return if is_decided { None } else { self.sample(origin).ok().flatten() };
         };
-        let first = self.graph.parts.initial_key(world, fate);
-        Some(lasso.run(&mut self.graph, &summary, first).after_dropping(self.drops(world, fate)))
+        let first = self.graph.parts.initial_key(origin, fate);
+        let run = lasso.run(&mut self.graph, &summary, first);
+        Some(self.with_drops(run, origin, fate))
     }
 
     /// Samples schedules from a state, and returns one that does not recover.
     ///
     /// # Errors
     /// Fails if no schedule is a counterexample, but one was cut off.
-    fn sample(&mut self, world: &AnyWorld) -> Result<Option<FailingRun>, Undecided> {
+    fn sample(&mut self, origin: Origin<'_>) -> Result<Option<FailingRun>, Undecided> {
         let mut result = Ok(None);
         for &fate in self.cases() {
-            let first = self.graph.parts.initial_key(world, fate);
+            let first = self.graph.parts.initial_key(origin, fate);
             match sample(&mut self.graph, &first) {
                 Sample::Recovers => {}
-                Sample::CutOff => result = Err(Undecided),
-                Sample::Fails(run) => return Ok(Some(run.after_dropping(self.drops(world, fate)))),
+                Sample::CutOff(..) => result = Err(Undecided),
+                Sample::Fails(run) => return Ok(Some(self.with_drops(run, origin, fate))),
             }
         }
         result
@@ -266,19 +323,19 @@ impl<'a> Recovery<'a> {
     /// Fails if a sampled schedule was cut off and the search was inconclusive.
     pub(crate) fn sample_failure(
         &mut self,
-        world: &AnyWorld,
+        origin: Origin<'_>,
         max: usize,
     ) -> Result<Option<FailingRun>, Undecided> {
-        let sampled = self.sample(world);
+        let sampled = self.sample(origin);
         // The result must be the one that a replay finds, which starts with empty tables.
         self.graph = self.graph.empty_like();
         match sampled {
             Ok(None) => Ok(None),
-            Ok(Some(_)) => self.failing_run_within(world, max).map(Some).ok_or(Undecided),
-            Err(_) => match self.search_from(self.cases(), world, FIRST_ANALYSIS * 2) {
+            Ok(Some(_)) => self.failing_run_within(origin, max).map(Some).ok_or(Undecided),
+            Err(_) => match self.search_from(self.cases(), origin, FIRST_ANALYSIS * 2) {
                 Ok((_, Analysis { lasso: Some(_), .. })) => {
                     self.graph = self.graph.empty_like();
-                    Ok(self.failing_run(world))
+                    Ok(self.failing_run(origin))
                 }
                 Ok((_, Analysis { undecided: None, .. })) if self.graph.cut_off.is_none() => {
                     Ok(None)
@@ -286,6 +343,20 @@ impl<'a> Recovery<'a> {
                 Ok(_) | Err(_) => Err(Undecided),
             },
         }
+    }
+
+    /// Adds the steps that lose messages to a run.
+    fn with_drops(
+        &mut self,
+        run: FailingRun,
+        origin: Origin<'_>,
+        fate: InFlightFate,
+    ) -> FailingRun {
+        let world = match origin {
+            Origin::World(world, _) | Origin::State(SearchState { world, .. }) => world,
+            Origin::Packed { unpack, .. } => &unpack().world,
+        };
+        run.after_dropping(self.drops(world, fate)).unblocked(self.graph.parts.scenario, world)
     }
 
     /// Returns the steps that lose the messages in flight, if `fate` loses them. On set links,
@@ -296,7 +367,7 @@ impl<'a> Recovery<'a> {
         }
         let parts = &mut self.graph.parts;
         let scenario = parts.scenario;
-        let delivered = parts.initial_key(world, InFlightFate::Delivered);
+        let delivered = parts.initial_key(Origin::World(world, None), InFlightFate::Delivered);
         let mut drops = Vec::new();
         for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
             for envelope in mailbox.envelopes() {
@@ -332,8 +403,10 @@ impl<'a> Recovery<'a> {
     }
 
     /// Returns each tuple of nodes in which the invariant was evaluated, with the result.
-    pub(crate) fn statuses(&self) -> impl Iterator<Item = (&[u32], RecoveryStatus)> {
-        self.graph.statuses.iter().map(|(nodes, status)| (&**nodes, *status))
+    pub(crate) fn statuses(&self) -> impl Iterator<Item = (Key, RecoveryStatus)> {
+        let reads_nodes = self.graph.parts.responses.monitor.is_none();
+        let results = (0..).zip(&self.graph.results).filter(move |_| reads_nodes);
+        results.map(|(number, (status, _))| (self.graph.inputs.key(number), *status))
     }
 
     /// Evaluates the invariant for the nodes with these ids.
@@ -353,7 +426,7 @@ impl SearchState {
         scenario: &AnyScenario,
         name: Option<&str>,
     ) -> Option<(Violation, FailingRun)> {
-        let run = self.recovery(scenario, name?)?.failing_run(&self.world)?;
+        let run = self.recovery(scenario, name?)?.failing_run(Origin::State(self))?;
         Some((Violation { invariant: name?.to_string(), reason: run.to_string() }, run))
     }
 
@@ -368,15 +441,18 @@ impl SearchState {
     ) -> Result<Option<Violation>, Undecided> {
         let Some(name) = name else { return Ok(None) };
         let Some(mut recovery) = self.recovery(scenario, name) else { return Ok(None) };
-        let run = recovery.sample_failure(&self.world, MAX_STATES)?;
+        let run = recovery.sample_failure(Origin::State(self), MAX_STATES)?;
         Ok(run.map(|run| Violation { invariant: name.to_string(), reason: run.to_string() }))
     }
 
     /// Whether no schedule recovers if faults stop here and the messages in flight are delivered.
     pub(crate) fn is_unrecoverable(&self, scenario: &AnyScenario, name: &str) -> bool {
         let Some(mut recovery) = self.recovery(scenario, name) else { return false };
-        let result =
-            recovery.search_from(&[InFlightFate::Delivered], &self.world, FIRST_ANALYSIS * 2);
+        let result = recovery.search_from(
+            &[InFlightFate::Delivered],
+            Origin::State(self),
+            FIRST_ANALYSIS * 2,
+        );
         result.is_ok_and(|(_, analysis)| {
             analysis.lasso.is_some()
                 && analysis.summary.recoverability(0) == Recoverability::Unrecoverable
@@ -386,11 +462,6 @@ impl SearchState {
     /// Returns a search for the named invariant, if that is about recovery.
     fn recovery<'s>(&self, scenario: &'s AnyScenario, name: &str) -> Option<Recovery<'s>> {
         let invariant = scenario.find_invariant(name).filter(|_| self.panicked.is_none())?;
-        match &invariant.scope {
-            Scope::Recovers(rules, predicate) => {
-                Some(Recovery::new(scenario, *rules, &**predicate))
-            }
-            _ => None,
-        }
+        invariant.recovery_rules().map(|_| Recovery::new(scenario, invariant))
     }
 }

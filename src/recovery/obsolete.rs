@@ -6,22 +6,20 @@
 
 use std::collections::btree_map::{BTreeMap, Entry};
 
-use indexmap::IndexMap;
-use rustc_hash::FxBuildHasher;
-
 use crate::protocol::{Links, Protocol};
 use crate::recovery::interned::{InFlightPayload, InternedParts, Key, RecoveryAction};
+use crate::recovery::tables::PairMap;
 
 pub(super) struct ObsoleteCache {
     /// Whether obsolete messages are delivered at once. On FIFO links they wait their turn.
     pub(super) are_flushed: bool,
-    /// By node and message: whether it is delivered at once.
-    pub(super) known: IndexMap<(u32, u32), bool, FxBuildHasher>,
+    /// By node and message: 1 if it is delivered at once, and 0 if not.
+    pub(super) known: PairMap,
 }
 
 impl ObsoleteCache {
     pub(super) fn new(links: Links) -> ObsoleteCache {
-        ObsoleteCache { are_flushed: links != Links::Fifo, known: IndexMap::default() }
+        ObsoleteCache { are_flushed: links != Links::Fifo, known: PairMap::default() }
     }
 }
 
@@ -47,19 +45,20 @@ impl InternedParts<'_> {
                 && outcome.choices.is_empty()
                 && outcome.messages.is_empty()
                 && outcome.panicked.is_none()
+                && outcome.response.is_none()
                 && outcome.kept.iter().all(Option::is_some)
         })
     }
 
     /// Whether the message is delivered to the node at once.
     pub(crate) fn is_flushed(&mut self, node: u32, message: u32) -> bool {
-        if let Some(known) = self.obsolete.known.get(&(node, message)) {
-            return *known;
+        if let Some(known) = self.obsolete.known.get(node, message) {
+            return known == 1;
         }
         let flushed = self.is_obsolete(node, message)
             && self.can_receive(node, message)
             && self.does_nothing(node, message);
-        self.obsolete.known.insert((node, message), flushed);
+        self.obsolete.known.insert(node, message, u32::from(flushed));
         flushed
     }
 
@@ -92,7 +91,7 @@ impl InternedParts<'_> {
         let mut index = key.len() - self.in_flight(key).len();
         while self.obsolete.are_flushed && index < key.len() {
             let to = self.receiver(key[index]).index();
-            if may_be_new(to, key[index]) && *self.obsolete.known.get(&(key[to], key[index]))? {
+            if may_be_new(to, key[index]) && self.obsolete.known.get(key[to], key[index])? == 1 {
                 key.remove(index);
             } else {
                 index += 1;
@@ -103,7 +102,12 @@ impl InternedParts<'_> {
 
     /// Returns each node with each message that was delivered to it at once.
     pub(crate) fn flushed(&self) -> Vec<(u32, u32)> {
-        self.obsolete.known.iter().filter(|(_, flushed)| **flushed).map(|(pair, _)| *pair).collect()
+        self.obsolete
+            .known
+            .entries()
+            .filter(|(_, flushed)| *flushed == 1)
+            .map(|(pair, _)| pair)
+            .collect()
     }
 
     /// Proves that, in every local state of the search, each of these messages has no effect if it

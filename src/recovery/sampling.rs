@@ -5,9 +5,11 @@ use rustc_hash::FxBuildHasher;
 use splitbrain_invariants::interrupt;
 
 use crate::random::{Purpose, below, stream};
+use crate::recovery::clock::SampledClock;
 use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::Key;
 use crate::recovery::lasso::FailingRun;
+use crate::recovery::timing::UNTRACKED;
 
 /// How many schedules are sampled.
 const SAMPLES: u64 = 4;
@@ -17,8 +19,8 @@ const SEED: u64 = 0xca1a;
 /// What sampled schedules show, from the least serious to the most.
 pub(super) enum Sample {
     Recovers,
-    /// A schedule reached its limit without recovering.
-    CutOff,
+    /// A schedule reached its limit without recovering. Holds it, and its states.
+    CutOff(FailingRun, Vec<Key>),
     Fails(FailingRun),
 }
 
@@ -26,13 +28,21 @@ pub(super) enum Sample {
 pub(super) fn sample(graph: &mut Graph<'_>, first: &Key) -> Sample {
     let mut result = Sample::Recovers;
     for run in 0..SAMPLES {
+        if graph.parts.rules.is_stability() {
+            // Zones are costly, and only needed to find the loop of a schedule that does not pass.
+            let mut first = first.clone();
+            first[graph.parts.timing_index()] = UNTRACKED;
+            if matches!(sample_one(graph, &first, run), Sample::Recovers) {
+                continue;
+            }
+        }
         let mut sampled = sample_one(graph, first, run);
         if graph.parts.terms.take_invalidated() {
             sampled = sample_one(graph, first, run);
         }
         match sampled {
             Sample::Recovers => {}
-            Sample::CutOff => result = Sample::CutOff,
+            Sample::CutOff(..) => result = sampled,
             Sample::Fails(_) => return sampled,
         }
     }
@@ -56,34 +66,38 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
     let mut skipped: IndexMap<u32, usize, FxBuildHasher> = IndexMap::default();
     // The last step that depended on the absolute values of terms.
     let mut absolute = None;
+    let mut clock = SampledClock::new(&graph.parts, first, &mut rng);
+    let finds_loops = first[graph.parts.timing_index()] != UNTRACKED;
+    let mut keys = Vec::new();
+    // The number of steps before the last state in which the predicate held, and the same for the
+    // last one in which it did not, with its index in `keys`.
+    let (mut held, mut failed) = (None, None);
+    let ending = |steps, reason| FailingRun { steps, reason, ..FailingRun::default() };
     loop {
         interrupt::poll();
-        let status = graph.status(&current);
-        if status == RecoveryStatus::Recovered {
+        let status = graph.cached_status(&current);
+        match status {
+            RecoveryStatus::Recovered if clock.is_none() => return Sample::Recovers,
+            RecoveryStatus::Recovered => held = Some(steps.len()),
+            RecoveryStatus::Pending => failed = Some((steps.len(), keys.len())),
+            RecoveryStatus::Panics => return Sample::Fails(ending(steps, graph.reason(&current))),
+        }
+        let holds = status == RecoveryStatus::Recovered;
+        let is_cut_off = match &clock {
+            Some(clock) => {
+                clock.is_stuck(max_steps) || !holds && clock.is_late() && timeouts > max_timeouts
+            }
+            None => steps.len() >= max_steps || timeouts > max_timeouts,
+        };
+        if is_cut_off {
+            return Sample::CutOff(ending(steps, graph.reason(&current)), keys);
+        }
+        let mut actions = graph.parts.actions(&current);
+        if clock.as_mut().is_some_and(|clock| clock.advance(holds, &mut actions)) {
             return Sample::Recovers;
         }
-        let reason = |graph: &Graph<'_>| {
-            graph.check(&current).err().map(|reason| reason.to_string()).unwrap_or_default()
-        };
-        let fails = |steps, loop_start, reason: String| {
-            Sample::Fails(FailingRun {
-                steps,
-                dropped: 0,
-                loop_start,
-                unrecoverable_at: None,
-                can_recover: false,
-                reason,
-            })
-        };
-        if status == RecoveryStatus::Panics {
-            return fails(steps, None, reason(graph));
-        }
-        if steps.len() >= max_steps || timeouts > max_timeouts {
-            return Sample::CutOff;
-        }
-        let actions = graph.parts.actions(&current);
         if actions.is_empty() {
-            return fails(steps, None, reason(graph));
+            return Sample::Fails(ending(steps, graph.reason(&current)));
         }
         let mut outcomes = Vec::new();
         let action = actions[below(&mut rng, actions.len() as u64) as usize];
@@ -96,24 +110,31 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
         }
         graph.parts.take(&current, action, |step, next| outcomes.push((step, next)));
         let (step, next) = outcomes.swap_remove(below(&mut rng, outcomes.len() as u64) as usize);
-        if step.fires() {
+        timeouts += usize::from(step.fires());
+        if step.fires() && finds_loops {
             let normal = graph.parts.normal(&current).unwrap_or_else(|| current.clone());
             if let Some((before, state)) = visited.insert(normal, (steps.len(), current.clone()))
                 && graph.parts.terms.refuted.is_none()
                 && (state == current || absolute < Some(before))
                 && graph.parts.in_flight(&current).iter().all(|id| skipped.get(id) < Some(&before))
+                && clock.as_ref().is_none_or(|clock| clock.are_set_since(before))
+                && let Some((_, failed)) = failed.filter(|(steps, _)| *steps >= before)
             {
-                return fails(steps, Some(before), reason(graph));
+                let run = ending(steps, graph.reason(keys.get(failed).unwrap_or(&current)));
+                let relapses = held >= Some(before);
+                return Sample::Fails(FailingRun { loop_start: Some(before), relapses, ..run });
             }
-            timeouts += 1;
+        }
+        if let (Some(clock), Some(change)) = (&mut clock, step.timers) {
+            clock.apply(graph.parts.timings.change(change), steps.len(), &mut rng);
         }
         if graph.parts.terms.is_absolute(step.before, step.action) {
             absolute = Some(steps.len());
         }
         steps.extend(graph.parts.steps_of(&step));
         if let Some(panicked) = step.panicked {
-            return fails(steps, None, panicked);
+            return Sample::Fails(ending(steps, panicked));
         }
-        current = next;
+        keys.push(std::mem::replace(&mut current, next));
     }
 }

@@ -2,9 +2,7 @@
 //! grow forever is recognised as a loop. Every handler call is repeated with higher terms to check
 //! that this is sound.
 
-use std::sync::Arc;
-
-use indexmap::{IndexMap, IndexSet};
+use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use crate::lists::SharedSort;
@@ -12,6 +10,7 @@ use crate::protocol::{Protocol, TermKind, Terms};
 use crate::recovery::interned::{
     InFlightPayload, InternedParts, Key, RecoveryAction, RecoveryOutcome,
 };
+use crate::recovery::tables::PairMap;
 
 /// The highest term at which the invariant is tried on a loop. It fits every integer type.
 const MAX_TERM: u64 = 127;
@@ -24,20 +23,21 @@ type KnownTerms = Vec<Option<Box<[(TermKind, u64)]>>>;
 pub(crate) struct TermTables {
     node_terms: KnownTerms,
     message_terms: KnownTerms,
-    /// The same node or message with its terms changed.
-    shifted: IndexMap<(PartId, Arc<TermChange>), u32, FxBuildHasher>,
+    changes: IndexSet<TermChange, FxBuildHasher>,
+    /// By the code of a part and the id of a change: the same part with its terms changed.
+    shifted: PairMap,
+    /// The pairs in `shifted`, in the order of their first use.
+    shifts: Vec<(PartId, u32)>,
     zero: ZeroTerm,
     /// The handler calls that depend on the absolute values of terms, such as one that starts again
     /// at term 1. No state may be merged from which one of them can be reached.
     absolute: IndexSet<(u32, RecoveryAction), FxBuildHasher>,
     merging: Merging,
+    /// Whether the obligations that some step closes may depend on its terms.
+    are_in_responses: bool,
     /// Evidence that the protocol does more with terms than compare and increment them.
     pub(crate) refuted: Option<String>,
 }
-
-/// The assumptions on which the normal form of a state depends.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct TermAssumptions(ZeroTerm, Merging);
 
 /// The terms of a part of a state were not needed yet.
 struct UnknownTerms;
@@ -79,10 +79,6 @@ impl TermTables {
         self.node_terms.iter().flatten().any(|terms| !terms.is_empty())
     }
 
-    pub(super) fn assumptions(&self) -> TermAssumptions {
-        TermAssumptions(self.zero, self.merging)
-    }
-
     /// Returns what a term of 0 means once a state that has one needs lowering, and whether that
     /// state is lowered.
     fn lowering_with_zero(&self) -> (ZeroTerm, bool) {
@@ -93,6 +89,7 @@ impl TermTables {
         }
     }
 
+    #[inline]
     fn cached(&self, part: PartId) -> Result<&[(TermKind, u64)], UnknownTerms> {
         let known = match part {
             PartId::Node(node) => self.node_terms.get(node as usize),
@@ -102,8 +99,9 @@ impl TermTables {
     }
 
     /// Whether a handler call depends on the absolute values of terms.
+    #[inline]
     pub(super) fn is_absolute(&self, node: u32, action: RecoveryAction) -> bool {
-        self.absolute.contains(&(node, action))
+        !self.absolute.is_empty() && self.absolute.contains(&(node, action))
     }
 
     /// Notes that a merged state leads to an absolute call.
@@ -145,8 +143,11 @@ impl TermTables {
 
     /// Returns what may have kept the search from recognising a loop, to be appended to a reason.
     pub(super) fn advice(&self) -> &'static str {
-        let has_terms = self.are_declared();
         match self.zero {
+            _ if self.merging == Merging::Off && self.are_in_responses => {
+                "; states with higher terms were not merged, because a key of an obligation or a \
+                 condition of Obligations::close_if may depend on a term"
+            }
             _ if self.merging == Merging::Off => {
                 "; states with higher terms were not merged, because a handler creates a term that \
                  is not derived from a current one"
@@ -155,20 +156,19 @@ impl TermTables {
                 "; a current term of 0 kept states with higher terms from being merged, because a \
                  handler increments 0: where 0 means none, do not pass it to Terms::current"
             }
-            _ if has_terms => "",
-            _ => "; if terms or counters grow forever, name them in Protocol::terms_in_state",
+            _ => "",
         }
     }
 
     /// Returns every node and message that was needed with other terms.
-    pub(crate) fn changes(&self) -> Vec<(PartId, Arc<TermChange>)> {
-        self.shifted.keys().cloned().collect()
+    pub(crate) fn changes(&self) -> Vec<(PartId, u32)> {
+        self.shifts.clone()
     }
 }
 
 /// A renumbering of the terms other than 0.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum TermChange {
+enum TermChange {
     /// Renumbers the listed terms 1, 2, and so on, and shifts the terms from the first field upward
     /// to follow them directly.
     Down(u64, Vec<u64>),
@@ -200,24 +200,17 @@ impl InternedParts<'_> {
     /// values of their terms, or `None` if this state is the representative.
     pub(super) fn normal(&mut self, key: &[u32]) -> Option<Key> {
         let down = self.lowering(key)?;
-        let shifted: Vec<u32> = self.parts_of(key).map(|part| self.shifted(part, &down)).collect();
-        Some(self.with_parts(key, &shifted))
-    }
-
-    /// Like [`normal`](Self::normal), but returns `None` instead of changing the tables.
-    pub(super) fn cached_normal(&self, key: &[u32]) -> Option<Option<Key>> {
-        let Some((down, has_zero)) = self.gap(key).ok()? else { return Some(None) };
-        if has_zero {
-            let (zero, is_lowered) = self.terms.lowering_with_zero();
-            if zero != self.terms.zero || !is_lowered {
-                return (zero == self.terms.zero).then_some(None);
-            }
+        let mut normal = Key::with_capacity(key.len());
+        let messages = self.in_flight(key);
+        normal.extend_from_slice(&key[..key.len() - messages.len()]);
+        for node in &mut normal[..self.scenario.nodes] {
+            *node = self.shifted(PartId::Node(*node), down);
         }
-        let mut shifted = Vec::with_capacity(key.len());
-        for part in self.parts_of(key) {
-            shifted.push(*self.terms.shifted.get(&(part, Arc::clone(&down)))?);
+        for &message in messages {
+            let message = self.shifted(PartId::Message(message), down);
+            self.enqueue(&mut normal, &[message]);
         }
-        Some(Some(self.with_parts(key, &shifted)))
+        Some(normal)
     }
 
     /// Returns the local states of a state, and then its messages.
@@ -226,18 +219,8 @@ impl InternedParts<'_> {
         nodes.chain(self.in_flight(key).iter().map(|&message| PartId::Message(message)))
     }
 
-    /// Returns a state with its [parts](Self::parts_of) replaced.
-    fn with_parts(&self, key: &[u32], parts: &[u32]) -> Key {
-        let (nodes, messages) = parts.split_at(self.scenario.nodes);
-        let mut next = Key::with_capacity(key.len());
-        next.extend_from_slice(nodes);
-        next.extend_from_slice(&key[nodes.len()..key.len() - messages.len()]);
-        self.enqueue(&mut next, messages);
-        next
-    }
-
     /// Returns the change that takes a state to its [`normal`](Self::normal) form, if it needs one.
-    pub(super) fn lowering(&mut self, key: &[u32]) -> Option<Arc<TermChange>> {
+    pub(super) fn lowering(&mut self, key: &[u32]) -> Option<u32> {
         let (down, has_zero) = loop {
             match self.gap(key) {
                 Ok(gap) => break gap?,
@@ -248,12 +231,12 @@ impl InternedParts<'_> {
         if has_zero {
             (self.terms.zero, is_lowered) = self.terms.lowering_with_zero();
         }
-        is_lowered.then_some(down)
+        is_lowered.then(|| self.terms.changes.insert_full(down).0 as u32)
     }
 
     /// If a state has unused terms below its current ones, returns the change that removes them,
     /// and whether the state has a current term of 0.
-    fn gap(&self, key: &[u32]) -> Result<Option<(Arc<TermChange>, bool)>, UnknownTerms> {
+    fn gap(&self, key: &[u32]) -> Result<Option<(TermChange, bool)>, UnknownTerms> {
         if self.terms.merging != Merging::On {
             return Ok(None);
         }
@@ -280,7 +263,7 @@ impl InternedParts<'_> {
         below.shared_sort();
         below.dedup();
         let has_gap = min != below.len() as u64 + 1;
-        Ok(has_gap.then(|| (Arc::new(TermChange::Down(min, below)), has_zero)))
+        Ok(has_gap.then(|| (TermChange::Down(min, below), has_zero)))
     }
 
     /// Checks that a handler gives the same result, with higher terms, when it is called with
@@ -405,14 +388,19 @@ impl InternedParts<'_> {
     }
 
     /// Returns the id of a local state or a message after its terms are renumbered.
-    pub(crate) fn shifted(&mut self, part: PartId, change: &Arc<TermChange>) -> u32 {
-        if let Some(known) = self.terms.shifted.get(&(part, Arc::clone(change))) {
-            return *known;
+    pub(crate) fn shifted(&mut self, part: PartId, change: u32) -> u32 {
+        let code = match part {
+            PartId::Node(node) => 2 * node,
+            PartId::Message(message) => 2 * message + 1,
+        };
+        if let Some(known) = self.terms.shifted.get(code, change) {
+            return known;
         }
-        let shifted =
-            self.map_terms(part, &mut |_, term| if term == 0 { 0 } else { change.apply(term) });
-        self.terms.shifted.insert((part, Arc::clone(change)), shifted);
-        shifted
+        let renumbering = self.terms.changes[change as usize].clone();
+        let shifted = self
+            .map_terms(part, &mut |_, term| if term == 0 { 0 } else { renumbering.apply(term) });
+        self.terms.shifts.push((part, change));
+        self.terms.shifted.insert(code, change, shifted)
     }
 
     /// Maps the terms of a local state or a message through `f`, and returns the id of the
@@ -444,18 +432,22 @@ impl InternedParts<'_> {
         outcomes: &[RecoveryOutcome],
         change: TermChange,
     ) -> bool {
-        let change = Arc::new(change);
-        let node = self.shifted(PartId::Node(before), &change);
+        let change = self.terms.changes.insert_full(change).0 as u32;
+        let node = self.shifted(PartId::Node(before), change);
         let message =
-            action.message().map(|message| self.shifted(PartId::Message(message), &change));
-        let action = action.with_message(|_| message.expect("it is about one"));
-        let repeated = self.call(node, action);
+            action.message().map(|message| self.shifted(PartId::Message(message), change));
+        let repeated = self.call(node, action.with_message(|_| message.expect("it is about one")));
         let mut commutes = repeated.len() == outcomes.len();
         for (one, repeated) in outcomes.iter().zip(&repeated) {
             let messages =
-                one.messages.iter().map(|&message| self.shifted(PartId::Message(message), &change));
+                one.messages.iter().map(|&message| self.shifted(PartId::Message(message), change));
             let messages: Vec<u32> = messages.collect();
-            let node = self.shifted(PartId::Node(one.node), &change);
+            let node = self.shifted(PartId::Node(one.node), change);
+            // The keys of obligations are never renumbered, so a response must not depend on terms.
+            if !self.responses.are_equivalent(one.response, repeated.response) {
+                self.terms.absolute.insert((before, action));
+                self.terms.are_in_responses = true;
+            }
             commutes &= (&one.choices, &one.kept) == (&repeated.choices, &repeated.kept)
                 && one.panicked.is_some() == repeated.panicked.is_some()
                 && (node, &messages) == (repeated.node, &repeated.messages);

@@ -1,9 +1,11 @@
 //! Collects the facts that are printed with a verdict: the engine's own, and what the check leaves
 //! out by design.
 
+use crate::explain::liveness::render_undecided;
 use crate::explore::Exploration;
 use crate::facts::{Facts, Note};
 use crate::protocol::Protocol;
+use crate::scenario::InputGuard;
 use crate::scenario::{Faults, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::{Campaign, Simulation};
@@ -30,6 +32,7 @@ fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> Vec<String>
     if explored.verdict.holds() {
         notes.extend(scenario_notes(scenario));
     }
+    notes.extend(guard_note(scenario, &explored.verdict));
     // Ignoring delays only adds schedules, so it qualifies a counterexample and not a pass.
     let protocol = &scenario.protocol;
     let is_timeout = |step: &AnyStep| match &step.act {
@@ -63,6 +66,13 @@ pub(crate) fn simulated_facts(
     if simulated.verdict.holds() {
         facts.caveats = refinement_caveats(scenario, CheckedBy::Simulation);
         notes.extend(scenario_notes(scenario));
+        notes.extend(scenario.invariants.iter().filter_map(|invariant| {
+            let time = invariant.recovery_rules()?.stable_for?;
+            let is_checked = campaign.only.as_ref().is_none_or(|only| only == invariant.name);
+            is_checked.then(|| {
+                format!("`{}` counts as stable once it has held for {time}", invariant.name)
+            })
+        }));
         let remarks = scenario.goals.iter().flat_map(|goal| &goal.notes);
         notes.extend(remarks.filter_map(|note| note(&simulated.measures.counts)));
         notes.extend(fault_notes(scenario, &campaign.plans));
@@ -74,11 +84,28 @@ pub(crate) fn simulated_facts(
         notes.extend(first.map(|goal| format!("`{}` requires: {}", goal.name, goal.sentence)));
     }
     notes.extend(stall_note(scenario, simulated));
+    notes.extend(guard_note(scenario, &simulated.verdict));
+    facts.undecided_runs.extend(simulated.undecided.clone().map(|sample| {
+        render_undecided(scenario, sample.invariant, &sample.trace, sample.continuation)
+    }));
     facts.notes.extend(notes.into_iter().map(Note::Other));
     if simulated.verdict.holds() && !campaign.twice {
         facts.notes.push(Note::DeterminismUnchecked);
     }
     facts
+}
+
+/// Returns a note if the system may have failed to recover only because its failure detector is
+/// taken for an ordinary client.
+pub(crate) fn guard_note(scenario: &AnyScenario, verdict: &Verdict) -> Option<String> {
+    let Verdict::Violated { invariant, .. } = verdict else { return None };
+    let kind = scenario.find_invariant(invariant)?.kind();
+    let applies = matches!(kind, InvariantKind::Recovers | InvariantKind::Converges)
+        && matches!(scenario.offered, Some(InputGuard::Nodes(_) | InputGuard::World(_)))
+        && scenario.faults.crashes > 0;
+    let note = "clients send nothing after faults stop; if the input guard models a failure \
+                detector, use Scenario::input_guard_about, whose reports continue";
+    applies.then(|| note.to_string())
 }
 
 /// Returns a note if a timing assumption may be the cause of a stall.
@@ -101,7 +128,10 @@ fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
     let mut notes = Vec::from_iter(blocked_timers(scenario));
     let recovers = scenario.has_invariant(InvariantKind::Recovers)
         || scenario.has_invariant(InvariantKind::Converges);
-    if recovers {
+    if scenario.invariants.iter().any(|invariant| invariant.is_stability()) {
+        notes.push("stability assumes that messages take no time after faults stop, and that timers keep to \
+             their delays".to_string());
+    } else if recovers {
         notes.push(
             "after faults stop, messages arrive before timeouts, and recovering once is enough"
                 .to_string(),

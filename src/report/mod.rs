@@ -4,7 +4,9 @@ pub(crate) mod limitations;
 pub(crate) mod recheck;
 mod replayed_file;
 
-pub use crate::facts::{Facts, InFlightLoss, Note, RecoveryBound, Reduction, StopReason};
+pub use crate::facts::{
+    Facts, InFlightLoss, Note, RecoveryBound, Reduction, StopReason, UndecidedRun,
+};
 pub use crate::scenario::bounds::Assumption;
 pub use recheck::Recheck;
 pub use replayed_file::{ReplayOutcome, ReplayReport};

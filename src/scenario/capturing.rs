@@ -81,7 +81,7 @@ impl<P: Protocol> Invariant<P> {
         recovered: impl Fn(&P, &Nodes<P>) -> InvariantResult + Send + Sync + 'static,
     ) -> Invariant<P> {
         let predicate = FunctionId::of(&recovered);
-        let rules = RecoveryRules { config, despite_loss: false };
+        let rules = RecoveryRules::new(config);
         Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
             .with_id(predicate)
     }
@@ -94,8 +94,27 @@ impl<P: Protocol> Invariant<P> {
         recovered: impl Fn(&P, &Nodes<P>) -> InvariantResult + Send + Sync + 'static,
     ) -> Invariant<P> {
         let predicate = FunctionId::of(&recovered);
-        let rules = RecoveryRules { config, despite_loss: true };
+        let rules = RecoveryRules { despite_loss: true, ..RecoveryRules::new(config) };
         Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
+            .with_id(predicate)
+    }
+
+    /// Like [`stabilizes`](Self::stabilizes), for closures that [capture](crate::Invariant#capturing-variables).
+    ///
+    /// # Panics
+    /// If `sampled_for` is zero.
+    #[track_caller]
+    pub fn stabilizes_capturing(
+        name: &str,
+        description: &str,
+        config: RecoveryConfig,
+        sampled_for: Span,
+        stable: impl Fn(&P, &Nodes<P>) -> InvariantResult + Send + Sync + 'static,
+    ) -> Invariant<P> {
+        assert!(sampled_for > Span::ZERO, "`{name}` must be sampled for a time greater than zero");
+        let predicate = FunctionId::of(&stable);
+        let rules = RecoveryRules { stable_for: Some(sampled_for), ..RecoveryRules::new(config) };
+        Invariant::new(name, description, Scope::Recovers(rules, Arc::new(stable)))
             .with_id(predicate)
     }
 

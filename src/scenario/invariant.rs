@@ -48,7 +48,9 @@ pub struct Violation {
 ///   linearizability.
 /// - [`world`](Invariant::world): safety of the nodes and the messages in flight.
 /// - [`quiescent`](Invariant::quiescent): holds whenever no message can be delivered.
+/// - [`responds`](Invariant::responds): every request is answered after faults stop.
 /// - [`recovers`](Invariant::recovers): liveness, on every schedule after faults stop.
+/// - [`stabilizes`](Invariant::stabilizes): the same, and the predicate then stays true.
 /// - [`converges`](Invariant::converges): liveness, on one schedule after faults stop.
 ///
 /// # Capturing variables
@@ -77,6 +79,8 @@ pub struct Invariant<P: Protocol> {
     pub(crate) only_within_constraint: bool,
     /// Whether the monitor's type names `LinearizableRequests`, which ignores some responses.
     pub(crate) ignores_responses: bool,
+    /// The rules under which the monitor's obligations must be met, if it has any.
+    pub(crate) responses: Option<RecoveryRules>,
 }
 
 /// The kind of an [`Invariant`], which corresponds to the constructor that created it.
@@ -93,7 +97,8 @@ pub enum InvariantKind {
     Quiescent,
     /// Created by [`Invariant::converges`].
     Converges,
-    /// Created by [`Invariant::recovers`] or [`Invariant::recovers_despite_loss`].
+    /// Created by [`Invariant::recovers`], [`Invariant::recovers_despite_loss`],
+    /// [`Invariant::responds`] or [`Invariant::stabilizes`].
     Recovers,
     /// Created by [`Invariant::history`] or [`Scenario::refines`](crate::Scenario::refines).
     History,
@@ -148,6 +153,7 @@ impl<P: Protocol> Invariant<P> {
             predicate: FunctionId::Untracked,
             only_within_constraint: false,
             ignores_responses: false,
+            responses: None,
         }
     }
 
@@ -245,7 +251,7 @@ impl<P: Protocol> Invariant<P> {
     /// After faults stop, the messages in flight are delivered in any order, no node crashes, and a
     /// timer fires only when no message can be delivered; [`RecoveryConfig`] sets the fairness among timers.
     /// Clients send nothing, nodes that are down restart if the scenario allows restarts, and a
-    /// perfect failure detector reports.
+    /// [perfect failure detector](crate::Scenario::input_guard_about) reports.
     ///
     /// Messages are lost only as the scenario allows: by its [`drops`](crate::Faults::drops), on
     /// [set links](crate::Links::Set), or with
@@ -262,7 +268,7 @@ impl<P: Protocol> Invariant<P> {
         config: RecoveryConfig,
         recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        let rules = RecoveryRules { config, despite_loss: false };
+        let rules = RecoveryRules::new(config);
         Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
     }
 
@@ -278,8 +284,76 @@ impl<P: Protocol> Invariant<P> {
         config: RecoveryConfig,
         recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        let rules = RecoveryRules { config, despite_loss: true };
+        let rules = RecoveryRules { despite_loss: true, ..RecoveryRules::new(config) };
         Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
+    }
+
+    /// Creates a liveness property: faults may stop at any moment, and on *every* schedule from
+    /// then on, `stable` must eventually become true and stay true. A violation is a run that ends
+    /// while it is false, or a loop in which it is false again and again.
+    ///
+    /// The rules are those of [`recovers`](Invariant::recovers), except that timers follow their
+    /// delays exactly. Messages take no time, each timer fires within its declared range, and one
+    /// that is set when faults stop may have any part of its delay left. So a failure detector that
+    /// waits for three missed heartbeats is stable, and one whose timeout is too short is not.
+    ///
+    /// Exploration follows each run until it repeats a state. A counter that grows forever makes
+    /// it inconclusive, unless that is a [declared term](Protocol::terms_in_state).
+    ///
+    /// A simulated run samples a few schedules when its faults stop. Each passes once `stable` has
+    /// held for `sampled_for` without interruption, so choose several times the longest timeout.
+    /// If a schedule has neither passed nor looped in ten times as long, the result is inconclusive.
+    ///
+    /// ```
+    /// use splitbrain::{Invariant, Protocol, RecoveryConfig, Units, violated};
+    ///
+    /// // The state of a node is whether it leads.
+    /// fn stable_leader<P: Protocol<State = bool>>() -> Invariant<P> {
+    ///     Invariant::<P>::stabilizes(
+    ///         "stable-leader",
+    ///         "Eventually there is always exactly one leader.",
+    ///         RecoveryConfig::default(),
+    ///         2.s(),
+    ///         |_, nodes| match nodes.iter().filter(|node| node.up && node.state).count() {
+    ///             1 => Ok(()),
+    ///             leaders => violated(format!("there are {leaders} leaders")),
+    ///         },
+    ///     )
+    /// }
+    /// ```
+    ///
+    /// # Panics
+    /// If `sampled_for` is zero.
+    #[doc(alias("eventually always", "stability", "stabilises"))]
+    #[track_caller]
+    pub fn stabilizes(
+        name: &str,
+        description: &str,
+        config: RecoveryConfig,
+        sampled_for: Span,
+        stable: fn(&P, &Nodes<P>) -> InvariantResult,
+    ) -> Invariant<P> {
+        Invariant::stabilizes_capturing(name, description, config, sampled_for, stable)
+            .with_predicate(stable as usize)
+    }
+
+    /// Makes [`responds`](Invariant::responds), [`recovers`](Invariant::recovers) or
+    /// [`stabilizes`](Invariant::stabilizes) also cover the message loss that
+    /// [`recovers_despite_loss`](Invariant::recovers_despite_loss) describes.
+    ///
+    /// # Panics
+    /// If the invariant is of another kind.
+    #[must_use]
+    #[track_caller]
+    pub fn despite_loss(mut self) -> Invariant<P> {
+        match (&mut self.scope, &mut self.responses) {
+            (Scope::Recovers(rules, _), _) | (_, Some(rules)) => rules.despite_loss = true,
+            _ => panic!(
+                "`{}`: despite_loss applies only to responds, recovers and stabilizes",
+                self.name
+            ),
+        }
+        self
     }
 
     /// Creates an invariant of the history. `project` receives each [`Observed`] in order, updates
@@ -357,6 +431,7 @@ impl<P: Protocol> Invariant<P> {
             predicate,
             only_within_constraint,
             ignores_responses,
+            responses,
             ..
         } = self;
         Invariant {
@@ -367,7 +442,26 @@ impl<P: Protocol> Invariant<P> {
             predicate,
             only_within_constraint,
             ignores_responses,
+            responses,
         }
+    }
+
+    /// Returns the rules of the recovery search, if that checks the invariant.
+    pub(crate) fn recovery_rules(&self) -> Option<RecoveryRules> {
+        match self.scope {
+            Scope::Recovers(rules, _) => Some(rules),
+            _ => self.responses,
+        }
+    }
+
+    /// Whether [`stabilizes`](Self::stabilizes) has created the invariant.
+    pub(crate) fn is_stability(&self) -> bool {
+        self.recovery_rules().is_some_and(RecoveryRules::is_stability)
+    }
+
+    /// Whether a state has a monitor for the invariant.
+    pub(crate) fn has_monitor(&self) -> bool {
+        matches!(self.scope, Scope::History(_))
     }
 
     /// Whether the check receives the messages in flight.
@@ -391,6 +485,7 @@ impl<P: Protocol> Invariant<P> {
             Scope::Converges(..) => InvariantKind::Converges,
             Scope::Recovers(..) => InvariantKind::Recovers,
             Scope::Temporal(_) => InvariantKind::Temporal,
+            Scope::History(_) if self.responses.is_some() => InvariantKind::Recovers,
             Scope::History(_) => InvariantKind::History,
         }
     }
@@ -445,7 +540,7 @@ pub(super) fn nodes_in<O: Embeds<P>, P: Protocol>(outer: &Nodes<O>) -> Vec<Share
 }
 
 /// Returns the inner nodes as a global state without mailboxes.
-fn inner_nodes<O: Embeds<P>, P: Protocol>(outer: &World<O>) -> World<P> {
+pub(super) fn inner_nodes<O: Embeds<P>, P: Protocol>(outer: &World<O>) -> World<P> {
     World { nodes: nodes_in(&outer.nodes), mail: Vec::new() }
 }
 

@@ -6,7 +6,7 @@
 //! - `invariant`, `goal`: what must hold and be reached; `capturing`: the same for closures.
 //! - `monitor`: the state of history invariants; `incremental`: faster checks for simulation.
 //! - `refinement`: mappings to a specification; `append_only_log`: a ready-made specification.
-//! - `recovery`: the assumptions after faults stop.
+//! - `recovery`: the assumptions after faults stop; `responses`: the obligations to meet then.
 //! - `simulation`: the fault and workload settings of a simulation.
 //! - `byzantine`: Byzantine nodes.
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
@@ -28,6 +28,7 @@ mod monitor;
 pub(crate) mod recovery;
 pub(crate) mod refinement;
 pub(crate) mod replica;
+pub(crate) mod responses;
 pub(crate) mod rules;
 pub(crate) mod simulation;
 pub(crate) mod states;
@@ -241,7 +242,7 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Lets a client send an input to a node only while `guard` returns `true`. The guard sees all
-    /// nodes, but no messages.
+    /// nodes, but no messages. For a failure detector, use [`input_guard_about`](Self::input_guard_about).
     ///
     /// # Panics
     /// If the scenario already has an input guard. Join the conditions with `&&`.
@@ -255,7 +256,8 @@ impl<P: Protocol> Scenario<P> {
     /// is about, which `subject` returns. This is cheaper to explore.
     ///
     /// Use it for a perfect failure detector, whose report on a node is possible only while that
-    /// node is down.
+    /// node is down. Unlike other inputs, its reports continue after faults stop, so liveness may
+    /// depend on them.
     ///
     /// # Panics
     /// If the scenario already has an input guard.
@@ -529,8 +531,13 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn history_names(&self) -> impl Iterator<Item = &'static str> {
         self.invariants
             .iter()
-            .filter(|invariant| invariant.kind() == InvariantKind::History)
+            .filter(|invariant| invariant.has_monitor())
             .map(|invariant| invariant.name)
+    }
+
+    /// Returns the index of the named invariant's monitor, if it has one.
+    pub(crate) fn monitor_index(&self, invariant: &str) -> Option<usize> {
+        self.history_names().position(|name| name == invariant)
     }
 
     /// Whether anything reads the messages in flight: an invariant, an input guard, a timing
@@ -674,6 +681,15 @@ impl<P: Protocol> Scenario<P> {
                 "`{}` checks recovery after faults stop, which would need unbounded clocks: \
                  use Invariant::converges in scenarios with clocks",
                 recovers.name
+            ));
+        }
+        if self.protocol.as_transitions().is_some()
+            && let Some(stable) = self.invariants.iter().find(|invariant| invariant.is_stability())
+        {
+            return Err(format!(
+                "`{}` depends on the delays of timers, but actions have none: use \
+                 Scenario::temporal for a transition system",
+                stable.name
             ));
         }
         if self.links == Links::Set {

@@ -8,6 +8,8 @@ use std::hash::{Hash, Hasher};
 use splitbrain_invariants::{InvariantError, InvariantResult};
 
 use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol, World};
+use crate::scenario::invariant::inner_nodes;
+use crate::scenario::responses::AnyObligations;
 use crate::scenario::{AbstractState, Claims, RefinementKind};
 
 /// An externally visible occurrence at a node. [History invariants](crate::Invariant::history) and
@@ -100,9 +102,14 @@ pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
     fn observe_action(&mut self, _: &P::Timer) -> InvariantResult {
         Ok(())
     }
-    /// Whether it has observed a visible action of a specification. Comparisons ignore this.
+    /// Whether it has observed a visible action of a specification, or opened an obligation.
+    /// Comparisons ignore this.
     fn has_seen_action(&self) -> bool {
         false
+    }
+    /// Returns its obligations, if it checks responses.
+    fn obligations(&mut self) -> Option<&mut dyn AnyObligations> {
+        None
     }
 }
 
@@ -197,6 +204,9 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for LiftedMonitor<O, P> {
     fn has_seen_action(&self) -> bool {
         self.monitor.has_seen_action()
     }
+    fn obligations(&mut self) -> Option<&mut dyn AnyObligations> {
+        self.monitor.obligations()
+    }
     fn as_any(&self) -> &dyn Any {
         self
     }
@@ -210,6 +220,12 @@ pub struct MonitorState<P: Protocol> {
 }
 
 impl<P: Protocol> MonitorState<P> {
+    /// Returns a copy for an outer protocol. The monitor must not read the messages in flight.
+    pub(crate) fn lifted<O: Embeds<P>>(&self) -> MonitorState<O> {
+        let MonitorState { monitor, violation } = self.clone();
+        MonitorState { monitor: Box::new(LiftedMonitor { monitor, inner: inner_nodes }), violation }
+    }
+
     /// Feeds one observation to the monitor, unless it has already failed. The caller catches
     /// panics.
     #[inline]

@@ -1,7 +1,7 @@
 //! The assumptions under which recovery is checked.
 
 use crate::facts::InFlightLoss;
-use crate::protocol::{Links, Protocol};
+use crate::protocol::{Links, Protocol, Span};
 use crate::scenario::Scenario;
 
 /// The fairness assumptions and limits that apply after faults stop; see
@@ -15,6 +15,7 @@ use crate::scenario::Scenario;
 pub struct RecoveryConfig {
     /// A timer that stays set fires before more than this many timeouts of other timers have
     /// overtaken it. Setting it again resets the count.
+    /// [`Invariant::stabilizes`](crate::Invariant::stabilizes) follows the delays instead.
     pub overtaken: u8,
     /// A run is followed for this many timeouts, and for 100 times as many steps. If it has not
     /// recovered by then, the check is inconclusive.
@@ -41,9 +42,21 @@ pub(crate) struct RecoveryRules {
     pub(crate) config: RecoveryConfig,
     /// Set by [`Invariant::recovers_despite_loss`](crate::Invariant::recovers_despite_loss).
     pub(crate) despite_loss: bool,
+    /// If the predicate must also stay true: for how long it must do so in a sampled schedule.
+    pub(crate) stable_for: Option<Span>,
 }
 
 impl RecoveryRules {
+    pub(crate) fn new(config: RecoveryConfig) -> RecoveryRules {
+        RecoveryRules { config, despite_loss: false, stable_for: None }
+    }
+
+    /// Whether the predicate must also stay true.
+    #[inline]
+    pub(crate) fn is_stability(self) -> bool {
+        self.stable_for.is_some()
+    }
+
     /// Whether all messages in flight may be lost at the moment when faults stop.
     pub(crate) fn may_lose_all<P: Protocol>(self, scenario: &Scenario<P>) -> bool {
         scenario.allows_implicit_loss() && (self.despite_loss || scenario.links == Links::Set)

@@ -10,7 +10,9 @@ use crate::explain::{CompactDiagram, RenderedTrace};
 use crate::explore::ExploreOptions;
 use crate::facts::{Facts, Note};
 use crate::protocol::{Protocol, Saved};
-use crate::report::limitations::{blocked_timers, explored_facts, simulated_facts, stall_note};
+use crate::report::limitations::{
+    blocked_timers, explored_facts, guard_note, simulated_facts, stall_note,
+};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::costly::has_costly_steps;
@@ -278,6 +280,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     if counterexample.is_some() {
         // What the runs did not exercise is irrelevant next to a counterexample.
         facts.notes = Vec::from_iter(stall_note(scenario, &simulated).map(Note::Other));
+        facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
     }
     let mut system = scenario.describe_simulation(&campaign.plans, &simulated.tally);
     let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
@@ -480,7 +483,8 @@ impl<P: Saved> Checked<P> {
     }
 
     fn notes(&self) -> String {
-        self.facts.notes.iter().map(|note| format!("\nnote: {note}")).collect()
+        let runs = self.facts.undecided_runs.iter().map(|run| format!("\n\n{}", run.diagram));
+        runs.chain(self.facts.notes.iter().map(|note| format!("\nnote: {note}"))).collect()
     }
 
     /// Returns the failure message for the violation, and saves the counterexample.

@@ -240,7 +240,7 @@ fn a_guard_makes_a_failure_detector_perfect() {
     timely()
         .faults(Faults { crashes: 1, ..Faults::NONE })
         .client([(To::Node(MONITOR), Suspect)])
-        .input_guard(|nodes, _receiver, _input| !nodes[TARGET.index()].up)
+        .input_guard_about(|_report| TARGET, |_report, target| !target.up)
         .goal(Goal::node("suspected", "A crash is reported.", |node| node.state))
         .explore()
         .assert_holds();

@@ -5,14 +5,18 @@ mod in_flight;
 mod lock;
 mod protocols;
 mod random;
+mod responses;
 mod soundness;
+mod stability;
 mod witnesses;
 
 use lock::Lock;
 use protocols::{Commit, FIRST, Ill, Party, Ring, StaleLog, Trap, Vote};
+use splitbrain::counterexample::Counterexample;
 use splitbrain::explain::{RenderedTrace, render};
 use splitbrain::explore::{Exploration, Fingerprint, Found, Limits};
 use splitbrain::settings::TimerBound;
+use splitbrain::testing::Checked;
 use splitbrain::{
     Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Protocol, RecoveryConfig, Scenario,
     Verdict, violated,
@@ -56,6 +60,15 @@ fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
 /// Returns whether a trace ends in a loop: only then does its last remark have a step number.
 fn ends_in_loop(trace: &RenderedTrace) -> bool {
     trace.remarks.last().is_some_and(|(_, remark)| remark.contains(char::is_numeric))
+}
+
+/// Returns the diagram of a counterexample after saving, loading and replaying it.
+#[track_caller]
+fn saved_diagram<P: splitbrain::Saved>(checked: &Checked<P>) -> String {
+    let Some((scenario, file)) = &checked.counterexample else { panic!("{}", checked.verdict) };
+    let loaded = Counterexample::<P>::parse(&file.to_json(), "saved.json").expect("a valid file");
+    let diagram = loaded.diagram(scenario);
+    diagram.heading() + &diagram.to_text()
 }
 
 const HOLDS: u8 = 0;

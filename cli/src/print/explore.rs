@@ -20,6 +20,7 @@ pub(crate) fn print(
     headline(page, Engine::Explore, &report.system, &report.verdict);
     reasons(page, &report.verdict);
     counterexamples(page, report, saved, style);
+    super::undecided_runs(page, report.facts());
     page.row("covered", &describe_extent(report));
     if let Some(reduction) = &report.facts().reduction
         && (style.details || !report.facts().is_reduced() && report.counterexamples.is_empty())

@@ -60,6 +60,7 @@ pub(crate) fn print(
         (verdict, _) => reasons(page, verdict),
     }
     print_suggestions(page, context.suggestions);
+    super::undecided_runs(page, context.facts);
     if let Some(failure) = &report.failure {
         print_failure(page, failure, context, style);
         page.gap();

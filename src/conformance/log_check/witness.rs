@@ -62,7 +62,8 @@ pub(super) enum Extent {
 
 /// Returns whether an invariant is a safety property, which a finite run can violate.
 pub(in crate::conformance) fn is_safety(invariant: &Invariant<AnyProtocol>) -> bool {
-    !matches!(invariant.scope, Scope::Converges(..) | Scope::Recovers(..) | Scope::Temporal(_))
+    invariant.recovery_rules().is_none()
+        && !matches!(invariant.scope, Scope::Converges(..) | Scope::Temporal(_))
 }
 
 /// Returns whether an invariant depends on the messages in flight.

@@ -65,9 +65,7 @@ impl CompactDiagram {
     ) -> CompactDiagram {
         let kind =
             invariant.and_then(|name| scenario.find_invariant(name)).map(|found| found.kind());
-        let mut monitors =
-            scenario.invariants.iter().filter(|other| other.kind() == InvariantKind::History);
-        let monitor = monitors.position(|other| Some(other.name) == invariant);
+        let monitor = invariant.and_then(|name| scenario.monitor_index(name));
         let mut observed = Vec::new();
         let mut take = |renderer: &mut Renderer<'_>, step: &AnyStep| {
             let watch = |renderer: &Renderer<'_>| renderer.state.watches.get(monitor?).cloned();

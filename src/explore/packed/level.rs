@@ -16,7 +16,7 @@ use std::ops::Range;
 
 use crate::explore::Limits;
 use crate::explore::findings::{Findings, SearchEnd};
-use crate::explore::packed::check::{CheckedParts, Tuples, node_goals};
+use crate::explore::packed::check::{CheckedParts, node_goals};
 use crate::explore::packed::expand::ExpansionCounts;
 use crate::explore::packed::found_states::{COMPACT_THRESHOLD, FoundStates, in_any_width};
 use crate::explore::packed::key::{Layout, Word};
@@ -256,19 +256,14 @@ impl<'a> Core<'a> {
         }
     }
 
-    /// Visits the ids of the first state for each distinct tuple of local states or, if
-    /// `with_messages` is set, of slots.
-    pub(super) fn for_each_world(
-        &self,
-        with_messages: bool,
-        visit: &mut IdVisitor<'_>,
-    ) -> Result<(), String> {
+    /// Visits the ids of each state in which no handler has panicked.
+    pub(super) fn for_each_world(&self, visit: &mut IdVisitor<'_>) -> Result<(), String> {
         in_any_width!(&self.states, visited => {
             if visited.fingerprint_bits().is_some() {
                 return Err("only fingerprints of the states are kept".to_string());
             }
             let (nodes, layout) = (self.scenario.nodes, &visited.layout);
-            let mut known = Tuples::new(nodes);
+            let mut ids = Vec::new();
             let mut keys = Vec::new().into_iter();
             for index in 0..self.len() {
                 if keys.len() == 0 {
@@ -276,14 +271,10 @@ impl<'a> Core<'a> {
                     keys = stored.map_err(|error| error.to_string())?.into_iter();
                 }
                 let key = keys.next().expect("a block has states");
-                let parts = (0..nodes).map(|node| {
-                    let slot = key.field(layout.field(node));
-                    let heads = &self.tables.nodes[node].heads;
-                    if with_messages { slot } else { heads[slot as usize].local }
-                });
-                let panicked = self.tables.panicked[key.field(layout.field(nodes)) as usize];
-                if !panicked && known.insert(parts) {
-                    visit((index, self.findings.depth_of(index)), &ids_of(visited, key))?;
+                ids.clear();
+                layout.unpack(key, &mut ids);
+                if !self.tables.panicked[ids[nodes] as usize] {
+                    visit((index, self.findings.depth_of(index)), &ids)?;
                 }
             }
             Ok(())

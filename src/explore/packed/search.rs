@@ -18,7 +18,7 @@ use crate::facts::{Facts, StopReason};
 use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
-use crate::recovery::{OriginVisitor, Recovery};
+use crate::recovery::{Origin, OriginVisitor, Recovery};
 use crate::scenario::{Bound, ConstraintPredicate, RefinementKind, Violation};
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -180,7 +180,7 @@ impl<'a> Search<'a> for Packed<'a> {
     }
 
     fn prove_recovery_symmetric(&self, recovery: &mut Recovery<'_>) -> Result<(), String> {
-        self.values.check_recovery_symmetric(recovery)
+        self.values.check_recovery_symmetric(&self.core.tables, recovery)
     }
 
     fn discarded(&self, parts: &mut InternedParts<'_>) -> Vec<u32> {
@@ -207,13 +207,11 @@ impl<'a> Search<'a> for Packed<'a> {
         self.core.storage_stats().bytes + self.core.bytes() + self.values.bytes()
     }
 
-    fn for_each_world(
-        &self,
-        with_messages: bool,
-        visit: &mut OriginVisitor<'_>,
-    ) -> Result<(), String> {
-        self.core.for_each_world(with_messages, &mut |start, ids| {
-            visit(start, &self.values.unpack(ids, true).world)
+    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), String> {
+        self.core.for_each_world(&mut |start, ids| {
+            let nodes = self.scenario.nodes;
+            let unpack = &|| self.values.unpack(ids, true);
+            visit(start, Origin::Packed { slots: &ids[..nodes], monitors: ids[nodes + 1], unpack })
         })
     }
 

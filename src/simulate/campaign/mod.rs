@@ -44,7 +44,7 @@ use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
-use crate::simulate::run::recovery_check::{RecoveryCheck, unconverged};
+use crate::simulate::run::recovery_check::{RecoveryCheck, UndecidedSample, unconverged};
 use crate::system::CheckedBy;
 use crate::system::refinement::qualify_refinements;
 use crate::system::untyped::numbered_cluster::RecordLevel;
@@ -170,6 +170,8 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub untested: Vec<String>,
     /// The values that `untested` describes.
     pub(crate) notes: Vec<Note>,
+    /// The first run that left recovery undecided.
+    pub(crate) undecided: Option<UndecidedSample>,
     /// The runs that ended at a known violation, by number. No other field counts them as failed.
     pub(crate) known: Vec<(u64, Violation)>,
     /// How often convergence was checked.
@@ -247,6 +249,7 @@ pub(crate) fn simulate(
     let mut failures = Vec::new();
     let mut known = Vec::new();
     let mut last = None;
+    let mut undecided = None;
     let interrupt = observer.interrupt(grace_for(scenario));
     for failure in &kinds.failures {
         let entry = runner.entry_within(failure.run, &interrupt);
@@ -257,6 +260,7 @@ pub(crate) fn simulate(
             failures.push(record_failure(&runner, &round.entry, &violation, &interrupt));
         }
         known.extend(round.known);
+        undecided = undecided.take().or(round.undecided);
         last = Some(round.entry);
     };
     let mut announcement = Announcement::default();
@@ -281,6 +285,19 @@ pub(crate) fn simulate(
     if scenario.runs_programs() {
         simulation.confirm(&runner.prepared, &interrupt);
         announcement.correct(&simulation, observer);
+    }
+    if let Some(Entry { seed, run, plan }) = undecided.filter(|_| simulation.failure.is_none()) {
+        let record =
+            || runner.prepared.record_undecided(&plan, (seed, run), campaign.only.as_deref());
+        simulation.undecided = interrupt.run(record).ok().flatten();
+        for omission in &mut simulation.evidence.omitted {
+            if let (Omission::Recovery { why, .. }, Some(sample)) =
+                (omission, &simulation.undecided)
+            {
+                why.push_str(&sample.continuation.advice);
+            }
+        }
+        simulation.verdict = simulation.evidence.verdict();
     }
     if runner.lacks_paced {
         let note = "the campaign began without paced runs, and continues without them";
@@ -456,9 +473,14 @@ impl CampaignTotals {
                 recovers.map(|invariant| invariant.name).collect::<Vec<_>>().join("` or `");
             let mut why = format!(
                 "after {}, a sampled schedule had not recovered at its limit (RecoveryConfig::timeouts for \
-                 each node); if terms or counters grow forever, name them in Protocol::terms_in_state",
+                 each node)",
                 pluralize(results.recovery_undecided, "run")
             );
+            if scenario.invariants.iter().any(|invariant| invariant.is_stability()) {
+                why.push_str(
+                    ", or had not become stable in ten times the time for which it is sampled",
+                );
+            }
             if is_constrained {
                 why.push_str("; or a run left the state constraint before it could be checked");
             }
@@ -511,6 +533,7 @@ impl<P: Protocol> Simulation<P> {
             unmoved: self.unmoved,
             untested: self.untested,
             notes: self.notes,
+            undecided: self.undecided,
             known: self.known,
             asked_to_settle: self.asked_to_settle,
             unserved: self.unserved,

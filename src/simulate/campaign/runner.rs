@@ -47,6 +47,8 @@ pub(super) struct Runner<'a> {
 
 /// A requested run and the paced runs that follow it, up to the first failure.
 pub(super) struct Round {
+    /// Its first run that left recovery undecided.
+    pub(super) undecided: Option<Entry>,
     /// The combined outcome.
     pub(super) outcome: Outcome,
     /// The fingerprint of the requested run alone.
@@ -166,7 +168,9 @@ impl<'a> Runner<'a> {
         let known = Vec::from_iter(self.take_known(&entry, &mut outcome));
         let first_digest = outcome.digest;
         let steps = outcome.tally.steps;
-        let mut round = Round { outcome, first_digest, paced: PacedRuns::default(), entry, known };
+        let undecided = outcome.recovery_undecided.then(|| entry.clone());
+        let mut round =
+            Round { outcome, undecided, first_digest, paced: PacedRuns::default(), entry, known };
         match sampled {
             _ if self.is_paced(sampled.unwrap_or(self.first)) => {
                 round.paced = PacedRuns { runs: 1, steps }
@@ -225,6 +229,9 @@ impl<'a> Runner<'a> {
             round.paced.steps += outcome.tally.steps;
             // Starting a node costs as much as a step.
             spent += outcome.tally.steps + self.prepared.scenario.nodes as u64;
+            if outcome.recovery_undecided {
+                round.undecided.get_or_insert_with(|| entry.clone());
+            }
             round.outcome.add_paced(outcome);
             if round.outcome.violation.is_some() {
                 round.entry = entry;

@@ -276,6 +276,7 @@ impl CampaignTotals {
             untested: to_strings(&notes),
             notes,
             known: Vec::new(),
+            undecided: None,
             asked_to_settle: results.asked_to_settle,
             unserved: results.unserved,
             one_unserved: results.one_unserved,

@@ -1,15 +1,16 @@
 //! Checks the `recovers` and `converges` invariants of a run.
 
 use crate::protocol::{Links, NodeId};
-use crate::recovery::{MAX_STATES, Recovery};
+use crate::recovery::{MAX_STATES, Origin, Recovery, UnfinishedRun};
 use crate::scenario::{Faults, InvariantKind, Scope, Violation};
-use crate::simulate::RunId;
-use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
+use crate::simulate::run::{PreparedScenario, Run};
+use crate::simulate::{Plan, RunId};
+use crate::system::SearchState;
 use crate::system::checks::check_invariant;
 use crate::system::convergence::converges_with_messages;
-use crate::system::untyped::AnyScenario;
-use crate::system::untyped::numbered_cluster::LastChange;
+use crate::system::untyped::numbered_cluster::{LastChange, RecordLevel};
+use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
 use crate::words::pluralize;
 
@@ -29,9 +30,9 @@ impl RecoveryCheck {
     pub(in crate::simulate) fn new(scenario: &AnyScenario, only: Option<&str>) -> RecoveryCheck {
         let mut checked =
             scenario.invariants.iter().filter(|invariant| only.is_none_or(|n| n == invariant.name));
-        if checked
-            .any(|invariant| matches!(invariant.scope, Scope::Recovers(..) | Scope::Converges(..)))
-        {
+        if checked.any(|invariant| {
+            matches!(invariant.kind(), InvariantKind::Recovers | InvariantKind::Converges)
+        }) {
             RecoveryCheck::Due
         } else {
             RecoveryCheck::Done
@@ -43,6 +44,37 @@ impl RecoveryCheck {
 /// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
 pub(super) fn state_limit(run: u64) -> usize {
     if RunId::of(run).is_paced() { 2_000 } else { MAX_STATES }
+}
+
+/// A simulated run that left an invariant undecided.
+#[derive(Clone, Debug)]
+pub(crate) struct UndecidedSample {
+    pub(crate) invariant: &'static str,
+    /// The steps until faults stop.
+    pub(crate) trace: Vec<AnyStep>,
+    pub(crate) continuation: UnfinishedRun,
+}
+
+impl PreparedScenario<'_> {
+    /// Repeats a run up to its first undecided check of recovery.
+    pub(in crate::simulate) fn record_undecided(
+        &self,
+        plan: &Plan,
+        streams: (u64, u64),
+        only: Option<&str>,
+    ) -> Option<UndecidedSample> {
+        let mut cluster = self.clusters.create(streams, only, RecordLevel::All, None);
+        let mut run = Run::new(self.scenario, &mut *cluster, plan, streams, only);
+        run.ends_if_undecided = true;
+        run.execute();
+        let invariant = self.scenario.find_invariant(&run.finish().0.violation?.invariant)?;
+        invariant.recovery_rules()?;
+        let trace = cluster.journal().steps;
+        let (state, _) = SearchState::after_trace(self.scenario, &trace);
+        let continuation =
+            Recovery::new(self.scenario, invariant).undecided_run(Origin::State(&state))?;
+        Some(UndecidedSample { invariant: invariant.name, trace, continuation })
+    }
 }
 
 impl Run<'_> {
@@ -149,12 +181,20 @@ impl Run<'_> {
         {
             let reason = match &invariant.scope {
                 _ if self.outcome.violation.is_some() => return,
-                Scope::Recovers(rules, predicate) => {
+                _ if invariant.kind() == InvariantKind::Recovers => {
                     let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
-                    let failure = Recovery::new(scenario, *rules, &**predicate)
-                        .sample_failure(world, self.recovery_states);
+                    let monitor = scenario
+                        .monitor_index(invariant.name)
+                        .map(|index| self.cluster.monitor(index));
+                    let failure = Recovery::new(scenario, invariant).sample_failure(
+                        Origin::World(world, monitor.as_ref()),
+                        self.recovery_states,
+                    );
                     self.outcome.recovery_undecided |= failure.is_err();
-                    failure.ok().flatten().map(|failure| failure.to_string())
+                    match failure {
+                        Ok(run) => run.map(|run| run.to_string()),
+                        Err(_) => self.ends_if_undecided.then(String::new),
+                    }
                 }
                 Scope::Converges(..) if convergence => {
                     let result =

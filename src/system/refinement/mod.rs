@@ -14,9 +14,7 @@ use crate::facts::Note;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Panicked, Protocol, World};
 use crate::scenario::invariant::panic_as_violation;
-use crate::scenario::{
-    AbstractState, Invariant, InvariantKind, MonitorState, RefinementKind, Scenario,
-};
+use crate::scenario::{AbstractState, Invariant, MonitorState, RefinementKind, Scenario};
 use crate::system::untyped::Value;
 use crate::verdict::Evidence;
 
@@ -163,18 +161,20 @@ pub(crate) fn is_safety_only<P: Protocol>(
 }
 
 /// States in `evidence` what was checked of each refinement. One whose monitor is in `unchanged`
-/// never changed its abstract state, which makes the verdict vacuous.
+/// never changed its abstract state, which makes the verdict vacuous. So does a `responds`
+/// invariant that never opened an obligation.
 pub(crate) fn qualify_refinements<P: Protocol>(
     scenario: &Scenario<P>,
     by: CheckedBy,
     unchanged: &[usize],
     evidence: &mut Evidence,
 ) {
-    let monitors =
-        scenario.invariants.iter().filter(|invariant| invariant.kind() == InvariantKind::History);
+    let monitors = scenario.invariants.iter().filter(|invariant| invariant.has_monitor());
     for (index, invariant) in monitors.enumerate() {
-        let (Some(_), name) = (invariant.refinement(), invariant.name) else { continue };
-        if unchanged.contains(&index) {
+        let name = invariant.name;
+        if unchanged.contains(&index) && invariant.responses.is_some() {
+            evidence.unreached.push(format!("a step that opens an obligation of `{name}`"));
+        } else if unchanged.contains(&index) && invariant.refinement().is_some() {
             evidence.unreached.push(format!("a step that changes the abstract state of `{name}`"));
         }
     }

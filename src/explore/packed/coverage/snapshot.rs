@@ -12,7 +12,7 @@ use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::values::{Cause, HandlerResult, Values};
 use crate::protocol::{Links, NodeId};
 use crate::scenario::invariant::GoalCondition;
-use crate::scenario::{BudgetUsage, Faults, InvariantKind};
+use crate::scenario::{BudgetUsage, Faults};
 use crate::shape::simplified_debug;
 use crate::system::MessageAction;
 use crate::system::untyped::{AnyAct, Value};
@@ -242,7 +242,7 @@ fn timers_set<'m>(values: &'m Values<'_>) -> Vec<&'m Value> {
 fn monitors(values: &Values<'_>) -> Vec<Vec<(String, String)>> {
     let invariants = values.scenario.invariants.iter();
     let names: Vec<&str> = invariants
-        .filter(|invariant| invariant.kind() == InvariantKind::History)
+        .filter(|invariant| invariant.has_monitor())
         .map(|invariant| invariant.name)
         .collect();
     let monitors = values.monitors.iter().take(MOST);

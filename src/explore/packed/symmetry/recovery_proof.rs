@@ -10,17 +10,22 @@ use std::sync::Arc;
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::symmetry::orbits::Orbits;
+use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
 use crate::protocol::NodeId;
 use crate::recovery::Recovery;
 use crate::recovery::interned::{InternedParts, RecoveryAction, RecoveryOutcome};
-use crate::recovery::terms::{PartId, TermChange};
+use crate::recovery::terms::PartId;
+
+const ASYMMETRIC_RESPONSES: &str = "nodes close different obligations after faults stop";
 
 /// A computation of the recovery search that must be repeated under every renaming.
 #[derive(Clone)]
 enum RecoveryQuery {
     Handler(u32, RecoveryAction),
-    TermShift(PartId, Arc<TermChange>),
+    TermShift(PartId, u32),
+    /// A set of open obligations, and a response that was applied to it.
+    Response(u32, u32),
 }
 
 /// The images of the recovery search's local states and messages, by their ids in that search.
@@ -29,6 +34,8 @@ struct RecoveryImages<'p, 'a> {
     parts: &'p mut InternedParts<'a>,
     nodes: Orbits,
     envelopes: Orbits,
+    obligations: Orbits,
+    responses: Orbits,
 }
 
 impl Values<'_> {
@@ -38,14 +45,31 @@ impl Values<'_> {
     /// Describes where the proof fails.
     pub(crate) fn check_recovery_symmetric(
         &self,
+        tables: &Tables,
         recovery: &mut Recovery<'_>,
     ) -> Result<(), String> {
         let Some(value_images) = &self.images else { return Ok(()) };
         let group = &*value_images.group;
         let nodes = Orbits::global();
         let envelopes = Orbits::global();
-        let mut proof = RecoveryImages { group, parts: recovery.parts(), nodes, envelopes };
+        let mut proof = RecoveryImages {
+            group,
+            parts: recovery.parts(),
+            nodes,
+            envelopes,
+            obligations: Orbits::global(),
+            responses: Orbits::global(),
+        };
         self.copy_images(&mut proof)?;
+        if let (Some(index), Some(forms)) = (proof.parts.responses.monitor, &tables.symmetry) {
+            for id in (0..self.monitors.len() as u32).filter(|id| forms.monitors.contains(0, *id)) {
+                let images = proof.map_renamings(|proof, renaming| {
+                    let monitors = &self.monitors[forms.monitors.image(group, 0, id, renaming)];
+                    proof.parts.responses.intern(&monitors[index])
+                });
+                proof.learn_obligations(&images)?;
+            }
+        }
         proof.check_queries()?;
         let nodes = proof.nodes;
         let mut known = Interned::default();
@@ -137,6 +161,24 @@ impl RecoveryImages<'_, '_> {
         learned.map_err(|_| "nodes send different messages after faults stop".to_string())
     }
 
+    /// Records the images of a set of open obligations, or checks them if they are known.
+    fn learn_obligations(&mut self, images: &[u32]) -> Result<(), String> {
+        let status = |set: u32| self.parts.responses.status(set);
+        let agrees = images.iter().all(|set| status(*set) == status(images[0]))
+            && self.obligations.learn(self.group, 0, images).is_ok();
+        if agrees { Ok(()) } else { Err(ASYMMETRIC_RESPONSES.to_string()) }
+    }
+
+    /// Applies a response under every renaming, and learns the images of what stays open.
+    fn respond(&mut self, set: u32, response: u32) -> Result<(), String> {
+        let images = self.map_renamings(|proof, renaming| {
+            let set = proof.obligations.image(proof.group, 0, set, renaming);
+            let response = proof.responses.image(proof.group, 0, response, renaming);
+            proof.parts.after_response(set, response)
+        });
+        self.learn_obligations(&images)
+    }
+
     /// Repeats every computation under every renaming. This takes several passes, because some need
     /// images that others provide.
     fn check_queries(&mut self) -> Result<(), String> {
@@ -145,6 +187,8 @@ impl RecoveryImages<'_, '_> {
         let changes = self.parts.terms.changes().into_iter();
         let changes = changes.map(|(part, change)| RecoveryQuery::TermShift(part, change));
         let mut pending: Vec<RecoveryQuery> = calls.chain(changes).collect();
+        let responses = self.parts.responses.applied().into_iter();
+        pending.extend(responses.map(|(set, response)| RecoveryQuery::Response(set, response)));
         while !pending.is_empty() {
             let count = pending.len();
             let mut deferred = Vec::new();
@@ -156,20 +200,24 @@ impl RecoveryImages<'_, '_> {
                             && envelope.is_none_or(|envelope| self.has_images(envelope))
                     }
                     RecoveryQuery::TermShift(part, _) => self.has_images(*part),
+                    RecoveryQuery::Response(set, response) => {
+                        self.obligations.contains(0, *set) && self.responses.contains(0, *response)
+                    }
                 };
                 match query {
                     _ if !is_known => deferred.push(query),
                     RecoveryQuery::Handler(node, action) => self.call(node, action)?,
+                    RecoveryQuery::Response(set, response) => self.respond(set, response)?,
                     RecoveryQuery::TermShift(PartId::Node(node), change) => {
                         let images = self.map_renamings(|proof, renaming| {
-                            proof.parts.shifted(PartId::Node(proof.node(node, renaming)), &change)
+                            proof.parts.shifted(PartId::Node(proof.node(node, renaming)), change)
                         });
                         self.learn_nodes(&images)?;
                     }
                     RecoveryQuery::TermShift(PartId::Message(envelope), change) => {
                         let images = self.map_renamings(|proof, renaming| {
                             let image = PartId::Message(proof.envelope(envelope, renaming));
-                            proof.parts.shifted(image, &change)
+                            proof.parts.shifted(image, change)
                         });
                         self.learn_envelopes(&images)?;
                     }
@@ -225,6 +273,7 @@ impl RecoveryImages<'_, '_> {
         for other in &results {
             let corresponds = |(one, other): (&RecoveryOutcome, &RecoveryOutcome)| {
                 (&one.choices, &one.kept) == (&other.choices, &other.kept)
+                    && one.response.is_some() == other.response.is_some()
                     && one.panicked.is_some() == other.panicked.is_some()
                     && one.messages.len() == other.messages.len()
             };
@@ -235,6 +284,11 @@ impl RecoveryImages<'_, '_> {
         for (nth, outcome) in first.iter().enumerate() {
             let nodes: Vec<u32> = results.iter().map(|result| result[nth].node).collect();
             self.learn_nodes(&nodes)?;
+            let responses: Option<Vec<u32>> =
+                results.iter().map(|result| result[nth].response).collect();
+            if let Some(images) = responses {
+                self.responses.learn(self.group, 0, &images).map_err(|_| ASYMMETRIC_RESPONSES)?;
+            }
             // The n-th message to a receiver corresponds to the n-th message to the renamed
             // receiver.
             let receivers: Vec<NodeId> =

@@ -1,0 +1,103 @@
+//! The virtual time of a sampled schedule of `stabilizes`.
+
+use rand_chacha::ChaCha8Rng;
+
+use crate::protocol::Span;
+use crate::random::between;
+use crate::recovery::interned::{InternedParts, NodeAction, RecoveryAction};
+use crate::recovery::timing::{TimerChange, TimerSource};
+
+/// A schedule may take this many times as long to become stable as it must then stay so.
+const TIME_FACTOR: u128 = 10;
+/// A schedule may have this many times as many steps in all as it may have in one instant.
+const STEP_FACTOR: usize = 30;
+
+#[derive(Clone, Copy)]
+struct SampledTimer {
+    due: u128,
+    /// The index of the step that set it, unless that was before faults stopped.
+    set_by: Option<usize>,
+}
+
+/// The times of a schedule, in microseconds after faults stopped.
+pub(super) struct SampledClock {
+    now: u128,
+    /// How long the predicate must hold.
+    required: u128,
+    /// The last time at which it did not.
+    stable_since: u128,
+    /// By node: its timers.
+    timers: Vec<Vec<SampledTimer>>,
+    steps: usize,
+    /// The number of steps since time last passed.
+    instant_steps: usize,
+}
+
+fn sample_delay(rng: &mut ChaCha8Rng, least: Span, most: Span) -> u128 {
+    between(rng, least.as_micros(), most.as_micros()).into()
+}
+
+impl SampledClock {
+    /// Samples the time that each timer of a state has left, if the invariant is about stability.
+    pub(super) fn new(
+        parts: &InternedParts<'_>,
+        key: &[u32],
+        rng: &mut ChaCha8Rng,
+    ) -> Option<SampledClock> {
+        let required = parts.rules.stable_for?.as_micros().into();
+        let mut running =
+            |most| SampledTimer { due: sample_delay(rng, Span::ZERO, most), set_by: None };
+        let timers = (0..parts.scenario.nodes)
+            .map(|node| {
+                parts.node(key, node).timers.iter().map(|(_, delay)| running(delay.most)).collect()
+            })
+            .collect();
+        Some(SampledClock { now: 0, required, stable_since: 0, timers, steps: 0, instant_steps: 0 })
+    }
+
+    /// Lets time pass until the first of `actions` are due, and removes the others. Returns whether
+    /// the predicate, which `holds` or not, has then been true for long enough.
+    pub(super) fn advance(&mut self, holds: bool, actions: &mut Vec<NodeAction>) -> bool {
+        let due = |&(node, action): &NodeAction| match action {
+            RecoveryAction::Timeout(index) => self.timers[node][index as usize].due.max(self.now),
+            _ => self.now,
+        };
+        let Some(next) = actions.iter().map(due).min() else { return holds };
+        actions.retain(|action| due(action) == next);
+        self.steps += 1;
+        self.instant_steps = if next == self.now { self.instant_steps + 1 } else { 0 };
+        self.now = next;
+        if !holds {
+            self.stable_since = next;
+        }
+        next - self.stable_since > self.required
+    }
+
+    /// Applies what the step with this index does to the timers.
+    pub(super) fn apply(&mut self, change: &TimerChange, step: usize, rng: &mut ChaCha8Rng) {
+        let timers = &mut self.timers[change.node.index()];
+        let timer = |source: &TimerSource| match *source {
+            TimerSource::Kept(index) => timers[index as usize],
+            TimerSource::Set(delay) | TimerSource::Running(delay) => SampledTimer {
+                due: self.now + sample_delay(rng, delay.least, delay.most),
+                set_by: Some(step),
+            },
+        };
+        *timers = change.timers.iter().map(timer).collect();
+    }
+
+    /// Whether every timer was set by this step or a later one, so that a loop from there is fair.
+    pub(super) fn are_set_since(&self, step: usize) -> bool {
+        self.timers.iter().flatten().all(|timer| timer.set_by >= Some(step))
+    }
+
+    /// Whether the time for becoming stable is up.
+    pub(super) fn is_late(&self) -> bool {
+        self.now > TIME_FACTOR * self.required
+    }
+
+    /// Whether time passes too slowly, given the most steps in one instant.
+    pub(super) fn is_stuck(&self, max_steps: usize) -> bool {
+        self.instant_steps >= max_steps || self.steps >= STEP_FACTOR * max_steps
+    }
+}

@@ -1,0 +1,226 @@
+//! Converts the states in which faults stop to keys of the recovery search.
+
+use std::cell::LazyCell;
+use std::ops::Range;
+
+use crate::protocol::{ClientId, Links, NodeId};
+use crate::recovery::interned::{
+    InFlight, InFlightFate, InFlightPayload, InternedParts, Key, RecoveryAction,
+};
+use crate::recovery::tables::PairMap;
+use crate::recovery::timing::{NO_TIMERS, TimerChange, TimerSource};
+use crate::scenario::InputGuard;
+use crate::system::SearchState;
+use crate::system::untyped::{AnyNode, AnyWatch, AnyWorld};
+
+/// A state in which faults stop.
+#[derive(Clone, Copy)]
+pub(crate) enum Origin<'s> {
+    /// A global state, with the invariant's monitor if it has one.
+    World(&'s AnyWorld, Option<&'s AnyWatch>),
+    State(&'s SearchState),
+    /// A state of the fast search, and a function that unpacks it. A *slot* identifies the local
+    /// state and the mailbox of a node.
+    Packed {
+        slots: &'s [u32],
+        monitors: u32,
+        unpack: &'s dyn Fn() -> SearchState,
+    },
+}
+
+/// The ids in this search of what a slot holds, as far as they were needed.
+#[derive(Clone, Default)]
+struct Slot {
+    node: Option<u32>,
+    /// A range of `OriginCache::mailboxes`.
+    messages: Option<Range<u32>>,
+}
+
+/// What was computed for earlier origins.
+#[derive(Default)]
+pub(super) struct OriginCache {
+    /// By node and slot.
+    slots: Vec<Vec<Slot>>,
+    mailboxes: Vec<u32>,
+    /// By the id of all monitors: the open obligations.
+    obligations: Vec<Option<u32>>,
+    /// By local state: the change that adds its timers.
+    timers: Vec<Option<u32>>,
+    /// By local state and message: 1 if the protocol claims that the message is obsolete.
+    obsolete: PairMap,
+    /// A buffer for the messages of one origin.
+    messages: Vec<u32>,
+}
+
+/// Returns an entry of a table that grows on demand.
+#[inline]
+fn entry<T: Default>(table: &mut Vec<T>, index: usize) -> &mut T {
+    if table.len() <= index {
+        table.resize_with(index + 1, T::default);
+    }
+    &mut table[index]
+}
+
+impl OriginCache {
+    #[inline]
+    fn slot(&mut self, node: usize, slot: u32) -> &mut Slot {
+        entry(entry(&mut self.slots, node), slot as usize)
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        let slots: usize = self.slots.iter().map(|slots| size_of_val(&**slots)).sum();
+        slots + size_of_val(&*self.mailboxes) + self.obsolete.bytes()
+    }
+}
+
+impl InternedParts<'_> {
+    /// Returns the state in which recovery starts. Messages in flight that are lost are left out.
+    pub(super) fn initial_key(&mut self, origin: Origin<'_>, fate: InFlightFate) -> Key {
+        let mut key = Key::new();
+        self.begin_key(origin, &mut key);
+        self.complete_key(origin, fate, &mut key);
+        key
+    }
+
+    /// Replaces `key` with what the invariant may read of an origin: its nodes and obligations.
+    pub(super) fn begin_key(&mut self, origin: Origin<'_>, key: &mut Key) {
+        key.clear();
+        match origin {
+            Origin::World(world, monitor) => {
+                let nodes = self.scenario.node_ids().zip(&world.nodes);
+                key.extend(nodes.map(|(me, node)| self.intern_node(me, node)));
+                key.push(monitor.map_or(0, |monitor| self.responses.intern(monitor)));
+            }
+            Origin::State(state) => {
+                let monitor = self.responses.monitor.map(|index| &state.watches[index]);
+                self.begin_key(Origin::World(&state.world, monitor), key);
+            }
+            Origin::Packed { slots, monitors, unpack } => {
+                let state = LazyCell::new(unpack);
+                for (index, &slot) in slots.iter().enumerate() {
+                    let known = self.origins.slot(index, slot).node;
+                    key.push(known.unwrap_or_else(|| {
+                        let node = self.intern_node(NodeId::at(index), &state.world.nodes[index]);
+                        *self.origins.slot(index, slot).node.insert(node)
+                    }));
+                }
+                key.push(self.responses.monitor.map_or(0, |index| {
+                    *entry(&mut self.origins.obligations, monitors as usize)
+                        .get_or_insert_with(|| self.responses.intern(&state.watches[index]))
+                }));
+            }
+        }
+    }
+
+    /// Adds the timing and the messages to the result of [`begin_key`](Self::begin_key).
+    pub(super) fn complete_key(&mut self, origin: Origin<'_>, fate: InFlightFate, key: &mut Key) {
+        let mut timing = NO_TIMERS;
+        for &node in &key[..self.scenario.nodes] {
+            let change = *entry(&mut self.origins.timers, node as usize).get_or_insert_with(|| {
+                let (me, node) = &self.nodes[node as usize];
+                let timers = node.timers.iter().map(|(_, delay)| TimerSource::Running(*delay));
+                self.timings.intern_change(TimerChange {
+                    node: *me,
+                    fired: None,
+                    timers: timers.collect(),
+                })
+            });
+            timing = self.timings.after(timing, change, &[]);
+        }
+        key.push(timing);
+        let mut messages = std::mem::take(&mut self.origins.messages);
+        messages.clear();
+        if fate == InFlightFate::Delivered {
+            self.add_messages(origin, &mut messages);
+            if self.scenario.links == Links::Set {
+                let sent = messages.clone();
+                messages.retain(|&message| self.has_effect(key, message, &sent));
+            }
+        }
+        self.add_reports(key, &mut messages);
+        self.enqueue(key, &messages);
+        self.origins.messages = messages;
+    }
+
+    fn add_messages(&mut self, origin: Origin<'_>, messages: &mut Vec<u32>) {
+        match origin {
+            Origin::World(world, _) | Origin::State(SearchState { world, .. }) => {
+                (0..world.mail.len()).for_each(|to| self.add_mailbox(world, to, messages));
+            }
+            Origin::Packed { slots, unpack, .. } => {
+                let state = LazyCell::new(unpack);
+                for (to, &slot) in slots.iter().enumerate() {
+                    if let Some(Range { start, end }) = self.origins.slot(to, slot).messages {
+                        messages.extend(&self.origins.mailboxes[start as usize..end as usize]);
+                        continue;
+                    }
+                    let first = messages.len();
+                    self.add_mailbox(&state.world, to, messages);
+                    let start = self.origins.mailboxes.len() as u32;
+                    self.origins.mailboxes.extend(&messages[first..]);
+                    let end = u32::try_from(self.origins.mailboxes.len());
+                    self.origins.slot(to, slot).messages = end.ok().map(|end| start..end);
+                }
+            }
+        }
+    }
+
+    fn add_mailbox(&mut self, world: &AnyWorld, to: usize, messages: &mut Vec<u32>) {
+        let envelopes = world.mail[to].envelopes().iter();
+        messages.extend(envelopes.map(|envelope| self.intern_message(NodeId::at(to), envelope)));
+    }
+
+    /// Set links keep every message that was ever `sent`. As in TLA+, one counts as in flight if
+    /// delivering it would change its node, add a message or make a response.
+    fn has_effect(&mut self, key: &[u32], message: u32, sent: &[u32]) -> bool {
+        let index = self.receiver(message).index();
+        let node = key[index];
+        if !self.node(key, index).up || self.is_obsolete_in(key, message) {
+            return false;
+        }
+        if self.defers(node, message) {
+            self.waiting.insert((node, message));
+            return true;
+        }
+        self.outcomes(node, RecoveryAction::Deliver(message)).iter().any(|outcome| {
+            let is_new = |reply: &u32| !sent.contains(reply) && !self.is_obsolete_in(key, *reply);
+            outcome.node != node
+                || outcome.panicked.is_some()
+                || outcome.response.is_some()
+                || outcome.messages.iter().any(is_new)
+        })
+    }
+
+    fn is_obsolete_in(&mut self, key: &[u32], message: u32) -> bool {
+        let node = key[self.receiver(message).index()];
+        let claim = self.origins.obsolete.get(node, message).unwrap_or_else(|| {
+            let claim = u32::from(self.is_obsolete(node, message));
+            self.origins.obsolete.insert(node, message, claim)
+        });
+        claim == 1
+    }
+
+    /// Adds the reports of a perfect failure detector about the nodes that are down.
+    fn add_reports(&mut self, key: &[u32], messages: &mut Vec<u32>) {
+        let scenario = self.scenario;
+        if !matches!(scenario.offered, Some(InputGuard::About(..))) {
+            return;
+        }
+        for (script, client) in scenario.lanes.iter().zip(0..) {
+            for (to, input) in &script.inputs {
+                let subject =
+                    scenario.input_subject(input).filter(|node| node.index() < scenario.nodes);
+                let applies =
+                    |node: &AnyNode| !node.up && scenario.rules().guard_allows_about(input, node);
+                if !subject.is_some_and(|subject| applies(self.node(key, subject.index()))) {
+                    continue;
+                }
+                for to in scenario.node_ids().filter(|me| to.admits(*me)) {
+                    let payload =
+                        InFlightPayload::Report { client: ClientId(client), input: input.clone() };
+                    messages.push(self.messages.insert_full(InFlight { to, payload }).0 as u32);
+                }
+            }
+        }
+    }
+}
