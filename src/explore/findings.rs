@@ -18,7 +18,7 @@ use crate::scenario::{Bound, Scope, Violation};
 use crate::system::convergence::convergence_marks;
 use crate::system::refinement::{qualify_refinements, refinement_caveats};
 use crate::system::starts::{check_start_count, initial_step_count};
-use crate::system::untested::untested;
+use crate::system::untested::{missed_by_livelock, returns_to_quiescence, untested};
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, Observations, SearchState, replay};
 use crate::verdict::{Evidence, Omission};
@@ -459,6 +459,13 @@ fn report<'a, S: Search<'a>>(
     if matches!(ended, SearchEnd::Exhausted) && findings.found.is_empty() {
         facts.caveats.extend(findings.liveness.covered.take().map(Note::Other));
         facts.caveats.extend(refinement_caveats(scenario, CheckedBy::Exploration));
+        if let Some(missed) = missed_by_livelock(scenario)
+            && !findings.became_quiescent
+            && (1..states as u64).contains(&findings.quiescent)
+            && !returns_to_quiescence(scenario, &path)
+        {
+            evidence.unreached.push(missed);
+        }
         facts.notes = untested(scenario, &findings.unchanged_monitors, findings.became_quiescent);
         facts.notes.extend(findings.untested.drain(..).map(Note::Other));
         if recovered.shifts_terms {

@@ -216,6 +216,52 @@ fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
     }
 }
 
+#[test]
+fn a_livelock_that_leaves_a_quiescent_invariant_untested_is_vacuous() {
+    fn verdicts<P: Protocol>(protocol: P) -> [Verdict; 3] {
+        let scenario = Scenario::new("livelock", protocol, 2)
+            .goal(trivial_goal())
+            .simulation(SimulationConfig::default().fault_kinds(FaultKinds::NONE))
+            .invariant(Invariant::quiescent("calm", "All is well at rest.", |_, _| Ok(())));
+        let [fast, plain] = [false, true].map(|plain| explored(&scenario, plain).verdict);
+        [fast, plain, simulate_runs(&scenario, 2).verdict]
+    }
+    for verdict in verdicts(Catch { for_ever: true }) {
+        assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
+        pin(&verdict);
+    }
+    let [silent, returning] = [false, true].map(|sends| verdicts(Poll { sends }));
+    for verdict in [verdicts(Catch { for_ever: false }), silent, returning].concat() {
+        assert!(verdict.holds(), "{verdict}");
+    }
+}
+
+/// Returns to its initial state after each timeout, perhaps through a message to itself.
+#[data]
+struct Poll {
+    sends: bool,
+}
+
+impl Protocol for Poll {
+    type State = ();
+    type Message = ();
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) {
+        out.set_timer((), 1.s());
+    }
+
+    fn on_timeout(&self, (): &mut (), (): (), out: &mut Outbox<Self>) {
+        if self.sends { out.send(out.me(), ()) } else { self.start(out) }
+    }
+
+    fn on_message(&self, (): &mut (), _: NodeId, (): (), out: &mut Outbox<Self>) {
+        self.start(out);
+    }
+}
+
 /// Counts its timeouts without bound.
 #[data]
 struct Terms;

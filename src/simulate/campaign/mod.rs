@@ -47,6 +47,7 @@ use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::simulate::run::recovery_check::{RecoveryCheck, UndecidedSample, unconverged};
 use crate::system::CheckedBy;
 use crate::system::refinement::qualify_refinements;
+use crate::system::untested::missed_by_livelock;
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 use crate::verdict::{Evidence, Omission, Verdict};
@@ -432,6 +433,9 @@ impl CampaignTotals {
             if seen == 0 {
                 missing.push(format!("a quiescent state, where `{}` is checked", invariant.name));
             }
+        }
+        if results.quiet > 0 && results.tally.delivered > 0 && !results.came_to_rest {
+            missing.extend(missed_by_livelock(scenario));
         }
         if results.runs == 0 {
             missing.push("a single run".to_string());
