@@ -226,7 +226,14 @@ impl Captioner<'_> {
             return format!("{CHOOSING} {choices}");
         }
         if !step.up {
-            return String::new();
+            // Captions omit timers, except where losing one may be why a run does not recover.
+            let mut changes = step.changes.iter().filter_map(|line| split_change(line));
+            return match changes.find(|(path, _)| *path == TIMERS) {
+                Some((_, lost)) if !self.trace.shown_remarks().is_empty() => {
+                    format!("{TIMERS} {}", self.with_names(lost))
+                }
+                _ => String::new(),
+            };
         }
         if before.role != after.role && !restarts {
             return format!("{}{}", if after.is_leader { "★ " } else { "" }, after.role);

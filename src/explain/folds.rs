@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
-use crate::changes::ARROW;
+use crate::changes::{ARROW, WHOLE_STATE};
 use crate::explain::notation::{Notation, abbreviate, add, split_outside};
-use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind, TIMERS};
+use crate::explain::rendered::{CLOCK, RenderedStep, RenderedTrace, StepKind, TIMERS};
 use crate::protocol::NodeId;
 use crate::words::pluralize;
 
@@ -192,22 +192,12 @@ fn net_changes(steps: &[RenderedStep], nodes: &[String], with_paths: bool) -> Ve
     // Each difference, with the nodes that have it.
     let mut differences: Vec<(String, Vec<&str>)> = Vec::new();
     for (node, name) in nodes.iter().enumerate() {
-        // Each path with its first change, its last change and their number.
-        let mut fields: Vec<(&str, &str, &str, usize)> = Vec::new();
-        for line in steps.iter().filter(|step| step.node == node).flat_map(|step| &step.changes) {
-            let Some((path, diff)) = split_outside(line, ": ") else { continue };
-            match fields.iter_mut().find(|field| field.0 == path) {
-                Some((_, _, last, count)) => (*last, *count) = (diff, *count + 1),
-                None => fields.push((path, diff, diff, 1)),
-            }
-        }
-        for (path, first, last, count) in fields {
-            let diff = match (split_outside(first, ARROW), split_outside(last, ARROW)) {
-                (Some((old, _)), Some((_, new))) if old == new => continue,
-                (Some((old, _)), Some((_, new))) => abbreviate(&format!("{old}→{new}")),
-                _ if path == TIMERS => continue,
-                _ => format!("changes {}", pluralize(count, "time")),
-            };
+        let lines = steps.iter().filter(|step| step.node == node).flat_map(|step| &step.changes);
+        let changes = Vec::from_iter(lines.filter_map(|line| split_outside(line, ": ")));
+        let mut paths = Vec::new();
+        changes.iter().for_each(|(path, _)| add(&mut paths, *path));
+        for path in paths {
+            let Some(diff) = net_change(path, &changes) else { continue };
             let text = if with_paths { format!("{path} {diff}") } else { diff };
             match differences.iter_mut().find(|(known, _)| *known == text) {
                 Some((_, names)) => names.push(name),
@@ -220,6 +210,42 @@ fn net_changes(steps: &[RenderedStep], nodes: &[String], with_paths: bool) -> Ve
         format!("{} {}", names.join(" & "), NodeId::replace_ids(text, &name_of)).trim().to_string()
     };
     differences.iter().map(describe).collect()
+}
+
+/// Describes the net effect on `path` of a node's `changes`, each a path and a difference. Returns
+/// `None` if there is none, or if it is part of the effect on an enclosing value.
+fn net_change(path: &str, changes: &[(&str, &str)]) -> Option<String> {
+    let is_within = |inner: &str, outer: &str| {
+        inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with(['.', '[']))
+    };
+    if path == TIMERS || changes.iter().any(|(other, _)| is_within(path, other)) {
+        return None;
+    }
+    // This is either the whole state or a field of that name, so it may enclose any field.
+    let may_be_whole =
+        changes.iter().any(|(path, diff)| *path == WHOLE_STATE && diff.contains(['{', '(', '[']));
+    let is_own = |other: &str| other == path || is_within(other, path);
+    let may_overlap = |pair: [&str; 2]| {
+        may_be_whole
+            && pair.contains(&WHOLE_STATE)
+            && !pair.contains(&TIMERS)
+            && !pair.contains(&CLOCK)
+    };
+    let mut related =
+        changes.iter().filter(|(other, _)| is_own(other) || may_overlap([path, other]));
+    // The values around the steps are known only if the first and the last change replace them.
+    let ends = [related.clone().next()?, related.next_back()?]
+        .map(|(other, diff)| split_outside(diff, ARROW).filter(|_| *other == path));
+    if let [Some((old, _)), Some((_, new))] = ends {
+        let (old, new) = (abbreviate(old), abbreviate(new));
+        if old != new {
+            return Some(format!("{old}→{new}"));
+        } else if !old.contains('…') {
+            return None;
+        }
+    }
+    let count = changes.iter().filter(|(other, _)| is_own(other)).count();
+    Some(format!("changes {}", pluralize(count, "time")))
 }
 
 #[cfg(test)]
@@ -263,6 +289,21 @@ mod tests {
                 expected,
                 "{trace}"
             );
+        }
+    }
+
+    #[test]
+    fn a_change_of_a_part_is_not_taken_for_the_net_effect() {
+        for (changes, expected) in [
+            (&["a: None → A { b: 0 }", "a.b: 0 → 1", "a: A { b: 1 } → None"][..], &[][..]),
+            (&["a: None → A { b: 0 }", "a.b: 0 → 1"], &["a changes 2 times"]),
+            (&["a[0]: 1 → 2", "a: − [2]", "ab: 0 → 1"], &["a changes 2 times", "ab 0→1"]),
+            (&["a: [1, …] → []", "a: [] → [1, …]"], &["a changes 2 times"]),
+            (&["b: 0 → 1", "state: A { b: 1 } → B"], &["b changes 1 time", "state changes 1 time"]),
+            (&["b: 0 → 1", "state: A → B"], &["b 0→1", "state A→B"]),
+        ] {
+            let steps = Vec::from_iter(changes.iter().map(|line| rendered_step("A", &[line])));
+            assert_eq!(net_changes(&steps, &[String::new()], true), expected, "{changes:?}");
         }
     }
 

@@ -25,6 +25,7 @@ pub(crate) mod rendered;
 pub(crate) mod renderer;
 mod shiviz;
 mod stall;
+mod stall_cause;
 mod svg;
 mod text;
 mod timeline;
@@ -63,9 +64,10 @@ pub fn render<P: Protocol>(
 }
 
 /// Repeats a simulation run and renders its end: the point at which the progress goal `goal` timed
-/// out or was met. The result has the last steps and the final state of each node.
+/// out or was met. The result has the last steps and the final state of each node. If the run stalls,
+/// its remarks locate the last progress and the faults.
 pub fn render_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> RenderedTrace {
-    stall::render_run(&scenario.erased(), run, goal).0
+    stall::render_run(&scenario.erased(), run, goal)
 }
 
 /// Exports the states of a trace in the [Informal Trace

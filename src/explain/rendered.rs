@@ -3,6 +3,7 @@
 use serde::{Serialize, Serializer};
 
 use crate::changes::split_change;
+use crate::explain::notation::add;
 use crate::protocol::{NodeId, Protocol};
 use crate::reason_format::escape_controls;
 use crate::shape::split_at_quotes;
@@ -47,6 +48,7 @@ pub struct RenderedTrace {
     pub steps: Vec<RenderedStep>,
     /// Annotations on a run that does not recover: where faults stop, which steps repeat forever,
     /// and how it ends. Each follows the step with the given number; 0 means before the first step.
+    /// Those of a stalled run mark its last progress and its faults.
     /// A trace of real programs has a last, empty one that follows no step and is not serialized.
     #[serde(skip_serializing_if = "has_no_remarks", serialize_with = "serialize_remarks")]
     pub remarks: Vec<(usize, String)>,
@@ -237,7 +239,8 @@ impl RenderedTrace {
     #[inline]
     pub fn describe_continuation(&self, saved: usize, minimality: &str) -> Option<String> {
         let total = self.number_of(self.steps.len());
-        (total > saved && !has_no_remarks(&self.remarks)).then(|| {
+        let stalls = matches!(self.ending, Ending::Stalls { .. });
+        (total > saved && !stalls && !has_no_remarks(&self.remarks)).then(|| {
             format!(
                 "{}: {saved} to a bad state ({minimality}), then {} without recovery",
                 pluralize(total, "step"),
@@ -339,7 +342,7 @@ impl RenderedTrace {
         groups
             .into_iter()
             .map(|(message, receivers)| {
-                format!("sends {} to {}", self.with_names(message), receivers.join(", "))
+                format!("sends {} to {}", self.with_names(message), list_receivers(&receivers))
             })
             .collect()
     }
@@ -356,15 +359,18 @@ impl RenderedTrace {
         title
     }
 
-    /// Describes the ending in one line.
+    /// Describes the ending in one line, and says if steps are omitted.
     pub(super) fn summary(&self) -> String {
+        match self.left_out {
+            0 => self.outcome(),
+            _ => format!("{}; these are the last {}", self.outcome(), self.steps.len()),
+        }
+    }
+
+    /// Describes the ending.
+    pub(super) fn outcome(&self) -> String {
         let steps = |number: usize| pluralize(number, "step");
-        let shown = self.steps.len();
         let all = self.number_of(self.steps.len());
-        let last = match self.left_out {
-            0 => String::new(),
-            _ => format!("; these are the last {shown}"),
-        };
         match &self.ending {
             Ending::Breaks { step: 0, invariant, .. } => {
                 format!("{invariant} is violated in the initial state")
@@ -373,11 +379,11 @@ impl RenderedTrace {
                 format!("{invariant} is violated as soon as all nodes have started")
             }
             Ending::Breaks { step, invariant, .. } => {
-                format!("{invariant} is violated after {}{last}", steps(self.number_of(*step)))
+                format!("{invariant} is violated after {}", steps(self.number_of(*step)))
             }
-            Ending::RanToEnd => format!("{}, without a violation{last}", steps(all)),
+            Ending::RanToEnd => format!("{}, without a violation", steps(all)),
             Ending::Stalls { invariant, .. } => {
-                format!("{invariant} is not reached in {}{last}", steps(all))
+                format!("{invariant} is not reached in {}", steps(all))
             }
             Ending::WentAnotherWay { at, .. } => format!("the replay diverges at step {at}"),
         }
@@ -461,6 +467,19 @@ impl RenderedTrace {
 /// Prefixes `text` with the node's name, if it has one.
 pub(super) fn at_node(name: &str, text: &str) -> String {
     if name.is_empty() { text.to_string() } else { format!("{name}: {text}") }
+}
+
+/// Lists each receiver of a message once: `n1, n2 (2 times)`.
+pub(super) fn list_receivers(receivers: &[&str]) -> String {
+    let mut parts = Vec::new();
+    for name in receivers {
+        let part = match receivers.iter().filter(|other| *other == name).count() {
+            1 => name.to_string(),
+            times => format!("{name} ({times} times)"),
+        };
+        add(&mut parts, part);
+    }
+    parts.join(", ")
 }
 
 /// The number of step kinds that are listed by name.

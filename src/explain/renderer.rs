@@ -76,6 +76,19 @@ pub(super) fn render_from(
     (renderer.finish(Ending::RanToEnd), world)
 }
 
+/// Renders `steps` of a longer run, which start in `state`.
+#[inline]
+pub(super) fn render_at(
+    scenario: &AnyScenario,
+    state: SearchState,
+    steps: &[AnyStep],
+) -> RenderedTrace {
+    let mut renderer = Renderer::at(scenario, state);
+    // The run has taken these steps, so only a nondeterministic handler can fail here.
+    let _ = steps.iter().try_for_each(|step| renderer.take(step));
+    renderer.finish(Ending::RanToEnd)
+}
+
 /// Returns the number of steps of `trace` that a replay has taken.
 pub(super) fn steps_taken(outcome: &Replay, trace: &[AnyStep]) -> usize {
     match outcome {
@@ -470,7 +483,7 @@ pub(super) fn subject(
 }
 
 /// Describes the changes to a node's state, clock and timers. It omits the timer that just fired,
-/// timers lost in a crash, and changes in which actions are enabled.
+/// the wake-ups of a program that crashes, and changes in which actions are enabled.
 ///
 /// `state` caches the node's printed state after its last change. Only the node's own steps change
 /// it.
@@ -497,8 +510,9 @@ pub(super) fn node_changes(
     let set: Vec<String> = names(scenario, after, |timer| {
         !before.has_set(timer) && action(scenario, Some(after), timer).is_none()
     });
+    let is_killed = !after.up && scenario.protocol.runtime().timeline_rows().is_some();
     let cancelled = names(scenario, before, |timer| {
-        let unset = after.up && !after.has_set(timer) && fired != Some(timer);
+        let unset = !is_killed && !after.has_set(timer) && fired != Some(timer);
         unset && action(scenario, Some(before), timer).is_none()
     });
     let parts = [("−", cancelled), ("+", set)].into_iter().filter(|(_, names)| !names.is_empty());

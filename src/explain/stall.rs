@@ -1,4 +1,4 @@
-//! Renders a stalled simulation run: its last steps and its final state.
+//! Renders a stalled simulation run: its landmarks, its last steps and its final state.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,6 +7,7 @@ use std::fmt::{self, Debug, Write};
 use crate::explain::itf::itf;
 use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{START, render_from, value_with_names};
+use crate::explain::stall_cause::{Landmark, landmarks};
 use crate::lists::SharedSort;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Violation;
@@ -20,17 +21,55 @@ const SHOWN_STEPS: usize = 24;
 /// The maximum length of a node's printed state.
 const MAX_STATE_LEN: usize = 240;
 
-/// Like [`render_run`](super::render_run), but returns the final state too.
-pub(super) fn render_run(
+/// See [`render_run`](super::render_run).
+pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> RenderedTrace {
+    let RenderedRun { mut trace, earlier, .. } = RenderedRun::new(scenario, run, goal);
+    let remarks = earlier
+        .iter()
+        .map(|Landmark { after, remark, .. }| (0, format!("before step {}, {remark}", after + 1)));
+    trace.remarks.splice(..0, remarks);
+    trace
+}
+
+/// The end of a run, and what is needed to render more of it.
+pub(super) struct RenderedRun {
+    pub(super) trace: RenderedTrace,
+    pub(super) world: AnyWorld,
+    /// The steps and the landmarks before those of `trace`.
+    pub(super) omitted: Vec<AnyStep>,
+    pub(super) earlier: Vec<Landmark>,
+}
+
+impl RenderedRun {
+    pub(super) fn new(scenario: &AnyScenario, run: &Rerun, goal: &str) -> RenderedRun {
+        let (outcome, mut journal) = run.record(scenario, goal);
+        let (mut trace, world) = render_end(scenario, run, &journal.steps, outcome.violation);
+        let mut earlier = Vec::new();
+        // The timeline of programs has all their faults and events.
+        if matches!(trace.ending, Ending::Stalls { .. }) && !trace.runs_programs() {
+            for landmark in landmarks(scenario, &run.plan, &journal) {
+                match landmark.after.checked_sub(trace.left_out) {
+                    Some(after) => trace.remarks.push((after, landmark.remark)),
+                    None => earlier.push(landmark),
+                }
+            }
+        }
+        journal.steps.truncate(trace.left_out);
+        RenderedRun { trace, world, omitted: journal.steps, earlier }
+    }
+}
+
+/// Renders the last steps of a run, and returns the final state too.
+fn render_end(
     scenario: &AnyScenario,
     run: &Rerun,
-    goal: &str,
+    steps: &[AnyStep],
+    violation: Option<Violation>,
 ) -> (RenderedTrace, AnyWorld) {
-    let (outcome, steps) = run.record(scenario, goal);
-    let (before, last) = split_shown(&steps);
+    let (before, last) = split_shown(steps);
     let (mut trace, world) = render_from(scenario, before, last);
     trace.left_out = before.len();
-    let Some(Violation { invariant, reason }) = outcome.violation else {
+    let Some(Violation { invariant, reason }) = violation else {
         return (trace, world);
     };
     let reason = scenario.with_node_names(&reason);
@@ -62,8 +101,8 @@ pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
 /// Exports the states of the steps that are shown.
 #[inline]
 pub(super) fn to_itf(scenario: &AnyScenario, run: &Rerun, goal: &str) -> String {
-    let (_, steps) = run.record(scenario, goal);
-    let (before, last) = split_shown(&steps);
+    let (_, journal) = run.record(scenario, goal);
+    let (before, last) = split_shown(&journal.steps);
     itf(scenario, before, last)
 }
 

@@ -1,8 +1,10 @@
 //! The compact diagram of a protocol that has no code for it.
 
-use splitbrain::{ClientId, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, data};
+use splitbrain::{
+    ClientId, Faults, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, Units, data,
+};
 
-use crate::golden::{panic_message, pin};
+use crate::golden::{line_with, panic_message, pin};
 use crate::support::require;
 
 /// Passes a parcel around a ring, and counts its hops.
@@ -56,7 +58,7 @@ fn ring(nodes: u8, hops: u32, text: &str) -> Scenario<Ring> {
         ))
 }
 
-fn diagram(scenario: &Scenario<Ring>, width: usize) -> String {
+fn diagram<P: splitbrain::Saved>(scenario: &Scenario<P>, width: usize) -> String {
     scenario.explore().diagram().expect("a violation").width(width).to_text()
 }
 
@@ -109,4 +111,110 @@ fn a_failing_test_says_when_shrinking_ran_out_of_budget() {
     let options = splitbrain::testing::SimulationOptions::new(20, 1).shrink_tries(1);
     let message = panic_message(|| ring(2, 60, "hi").simulate_using(&options).assert_holds());
     assert!(message.contains(splitbrain::shrink::EarlyStop::OutOfBudget.in_words()), "{message}");
+}
+
+/// Sends each payment to these nodes, which add it up.
+#[data(Saved)]
+struct Pay(Vec<NodeId>);
+
+impl Protocol for Pay {
+    type State = u8;
+    type Message = u8;
+    type Timer = Nothing;
+    type Input = u8;
+    type Event = Nothing;
+
+    fn start(&self, _: &mut Outbox<Self>) -> u8 {
+        0
+    }
+
+    fn on_input(&self, payments: &mut u8, amount: u8, out: &mut Outbox<Self>) {
+        *payments += 1;
+        self.0.iter().for_each(|to| out.send(*to, amount));
+    }
+
+    fn on_message(&self, sum: &mut u8, _: NodeId, amount: u8, _: &mut Outbox<Self>) {
+        *sum += amount;
+    }
+}
+
+fn payment(amount: u8, receivers: &[u8]) -> Scenario<Pay> {
+    Scenario::new("pay", Pay(receivers.iter().copied().map(NodeId).collect()), 3)
+        .client([(To::Node(NodeId(0)), amount)])
+        .invariant(Invariant::node("small", "At most 5.", |_, _, node| {
+            require(node.state <= 5, "too much")
+        }))
+}
+
+#[test]
+fn a_second_send_is_not_called_a_duplicate() {
+    let sent_twice = diagram(&payment(5, &[1, 1]), 100);
+    assert!(!sent_twice.contains("duplicate"), "{sent_twice}");
+    pin(&sent_twice);
+    pin(&diagram(&payment(5, &[1]).faults(Faults { duplicates: 1, ..Faults::NONE }), 100));
+}
+
+#[test]
+fn a_broadcast_names_all_receivers_although_only_one_message_arrives() {
+    let text = diagram(&payment(6, &[1, 2]), 100);
+    assert!(text.contains("n1, n2"), "{text}");
+    pin(&text);
+}
+
+/// Each job is created, locked and removed.
+#[data(Saved)]
+struct Jobs;
+
+#[data]
+struct Job {
+    locked: bool,
+}
+
+#[data(Default)]
+struct Queue {
+    job: Option<Job>,
+    done: u8,
+}
+
+impl Protocol for Jobs {
+    type State = Queue;
+    type Message = ();
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+    fn start(&self, out: &mut Outbox<Self>) -> Queue {
+        out.set_timer((), 1.s());
+        Queue::default()
+    }
+    fn on_message(&self, _: &mut Queue, _: NodeId, (): (), _: &mut Outbox<Self>) {}
+    fn on_timeout(&self, queue: &mut Queue, (): (), out: &mut Outbox<Self>) {
+        match &mut queue.job {
+            None => queue.job = Some(Job { locked: false }),
+            Some(job) if !job.locked => job.locked = true,
+            Some(_) => *queue = Queue { job: None, done: queue.done + 1 },
+        }
+        out.set_timer((), 1.s());
+    }
+}
+
+#[test]
+fn a_fold_has_only_net_changes() {
+    let scenario = Scenario::new("jobs", Jobs, 1).invariant(Invariant::<Jobs>::node(
+        "few",
+        "At most four.",
+        |_, _, node| require(node.state.done < 4 || node.state.job.is_none(), "a fifth job"),
+    ));
+    let text = diagram(&scenario, 200);
+    // There is no job before the fold, and none after it.
+    assert!(!line_with(&text, "⋮").contains("job"), "{text}");
+    pin(&text);
+}
+
+#[test]
+fn a_crash_shows_the_timers_that_it_cancels() {
+    let scenario = Scenario::new("jobs", Jobs, 1)
+        .faults(Faults { crashes: 1, ..Faults::NONE })
+        .invariant(Invariant::node("up", "It runs.", |_, _, node| require(node.up, "it is down")));
+    assert!(scenario.explore().render().expect("a violation").steps[0].changes_timers());
+    pin(&diagram(&scenario, 100));
 }

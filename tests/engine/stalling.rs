@@ -319,6 +319,29 @@ fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
 }
 
 #[test]
+fn a_stalled_run_shows_its_last_progress_and_its_faults_long_before_its_end() {
+    // n0 falls silent after its crash, and the crashes of n1 fill the last steps.
+    let scenario = callers(2, false);
+    for crash in [1_050.ms(), 50.ms()] {
+        let mut plan = Plan::fault_free(5.s()).fault(crash, 100.ms(), Fault::Crash(A));
+        for index in 0..20 {
+            plan = plan.fault(2.s() + 100.ms() * index, 50.ms(), Fault::Crash(B));
+        }
+        let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Stuck };
+        let violation = Violation { invariant: "answered".to_string(), reason: String::new() };
+        let found_by = FoundBy::Hand;
+        let file = Counterexample::of_run(&scenario, run, violation, found_by, Minimality::AsFound);
+        let rendered = file.render(&scenario);
+        assert!(rendered.steps.iter().all(|step| step.node == 1));
+        pin_lines(&Vec::from_iter(rendered.remarks.into_iter().map(|(_, remark)| remark)));
+        let text = file.diagram(&scenario).to_text();
+        assert!(text.contains("−[Asking]"), "{text}");
+        assert_eq!(text.contains("9→10"), crash > 1.s(), "the tenth answer is the last: {text}");
+        pin(text.split("\n\n").next().expect("the steps"));
+    }
+}
+
+#[test]
 fn a_node_that_is_down_at_the_first_rendered_step_is_shown_as_down() {
     let scenario = callers(3, false);
     let plan = Plan::fault_free(5.s()).fault(100.ms(), 4_900.ms(), Fault::Crash(B)).fault(

@@ -7,7 +7,9 @@ use super::states::is_recovery;
 use super::{CompactDiagram, parse_with_names};
 use crate::changes::{ARROW, WHOLE_STATE};
 use crate::explain::notation::{Notation, name_of, split_outside};
-use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, Sent, StepKind, TIMERS};
+use crate::explain::rendered::{
+    CHOOSING, Ending, RenderedStep, Sent, StepKind, TIMERS, list_receivers,
+};
 use crate::reason_format::split_handler_panic;
 use crate::shape::Shape;
 
@@ -45,7 +47,7 @@ pub(super) struct Effect {
 
 /// Describes the steps of one trace.
 pub(super) struct Describer<'a> {
-    diagram: &'a CompactDiagram,
+    pub(super) diagram: &'a CompactDiagram,
     pub(super) notation: Notation,
     /// The words of the invariant's name, description and reason, in lower case.
     keywords: Vec<String>,
@@ -56,8 +58,9 @@ pub(super) struct Describer<'a> {
 }
 
 impl<'a> Describer<'a> {
+    /// Learns the notation and the paths from `steps`, which include those of excerpts.
     #[inline]
-    pub(super) fn new(diagram: &'a CompactDiagram) -> Self {
+    pub(super) fn new(diagram: &'a CompactDiagram, steps: &'a [RenderedStep]) -> Self {
         let text = match &diagram.trace.ending {
             Ending::Breaks { invariant, sentence, reason, .. }
             | Ending::Stalls { invariant, sentence, reason, .. } => {
@@ -65,7 +68,7 @@ impl<'a> Describer<'a> {
             }
             Ending::RanToEnd | Ending::WentAnotherWay { .. } => String::new(),
         };
-        let changes = diagram.trace.steps.iter().flat_map(|step| &step.changes);
+        let changes = steps.iter().flat_map(|step| &step.changes);
         let mut paths = BTreeMap::new();
         for (path, _) in changes.filter_map(|line| split_outside(line, ": ")) {
             *paths.entry(path).or_default() += 1;
@@ -76,7 +79,7 @@ impl<'a> Describer<'a> {
             .collect();
         Describer {
             diagram,
-            notation: Notation::of(&diagram.trace.steps),
+            notation: Notation::of(steps),
             keywords: words(&text),
             variants,
             paths,
@@ -128,9 +131,14 @@ impl<'a> Describer<'a> {
         let trace = &self.diagram.trace;
         let sent = step.sent_at.filter(|_| step.kind == StepKind::Deliver)?;
         let mut between = trace.steps.get(sent..step.number - 1)?.iter();
+        let sends = match sent {
+            0 => trace.greetings.get(step.from?)?,
+            _ => &trace.steps[sent - 1].sends,
+        };
+        // A handler may send equal messages, and those are no duplicates of each other.
+        let own = sends.iter().find(|sent| sent.ends.contains(&step.number));
         let is_copy = |other: &&RenderedStep| {
-            (other.node, other.kind, other.sent_at, other.from, &other.subject)
-                == (step.node, step.kind, step.sent_at, step.from, &step.subject)
+            other.kind == step.kind && own.is_some_and(|own| own.ends.contains(&other.number))
         };
         if let Some(first) = between.clone().find(is_copy) {
             return Some(format!("a duplicate of step {}", trace.number_of(first.number)));
@@ -206,13 +214,22 @@ impl<'a> Describer<'a> {
         effects
     }
 
-    /// Describes what a step sends. If it `has_other_effects`, a message that arrives is shown only there.
+    /// Describes what a step sends. If it `has_other_effects`, messages of one kind that all arrive
+    /// are shown only there, unless one of them is sent twice.
     #[inline]
     fn sends(&self, step: &RenderedStep, shown: &str, has_other_effects: bool) -> Vec<Effect> {
-        let mut messages: Vec<(String, Vec<&str>)> = Vec::new();
-        for sent in &step.sends {
-            let arrives = !sent.ends.is_empty();
-            if arrives && has_other_effects {
+        let names = Vec::from_iter(step.sends.iter().map(|sent| self.notation.name(&sent.message)));
+        let is_repeated = |sent: &Sent| {
+            let is_equal = |other: &&Sent| (other.to, &other.message) == (sent.to, &sent.message);
+            step.sends.iter().filter(is_equal).count() > 1
+        };
+        let repeated = Vec::from_iter(step.sends.iter().map(is_repeated));
+        let mut messages: Vec<(String, Rank, Vec<&str>)> = Vec::new();
+        for (sent, name) in step.sends.iter().zip(&names) {
+            let kind = || (0..names.len()).filter(|index| names[*index] == *name);
+            let arrives = kind().all(|index| !step.sends[index].ends.is_empty());
+            let repeats = kind().any(|index| repeated[index]);
+            if arrives && has_other_effects && !repeats {
                 continue;
             }
             let mut text = self.notation.format(&self.parse(step, &sent.message), shown);
@@ -224,13 +241,17 @@ impl<'a> Describer<'a> {
                 text = text[..end].trim_end().to_string();
             }
             let to = self.diagram.trace.nodes[sent.to].as_str();
-            match messages.iter_mut().find(|(known, _)| *known == text) {
-                Some((_, receivers)) => receivers.push(to),
-                None => messages.push((text, vec![to])),
+            let rank = if repeats { Rank::Prominent } else { self.routine() };
+            match messages.iter_mut().find(|(known, ..)| *known == text) {
+                Some((.., receivers)) => receivers.push(to),
+                None => messages.push((text, rank, vec![to])),
             }
         }
-        let texts = messages.iter().map(|(text, to)| format!("sends {text} to {}", to.join(", ")));
-        texts.map(|text| Effect { text, rank: self.routine() }).collect()
+        let effects = messages.into_iter().map(|(text, rank, to)| Effect {
+            text: format!("sends {text} to {}", list_receivers(&to)),
+            rank,
+        });
+        effects.collect()
     }
 
     /// Returns the rank of timers and of messages in flight. They decide whether a system recovers.

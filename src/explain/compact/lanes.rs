@@ -32,7 +32,7 @@ impl<'a> Lanes<'a> {
                 right += name.chars().count() + GAP;
             }
         }
-        let up = (0..trace.nodes.len()).map(|node| !trace.down.contains(&node)).collect();
+        let up = vec![true; trace.nodes.len()];
         let mut lanes = Lanes { trace, columns, left, right, up };
         if right > left + room {
             lanes.columns.fill(None);

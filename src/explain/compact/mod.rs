@@ -11,7 +11,8 @@ mod states;
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{Renderer, render_with};
-use crate::explain::stall::render_run;
+use crate::explain::stall::RenderedRun;
+use crate::explain::stall_cause::excerpts;
 use crate::explain::text::wrap;
 use crate::scenario::InvariantKind;
 use crate::shape::{Shape, split_at_quotes};
@@ -32,6 +33,8 @@ const REASON_LINES: usize = 2;
 #[derive(Clone, Debug)]
 pub struct CompactDiagram {
     trace: RenderedTrace,
+    /// Earlier parts of a stalled run, around its last progress and its faults.
+    excerpts: Vec<RenderedTrace>,
     /// The kind of the violated invariant, unless it is built in.
     kind: Option<InvariantKind>,
     /// The numbers of the steps that changed the monitor of that invariant.
@@ -49,6 +52,7 @@ impl CompactDiagram {
         let (observed, states) = (Vec::new(), Vec::new());
         CompactDiagram {
             trace,
+            excerpts: Vec::new(),
             kind: None,
             observed,
             states,
@@ -83,9 +87,10 @@ impl CompactDiagram {
 
     #[inline]
     pub(crate) fn of_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> CompactDiagram {
-        let (trace, world) = render_run(scenario, run, goal);
+        let RenderedRun { trace, world, omitted, earlier } = RenderedRun::new(scenario, run, goal);
+        let excerpts = excerpts(scenario, &omitted, &earlier);
         let states = states::final_states(scenario, &trace, &world, None, &[]);
-        CompactDiagram { states, ..CompactDiagram::from_trace(trace) }
+        CompactDiagram { excerpts, states, ..CompactDiagram::from_trace(trace) }
     }
 
     /// Sets the fields that hold roles and epochs.
@@ -105,7 +110,9 @@ impl CompactDiagram {
     /// Returns a few lines that name the scenario and the violation.
     #[inline]
     pub fn heading(&self) -> String {
-        let mut lines = vec![format!("{}: {}", self.trace.title(), self.trace.summary())];
+        let summary =
+            if self.excerpts.is_empty() { self.trace.summary() } else { self.trace.outcome() };
+        let mut lines = vec![format!("{}: {summary}", self.trace.title())];
         if matches!(self.trace.ending, Ending::Breaks { .. } | Ending::Stalls { .. }) {
             let (_, footer) = self.trace.footer().unwrap_or_default();
             lines.extend(footer.iter().take(REASON_LINES).map(|line| format!("  {line}")));

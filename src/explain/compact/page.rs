@@ -6,10 +6,11 @@ use super::states::describe_states;
 use super::{CompactDiagram, REASON_LINES};
 use crate::explain::folds::Fold;
 use crate::explain::notation::abbreviate;
-use crate::explain::rendered::{Ending, RenderedStep, StepKind};
+use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::{Style, TextRow};
 use crate::lists::SharedSort;
 use crate::reason_format::escape_controls;
+use crate::words::pluralize;
 
 /// The numbers of rows up to which a trace is short, and from which it is long. The shorter a trace,
 /// the more lines a step may take for its effects.
@@ -41,32 +42,29 @@ struct Page<'a> {
 #[inline]
 pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
     let trace = &diagram.trace;
-    let violating = match trace.ending {
-        Ending::Breaks { step, .. } => Some(step),
-        _ => None,
-    };
-    let folds = trace.folds(violating.as_slice());
-    let folded: usize = folds.iter().map(|fold| fold.last - fold.first).sum();
+    let excerpts = Vec::from_iter(diagram.excerpts.iter().map(|excerpt| {
+        let trace = RenderedTrace { ending: trace.ending.clone(), ..excerpt.clone() };
+        CompactDiagram::from_trace(trace).highlighting(diagram.highlights).width(diagram.width)
+    }));
+    // All parts share their lanes and their notation.
+    let mut whole = trace.clone();
+    whole.steps.extend(diagram.excerpts.iter().flat_map(|excerpt| excerpt.steps.clone()));
     let margin = trace.number_of(trace.steps.len()).to_string().len() + 2;
     let mut page = Page {
         diagram,
-        describer: Describer::new(diagram),
-        lanes: Lanes::new(trace, margin + 2, diagram.width * 3 / 10),
+        describer: Describer::new(diagram, &whole.steps),
+        lanes: Lanes::new(&whole, margin + 2, diagram.width * 3 / 10),
         margin,
-        length: trace.steps.len() - folded,
+        length: 0,
         has_omissions: false,
         rows: Vec::new(),
     };
-    page.remarks_after(0);
-    let mut folds = folds.iter().peekable();
-    for step in &trace.steps {
-        page.lanes.up[step.node] = step.up;
-        if let Some(fold) = folds.next_if(|fold| fold.last == step.number) {
-            page.fold(fold);
-        } else if folds.peek().is_none_or(|fold| step.number < fold.first) {
-            page.step(step);
-        }
-        page.remarks_after(step.number);
+    let mut shown = 0;
+    for part in excerpts.iter().chain([diagram]) {
+        (page.diagram, page.describer.diagram) = (part, part);
+        page.gap(part.trace.left_out - shown);
+        page.steps(whole.steps.len());
+        shown = part.trace.left_out + part.trace.steps.len();
     }
     page.legend();
     page.ending();
@@ -76,6 +74,39 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
 }
 
 impl Page<'_> {
+    /// Adds the steps of the current part. All parts have `total` steps.
+    #[inline]
+    fn steps(&mut self, total: usize) {
+        let trace = &self.diagram.trace;
+        let violating = match trace.ending {
+            Ending::Breaks { step, .. } => Some(step),
+            _ => None,
+        };
+        let folds = trace.folds(violating.as_slice());
+        self.length = total - folds.iter().map(|fold| fold.last - fold.first).sum::<usize>();
+        self.lanes.up = (0..trace.nodes.len()).map(|node| !trace.down.contains(&node)).collect();
+        self.remarks_after(0);
+        let mut folds = folds.iter().peekable();
+        for step in &trace.steps {
+            self.lanes.up[step.node] = step.up;
+            if let Some(fold) = folds.next_if(|fold| fold.last == step.number) {
+                self.fold(fold);
+            } else if folds.peek().is_none_or(|fold| step.number < fold.first) {
+                self.step(step);
+            }
+            self.remarks_after(step.number);
+        }
+    }
+
+    /// Adds a row for omitted steps, if there are any.
+    #[inline]
+    fn gap(&mut self, steps: usize) {
+        if steps > 0 {
+            let text = format!("⋮  {} not shown", pluralize(steps, "step"));
+            self.line(self.margin - 1, text, Style::Faint);
+        }
+    }
+
     #[inline]
     fn step(&mut self, step: &RenderedStep) {
         let style = match step.kind {
@@ -155,9 +186,6 @@ impl Page<'_> {
     fn remarks_after(&mut self, number: usize) {
         let trace = &self.diagram.trace;
         let mut remarks = Vec::new();
-        if number == 0 && trace.left_out > 0 {
-            remarks.push(format!("the last {} steps of the run", trace.steps.len()));
-        }
         if let Some((_, description)) = trace.prefix.as_ref().filter(|(steps, _)| *steps == number)
         {
             remarks.push(format!("the steps above are scripted: {description}"));

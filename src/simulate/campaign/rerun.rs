@@ -4,14 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::exact;
 use crate::scenario::Violation;
-use crate::simulate::campaign::record;
 use crate::simulate::plan::Plan;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
 use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
+use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Journal, RecordLevel};
-use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::words::pluralize;
 
 /// The inputs that, with a scenario, reproduce a run.
@@ -163,7 +162,8 @@ impl Rerun {
     }
 
     /// Repeats the run and records every step.
-    pub(crate) fn record(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Vec<AnyStep>) {
-        record(scenario, &self.plan, (self.seed, self.run), Some(goal))
+    pub(crate) fn record(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
+        let (prepared, streams) = (PreparedScenario::new(scenario), (self.seed, self.run));
+        prepared.run_recorded(&self.plan, streams, Some(goal), RecordLevel::All, None)
     }
 }
