@@ -34,6 +34,8 @@ const SOURCES: &[&str] = &[
     "tests/manual/modelling.rs",
     "tests/manual/specifications.rs",
     "tests/recovery/in_flight.rs",
+    "tests/recovery/responses.rs",
+    "tests/recovery/stability.rs",
 ];
 
 /// The line of a Rust block that stands for omitted lines.
