@@ -12,6 +12,7 @@ pub struct NodeId(pub u8);
 
 impl NodeId {
     /// Returns the node's index in the cluster, from 0.
+    #[inline]
     pub fn index(self) -> usize {
         usize::from(self.0)
     }

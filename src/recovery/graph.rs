@@ -17,7 +17,7 @@ use crate::protocol::node::try_user_code;
 use crate::recovery::interned::{InFlightFate, InternedParts, Key, SHARED_IDS};
 use crate::recovery::lookahead::{Batching, Lookahead, Lookups, StepLabel};
 use crate::recovery::tables::{KeySet, PackedKey};
-use crate::recovery::{FIRST_ANALYSIS, Origins, RecoveryLimit, RecoverySize};
+use crate::recovery::{FIRST_ANALYSIS, Origin, Origins, RecoveryLimit, RecoverySize};
 use crate::scenario::Scope;
 use crate::scenario::invariant::panic_as_violation;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
@@ -35,10 +35,12 @@ impl Edge {
     }
 
     /// Returns the target state, or `None` if the system has recovered there.
+    #[inline]
     pub(super) fn to(self) -> Option<u32> {
         (self.0 >> 1 != Edge::RECOVERED).then_some(self.0 >> 1)
     }
 
+    #[inline]
     pub(super) fn fires(self) -> bool {
         self.0 & 1 == 1
     }
@@ -116,7 +118,7 @@ pub(super) struct Graph<'a> {
 const UNEXPANDED: Range<u32> = u32::MAX..u32::MAX;
 
 /// The number of origins that a large search looks up together.
-const ORIGIN_BATCH: usize = 128;
+pub(super) const ORIGIN_BATCH: usize = 128;
 
 /// The most states and edges that 32-bit numbers can address, with room for more expansions.
 const CAPACITY: usize = 2_000_000_000;
@@ -151,7 +153,7 @@ impl<'a> Graph<'a> {
 
     /// Removes all states, and keeps the cached handler results.
     pub(super) fn clear(&mut self) {
-        self.worlds.clear();
+        self.worlds = self.worlds.empty_like();
         self.origins.clear();
         self.frontier.clear();
         self.ranges.clear();
@@ -235,6 +237,22 @@ impl<'a> Graph<'a> {
         self.results[index].0
     }
 
+    /// Returns the status of a state, and checks that its `normal` form has the same. Also returns
+    /// the index of the latter in `results`.
+    pub(super) fn merged_status(
+        &mut self,
+        key: &[u32],
+        normal: Option<&[u32]>,
+    ) -> (RecoveryStatus, usize) {
+        let actual = self.evaluate(key);
+        let input = normal.map_or(actual, |normal| self.evaluate(normal));
+        let status = self.results[actual].0;
+        if self.results[input].0 != status {
+            self.parts.terms.invariant_differs();
+        }
+        (status, input)
+    }
+
     /// Returns the number of a state that is in the graph.
     pub(super) fn find(&mut self, key: &[u32]) -> Option<u32> {
         let normal = self.parts.normal(key);
@@ -255,12 +273,7 @@ impl<'a> Graph<'a> {
             return Some(number);
         }
         let normal = self.parts.normal(key);
-        let actual = self.evaluate(key);
-        let input = normal.as_ref().map_or(actual, |normal| self.evaluate(normal));
-        let status = self.results[actual].0;
-        if self.results[input].0 != status {
-            self.parts.terms.invariant_differs();
-        }
+        let (status, input) = self.merged_status(key, normal.as_deref());
         if self.parts.rules.is_stability() {
             // Timers that drift against each other pass through many zones with the same nodes.
             // There are finitely many of those, so they do not count toward the limit.
@@ -302,12 +315,7 @@ impl<'a> Graph<'a> {
         let mut key = Key::new();
         let mut visited = 0_usize;
         origins(&mut |(state, depth), origin| {
-            self.parts.begin_key(origin, &mut key);
-            if self.parts.rules.is_stability()
-                || self.cached_status(&key) != RecoveryStatus::Recovered
-            {
-                self.parts.complete_key(origin, fate, &mut key);
-                self.parts.flush(&mut key, |_, _| true);
+            if self.origin_key(origin, fate, &mut key) {
                 batch.push(&self.worlds, &key, (state as u32, depth));
             }
             visited += 1;
@@ -320,9 +328,27 @@ impl<'a> Graph<'a> {
         Ok(())
     }
 
+    /// Returns whether runs must be followed from an origin. If so, `key` is the state in which
+    /// they start.
+    pub(super) fn origin_key(
+        &mut self,
+        origin: Origin<'_>,
+        fate: InFlightFate,
+        key: &mut Key,
+    ) -> bool {
+        self.parts.begin_key(origin, key);
+        if !self.parts.rules.is_stability() && self.cached_status(key) == RecoveryStatus::Recovered
+        {
+            return false;
+        }
+        self.parts.complete_key(origin, fate, key);
+        self.parts.flush(key, |_, _| true);
+        true
+    }
+
     /// Empties a batch of states of the main search, each labelled with its number and depth.
     fn add_origins(&mut self, batch: &mut Lookups<(u32, u32)>) {
-        batch.look_up(&self.worlds);
+        batch.look_up(&self.worlds, 0);
         for entry in batch.entries.iter().filter(|entry| entry.stored.is_none()) {
             let world = self.worlds.len() as u32;
             if self.intern(batch.key(entry), 0, 0) == Some(world) {
@@ -330,7 +356,7 @@ impl<'a> Graph<'a> {
                 self.origins.push(RecoveryOrigin { world, state, depth });
             }
         }
-        batch.clear();
+        batch.truncate(0);
     }
 
     fn check_size(&self, limit: &mut RecoveryLimit<'_>) -> Result<(), String> {
@@ -425,17 +451,12 @@ impl<'a> Graph<'a> {
 
     /// Replaces `steps` with those from a state, and fills the tables that they need.
     fn take_steps(&mut self, world: u32, steps: &mut Lookups<StepLabel>) {
-        let mut reached = Vec::new();
-        self.parts.steps(&self.worlds.key(world), |taken, next| reached.push((taken, next)));
-        steps.clear();
-        for (taken, next) in reached {
-            let is_absolute = self.parts.terms.is_absolute(taken.before, taken.action);
-            if let Some(message) = taken.panicked {
-                self.absolute.extend(is_absolute.then_some(world));
-                self.panics.entry(world).or_insert(message);
-            } else {
-                steps.push(&self.worlds, &next, StepLabel { fires: taken.fires(), is_absolute });
-            }
+        steps.truncate(0);
+        let key = self.worlds.key(world);
+        if let Some((message, is_absolute)) = steps.push_taken(&mut self.parts, &self.worlds, &key)
+        {
+            self.absolute.extend(is_absolute.then_some(world));
+            self.panics.insert(world, message);
         }
     }
 

@@ -23,7 +23,7 @@ impl InternedParts<'_> {
             terms if growing.is_empty() => terms.to_string(),
             "" => format!(
                 "; {named} {keeps} growing, so no state repeats: cap what grows in the model, or \
-                 declare it as a term if nodes only compare and increment it"
+                 declare it in Protocol::terms_in_state if nodes only compare and increment it"
             ),
             terms => format!("; {named} {keeps} growing{terms}"),
         };

@@ -30,6 +30,9 @@ pub(super) type Key = Vec<u32>;
 /// The number of ids between the nodes and the messages of a key.
 pub(super) const SHARED_IDS: usize = 2;
 
+/// The number of the first client among the senders of messages.
+const FIRST_CLIENT: u16 = 256;
+
 /// An action with the index of its node.
 pub(super) type NodeAction = (usize, RecoveryAction);
 
@@ -160,6 +163,10 @@ pub(crate) struct InternedParts<'a> {
     pub(super) rules: RecoveryRules,
     pub(super) nodes: IndexSet<(NodeId, Shared<AnyNode>), FxBuildHasher>,
     pub(super) messages: IndexSet<InFlight, FxBuildHasher>,
+    /// What the inner loops read of each local state and message: whether the node is up, and the
+    /// [link](Self::link).
+    is_up: Vec<bool>,
+    links: Vec<(NodeId, u16)>,
     calls: Vec<((u32, RecoveryAction), Arc<[RecoveryOutcome]>)>,
     /// By local state and the code of an action: the index in `calls`.
     call_indices: PairMap,
@@ -181,6 +188,8 @@ impl<'a> InternedParts<'a> {
             rules,
             nodes: IndexSet::default(),
             messages: IndexSet::default(),
+            is_up: Vec::new(),
+            links: Vec::new(),
             calls: Vec::new(),
             call_indices: PairMap::default(),
             timings: Timings::new(rules),
@@ -213,14 +222,33 @@ impl<'a> InternedParts<'a> {
         if let Some(byzantine) = self.scenario.protocol.byzantine_nodes() {
             node.make_mut().timers.retain(|(timer, _)| byzantine.forgery_in(timer).is_none());
         }
-        self.nodes.insert_full((me, node)).0 as u32
+        self.node_id(me, node)
+    }
+
+    pub(super) fn node_id(&mut self, me: NodeId, node: Shared<AnyNode>) -> u32 {
+        let is_up = node.up;
+        let (id, is_new) = self.nodes.insert_full((me, node));
+        self.is_up.extend(is_new.then_some(is_up));
+        id as u32
+    }
+
+    pub(super) fn message_id(&mut self, message: InFlight) -> u32 {
+        let link = match message.payload {
+            InFlightPayload::Message { from, .. } => (message.to, u16::from(from.0)),
+            InFlightPayload::Report { client, .. } => {
+                (message.to, FIRST_CLIENT + u16::from(client.0))
+            }
+        };
+        let (id, is_new) = self.messages.insert_full(message);
+        self.links.extend(is_new.then_some(link));
+        id as u32
     }
 
     /// Returns the id of a message to a node.
     pub(crate) fn intern_message(&mut self, to: NodeId, envelope: &Envelope<Value>) -> u32 {
         let Envelope { from, message } = envelope.clone();
         let payload = InFlightPayload::Message { from, message };
-        self.messages.insert_full(InFlight { to, payload }).0 as u32
+        self.message_id(InFlight { to, payload })
     }
 
     /// Returns the node and the local state with this id.
@@ -232,7 +260,7 @@ impl<'a> InternedParts<'a> {
     /// Returns the receiver of a message.
     #[inline]
     pub(crate) fn receiver(&self, message: u32) -> NodeId {
-        self.messages[message as usize].to
+        self.link(message).0
     }
 
     /// Returns the pairs of a local state and a message that it deferred.
@@ -248,10 +276,6 @@ impl<'a> InternedParts<'a> {
     /// Whether the local state with this id defers a message.
     #[inline]
     pub(crate) fn defers(&self, node: u32, message_id: u32) -> bool {
-        // A handler is called only for a message that is not deferred.
-        if self.cached_outcomes(node, RecoveryAction::Deliver(message_id)).is_some() {
-            return false;
-        }
         let (me, node) = self.node_of(node);
         let InFlightPayload::Message { from, message } =
             &self.messages[message_id as usize].payload
@@ -271,7 +295,7 @@ impl<'a> InternedParts<'a> {
         let first = key.len() - self.in_flight(key).len();
         for &message in messages {
             if self.scenario.faults.restarts == 0
-                && !self.node(key, self.receiver(message).index()).up
+                && !self.is_up[key[self.receiver(message).index()] as usize]
             {
                 continue;
             }
@@ -290,12 +314,9 @@ impl<'a> InternedParts<'a> {
     }
 
     /// Returns the receiver and the sender of a message. Clients sort after all nodes.
+    #[inline]
     fn link(&self, message: u32) -> (NodeId, u16) {
-        let InFlight { to, payload } = &self.messages[message as usize];
-        match payload {
-            InFlightPayload::Message { from, .. } => (*to, u16::from(from.0)),
-            InFlightPayload::Report { client, .. } => (*to, 256 + u16::from(client.0)),
-        }
+        self.links[message as usize]
     }
 
     #[inline]
@@ -395,9 +416,9 @@ impl<'a> InternedParts<'a> {
                     next[open] = self.responses.cached_after(key[open], response)?;
                 }
                 let has_changed = outcome.node != key[node];
-                self.cached_flush(next, |to, message| {
-                    to == node && has_changed || outcome.messages.contains(&message)
-                })?;
+                if self.obsolete.are_flushed {
+                    self.cached_flush(next, has_changed.then_some(node), &outcome.messages)?;
+                }
                 visit((node, action), next);
             }
         }
@@ -446,12 +467,24 @@ impl<'a> InternedParts<'a> {
             };
             last = Some(message);
             if is_next {
-                actions.extend(self.delivery_action(key, message, deferred));
+                let (to, from) = self.link(message);
+                let deliver = RecoveryAction::Deliver(message);
+                // A handler was called only if the node is up, and does not defer the message.
+                if from < FIRST_CLIENT
+                    && self.call_indices.get(key[to.index()], deliver.code()).is_some()
+                {
+                    actions.push((to.index(), deliver));
+                } else {
+                    actions.extend(self.delivery_action(key, message, deferred));
+                }
             }
         }
         if self.scenario.faults.restarts > 0 {
-            let down = (0..self.scenario.nodes).filter(|&index| !self.node(key, index).up);
-            actions.extend(down.map(|index| (index, RecoveryAction::Restart)));
+            for (index, &node) in key[..self.scenario.nodes].iter().enumerate() {
+                if !self.is_up[node as usize] {
+                    actions.push((index, RecoveryAction::Restart));
+                }
+            }
         }
     }
 
@@ -613,7 +646,7 @@ impl<'a> InternedParts<'a> {
                     to,
                     payload: InFlightPayload::Message { from: me, message },
                 })
-                .map(|message_id| self.messages.insert_full(message_id).0 as u32)
+                .map(|message| self.message_id(message))
                 .collect();
             outcomes.push(RecoveryOutcome {
                 choices: self.out.choices.taken(),
@@ -689,15 +722,20 @@ impl<'a> InternedParts<'a> {
         next: &mut Key,
     ) {
         next.clear();
-        next.reserve(key.len() + outcome.messages.len());
         next.extend_from_slice(key);
         next[node] = outcome.node;
         if let Some(message) = action.message() {
-            let in_flight = self.in_flight(key);
-            let index = in_flight.iter().position(|&other| other == message);
-            next.remove(key.len() - in_flight.len() + index.expect("a message that was in flight"));
+            // Equal messages on a FIFO link arrive in order, so remove the first.
+            let mut index = self.scenario.nodes + SHARED_IDS;
+            while key[index] != message {
+                index += 1;
+            }
+            next[index..key.len() - 1].copy_from_slice(&key[index + 1..]);
+            next.pop();
         }
-        self.enqueue(next, &outcome.messages);
+        if !outcome.messages.is_empty() {
+            self.enqueue(next, &outcome.messages);
+        }
     }
 
     /// Converts a step to trace steps, followed by the deliveries that it flushed.

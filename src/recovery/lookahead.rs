@@ -10,7 +10,7 @@ use crate::parallel::for_each;
 use crate::protocol::node::try_user_code;
 use crate::recovery::FIRST_ANALYSIS;
 use crate::recovery::graph::{Graph, QueuedWorld};
-use crate::recovery::interned::{Key, NodeAction};
+use crate::recovery::interned::{InternedParts, Key, NodeAction};
 use crate::recovery::tables::{KeySet, PackedKey};
 
 /// The number of states in a batch, and in the part of it that a thread takes at a time.
@@ -52,7 +52,7 @@ pub(super) struct Lookups<T> {
 
 pub(super) struct Lookup<T> {
     pub(super) label: T,
-    /// The number of the state, if it was stored when the keys were looked up.
+    /// The value of the key, if it was stored when the keys were looked up.
     pub(super) stored: Option<u32>,
     ids: Range<usize>,
     words: Range<usize>,
@@ -66,10 +66,14 @@ impl<T> Default for Lookups<T> {
 }
 
 impl<T> Lookups<T> {
-    pub(super) fn clear(&mut self) {
-        self.ids.clear();
-        self.words.clear();
-        self.entries.clear();
+    /// Keeps only the first `len` keys.
+    #[inline]
+    pub(super) fn truncate(&mut self, len: usize) {
+        if let Some(first) = self.entries.get(len) {
+            self.ids.truncate(first.ids.start);
+            self.words.truncate(first.words.start);
+            self.entries.truncate(len);
+        }
     }
 
     #[inline]
@@ -87,9 +91,10 @@ impl<T> Lookups<T> {
         });
     }
 
-    pub(super) fn look_up(&mut self, set: &KeySet) {
-        set.prefetch(self.entries.iter().map(|entry| entry.hash));
-        for Lookup { stored, words, hash, .. } in &mut self.entries {
+    /// Looks up the keys from index `first` on.
+    pub(super) fn look_up(&mut self, set: &KeySet, first: usize) {
+        set.prefetch(self.entries[first..].iter().map(|entry| entry.hash));
+        for Lookup { stored, words, hash, .. } in &mut self.entries[first..] {
             *stored = set.find(PackedKey { words: &self.words[words.clone()], hash: *hash });
         }
     }
@@ -105,11 +110,53 @@ impl<T> Lookups<T> {
 }
 
 /// What the graph records of a step besides its target.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct StepLabel {
     pub(super) fires: bool,
     /// Whether the step depends on the absolute values of terms.
     pub(super) is_absolute: bool,
+}
+
+impl Lookups<StepLabel> {
+    /// Adds the steps from a state if the tables have all that they need, and returns whether so.
+    pub(super) fn push_cached(
+        &mut self,
+        parts: &InternedParts<'_>,
+        set: &KeySet,
+        key: &[u32],
+        buffers: &mut (Vec<NodeAction>, Key),
+    ) -> bool {
+        let first = self.entries.len();
+        let done = parts.cached_steps(key, buffers, |(node, action), next| {
+            let is_absolute = parts.terms.is_absolute(key[node], action);
+            self.push(set, next, StepLabel { fires: action.fires(), is_absolute });
+        });
+        if done.is_none() {
+            self.truncate(first);
+        }
+        done.is_some()
+    }
+
+    /// Adds the steps from a state, and fills the tables. If handlers panic, returns the first
+    /// message, and whether any of those steps depends on the absolute values of terms.
+    pub(super) fn push_taken(
+        &mut self,
+        parts: &mut InternedParts<'_>,
+        set: &KeySet,
+        key: &[u32],
+    ) -> Option<(String, bool)> {
+        let mut reached = Vec::new();
+        parts.steps(key, |taken, next| reached.push((taken, next)));
+        let mut panic = None;
+        for (taken, next) in reached {
+            let is_absolute = parts.terms.is_absolute(taken.before, taken.action);
+            match taken.panicked {
+                Some(message) => panic.get_or_insert((message, false)).1 |= is_absolute,
+                None => self.push(set, &next, StepLabel { fires: taken.fires(), is_absolute }),
+            }
+        }
+        panic
+    }
 }
 
 /// The steps from consecutive states of the batch. The alignment keeps threads from writing to the
@@ -127,7 +174,7 @@ struct LookaheadChunk {
 impl LookaheadChunk {
     fn compute(&mut self, graph: &Graph<'_>, states: &[QueuedWorld]) {
         let LookaheadChunk { steps, ranges, key, buffers } = self;
-        steps.clear();
+        steps.truncate(0);
         ranges.clear();
         graph.worlds.prefetch_keys(states.iter().map(|state| state.world));
         // After a panic, the search takes the steps again and reports it.
@@ -135,19 +182,12 @@ impl LookaheadChunk {
             for state in states {
                 let first = steps.entries.len();
                 graph.worlds.unpack(state.world, key);
-                let done = graph.parts.cached_steps(key, buffers, |(node, action), next| {
-                    let is_absolute = graph.parts.terms.is_absolute(key[node], action);
-                    steps.push(
-                        &graph.worlds,
-                        next,
-                        StepLabel { fires: action.fires(), is_absolute },
-                    );
-                });
-                ranges.push(done.map(|()| first..steps.entries.len()));
+                let is_cached = steps.push_cached(&graph.parts, &graph.worlds, key, buffers);
+                ranges.push(is_cached.then_some(first..steps.entries.len()));
             }
         });
         ranges.resize(states.len(), None);
-        steps.look_up(&graph.worlds);
+        steps.look_up(&graph.worlds, 0);
     }
 }
 

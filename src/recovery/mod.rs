@@ -25,10 +25,12 @@
 //! - `interned` implements the rules, with `timing` for timers and `responses` for obligations;
 //! - `origins` converts the states of the main search; `terms` and `obsolete` merge equivalent ones;
 //! - `graph` is the search, `loops` finds its components, and `fairness` classifies their loops;
+//! - `acyclic` is tried first, and proves the common case without storing edges;
 //! - `lookahead` computes steps in batches, and `tables` has the hash tables;
 //! - `lasso` extracts a run, and `growth` names what keeps an undecided one from looping;
 //! - `sampling` replaces the search in simulation, and `clock` samples its delays.
 
+mod acyclic;
 mod clock;
 mod fairness;
 mod graph;
@@ -139,6 +141,20 @@ impl<'a> Recovery<'a> {
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
     ) -> RecoveryResult {
+        // Tests that force batches compare the graph with the fast path.
+        let is_forced = self.graph.batching.is_some_and(|batching| batching.is_forced);
+        if !is_forced && !self.graph.parts.rules.is_stability() {
+            let mut tables = self.graph.empty_like();
+            tables.parts.obsolete.are_flushed = self.graph.parts.obsolete.are_flushed;
+            match acyclic::longest_recovery(&mut tables, self.cases(), origins, limit) {
+                Ok(Some(timeouts)) => {
+                    self.graph = tables;
+                    return RecoveryResult::Within(timeouts);
+                }
+                Ok(None) => {}
+                Err(reason) => return RecoveryResult::Unknown(reason),
+            }
+        }
         match (self.search(self.cases(), origins, limit), self.undecided.take()) {
             (Err(reason), _) => RecoveryResult::Unknown(reason),
             (Ok((_, Analysis { lasso: Some(lasso), .. })), _) => RecoveryResult::Fails(lasso.start),

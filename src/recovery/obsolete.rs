@@ -83,18 +83,30 @@ impl InternedParts<'_> {
     }
 
     /// Like [`flush`](Self::flush), but returns `None` if a message was never tried on its node.
+    /// Considers only the messages that were just `sent`, and those to a node that has `changed`.
+    #[inline]
     pub(super) fn cached_flush(
         &self,
         key: &mut Key,
-        may_be_new: impl Fn(usize, u32) -> bool,
+        changed: Option<usize>,
+        sent: &[u32],
     ) -> Option<()> {
-        let mut index = key.len() - self.in_flight(key).len();
-        while self.obsolete.are_flushed && index < key.len() {
-            let to = self.receiver(key[index]).index();
-            if may_be_new(to, key[index]) && self.obsolete.known.get(key[to], key[index])? == 1 {
+        let first = key.len() - self.in_flight(key).len();
+        for &message in sent {
+            let known = self.obsolete.known.get(key[self.receiver(message).index()], message);
+            if known != Some(0)
+                && let Some(index) = key[first..].iter().position(|&other| other == message)
+            {
+                known?;
+                key.remove(first + index);
+            }
+        }
+        let Some(to) = changed else { return Some(()) };
+        for index in (first..key.len()).rev() {
+            if self.receiver(key[index]).index() == to
+                && self.obsolete.known.get(key[to], key[index])? == 1
+            {
                 key.remove(index);
-            } else {
-                index += 1;
             }
         }
         Some(())

@@ -36,6 +36,9 @@ struct Slot {
     messages: Option<Range<u32>>,
 }
 
+/// Marks a delivery that has an effect whatever was sent before.
+const ALWAYS: u32 = u32::MAX;
+
 /// What was computed for earlier origins.
 #[derive(Default)]
 pub(super) struct OriginCache {
@@ -48,6 +51,10 @@ pub(super) struct OriginCache {
     timers: Vec<Option<u32>>,
     /// By local state and message: 1 if the protocol claims that the message is obsolete.
     obsolete: PairMap,
+    /// By local state and message on a set link: `ALWAYS`, or the index in `replies` of the messages
+    /// that are its only effect.
+    effects: PairMap,
+    replies: Vec<Vec<u32>>,
     /// A buffer for the messages of one origin.
     messages: Vec<u32>,
 }
@@ -69,7 +76,11 @@ impl OriginCache {
 
     pub(super) fn bytes(&self) -> usize {
         let slots: usize = self.slots.iter().map(|slots| size_of_val(&**slots)).sum();
-        slots + size_of_val(&*self.mailboxes) + self.obsolete.bytes()
+        slots
+            + size_of_val(&*self.mailboxes)
+            + self.obsolete.bytes()
+            + self.effects.bytes()
+            + 2 * size_of_val(&*self.replies)
     }
 }
 
@@ -173,22 +184,38 @@ impl InternedParts<'_> {
     /// Set links keep every message that was ever `sent`. As in TLA+, one counts as in flight if
     /// delivering it would change its node, add a message or make a response.
     fn has_effect(&mut self, key: &[u32], message: u32, sent: &[u32]) -> bool {
-        let index = self.receiver(message).index();
-        let node = key[index];
-        if !self.node(key, index).up || self.is_obsolete_in(key, message) {
-            return false;
+        let node = key[self.receiver(message).index()];
+        let effect = self.origins.effects.get(node, message).unwrap_or_else(|| {
+            let effect = self.only_replies(node, message).map_or(ALWAYS, |replies| {
+                self.origins.replies.push(replies);
+                self.origins.replies.len() as u32 - 1
+            });
+            self.origins.effects.insert(node, message, effect)
+        });
+        effect == ALWAYS
+            || (0..self.origins.replies[effect as usize].len()).any(|index| {
+                let reply = self.origins.replies[effect as usize][index];
+                !self.is_obsolete_in(key, reply) && !sent.contains(&reply)
+            })
+    }
+
+    /// Returns the messages that a delivery sends, unless it has another effect or is deferred.
+    fn only_replies(&mut self, node: u32, message: u32) -> Option<Vec<u32>> {
+        let mut replies = Vec::new();
+        if !self.node_of(node).1.up || self.is_obsolete(node, message) {
+            return Some(replies);
         }
         if self.defers(node, message) {
             self.waiting.insert((node, message));
-            return true;
+            return None;
         }
-        self.outcomes(node, RecoveryAction::Deliver(message)).iter().any(|outcome| {
-            let is_new = |reply: &u32| !sent.contains(reply) && !self.is_obsolete_in(key, *reply);
-            outcome.node != node
-                || outcome.panicked.is_some()
-                || outcome.response.is_some()
-                || outcome.messages.iter().any(is_new)
-        })
+        for outcome in &*self.outcomes(node, RecoveryAction::Deliver(message)) {
+            if outcome.node != node || outcome.panicked.is_some() || outcome.response.is_some() {
+                return None;
+            }
+            replies.extend(&outcome.messages);
+        }
+        Some(replies)
     }
 
     fn is_obsolete_in(&mut self, key: &[u32], message: u32) -> bool {
@@ -218,7 +245,7 @@ impl InternedParts<'_> {
                 for to in scenario.node_ids().filter(|me| to.admits(*me)) {
                     let payload =
                         InFlightPayload::Report { client: ClientId(client), input: input.clone() };
-                    messages.push(self.messages.insert_full(InFlight { to, payload }).0 as u32);
+                    messages.push(self.message_id(InFlight { to, payload }));
                 }
             }
         }

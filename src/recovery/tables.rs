@@ -7,14 +7,16 @@ use crate::offset_index::OffsetIndex;
 /// An odd constant whose products mix all bits into the upper half.
 const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// A set of keys, numbered in the order of insertion.
+/// A set of keys, each with a value. That is either its number in the order of insertion
+/// ([`push`](Self::push)), or the caller's own ([`insert`](Self::insert)).
 ///
 /// A packed key is a header, and then the ids of its head and its tail, each with as many bits as
 /// the greatest id of that part needs. The header has the two widths and the length of the tail.
 pub(super) struct KeySet {
     /// The number of ids in the head of every key.
     head: usize,
-    /// For each key: its number, and then its packed form.
+    len: usize,
+    /// For each key: its value, and then its packed form.
     words: Vec<u32>,
     /// By number: the offset in `words`.
     offsets: Vec<u32>,
@@ -28,23 +30,33 @@ pub(super) struct PackedKey<'w> {
     pub(super) hash: u32,
 }
 
+#[inline]
+fn highest_bit(ids: &[u32]) -> u32 {
+    let mut all = 1;
+    for id in ids {
+        all |= id;
+    }
+    all.ilog2()
+}
+
 impl KeySet {
     pub(super) fn new(head: usize) -> KeySet {
         KeySet {
             head,
+            len: 0,
             words: Vec::new(),
             offsets: Vec::new(),
             index: OffsetIndex::with_capacity(0),
         }
     }
 
-    pub(super) fn clear(&mut self) {
-        *self = KeySet::new(self.head);
+    pub(super) fn empty_like(&self) -> KeySet {
+        KeySet::new(self.head)
     }
 
     #[inline]
     pub(super) fn len(&self) -> usize {
-        self.offsets.len()
+        self.len
     }
 
     /// Whether the offsets are about to overflow.
@@ -60,33 +72,42 @@ impl KeySet {
     }
 
     /// Appends the packed form of a key to `words`.
-    #[inline]
     pub(super) fn pack<'w>(&self, key: &[u32], words: &'w mut Vec<u32>) -> PackedKey<'w> {
         let first = words.len();
         let (head, tail) = key.split_at(self.head);
         assert!(tail.len() < 1 << 22, "millions of messages are in flight");
-        let highest_bit = |ids: &[u32]| ids.iter().fold(1, |all, id| all | id).ilog2();
         let (head_bit, tail_bit) = (highest_bit(head), highest_bit(tail));
-        let mut hash = 0_u64;
-        let mut push = |word: u32| {
-            words.push(word);
-            hash = (hash.rotate_left(32) ^ u64::from(word)).wrapping_mul(MIX);
-        };
-        push(head_bit | tail_bit << 5 | (tail.len() as u32) << 10);
-        let (mut pending, mut bits) = (0_u64, 0);
-        for (ids, width) in [(head, head_bit + 1), (tail, tail_bit + 1)] {
-            for &id in ids {
-                pending |= u64::from(id) << bits;
-                bits += width;
-                if bits >= 32 {
-                    push(pending as u32);
-                    pending >>= 32;
-                    bits -= 32;
+        let header = head_bit | tail_bit << 5 | (tail.len() as u32) << 10;
+        let parts = [(head, head_bit + 1), (tail, tail_bit + 1)];
+        let bits = head.len() * parts[0].1 as usize + tail.len() * parts[1].1 as usize;
+        if bits <= 128 {
+            // The usual case needs no branch for each id.
+            let prepend = |all: u128, (ids, width): (&[u32], u32)| {
+                ids.iter().rfold(all, |all, id| all << (width % 64) | u128::from(*id))
+            };
+            let all = prepend(prepend(0, parts[1]), parts[0]);
+            let word = |index: u32| (all >> (32 * index)) as u32;
+            words.extend_from_slice(&[header, word(0), word(1), word(2), word(3)]);
+        } else {
+            words.push(header);
+            let (mut pending, mut used) = (0_u64, 0);
+            for (ids, width) in parts {
+                for &id in ids {
+                    pending |= u64::from(id) << used;
+                    used += width;
+                    if used >= 32 {
+                        words.push(pending as u32);
+                        pending >>= 32;
+                        used -= 32;
+                    }
                 }
             }
+            words.push(pending as u32);
         }
-        if bits > 0 {
-            push(pending as u32);
+        words.truncate(first + 1 + bits.div_ceil(32));
+        let mut hash = 0_u64;
+        for &word in &words[first..] {
+            hash = (hash.rotate_left(32) ^ u64::from(word)).wrapping_mul(MIX);
         }
         PackedKey { words: &words[first..], hash: (hash >> 32) as u32 }
     }
@@ -129,31 +150,49 @@ impl KeySet {
     /// Loads what lookups of these hashes will read, so that their cache misses overlap.
     #[inline]
     pub(super) fn prefetch(&self, hashes: impl Iterator<Item = u32> + Clone) {
-        hashes.clone().for_each(|hash| self.index.prefetch(hash));
-        for offset in hashes.filter_map(|hash| self.index.find(hash, |_| true)) {
-            black_box(self.words[offset as usize + 1]);
+        for hash in hashes.clone() {
+            self.index.prefetch(hash);
+        }
+        for hash in hashes {
+            if let Some(offset) = self.index.find(hash, |_| true) {
+                black_box(self.words[offset as usize + 1]);
+            }
         }
     }
 
+    /// Returns the value of a key.
     #[inline]
     pub(super) fn find(&self, key: PackedKey<'_>) -> Option<u32> {
         // Equal headers imply equal lengths.
         let is_equal = |offset: u32| {
-            self.words[offset as usize + 1..].iter().zip(key.words).all(|(one, other)| one == other)
+            let stored = &self.words[offset as usize + 1..];
+            (0..key.words.len()).all(|index| stored[index] == key.words[index])
         };
         self.index.find(key.hash, is_equal).map(|offset| self.words[offset as usize])
     }
 
     /// Adds a key that is not in the set, and returns its number.
     pub(super) fn push(&mut self, key: PackedKey<'_>) -> u32 {
-        let number = self.len() as u32;
-        let offset = u32::try_from(self.words.len()).expect("the search ends when the set is full");
-        self.index.ensure_capacity(self.len() + 1, 1);
-        self.index.insert(key.hash, offset);
+        let number = self.len as u32;
+        let offset = self.insert(key, number);
         self.offsets.push(offset);
-        self.words.push(number);
-        self.words.extend_from_slice(key.words);
         number
+    }
+
+    /// Adds a key that is not in the set, and returns its entry.
+    pub(super) fn insert(&mut self, key: PackedKey<'_>, value: u32) -> u32 {
+        let offset = u32::try_from(self.words.len()).expect("the search ends when the set is full");
+        self.len += 1;
+        self.index.ensure_capacity(self.len, 1);
+        self.index.insert(key.hash, offset);
+        self.words.push(value);
+        self.words.extend_from_slice(key.words);
+        offset
+    }
+
+    #[inline]
+    pub(super) fn set_value(&mut self, entry: u32, value: u32) {
+        self.words[entry as usize] = value;
     }
 }
 

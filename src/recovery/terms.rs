@@ -247,12 +247,13 @@ impl InternedParts<'_> {
             for &(kind, term) in self.terms.cached(part)? {
                 match (kind, term) {
                     (TermKind::Current, 0) => has_zero = true,
+                    (TermKind::Current, 1) => return Ok(None),
                     (TermKind::Current, _) => min = min.min(term),
                     (TermKind::Recorded, _) => {}
                 }
             }
         }
-        if min == 1 || min == u64::MAX {
+        if min == u64::MAX {
             return Ok(None);
         }
         let mut below = Vec::new();
@@ -411,14 +412,14 @@ impl InternedParts<'_> {
             PartId::Node(number) => {
                 let (me, mut node) = self.nodes[number as usize].clone();
                 protocol.terms_in_state(&mut node.make_mut().state, &mut Terms(f));
-                self.nodes.insert_full((me, node)).0 as u32
+                self.node_id(me, node)
             }
             PartId::Message(number) => {
                 let mut message_id = self.messages[number as usize].clone();
                 if let InFlightPayload::Message { message, .. } = &mut message_id.payload {
                     protocol.terms_in_message(message, &mut Terms(f));
                 }
-                self.messages.insert_full(message_id).0 as u32
+                self.message_id(message_id)
             }
         }
     }

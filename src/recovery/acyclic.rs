@@ -1,0 +1,273 @@
+//! The fast path for a system that recovers: a depth-first search that stores no edges.
+//!
+//! If no run loops, ends or reaches a limit, each state needs only the length of its longest run.
+//! On meeting anything else this search gives up, and the [`Graph`] decides. So it changes no
+//! result.
+
+use std::ops::Range;
+
+use splitbrain_invariants::interrupt;
+
+use crate::recovery::graph::{Graph, ORIGIN_BATCH, RecoveryStatus};
+use crate::recovery::interned::{InFlightFate, Key, NodeAction};
+use crate::recovery::lookahead::{Lookups, StepLabel};
+use crate::recovery::tables::KeySet;
+use crate::recovery::{FIRST_ANALYSIS, MAX_STATES, Origins, RecoveryLimit, RecoverySize};
+
+/// The longest runs from a state to recovery.
+#[derive(Clone, Copy, Default)]
+struct Longest {
+    steps: u32,
+    timeouts: u32,
+    /// Whether some run has a step that depends on the absolute values of terms.
+    is_absolute: bool,
+}
+
+/// The limit on steps that keeps a [`Longest`] within 31 bits.
+const MAX_STEPS: u32 = (1 << 15) - 1;
+/// The value of a state on the current path.
+const ON_PATH: u32 = u32::MAX;
+
+impl Longest {
+    fn to_bits(self) -> u32 {
+        self.steps | self.timeouts << 15 | u32::from(self.is_absolute) << 30
+    }
+
+    #[inline]
+    fn from_bits(bits: u32) -> Result<Longest, Stop> {
+        if bits == ON_PATH {
+            return Err(Stop::NeedsGraph);
+        }
+        Ok(Longest {
+            steps: bits & MAX_STEPS,
+            timeouts: bits >> 15 & MAX_STEPS,
+            is_absolute: bits >> 30 == 1,
+        })
+    }
+}
+
+enum Stop {
+    NeedsGraph,
+    Limit(String),
+}
+
+/// A state on the current path. The first frame instead has a batch of origins as its steps.
+#[derive(Default)]
+struct Frame {
+    /// Where its value is stored.
+    entry: u32,
+    /// The index of its first step, and those of the steps that remain.
+    first: usize,
+    remaining: Range<usize>,
+    /// The number of timeouts on the path to it.
+    timeouts: u32,
+    /// Whether the step to it has lowered the terms.
+    is_merged: bool,
+    longest: Longest,
+}
+
+struct DepthFirst<'g, 'a> {
+    /// Only its tables are used.
+    graph: &'g mut Graph<'a>,
+    /// The states, each with the bits of its [`Longest`].
+    visited: KeySet,
+    path: Vec<Frame>,
+    /// The steps of all frames.
+    steps: Lookups<StepLabel>,
+    /// The most timeouts from any origin so far.
+    timeouts: u32,
+    key: Key,
+    words: Vec<u32>,
+    buffers: (Vec<NodeAction>, Key),
+}
+
+/// Returns the most timeouts that recovery takes, or `None` if that needs the graph. Only in the
+/// first case may `graph` be used further.
+///
+/// # Errors
+/// Returns the reason for which `origins` or `limit` ended the search.
+pub(super) fn longest_recovery(
+    graph: &mut Graph<'_>,
+    cases: &[InFlightFate],
+    origins: &Origins<'_>,
+    limit: &mut RecoveryLimit<'_>,
+) -> Result<Option<u32>, String> {
+    graph.parts.timings.merges_ages = true;
+    loop {
+        let mut search = DepthFirst {
+            visited: graph.worlds.empty_like(),
+            graph,
+            path: Vec::new(),
+            steps: Lookups::default(),
+            timeouts: 0,
+            key: Key::new(),
+            words: Vec::new(),
+            buffers: Default::default(),
+        };
+        match cases.iter().try_for_each(|&fate| search.search_case(fate, origins, limit)) {
+            Ok(()) => return Ok(Some(search.timeouts)),
+            Err(Stop::Limit(reason)) => return Err(reason),
+            Err(Stop::NeedsGraph) if graph.parts.terms.take_invalidated() => {}
+            Err(Stop::NeedsGraph) if graph.parts.timings.take_invalidated() => {}
+            Err(Stop::NeedsGraph) => return Ok(None),
+        }
+    }
+}
+
+impl DepthFirst<'_, '_> {
+    fn search_case(
+        &mut self,
+        fate: InFlightFate,
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Result<(), Stop> {
+        let mut result = Ok(());
+        let mut count = 0_usize;
+        let listed = origins(&mut |_, origin| {
+            if self.graph.origin_key(origin, fate, &mut self.key) {
+                self.steps.push(&self.visited, &self.key, StepLabel::default());
+            }
+            count += 1;
+            if count.is_multiple_of(ORIGIN_BATCH) {
+                result = self.search_batch(limit);
+            }
+            if count.is_multiple_of(4_096) && result.is_ok() {
+                result = self.check_size(limit);
+            }
+            if result.is_ok() { Ok(()) } else { Err(String::new()) }
+        });
+        result?;
+        listed.map_err(Stop::Limit)?;
+        self.search_batch(limit)
+    }
+
+    /// Follows every run from the origins in `steps`.
+    fn search_batch(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<(), Stop> {
+        let config = self.graph.parts.rules.config;
+        let (max_steps, max_timeouts) = (config.steps().min(MAX_STEPS), u32::from(config.timeouts));
+        // Messages that pile up can hide a short counterexample behind any number of states.
+        let max_states = 2 * self.visited.len() + MAX_STATES;
+        self.steps.look_up(&self.visited, 0);
+        let mut frame = Frame { remaining: 0..self.steps.entries.len(), ..Frame::default() };
+        loop {
+            let (next, is_merged) = if frame.remaining.is_empty() {
+                self.steps.truncate(frame.first);
+                let Some(parent) = self.path.pop() else { break };
+                let Frame { entry, longest, is_merged, .. } = std::mem::replace(&mut frame, parent);
+                if longest.steps >= max_steps || longest.timeouts >= max_timeouts {
+                    return Err(Stop::NeedsGraph);
+                }
+                self.visited.set_value(entry, longest.to_bits());
+                (longest, is_merged)
+            } else if let Some(bits) = self.steps.entries[frame.remaining.start].stored {
+                (Longest::from_bits(bits)?, false)
+            } else {
+                match self.target(frame.remaining.start)? {
+                    (Target::Known(longest), is_merged) => (longest, is_merged),
+                    (Target::New(entry), is_merged) => {
+                        let fires = self.steps.entries[frame.remaining.start].label.fires;
+                        let timeouts = frame.timeouts + u32::from(fires);
+                        if timeouts >= max_timeouts
+                            || self.path.len() >= max_steps as usize
+                            || self.visited.len() > max_states
+                        {
+                            return Err(Stop::NeedsGraph);
+                        }
+                        let remaining = self.expand(limit)?;
+                        let (first, longest) = (remaining.start, Longest::default());
+                        let child = Frame { entry, first, remaining, timeouts, is_merged, longest };
+                        self.path.push(std::mem::replace(&mut frame, child));
+                        continue;
+                    }
+                }
+            };
+            if is_merged && next.is_absolute {
+                self.graph.parts.terms.stop_merging();
+                return Err(Stop::NeedsGraph);
+            }
+            let step = self.steps.entries[frame.remaining.start].label;
+            let own = &mut frame.longest;
+            own.steps = own.steps.max(next.steps + 1);
+            own.timeouts = own.timeouts.max(next.timeouts + u32::from(step.fires));
+            own.is_absolute |= step.is_absolute || next.is_absolute;
+            frame.remaining.start += 1;
+        }
+        self.timeouts = self.timeouts.max(frame.longest.timeouts);
+        self.check_merges()
+    }
+
+    /// Returns the target of the step with this index, and whether its terms were lowered. A new
+    /// state is stored, and left in `key`.
+    fn target(&mut self, step: usize) -> Result<(Target, bool), Stop> {
+        let (mut key, mut packed) = self.steps.key(&self.steps.entries[step]);
+        if let Some(bits) = self.visited.find(packed) {
+            return Ok((Target::Known(Longest::from_bits(bits)?), false));
+        }
+        let normal = self.graph.parts.normal(key);
+        match self.graph.merged_status(key, normal.as_deref()).0 {
+            RecoveryStatus::Recovered => return Ok((Target::Known(Longest::default()), false)),
+            RecoveryStatus::Panics => return Err(Stop::NeedsGraph),
+            RecoveryStatus::Pending => {}
+        }
+        if let Some(normal) = &normal {
+            self.words.clear();
+            (key, packed) = (normal, self.visited.pack(normal, &mut self.words));
+            if let Some(bits) = self.visited.find(packed) {
+                return Ok((Target::Known(Longest::from_bits(bits)?), true));
+            }
+        }
+        key.clone_into(&mut self.key);
+        Ok((Target::New(self.visited.insert(packed, ON_PATH)), normal.is_some()))
+    }
+
+    /// Adds the steps from `key`, and returns their indices.
+    fn expand(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<Range<usize>, Stop> {
+        interrupt::poll();
+        if self.visited.len() % 1_024 == 1 {
+            self.check_merges()?;
+            self.check_size(limit)?;
+        }
+        let parts = &mut self.graph.parts;
+        if self.visited.len() == 8 * FIRST_ANALYSIS && parts.flushed().is_empty() {
+            // The protocol seems to declare no obsolete messages, so stop looking for them.
+            parts.obsolete.are_flushed = false;
+        }
+        let first = self.steps.entries.len();
+        let panics = !self.steps.push_cached(parts, &self.visited, &self.key, &mut self.buffers)
+            && self.steps.push_taken(parts, &self.visited, &self.key).is_some();
+        if panics || first == self.steps.entries.len() {
+            return Err(Stop::NeedsGraph);
+        }
+        self.steps.look_up(&self.visited, first);
+        Ok(first..self.steps.entries.len())
+    }
+
+    fn check_merges(&self) -> Result<(), Stop> {
+        let terms = &self.graph.parts.terms;
+        if terms.merged_wrongly()
+            || terms.refuted.is_some()
+            || self.graph.parts.timings.merged_wrongly()
+        {
+            Err(Stop::NeedsGraph)
+        } else {
+            Ok(())
+        }
+    }
+
+    fn check_size(&self, limit: &mut RecoveryLimit<'_>) -> Result<(), Stop> {
+        if self.visited.is_full() || self.graph.inputs.is_full() {
+            return Err(Stop::NeedsGraph);
+        }
+        let bytes = self.graph.size().bytes + self.visited.bytes();
+        limit(RecoverySize { states: self.visited.len(), bytes })
+            .map(Stop::Limit)
+            .map_or(Ok(()), Err)
+    }
+}
+
+/// The state after a step.
+enum Target {
+    Known(Longest),
+    /// It was just stored in this entry.
+    New(u32),
+}
