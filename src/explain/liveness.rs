@@ -87,7 +87,8 @@ impl Unrecovered {
     }
 }
 
-/// Marks where the predicate of `stabilizes` last becomes true and false in a run from `state`.
+/// Marks where the predicate of `stabilizes` becomes true and false in a run from `state`:
+/// throughout its loop, and at least the last two times.
 fn stability_remarks(
     scenario: &AnyScenario,
     name: &str,
@@ -111,7 +112,9 @@ fn stability_remarks(
             remarks.push((taken, format!("`{name}` {}", if held { "holds" } else { "is lost" })));
         }
     }
-    remarks.split_off(remarks.len().saturating_sub(2))
+    let loop_start = run.loop_start.unwrap_or(run.steps.len());
+    let before_loop = remarks.partition_point(|(taken, _)| *taken <= loop_start);
+    remarks.split_off(before_loop.min(remarks.len().saturating_sub(2)))
 }
 
 /// The lines that are kept at each end of an undecided run whose rounds differ too much to fold.

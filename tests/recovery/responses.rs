@@ -33,6 +33,8 @@ enum Relay {
     Delayed { except: NodeId },
     /// Each timeout starts a new term, and answers the request that has the term's number.
     ByTerm,
+    /// A request expires after a second. The reply sets a shorter timer, which answers it.
+    Expiring,
 }
 
 #[data(Default)]
@@ -57,6 +59,10 @@ impl Protocol for Relay {
         match self {
             Relay::Volatile | Relay::Durable => out.send(BACK, request),
             Relay::Immediate => out.emit(request),
+            Relay::Expiring => {
+                out.set_timer(0, 1.s());
+                out.send(BACK, request);
+            }
             Relay::Mute { .. } | Relay::Delayed { .. } | Relay::ByTerm => {
                 out.set_timer(request, 1.s())
             }
@@ -75,6 +81,9 @@ impl Protocol for Relay {
                 out.emit(state.attempts);
                 out.set_timer(request, 1.s());
             }
+            Relay::Expiring if request == 0 => {
+                state.open.iter().for_each(|request| out.cancel_timer(*request))
+            }
             Relay::Delayed { except } if except == out.me() => out.emit(0),
             _ => out.emit(request),
         }
@@ -83,6 +92,8 @@ impl Protocol for Relay {
     fn on_message(&self, state: &mut State, from: NodeId, request: u64, out: &mut Outbox<Self>) {
         if out.me() == BACK && !matches!(self, Relay::Mute { .. }) {
             out.send(from, request);
+        } else if *self == Relay::Expiring {
+            out.set_timer(request, 1.ms());
         } else if state.open.remove(&request) {
             out.emit(request);
         }
@@ -198,6 +209,13 @@ fn symmetry_hides_no_node_that_differs_only_in_its_response() {
 fn terms_are_not_merged_if_a_key_depends_on_them() {
     let explored = explore_and_compare(&pair(Relay::ByTerm).invariant(answered(track)));
     assert_eq!(explored.recovers, [("answered", 6)], "{}", explored.verdict);
+}
+
+#[test]
+fn an_old_timer_may_precede_a_shorter_one_that_is_first_set_after_faults_stop() {
+    let mut scenario = pair(Relay::Expiring).invariant(answered(track));
+    scenario.depth = Some(1);
+    assert_eq!(explore_and_compare(&scenario).verdict.exit_code(), VIOLATED);
 }
 
 #[test]
