@@ -40,6 +40,11 @@ mod protocols;
 mod random_protocols;
 #[cfg(thorough)]
 mod recovery;
+#[cfg(not(thorough))]
+mod recovery {
+    mod compare;
+    mod random;
+}
 #[cfg(thorough)]
 mod reductions;
 mod refinement;

@@ -1,5 +1,6 @@
 //! `Invariant::recovers`: after faults stop, every fair schedule reaches a good state.
 
+mod compare;
 mod in_flight;
 #[path = "../../examples/unfair_lock.rs"]
 mod lock;
@@ -10,11 +11,12 @@ mod soundness;
 mod stability;
 mod witnesses;
 
+use compare::explore_and_compare;
 use lock::Lock;
 use protocols::{Commit, FIRST, Ill, Party, Ring, StaleLog, Trap, Vote};
 use splitbrain::counterexample::Counterexample;
-use splitbrain::explain::{RenderedTrace, render};
-use splitbrain::explore::{Exploration, Fingerprint, Found, Limits};
+use splitbrain::explain::render;
+use splitbrain::explore::{Fingerprint, Limits};
 use splitbrain::settings::TimerBound;
 use splitbrain::testing::Checked;
 use splitbrain::{
@@ -24,43 +26,9 @@ use splitbrain::{
 
 use crate::golden::{pin, pin_case};
 use crate::support::{require, run_search};
-use crate::threads::explore_on_any_threads;
 
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
 const CRASH_AND_RESTART: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
-
-/// Explores with both searches, with symmetry reduction and on several threads, all of which must
-/// agree.
-fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
-    let search = |plain: bool, threshold: usize| {
-        let limits = Limits { plain, by_name: Some(threshold), ..Limits::default() };
-        run_search(scenario, &limits)
-    };
-    let (plain, fast) = (search(true, usize::MAX), search(false, usize::MAX));
-    assert_eq!(fast.verdict, plain.verdict);
-    let rendered = |found: &Found<P>| render(scenario, &found.trace, Some(&found.invariant));
-    // A fair loop is built greedily, so a renamed one may be longer and lose to another run.
-    let loops = fast.found.first().is_some_and(|found| ends_in_loop(&rendered(found)));
-    let found = |explored: &Exploration<P>| {
-        let ends = explored.found.iter().filter(|_| !loops);
-        let traces: Vec<usize> = ends.map(|found| rendered(found).steps.len()).collect();
-        (explored.verdict.exit_code(), explored.recovers.clone(), traces, explored.states)
-    };
-    assert_eq!(found(&search(false, 0)), found(&fast));
-    for threshold in [Some(usize::MAX), Some(0)] {
-        // Batches change the order of the search, and so perhaps the run that it reports.
-        let batched =
-            explore_on_any_threads(scenario, &Limits { by_name: threshold, ..Limits::default() });
-        assert_eq!(batched.verdict.exit_code(), fast.verdict.exit_code(), "{}", batched.verdict);
-        assert_eq!(batched.recovers, fast.recovers);
-    }
-    fast
-}
-
-/// Returns whether a trace ends in a loop: only then does its last remark have a step number.
-fn ends_in_loop(trace: &RenderedTrace) -> bool {
-    trace.remarks.last().is_some_and(|(_, remark)| remark.contains(char::is_numeric))
-}
 
 /// Returns the diagram of a counterexample after saving, loading and replaying it.
 #[track_caller]

@@ -1,0 +1,116 @@
+//! Compares `recovers`, `responds` and `stabilizes` with a brute-force search on random protocols.
+//!
+//! For more cases, run `THOROUGH=1 PROPTEST_CASES=100000 cargo test --release recovery::random`.
+
+mod brute_force;
+mod tables;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use brute_force::Outcome;
+use splitbrain::engine::{Replay, replay};
+use splitbrain::explain::{StepKind, render};
+use splitbrain::explore::{Exploration, Limits, Symmetry};
+use splitbrain::report::RecoveryBound;
+use splitbrain::{Verdict, Violation};
+use tables::{Case, Property, Tables};
+
+use super::compare::{ends_in_loop, explore_and_compare};
+use crate::support::run_search;
+
+/// The number of random protocols for each property, unless `PROPTEST_CASES` is set.
+const THOROUGH_CASES: u32 = 500;
+const QUICK_CASES: u32 = 12;
+
+#[test]
+fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
+    compare_cases(Property::Recovers, &[]);
+}
+
+#[test]
+fn responds_agrees_with_a_brute_force_search_on_random_protocols() {
+    compare_cases(Property::Responds, &["vacuous"]);
+}
+
+#[test]
+fn stabilizes_agrees_with_a_brute_force_search_on_random_protocols() {
+    compare_cases(Property::Stabilizes, &[]);
+}
+
+/// Compares many cases, among which the usual results and the `special` ones must all occur.
+fn compare_cases(property: Property, special: &[&str]) {
+    let cases = crate::cases(if crate::thorough() { THOROUGH_CASES } else { QUICK_CASES });
+    let mut seen: BTreeMap<&str, u32> = BTreeMap::new();
+    for number in 0..cases {
+        for result in compare_case(property, number) {
+            *seen.entry(result).or_default() += 1;
+        }
+    }
+    println!("{property:?}: {seen:?}");
+    let mut expected = ["holds", "ends", "loops", "unknown", "symmetric"].iter().chain(special);
+    assert!(cases < THOROUGH_CASES || expected.all(|result| seen.contains_key(result)));
+}
+
+/// Returns the kind of result, and "symmetric" if symmetry reduction applied.
+fn compare_case(property: Property, number: u32) -> BTreeSet<&'static str> {
+    let case = Case::new(property, number);
+    let (scenario, expected) = (case.scenario(), case.decide());
+    let mut results = BTreeSet::new();
+    for (plain, symmetry, threads) in
+        [(true, false, 1), (false, false, 2), (false, true, 1), (false, true, 2)]
+    {
+        let by_name = Some(if symmetry { 0 } else { usize::MAX });
+        let limits =
+            Limits { plain, by_name, threads, force_parallel: threads > 1, ..Limits::default() };
+        let explored = run_search(&scenario, &limits);
+        results.insert(assert_agrees(number, &case, &explored, &expected));
+        if matches!(explored.searched.symmetry, Symmetry::Found { .. }) {
+            results.insert("symmetric");
+        }
+    }
+    // This compares the reported runs too, which symmetry may change. It is slow.
+    if number.is_multiple_of(8) && !results.contains("symmetric") {
+        assert_agrees(number, &case, &explore_and_compare(&scenario), &expected);
+    }
+    results
+}
+
+fn assert_agrees(
+    number: u32,
+    case: &Case,
+    explored: &Exploration<Tables>,
+    expected: &Outcome,
+) -> &'static str {
+    let text =
+        format!("case {number}: expected {expected:?}, found {}\n{case:?}", explored.verdict);
+    match (&explored.verdict, expected) {
+        (Verdict::Holds { covered }, Outcome::Within(_) | Outcome::Stable) => {
+            let (_, bound) = explored.searched.facts.recovery[0];
+            match bound {
+                RecoveryBound::Timeouts { max, .. } => {
+                    assert_eq!(Outcome::Within(max), *expected, "{text}")
+                }
+                _ => assert_eq!(Outcome::Stable, *expected, "{text}"),
+            }
+            assert!(covered.contains(&bound.to_string()), "{text}");
+            "holds"
+        }
+        (Verdict::Violated { reason, .. }, Outcome::Never { ends, loops }) => {
+            let (scenario, trace) = (case.scenario(), &explored.found[0].trace);
+            let violation = Violation { invariant: "well".to_string(), reason: reason.clone() };
+            let replayed = replay(&scenario, trace, Some("well"));
+            assert_eq!(replayed, Replay::Breaks { steps: trace.len(), violation }, "{text}");
+            let rendered = render(&scenario, trace, Some("well"));
+            let loses = rendered.steps.iter().any(|step| step.kind == StepKind::Drop);
+            assert!(!loses || case.despite_loss || case.faults[2] > 0, "{text}\n{rendered:#?}");
+            let (is_possible, result) =
+                if ends_in_loop(&rendered) { (loops, "loops") } else { (ends, "ends") };
+            assert!(is_possible, "{text}");
+            result
+        }
+        (Verdict::Inconclusive { .. }, Outcome::Unknown) => "unknown",
+        (Verdict::Holds { .. } | Verdict::Inconclusive { .. }, Outcome::StableIfFair) => "either",
+        (Verdict::Vacuous { .. }, Outcome::Vacuous) => "vacuous",
+        _ => panic!("{text}"),
+    }
+}
