@@ -34,6 +34,14 @@ const ALSO_VIOLATED: &[(&str, &str, &str, &str, Settings<'_>)] = &[
     ("replicated_lock", "store-linearizable", "no-fencing", "reads", &[("servers", 1)]),
     ("crdt", "merge-laws", "merge-sum", "g-counter", &[]),
     ("crdt", "strong-list", "erase-orphans", "sequence", &[]),
+    ("two_phase_commit", "transaction-decided", "waits-for-lost-votes", "crash", &[]),
+    (
+        "election",
+        "stable-leader",
+        "bully-only-answers",
+        "bully-stable",
+        &[("callers", 2), ("crashes", 0), ("restarts", 0)],
+    ),
     ("chain", "whole-in-the-end", "no-resend", "return", &[]),
 ];
 
@@ -128,6 +136,8 @@ fn by_frozen_nodes() -> Vec<Name> {
     seen.extend(failing(&lock, &["leader-append-only"]));
 
     seen.extend(failing(&frozen(&RaftTextbookModel, "election"), &["leader-in-the-end"]));
+    seen.extend(failing(&frozen(&RaftModel, "stable"), &["stable-leader"]));
+    seen.extend(failing(&frozen(&multi_paxos::MultiPaxosModel, "stable"), &["stable-leader"]));
     seen
 }
 

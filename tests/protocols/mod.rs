@@ -21,6 +21,7 @@ mod raft_extensions;
 mod raft_membership;
 mod raft_textbook;
 mod replicated_lock;
+mod stability;
 mod swim;
 mod two_phase_commit;
 mod wide;

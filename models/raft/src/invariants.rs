@@ -83,6 +83,19 @@ pub fn leader_after_recovery<S: StateMachine>() -> Invariant<Raft<S>> {
     })
 }
 
+/// After faults stop, a leader eventually keeps its majority ([`Invariant::stabilizes`]). A majority
+/// leaves the old term before it elects a new leader, so every change of leader interrupts this.
+pub(super) fn stable_leader<S: StateMachine>() -> Invariant<Raft<S>> {
+    Invariant::<Raft<S>>::stabilizes(
+        "stable-leader",
+        "Without further faults, some server eventually leads a majority forever.",
+        RecoveryConfig::default(),
+        Span::seconds(10),
+        |_, nodes| can_commit(nodes),
+    )
+    .despite_loss()
+}
+
 /// Checks that some server leads a majority.
 ///
 /// # Errors

@@ -64,11 +64,12 @@ mod refinement;
 mod replication;
 mod scenarios;
 mod state;
+mod terms;
 
 use std::ops::Range;
 
 use splitbrain::play::StateView;
-use splitbrain::{NodeId, Outbox, Protocol, Span, Summary, data};
+use splitbrain::{NodeId, Outbox, Protocol, Span, Summary, Terms, data};
 
 use self::extensions::ignores_extension;
 use self::replication::{on_rejected, send_heartbeats};
@@ -384,6 +385,15 @@ impl<S: StateMachine> Protocol for Raft<S> {
             Input::Read(request) => self.on_read(state, request, out),
             Input::Transfer(to) => self.start_transfer(state, to, out),
         }
+    }
+
+    fn terms_in_state(&self, state: &mut State<S>, terms: &mut Terms<'_>) {
+        terms.current(&mut state.term.0);
+        state.log.visit_terms(terms);
+    }
+
+    fn terms_in_message(&self, message: &mut Message<S>, terms: &mut Terms<'_>) {
+        terms::visit_message(message, terms);
     }
 
     /// Keeps the term, vote, log and snapshot (Figure 2, *Persistent state*), and resets the rest.

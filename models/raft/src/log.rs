@@ -2,9 +2,10 @@
 
 use super::members::Configuration;
 use super::state::Term;
+use super::terms::visit_entries;
 use crate::parts::machine::Request;
 use crate::parts::segments::Segments;
-use splitbrain::data;
+use splitbrain::{Terms, data};
 
 /// A log index, from 1. Index 0 precedes the first entry.
 #[data(Copy, Default, Saved)]
@@ -108,6 +109,12 @@ impl<C: Clone> Log<C> {
     /// Returns the description of the discarded prefix.
     pub fn base(&self) -> &Base {
         &self.base
+    }
+
+    /// Visits the terms of the base and of all entries.
+    pub(super) fn visit_terms(&mut self, terms: &mut Terms<'_>) {
+        terms.recorded(&mut self.base.term.0);
+        visit_entries(&mut self.entries, terms);
     }
 
     /// Returns the index of the last entry; 0 in an empty log.

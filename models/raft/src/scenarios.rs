@@ -72,6 +72,8 @@ scenarios! {
     struct Setup {
         /// Whether to check recovery after faults stop.
         recovery: bool = false,
+        /// Whether to check that a leader lasts after faults stop.
+        stability: bool = false,
         /// Builds the simulation settings.
         simulation: fn() -> SimulationConfig<Counter> = simulation,
         /// The steps that precede the scenario.
@@ -99,6 +101,8 @@ scenarios! {
     /// servers are enough.
     explore "retry" { nodes: 2, turns: [1], commands: 2, retries: 1 }
         => { goals: &[command_committed, command_twice_in_log] },
+    /// An election and a crash. After faults stop, heartbeats keep one leader in office.
+    explore "stable" { elections: 1, crashes: 1 } => { stability: true, goals: &[] },
     /// Three elections at any servers and a command at any leader.
     wide "wide" { elections: 3, commands: 1 } => { goals: &[second_leader, command_committed] },
     /// Five servers: two elections, a command and a crash, at any of them.
@@ -159,6 +163,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .with_clients(scripts(request)?)
         .with_invariants(invariants::all(Total(0)))
         .invariant_if(Setup::new(request).recovery, invariants::leader_after_recovery())
+        .invariant_if(Setup::new(request).stability, invariants::stable_leader())
         .invariant_if(request.get("check-quorum") == 1, no_unheard_leader())
         .with_prefix(Setup::new(request).prefix.map(prefix))
         .goal(leader_elected())

@@ -1,7 +1,9 @@
 //! The invariants and goals of an election.
 
 use splitbrain::invariants::InvariantResult;
-use splitbrain::{Goal, Invariant, Node, NodeId, Nodes, Observed, RecoveryConfig, data, violated};
+use splitbrain::{
+    Goal, Invariant, Node, NodeId, Nodes, Observed, RecoveryConfig, Units, data, violated,
+};
 
 use super::{Election, Epoch, Event, Standing, State, live_status};
 
@@ -144,27 +146,49 @@ pub(super) fn eventual_leader() -> Invariant<Election> {
         "leader-in-the-end",
         "After crashes stop, all live nodes eventually know the same live leader.",
         RecoveryConfig::default(),
+        |_, nodes| common_leader(nodes),
+    )
+}
+
+/// The leader lasts. This is not for the anonymous ring, whose random ids may tie forever.
+pub(super) fn stable_leader() -> Invariant<Election> {
+    Invariant::<Election>::stabilizes(
+        "stable-leader",
+        "After crashes stop, all live nodes eventually keep the same live leader, if any of them \
+         has joined an election.",
+        RecoveryConfig::default(),
+        10.s(),
         |_, nodes| {
-            let mut known: Option<KnownLeader> = None;
-            let live = nodes.iter().enumerate().filter_map(|(index, node)| {
-                let (me, status) = live_status(index, node)?;
-                Some((me, KnownLeader::new(me, node, status)))
-            });
-            for (me, belief) in live {
-                match belief {
-                    Some(belief) if belief.is_down(nodes) => {
-                        return violated(format!("{me} knows {belief} to lead, which is down"));
-                    }
-                    Some(belief) if *known.get_or_insert(belief) == belief => {}
-                    Some(belief) => {
-                        return violated(format!("{me} knows another leader: {belief}"));
-                    }
-                    None => return violated(format!("{me} knows no leader")),
-                }
+            let mut live = nodes.iter().enumerate().filter_map(|(at, node)| live_status(at, node));
+            if live.all(|(_, status)| status == Standing::Outside) {
+                Ok(())
+            } else {
+                common_leader(nodes)
             }
-            Ok(())
         },
     )
+}
+
+/// Checks that all live nodes know the same live leader.
+fn common_leader(nodes: &Nodes<Election>) -> InvariantResult {
+    let mut known: Option<KnownLeader> = None;
+    let live = nodes.iter().enumerate().filter_map(|(index, node)| {
+        let (me, status) = live_status(index, node)?;
+        Some((me, KnownLeader::new(me, node, status)))
+    });
+    for (me, belief) in live {
+        match belief {
+            Some(belief) if belief.is_down(nodes) => {
+                return violated(format!("{me} knows {belief} to lead, which is down"));
+            }
+            Some(belief) if *known.get_or_insert(belief) == belief => {}
+            Some(belief) => {
+                return violated(format!("{me} knows another leader: {belief}"));
+            }
+            None => return violated(format!("{me} knows no leader")),
+        }
+    }
+    Ok(())
 }
 
 /// The election messages that each node has forwarded in its current epoch. It drops those of

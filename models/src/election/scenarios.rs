@@ -62,6 +62,8 @@ scenarios! {
     struct Setup {
         /// The algorithm.
         family: Family = Family::Bully,
+        /// Whether to check that a leader lasts after faults stop.
+        stability: bool = false,
     }
 
     /// The leader crashes, and the next lower node takes over.
@@ -72,6 +74,8 @@ scenarios! {
     explore "bully-return" { crashes: 1, restarts: 1, mortal: 1 },
     /// The leader crashes, and so does its successor.
     explore "bully-crashes" { crashes: 2, retries: 1, mortal: 2 },
+    /// The leader crashes and restarts. After that, all nodes keep one leader.
+    explore "bully-stable" { crashes: 1, restarts: 1, mortal: 1 } => { stability: true },
     /// All nodes call an election at once, and one id completes the ring.
     explore "ring" { callers: 3 } => { family: Family::Ring },
     /// Ids descend along the ring: they are forwarded until they meet a higher one, and are
@@ -81,6 +85,10 @@ scenarios! {
     explore "ring-crash" { callers: 3, crashes: 1 } => { family: Family::Ring },
     /// A node crashes and restarts, so the ring changes twice.
     explore "ring-return" { callers: 1, crashes: 1, restarts: 1 } => { family: Family::Ring },
+    /// A node of a descending ring crashes during an election. After that, the others keep one
+    /// leader.
+    explore "ring-stable" { callers: 3, crashes: 1, order: [3, 2, 1] }
+        => { family: Family::Ring, stability: true },
     /// All nodes call an election and choose one of two random ids.
     explore "randomized" { callers: 3 } => { family: Family::Randomized },
     /// Two nodes call two elections each, and choose one of three random ids.
@@ -144,7 +152,9 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
         }
         Algorithm::Randomized { .. } => randomized(scenario, request)?,
     };
-    Ok(scenario.with_goals(goals(request, algorithm)))
+    Ok(scenario
+        .invariant_if(Setup::new(request).stability, invariants::stable_leader())
+        .with_goals(goals(request, algorithm)))
 }
 
 /// Returns the algorithm of the requested scenario.

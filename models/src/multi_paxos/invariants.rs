@@ -6,7 +6,7 @@ use splitbrain::engine::Data;
 use splitbrain::invariants::Agreement;
 use splitbrain::{
     Goal, Invariant, InvariantError, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig,
-    data, violated,
+    Units, data, violated,
 };
 
 use super::MultiPaxos;
@@ -305,6 +305,26 @@ pub(crate) fn eventually_executed<S: StateMachine>() -> Invariant<MultiPaxos<S>>
             }
         },
     )
+}
+
+/// Elections eventually stop.
+pub(super) fn stable_leader<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
+    Invariant::<MultiPaxos<S>>::stabilizes(
+        "stable-leader",
+        "Without further faults, some replica eventually leads with the highest ballot forever.",
+        RecoveryConfig::default(),
+        10.s(),
+        |_, nodes| {
+            let running = || nodes.iter().filter(|node| node.up).map(|node| &node.state);
+            let highest = running().map(|state| state.promised).max();
+            if running().any(|state| state.leads() && Some(state.promised) == highest) {
+                Ok(())
+            } else {
+                violated("nobody leads with the highest ballot")
+            }
+        },
+    )
+    .despite_loss()
 }
 
 /// Some replica leads.

@@ -56,7 +56,7 @@ pub(crate) mod scenarios;
 mod state;
 
 use splitbrain::play::StateView;
-use splitbrain::{NodeId, Outbox, Protocol, Span, data};
+use splitbrain::{NodeId, Outbox, Protocol, Span, Terms, data};
 
 use crate::parts::ballot::Ballot;
 use crate::parts::machine::{Applied, Request, Seen, StateMachine};
@@ -276,6 +276,32 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
                 | Message::Learn { .. }
                 | Message::Forward(_),
             ) => false,
+        }
+    }
+
+    fn terms_in_state(&self, state: &mut State<S>, terms: &mut Terms<'_>) {
+        terms.current(&mut state.promised.round);
+        state.accepted.visit_rounds(terms);
+        if let Role::Candidate { reported, .. } = &mut state.role {
+            reported.visit_rounds(terms);
+        }
+    }
+
+    fn terms_in_message(&self, message: &mut Self::Message, terms: &mut Terms<'_>) {
+        match message {
+            Message::Promise { ballot, accepted } => {
+                terms.current(&mut ballot.round);
+                accepted.visit_rounds(terms);
+            }
+            Message::Prepare { ballot, .. }
+            | Message::Accept { ballot, .. }
+            | Message::Accepted { ballot, .. }
+            | Message::Preempted { by: ballot }
+            | Message::Heartbeat { ballot, .. } => terms.current(&mut ballot.round),
+            Message::Chosen { .. }
+            | Message::Learn { .. }
+            | Message::Learned { .. }
+            | Message::Forward(_) => {}
         }
     }
 

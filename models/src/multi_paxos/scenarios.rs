@@ -75,6 +75,8 @@ scenarios! {
     struct Setup {
         /// Whether to check recovery after faults stop. In the larger scenarios it takes too long.
         recovery: bool = false,
+        /// Whether to check that a leader lasts after faults stop.
+        stability: bool = false,
         /// Whether the goal is the response to a forwarded command.
         forwards: bool = false,
         /// The steps that precede the scenario.
@@ -108,6 +110,8 @@ scenarios! {
     /// n1. Each message arrives at most once.
     explore "crash" { turns: [1, 2], commands: 1, at: [1], crashes: 1, set-links: 0 }
         => { recovery: true, goals: &[answered, taken_over, restarted] },
+    /// An election and a crash. After faults stop, heartbeats keep one leader in office.
+    explore "stable" { elections: 1, crashes: 1 } => { stability: true, goals: &[] },
     /// Two candidates and two commands, at any replicas: `deep` with a reduced search.
     wide "wide" { elections: 2, commands: 2 } => { goals: &[answered, second_leader, taken_over] },
     /// Two candidates at any replicas and two commands.
@@ -146,6 +150,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .shrinks_to(nodes.min(3) as usize)
         .with_prefix(Setup::new(request).prefix.map(prefix))
         .invariant_if(Setup::new(request).recovery, invariants::eventually_executed())
+        .invariant_if(Setup::new(request).stability, invariants::stable_leader())
         .with_goals(goals(request)))
 }
 

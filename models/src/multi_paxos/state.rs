@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use splitbrain::{ClientId, NodeId, data};
+use splitbrain::{ClientId, NodeId, Terms, data};
 
 use crate::parts::ballot::Ballot;
 use crate::parts::machine::{Applied, Request, Serial, StateMachine};
@@ -90,6 +90,15 @@ impl<T> Slots<T> {
 
     fn search(&self, slot: Slot) -> Result<usize, usize> {
         self.0.binary_search_by_key(&slot, |(key, _)| *key)
+    }
+}
+
+impl<C> Slots<Proposal<C>> {
+    /// Declares the rounds of the proposals as recorded terms.
+    pub(super) fn visit_rounds(&mut self, terms: &mut Terms<'_>) {
+        for (_, proposal) in &mut self.0 {
+            terms.recorded(&mut proposal.ballot.round);
+        }
     }
 }
 

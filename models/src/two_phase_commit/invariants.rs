@@ -1,7 +1,9 @@
 //! The invariants and goals of the transaction.
 
 use splitbrain::invariants::Agreement;
-use splitbrain::{Goal, Invariant, NodeId, Nodes, Observed, RecoveryConfig, violated};
+use splitbrain::{
+    Goal, Invariant, NodeId, Nodes, Obligations, Observed, RecoveryConfig, data, violated,
+};
 
 use super::atomic_commit::AtomicCommit;
 pub(super) use super::atomic_commit::{aborted, all_said_yes, committed};
@@ -66,6 +68,25 @@ pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
             }
         },
     )
+}
+
+/// The yes vote of a participant, which holds its locks until a decision answers it.
+#[data]
+struct YesVote(NodeId);
+
+/// The transaction is decided wherever it was prepared, even at a participant that has crashed.
+pub(super) fn transaction_decided() -> Invariant<TwoPhaseCommit> {
+    Invariant::<TwoPhaseCommit>::responds(
+        "transaction-decided",
+        "If crashed nodes restart, every participant that votes yes eventually commits or aborts.",
+        RecoveryConfig::default(),
+        |votes: &mut Obligations<YesVote>, observed| match *observed {
+            Observed::Event { node, event: Event::SaidYes, .. } => votes.open(YesVote(node)),
+            Observed::Event { node, event: Event::Decided(_), .. } => votes.close(&YesVote(node)),
+            Observed::Input { .. } | Observed::Crash { .. } | Observed::Restart { .. } => {}
+        },
+    )
+    .despite_loss()
 }
 
 /// The participants abort without the coordinator.

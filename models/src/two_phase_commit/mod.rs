@@ -26,7 +26,8 @@
 //! Bernstein et al. give five conditions for atomic commitment. The first three are the first three
 //! invariants. The fourth requires a commit if all vote yes and nothing fails; the goal `committed`
 //! checks that this is possible. The fifth is `outcome-known`: once all failures are repaired,
-//! every participant eventually learns the outcome.
+//! every participant eventually learns the outcome. With restarts, `transaction-decided` also
+//! follows each yes vote to its decision, so that a participant cannot forget the transaction.
 //!
 //! Not modelled:
 //! - The transaction's work and locks: a participant votes nondeterministically.

@@ -66,6 +66,10 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TwoPhaseCommit>, Stri
         .invariant(invariants::final_decision())
         .invariant(invariants::all_said_yes(participants))
         .invariant_if(Setup::new(request).recovery, invariants::outcome_known())
+        .invariant_if(
+            Setup::new(request).recovery && request.get("restarts") > 0,
+            invariants::transaction_decided(),
+        )
         .with_goals(goals(request)))
 }
 
