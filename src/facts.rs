@@ -176,7 +176,7 @@ impl fmt::Display for RecoveryBound {
             InFlightLoss::All => ", with the messages in flight delivered or all lost",
         };
         match *self {
-            Self::Stable { loss } => write!(f, "eventually stays true{}", describe(loss)),
+            Self::Stable { loss } => write!(f, "stabilizes{}", describe(loss)),
             Self::Timeouts { max, loss } => {
                 let within = if long { "holds within" } else { "within at most" };
                 let cases = loss.map_or("", describe);

@@ -129,8 +129,9 @@ fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
     let recovers = scenario.has_invariant(InvariantKind::Recovers)
         || scenario.has_invariant(InvariantKind::Converges);
     if scenario.invariants.iter().any(|invariant| invariant.is_stability()) {
-        notes.push("stability assumes that messages take no time after faults stop, and that timers keep to \
-             their delays".to_string());
+        notes.push(
+            "stability assumes instant messages, and timers that keep their delays".to_string(),
+        );
     } else if recovers {
         notes.push(
             "after faults stop, messages arrive before timeouts, and recovering once is enough"
