@@ -92,7 +92,6 @@ pub(super) fn longest_recovery(
     origins: &Origins<'_>,
     limit: &mut RecoveryLimit<'_>,
 ) -> Result<Option<u32>, String> {
-    graph.parts.timings.merges_ages = true;
     loop {
         let mut search = DepthFirst {
             visited: graph.worlds.empty_like(),
@@ -108,7 +107,6 @@ pub(super) fn longest_recovery(
             Ok(()) => return Ok(Some(search.timeouts)),
             Err(Stop::Limit(reason)) => return Err(reason),
             Err(Stop::NeedsGraph) if graph.parts.terms.take_invalidated() => {}
-            Err(Stop::NeedsGraph) if graph.parts.timings.take_invalidated() => {}
             Err(Stop::NeedsGraph) => return Ok(None),
         }
     }
@@ -244,10 +242,7 @@ impl DepthFirst<'_, '_> {
 
     fn check_merges(&self) -> Result<(), Stop> {
         let terms = &self.graph.parts.terms;
-        if terms.merged_wrongly()
-            || terms.refuted.is_some()
-            || self.graph.parts.timings.merged_wrongly()
-        {
+        if terms.merged_wrongly() || terms.refuted.is_some() {
             Err(Stop::NeedsGraph)
         } else {
             Ok(())

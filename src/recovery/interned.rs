@@ -33,6 +33,9 @@ pub(super) const SHARED_IDS: usize = 2;
 /// The number of the first client among the senders of messages.
 const FIRST_CLIENT: u16 = 256;
 
+/// The id of a local state, and an action in it.
+type Call = (u32, RecoveryAction);
+
 /// An action with the index of its node.
 pub(super) type NodeAction = (usize, RecoveryAction);
 
@@ -167,7 +170,7 @@ pub(crate) struct InternedParts<'a> {
     /// [link](Self::link).
     is_up: Vec<bool>,
     links: Vec<(NodeId, u16)>,
-    calls: Vec<((u32, RecoveryAction), Arc<[RecoveryOutcome]>)>,
+    calls: Vec<(Call, Arc<[RecoveryOutcome]>)>,
     /// By local state and the code of an action: the index in `calls`.
     call_indices: PairMap,
     pub(super) timings: Timings,
@@ -474,8 +477,8 @@ impl<'a> InternedParts<'a> {
                     && self.call_indices.get(key[to.index()], deliver.code()).is_some()
                 {
                     actions.push((to.index(), deliver));
-                } else {
-                    actions.extend(self.delivery_action(key, message, deferred));
+                } else if let Some(action) = self.delivery_action(key, message, deferred) {
+                    actions.push(action);
                 }
             }
         }

@@ -162,7 +162,9 @@ impl InternedParts<'_> {
                 let state = LazyCell::new(unpack);
                 for (to, &slot) in slots.iter().enumerate() {
                     if let Some(Range { start, end }) = self.origins.slot(to, slot).messages {
-                        messages.extend(&self.origins.mailboxes[start as usize..end as usize]);
+                        messages.extend_from_slice(
+                            &self.origins.mailboxes[start as usize..end as usize],
+                        );
                         continue;
                     }
                     let first = messages.len();

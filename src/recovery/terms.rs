@@ -264,7 +264,7 @@ impl InternedParts<'_> {
         below.shared_sort();
         below.dedup();
         let has_gap = min != below.len() as u64 + 1;
-        Ok(has_gap.then(|| (TermChange::Down(min, below), has_zero)))
+        Ok(has_gap.then_some((TermChange::Down(min, below), has_zero)))
     }
 
     /// Checks that a handler gives the same result, with higher terms, when it is called with

@@ -67,12 +67,6 @@ pub(super) struct Timings {
     /// Whether a loop of zones can pass over a timer forever, because some delay may be zero or has
     /// no upper bound.
     pub(super) may_starve: bool,
-    /// Whether a timer that was set before faults stopped counts as just set, if no known delay is
-    /// certainly shorter than its own. The difference then has no effect, but would split states.
-    pub(super) merges_ages: bool,
-    /// The least `most` of any delay so far, and the greatest `least` of a timer that was merged.
-    shortest: Span,
-    longest_merged: Span,
 }
 
 impl Timings {
@@ -85,9 +79,6 @@ impl Timings {
             results: PairMap::default(),
             value_bytes: 0,
             may_starve: false,
-            merges_ages: false,
-            shortest: Delay::ANY.most,
-            longest_merged: Span::ZERO,
         }
     }
 
@@ -96,29 +87,14 @@ impl Timings {
     }
 
     pub(super) fn intern_change(&mut self, change: TimerChange) -> u32 {
-        for source in &change.timers {
-            if let TimerSource::Set(delay) | TimerSource::Running(delay) = source {
-                let is_open = delay.least == Span::ZERO || micros(delay.most) == UNBOUNDED;
-                self.may_starve |= is_open && self.rules.is_stability();
-                self.shortest = self.shortest.min(delay.most);
-            }
-        }
+        self.may_starve |= self.rules.is_stability()
+            && change.timers.iter().any(|source| match source {
+                TimerSource::Kept(_) => false,
+                TimerSource::Set(delay) | TimerSource::Running(delay) => {
+                    delay.least == Span::ZERO || micros(delay.most) == UNBOUNDED
+                }
+            });
         self.changes.insert_full(change).0 as u32
-    }
-
-    /// Whether a shorter delay has appeared since ages were [merged](Self::merges_ages).
-    pub(super) fn merged_wrongly(&self) -> bool {
-        self.shortest < self.longest_merged
-    }
-
-    /// Returns whether ages were merged wrongly. If so, the caller must discard its states.
-    pub(super) fn take_invalidated(&mut self) -> bool {
-        let was_wrong = self.merged_wrongly();
-        if was_wrong {
-            self.results = PairMap::default();
-            self.longest_merged = Span::ZERO;
-        }
-        was_wrong
     }
 
     pub(super) fn change(&self, change: u32) -> &TimerChange {
@@ -147,7 +123,7 @@ impl Timings {
 
     fn apply(&mut self, timing: u32, change: u32, held: &[(usize, Delay)]) -> u32 {
         let before = &self.timings[timing as usize];
-        let TimerChange { node, fired, timers } = &self.changes[change as usize];
+        let TimerChange { node, fired, timers } = self.change(change);
         let first = before.owners.partition_point(|owner| owner < node);
         let own = first..before.owners.partition_point(|owner| owner <= node);
         let kept = |position: usize| match held.iter().find(|held| held.0 == position) {
@@ -168,10 +144,6 @@ impl Timings {
             let age = |source: &TimerSource| match *source {
                 TimerSource::Kept(old) => before.values[old as usize] + i64::from(fired.is_some()),
                 TimerSource::Set(_) => 0,
-                TimerSource::Running(delay) if self.merges_ages && delay.least <= self.shortest => {
-                    self.longest_merged = self.longest_merged.max(delay.least);
-                    0
-                }
                 TimerSource::Running(_) => SET_BEFORE_RECOVERY,
             };
             sources.iter().map(age).collect()

@@ -13,7 +13,7 @@ use super::{
     CRASH, CRASH_AND_RESTART, HOLDS, INCONCLUSIVE, VIOLATED, explore_and_compare, saved_diagram,
 };
 use crate::golden::pin_case;
-use crate::support::run_search;
+use crate::support::{require, run_search};
 
 const BACK: NodeId = NodeId(0);
 const FRONT: NodeId = NodeId(1);
@@ -202,6 +202,21 @@ fn symmetry_hides_no_node_that_differs_only_in_its_response() {
         let explored = run_search(&scenario, &Limits { by_name: Some(0), ..Limits::default() });
         assert_eq!(explored.verdict.exit_code(), if except < 3 { VIOLATED } else { HOLDS });
         assert!(except < 3 || matches!(explored.searched.symmetry, Symmetry::Found { .. }));
+    }
+}
+
+#[test]
+fn symmetry_hides_no_node_that_only_the_predicate_singles_out() {
+    for node in 0..4 {
+        let idle = Invariant::<Relay>::recovers_capturing(
+            "idle",
+            "",
+            RecoveryConfig::default(),
+            move |_, nodes| require(nodes[node].state.open.is_empty(), "it has a request"),
+        );
+        let scenario = cluster(Relay::Immediate, 4, To::Any).invariant(idle);
+        let explored = run_search(&scenario, &Limits { by_name: Some(0), ..Limits::default() });
+        assert_eq!(explored.verdict.exit_code(), VIOLATED, "n{node}");
     }
 }
 

@@ -73,19 +73,40 @@ impl Values<'_> {
         proof.check_queries()?;
         let nodes = proof.nodes;
         let mut known = Interned::default();
+        let mut renamed = Vec::new();
         for (tuple, status) in recovery.statuses() {
-            let renamed = |renaming: u16| {
-                let mut renamed = vec![0; tuple.len()];
-                for (index, &node) in tuple.iter().enumerate() {
-                    renamed[group.node(renaming, index)] = nodes.image(group, 0, node, renaming);
-                }
-                renamed
+            let image = |renaming: u16, to: usize| {
+                nodes.image(group, 0, tuple[group.node(group.inverse(renaming), to)], renaming)
             };
-            let all: Vec<Vec<u32>> = (0..group.len() as u16).map(renamed).collect();
-            let (_, is_new) =
-                known.add(all.iter().min().expect("the group has the identity").clone());
-            if is_new && all.iter().any(|tuple| recovery.status(tuple) != status) {
-                return Err("the recovery invariant depends on the names of nodes".to_string());
+            // The renamings that give the least image, which identifies the orbit.
+            let mut best = Vec::from_iter(0..group.len() as u16);
+            let mut least = Vec::with_capacity(tuple.len());
+            for to in 0..tuple.len() {
+                renamed.clear();
+                renamed.extend(best.iter().map(|&renaming| image(renaming, to)));
+                let min = *renamed.iter().min().expect("the group has the identity");
+                let mut images = renamed.iter();
+                best.retain(|_| images.next() == Some(&min));
+                least.push(min);
+            }
+            if !known.add(least).1 {
+                continue;
+            }
+            // Those renamings also agree after any further one, so each image is evaluated once.
+            let mut is_done = vec![false; group.len()];
+            for further in 0..group.len() as u16 {
+                let renaming = group.product(further, best[0]);
+                if is_done[usize::from(renaming)] {
+                    continue;
+                }
+                for &same in &best {
+                    is_done[usize::from(group.product(further, same))] = true;
+                }
+                renamed.clear();
+                renamed.extend((0..tuple.len()).map(|to| image(renaming, to)));
+                if renamed != tuple && recovery.status(&renamed) != status {
+                    return Err("the recovery invariant depends on the names of nodes".to_string());
+                }
             }
         }
         Ok(())
