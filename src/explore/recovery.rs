@@ -66,6 +66,7 @@ pub(super) fn check_recovery<'a>(
         let result = loop {
             let main = RecoverySize { states: search.states(), bytes: search.bytes() };
             let result = recovery.check(
+                main.states,
                 &origins,
                 &mut limit_callback(invariant.name, main, limits, &mut results.stop, observer),
             );

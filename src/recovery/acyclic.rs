@@ -12,7 +12,7 @@ use crate::recovery::graph::{Graph, ORIGIN_BATCH, RecoveryStatus};
 use crate::recovery::interned::{InFlightFate, Key, NodeAction};
 use crate::recovery::lookahead::{Lookups, StepLabel};
 use crate::recovery::tables::KeySet;
-use crate::recovery::{FIRST_ANALYSIS, MAX_STATES, Origins, RecoveryLimit, RecoverySize};
+use crate::recovery::{FIRST_ANALYSIS, Origins, RecoveryLimit, RecoverySize};
 
 /// The longest runs from a state to recovery.
 #[derive(Clone, Copy, Default)]
@@ -25,6 +25,8 @@ struct Longest {
 
 /// The limit on steps that keeps a [`Longest`] within 31 bits.
 const MAX_STEPS: u32 = (1 << 15) - 1;
+/// The number of states that a batch of origins may always add.
+const MIN_ALLOWANCE: usize = 2_048;
 /// The value of a state on the current path.
 const ON_PATH: u32 = u32::MAX;
 
@@ -76,19 +78,22 @@ struct DepthFirst<'g, 'a> {
     steps: Lookups<StepLabel>,
     /// The most timeouts from any origin so far.
     timeouts: u32,
+    /// How many states a batch of origins may add beyond doubling their number.
+    allowance: usize,
     key: Key,
     words: Vec<u32>,
     buffers: (Vec<NodeAction>, Key),
 }
 
 /// Returns the most timeouts that recovery takes, or `None` if that needs the graph. Only in the
-/// first case may `graph` be used further.
+/// first case may `graph` be used further. `main_states` is the size of the main search.
 ///
 /// # Errors
 /// Returns the reason for which `origins` or `limit` ended the search.
 pub(super) fn longest_recovery(
     graph: &mut Graph<'_>,
     cases: &[InFlightFate],
+    main_states: usize,
     origins: &Origins<'_>,
     limit: &mut RecoveryLimit<'_>,
 ) -> Result<Option<u32>, String> {
@@ -99,6 +104,7 @@ pub(super) fn longest_recovery(
             path: Vec::new(),
             steps: Lookups::default(),
             timeouts: 0,
+            allowance: main_states + MIN_ALLOWANCE,
             key: Key::new(),
             words: Vec::new(),
             buffers: Default::default(),
@@ -143,8 +149,9 @@ impl DepthFirst<'_, '_> {
     fn search_batch(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<(), Stop> {
         let config = self.graph.parts.rules.config;
         let (max_steps, max_timeouts) = (config.steps().min(MAX_STEPS), u32::from(config.timeouts));
-        // Messages that pile up can hide a short counterexample behind any number of states.
-        let max_states = 2 * self.visited.len() + MAX_STATES;
+        // Messages that pile up can hide a short counterexample behind any number of states. The
+        // graph finds it, so the work that is risked here stays proportional to the work done.
+        let max_states = 2 * self.visited.len() + self.allowance;
         self.steps.look_up(&self.visited, 0);
         let mut frame = Frame { remaining: 0..self.steps.entries.len(), ..Frame::default() };
         loop {

@@ -135,9 +135,10 @@ impl<'a> Recovery<'a> {
         }
     }
 
-    /// Decides whether the system recovers from all origins.
+    /// Decides whether the system recovers from all origins, which stand for `main_states` states.
     pub(crate) fn check(
         &mut self,
+        main_states: usize,
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
     ) -> RecoveryResult {
@@ -146,7 +147,8 @@ impl<'a> Recovery<'a> {
         if !is_forced && !self.graph.parts.rules.is_stability() {
             let mut tables = self.graph.empty_like();
             tables.parts.obsolete.are_flushed = self.graph.parts.obsolete.are_flushed;
-            match acyclic::longest_recovery(&mut tables, self.cases(), origins, limit) {
+            match acyclic::longest_recovery(&mut tables, self.cases(), main_states, origins, limit)
+            {
                 Ok(Some(timeouts)) => {
                     self.graph = tables;
                     return RecoveryResult::Within(timeouts);
