@@ -58,8 +58,8 @@ pub enum Outcome {
     },
     /// Steps can continue forever, but only while a timer never fires.
     Unknown,
-    /// The same, but every such loop can be left, and all runs that leave it are stable. The engine
-    /// notices the loop unless it is part of a larger one with timeouts.
+    /// The same, but all fair runs are stable, and the unfair loop may be part of a fair one. The
+    /// engine need not notice it then.
     StableIfFair,
     /// No obligation opens.
     Vacuous,
@@ -276,7 +276,14 @@ impl Case {
                 moves.push(Move { to, fires: false, serves: ALL });
             }
             let is_trapped = infinite_runs(&graph, ALL, 0).contains(&false);
-            if self.is_timed() && !is_trapped { Outcome::StableIfFair } else { Outcome::Unknown }
+            // A timer without a delay can stop time. A zone then joins the states in which another
+            // timer is starved with those in which it is due.
+            let may_stop_time = self.tables.delays.as_flattened().contains(&(0, 0));
+            if self.is_timed() && (!is_trapped || may_stop_time) {
+                Outcome::StableIfFair
+            } else {
+                Outcome::Unknown
+            }
         } else if self.is_timed() {
             Outcome::Stable
         } else {
