@@ -78,9 +78,14 @@ impl Facts {
 #[non_exhaustive]
 pub enum Reduction {
     /// It was. `without_lazy` names what ruled out lazy steps, and `as_set_links` is whether set
-    /// links stood in for unordered ones.
+    /// links stood in for unordered ones. `gave_up_lazy` is whether lazy steps did not pay at a node.
     #[non_exhaustive]
-    Applied { without_lazy: Option<String>, as_set_links: bool },
+    Applied {
+        without_lazy: Option<String>,
+        as_set_links: bool,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        gave_up_lazy: bool,
+    },
     /// The full search ran, for this reason.
     NotApplied(String),
 }
@@ -92,9 +97,12 @@ impl fmt::Display for Reduction {
             Self::Applied { .. } if !f.alternate() => {
                 f.write_str("counts are of the reduced search")
             }
-            Self::Applied { without_lazy, as_set_links } => {
+            Self::Applied { without_lazy, as_set_links, gave_up_lazy } => {
                 let links = if *as_set_links { ", on set links" } else { "" };
                 match without_lazy {
+                    None if *gave_up_lazy => {
+                        write!(f, "eager replies, and lazy steps as long as they paid{links}")
+                    }
                     None => write!(f, "eager replies and lazy steps{links}"),
                     Some(reader) => write!(
                         f,

@@ -38,6 +38,10 @@ mod parts;
 mod protocols;
 #[cfg(thorough)]
 mod random_protocols;
+#[cfg(not(thorough))]
+mod random_protocols {
+    pub mod table;
+}
 #[cfg(thorough)]
 mod recovery;
 #[cfg(not(thorough))]

@@ -178,22 +178,13 @@ fn a_true_claim_makes_the_space_smaller_and_is_proved() {
 fn a_false_claim_is_refuted_with_its_message_and_state() {
     for claim in [Claim::TooMuch, Claim::NotOverRestarts] {
         let explored = run_search(&counters(claim), &Limits::default());
-        let Verdict::Inconclusive { why: message, .. } = &explored.verdict else {
+        let ObsoleteMessages::Refuted { why } = &explored.searched.dead_mail else {
             panic!("{claim:?}: {}", explored.verdict);
         };
-        pin(&message);
-        assert!(!explored.exhausted);
+        pin(why);
+        let full = run_search(&counters(claim), &Limits { full: true, ..Limits::default() });
+        assert_eq!((explored.states, &explored.verdict), (full.states, &full.verdict));
     }
-}
-
-#[test]
-fn a_claim_that_a_bug_makes_false_is_dropped_and_the_full_space_searched() {
-    let bug = Scenario { bug: Some("forgets".to_string()), ..counters(Claim::NotOverRestarts) };
-    let explored = run_search(&bug, &Limits::default());
-    let full = Limits { full: true, ..Limits::default() };
-    let full = run_search(&bug, &full);
-    assert!(matches!(explored.searched.dead_mail, ObsoleteMessages::Refuted { .. }));
-    assert_eq!((explored.states, &explored.verdict), (full.states, &full.verdict));
 }
 
 #[test]

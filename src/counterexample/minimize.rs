@@ -10,6 +10,7 @@ use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink
 use crate::simulate::{Failure, Rerun, RunId, StallKind};
 use crate::system::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::verdict::Omission;
 
 /// Returns the counterexample of a violation found by exploration. A breadth-first search from the
 /// initial state finds a shortest one; after a prefix, waypoints or reductions it has to be shrunk.
@@ -21,7 +22,9 @@ pub(crate) fn from_violation(
 ) -> (AnyScenario, Counterexample) {
     let violation = Violation { invariant: found.invariant.clone(), reason: found.reason.clone() };
     let trace = found.trace.clone();
-    let is_reduced = explored.searched.facts.is_reduced();
+    let has_discarded = |omission: &Omission| matches!(omission, Omission::UnsoundReduction(_));
+    let is_reduced =
+        explored.searched.facts.is_reduced() || explored.evidence.omitted.iter().any(has_discarded);
     if explored.begun_at == 0 && !is_reduced {
         // Other counterexamples of the same invariant may be longer.
         let same_invariant = explored.found.iter().filter(|one| one.invariant == found.invariant);

@@ -425,7 +425,7 @@ fn report<'a, S: Search<'a>>(
         stop: recovered.stop,
         undecided_runs: recovered.undecided,
         growth_hint: growth.and_then(|coverage| coverage.growth_hint(false)),
-        ..Facts::default()
+        ..stats.facts.clone()
     };
     findings.coverage = findings.coverage.filter(|_| limits.coverage);
     let mut completed = None;

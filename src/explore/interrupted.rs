@@ -77,6 +77,10 @@ impl Observer for LastProgress<'_> {
         self.observer.found(what);
     }
 
+    fn worked(&mut self, units: u64, bytes: usize) {
+        self.observer.worked(units, bytes);
+    }
+
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
         self.observer.wants_checkpoint(level_ended)
     }
@@ -89,13 +93,13 @@ impl Observer for LastProgress<'_> {
 /// Forwards to an observer, until `stops` is true for the number of states.
 pub(super) struct StopWhen<'a> {
     pub(super) observer: &'a mut dyn Observer,
-    pub(super) stops: &'a mut dyn FnMut(usize, &mut dyn Observer) -> bool,
+    pub(super) stops: &'a mut dyn FnMut(usize) -> bool,
 }
 
 impl Observer for StopWhen<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         match *progress {
-            Progress::Exploring { states, .. } if (self.stops)(states, self.observer) => {
+            Progress::Exploring { states, .. } if (self.stops)(states) => {
                 Some("another search takes over".to_string())
             }
             _ => self.observer.look(progress),
@@ -104,6 +108,10 @@ impl Observer for StopWhen<'_> {
 
     fn recovering(&mut self, invariant: &str, states: usize) {
         self.observer.recovering(invariant, states);
+    }
+
+    fn worked(&mut self, units: u64, bytes: usize) {
+        self.observer.worked(units, bytes);
     }
 
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {

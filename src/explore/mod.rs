@@ -47,7 +47,8 @@ use crate::explore::transition_search::TransitionSearch;
 use crate::facts::{Facts, Note, Reduction, StopReason};
 use crate::observer::Observer;
 use crate::protocol::{Protocol, Step};
-use crate::scenario::{Bound, Scenario};
+use crate::scenario::{Bound, DETERMINISTIC, InvariantKind, Scenario};
+use crate::system::replay::{Replay, is_within_bounds, prefix, replay};
 use crate::system::untyped::{AnyProtocol, AnyScenario, ConvertSteps, typed_steps};
 use crate::verdict::{Evidence, Omission, Verdict};
 
@@ -101,6 +102,31 @@ fn explore_erased(
     } else {
         interrupted::or_interrupted(observer, search)
     }
+}
+
+/// Returns the result of a valid scenario whose prefix violates an invariant or cannot happen.
+fn broken_prefix(scenario: &AnyScenario) -> Option<Exploration> {
+    let (_, steps) = scenario.prefix.as_ref()?;
+    scenario.validate().ok()?;
+    let reason = prefix(scenario).err()?;
+    let omission = Omission::Unchecked(format!("the handlers do not follow the script: {reason}"));
+    let covered = "nothing after the prefix".to_string();
+    let mut explored = Exploration::from_evidence(Evidence {
+        omitted: vec![omission],
+        covered,
+        ..Evidence::default()
+    });
+    if let Replay::Breaks { steps: length, violation } = replay(scenario, steps, None) {
+        explored.amend(|evidence| evidence.violation = Some(violation.clone()));
+        let trace = steps[..length].to_vec();
+        explored.found.push(Found {
+            invariant: violation.invariant,
+            reason: violation.reason,
+            trace,
+        });
+        explored.begun_at = length;
+    }
+    Some(explored)
 }
 
 /// Runs the fastest search that suits the scenario and the limits.
@@ -508,9 +534,8 @@ pub enum ObsoleteMessages {
         /// The number of checks in the proof.
         checks: u64,
     },
-    /// The protocol's claim that a message is obsolete is false. If a violation was found or a
-    /// known bug is enabled, the search was repeated with all messages. Otherwise the result is
-    /// inconclusive.
+    /// The protocol's claim that a message is obsolete is false, so the search was repeated with
+    /// all messages.
     Refuted {
         /// A description of where the claim fails.
         why: String,
@@ -527,6 +552,20 @@ impl SearchStats {
 impl<P: Protocol> Found<P> {
     fn map_steps<Q: Protocol>(self, convert: ConvertSteps<P, Q>) -> Found<Q> {
         Found { invariant: self.invariant, reason: self.reason, trace: convert(&self.trace) }
+    }
+}
+
+impl Found {
+    /// Returns whether the trace is a run within the scenario's bounds that violates the invariant.
+    fn is_confirmed(&self, scenario: &AnyScenario) -> bool {
+        // A nondeterministic handler need not repeat, and the recovery search replays its own runs.
+        let kind = scenario.find_invariant(&self.invariant).map(|invariant| invariant.kind());
+        let replays = || {
+            matches!(replay(scenario, &self.trace, Some(&self.invariant)), Replay::Breaks { .. })
+        };
+        self.invariant == DETERMINISTIC
+            || is_within_bounds(scenario, &self.trace)
+                && (kind == Some(InvariantKind::Recovers) || replays())
     }
 }
 

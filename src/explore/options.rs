@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::explore::{Exploration, Fingerprint, Limits, explore_erased};
+use crate::explore::{Exploration, Fingerprint, Limits, broken_prefix, explore_erased};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
@@ -25,6 +25,7 @@ pub struct ExploreOptions {
     pub(crate) limits: Limits,
     pub(crate) time: Duration,
     reduce: bool,
+    reports_broken_prefix: bool,
 }
 
 impl Default for ExploreOptions {
@@ -36,7 +37,7 @@ impl Default for ExploreOptions {
 /// The options of [`explore`](fn@super::explore) with these limits, which does not reduce.
 impl From<Limits> for ExploreOptions {
     fn from(limits: Limits) -> Self {
-        ExploreOptions { limits, time: Duration::MAX, reduce: false }
+        ExploreOptions { limits, time: Duration::MAX, reduce: false, reports_broken_prefix: false }
     }
 }
 
@@ -53,8 +54,9 @@ impl ExploreOptions {
         self
     }
 
-    /// Checks this invariant, and continues past violations of others. A reduced search leaves out
-    /// the others that need the full search.
+    /// Searches until this invariant is violated. If it is not, the verdict names any other
+    /// violation that the search has met. Other recovery and liveness properties are left out, and
+    /// so are the invariants that would rule out a reduced search.
     pub fn only(mut self, invariant: &str) -> Self {
         self.limits.only = Some(invariant.to_string());
         self
@@ -147,6 +149,14 @@ impl ExploreOptions {
         self
     }
 
+    /// Gives a verdict instead of an error if the handlers do not follow the scenario's
+    /// [prefix](Scenario::after), as `splitbrain check` does. It is violated if the prefix violates
+    /// an invariant, and otherwise inconclusive.
+    pub fn report_broken_prefix(mut self) -> Self {
+        self.reports_broken_prefix = true;
+        self
+    }
+
     /// Returns the options as [`Limits`], which have no time and no reductions.
     pub fn limits(&self) -> &Limits {
         &self.limits
@@ -161,7 +171,11 @@ impl ExploreOptions {
         scenario: &Scenario<P>,
         observer: &mut dyn Observer,
     ) -> Result<Exploration<P>, String> {
-        let explored = explore_erased(&scenario.erased(), &self.limits, self.reduce, observer)?;
+        let scenario = scenario.erased();
+        let explored =
+            explore_erased(&scenario, &self.limits, self.reduce, observer).or_else(|error| {
+                self.reports_broken_prefix.then(|| broken_prefix(&scenario)).flatten().ok_or(error)
+            })?;
         Ok(explored.map_steps(typed_steps))
     }
 }

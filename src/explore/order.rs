@@ -71,7 +71,7 @@ fn switches<P: Protocol>(steps: &[step::Step<P>]) -> usize {
 /// Returns the scenario with only the named invariant.
 fn with_only_invariant(scenario: &AnyScenario, invariant: &str) -> AnyScenario {
     let mut scenario = scenario.clone();
-    scenario.invariants.retain(|one| one.name == invariant);
+    scenario.retain_invariants(|one| one.name == invariant);
     if invariant != NO_PANIC {
         scenario.goals.clear();
     }

@@ -25,8 +25,9 @@ pub(super) fn reach(
         let names: Vec<&str> = scenario.goals.iter().map(|one| one.name).collect();
         return Err(format!("it has no goal `{goal}`; {}", choose_among(&names, goal)));
     };
-    let invariants = vec![unreached_invariant(&scenario.protocol, goal)];
-    let mut derived = AnyScenario { invariants, goals: Vec::new(), ..scenario.clone() };
+    let mut derived = AnyScenario { goals: Vec::new(), ..scenario.clone() };
+    derived.retain_invariants(|_| false);
+    derived.invariants.push(unreached_invariant(&scenario.protocol, goal));
     // The progress goal may be the same goal.
     derived.storm.progress = None;
     if let Some((_, prefix)) = &derived.prefix

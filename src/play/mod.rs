@@ -368,7 +368,7 @@ impl Play {
         }
         from.require_property(target)?;
         // Other invariants may already be violated, and a search cannot start in such a state.
-        from.invariants.retain(|invariant| invariant.name == target);
+        from.retain_invariants(|invariant| invariant.name == target);
         let limits = Limits { only: Some(target.to_string()), ..limits.clone() };
         let explored = explore(&from, &limits, observer)?;
         let found = explored.found.into_iter().find(|found| found.invariant == target);

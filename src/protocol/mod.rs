@@ -168,7 +168,7 @@ pub trait Protocol: Data {
     /// Exploration also verifies the claim. In every state that it reaches, delivering the message
     /// must do nothing, and the message must stay obsolete after every step of the node, including
     /// crashes and restarts. This applies to every such pair of state and message, even if they
-    /// never occur together.
+    /// never occur together. If the claim is false, the search starts again with all messages.
     #[doc(alias("obsolete", "is_obsolete"))]
     fn ignores(
         &self,

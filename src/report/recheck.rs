@@ -184,9 +184,7 @@ fn with_scheduler_of(file: &Counterexample, scenario: &AnyScenario) -> Option<An
 /// Returns the scenario with only the file's invariant.
 fn with_only_invariant(scenario: &AnyScenario, file: &Counterexample) -> AnyScenario {
     let mut scenario = scenario.clone();
-    // Other invariants and goals may look at the lengths of timers, which depends on the invariants.
-    scenario.lengths_told = scenario.outbox().keeps_delays;
-    scenario.invariants.retain(|invariant| invariant.name == file.invariant);
+    scenario.retain_invariants(|invariant| invariant.name == file.invariant);
     scenario
 }
 

@@ -612,6 +612,12 @@ impl<P: Protocol> Scenario<P> {
         smaller
     }
 
+    /// Removes invariants, without changing the timer delays that other predicates see.
+    pub(crate) fn retain_invariants(&mut self, keep: impl FnMut(&Invariant<P>) -> bool) {
+        self.lengths_told = self.outbox().keeps_delays;
+        self.invariants.retain(keep);
+    }
+
     /// Whether the state constraint reads the global state.
     pub(crate) fn has_global_constraint(&self) -> bool {
         let constraint = self.boundary.as_ref();

@@ -53,7 +53,7 @@ impl RewriteStrategy {
 }
 
 /// Returns the length of the common prefix plus that of the common suffix.
-fn common_affix_len(one: &str, other: &str) -> usize {
+pub(super) fn common_affix_len(one: &str, other: &str) -> usize {
     let (one, other) = (one.as_bytes(), other.as_bytes());
     let same = |(a, b): &(&u8, &u8)| a == b;
     one.iter().zip(other).take_while(same).count()

@@ -13,16 +13,22 @@
 //! The remaining steps are then reordered to be easy to read. Every candidate must violate the same
 //! invariant for the same kind of reason, so shrinking does not drift to another bug.
 //!
+//! A trace that is within the bounds of its scenario stays within them. A simulated trace stays
+//! within the state constraint and [`SimulationConfig::keeps`](crate::SimulationConfig::keeps()),
+//! and its clients skip no request.
+//!
 //! If steps are costly, as those of real processes are, the run is first simulated again with less
 //! time and fewer faults and requests. Groups of related steps are removed next, and the later
 //! stages apply only to a short trace.
 //!
 //! Use [`shrink`] for a trace, and [`shrink_run`] for a run that fails to make progress.
 
+mod allowed;
 pub(crate) mod costly;
 mod edits;
 pub(crate) mod fix_status;
 mod lenient;
+mod requests;
 mod run;
 pub(crate) mod search;
 mod steps;
@@ -42,7 +48,9 @@ use crate::explore::order::minimize_switches;
 use crate::observer::{GRACE, Observer, Progress};
 use crate::protocol::{Protocol, Step};
 use crate::scenario::{NO_PANIC, Scenario, Violation};
+use crate::shrink::allowed::Allowed;
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy};
+use crate::shrink::requests::Substitute;
 use crate::simulate::{Failure, Plan};
 use crate::system::replay::replay;
 use crate::system::starts::initial_step_count;
@@ -60,7 +68,7 @@ pub enum Minimality {
         /// A description of the bounds.
         within: Vec<String>,
     },
-    /// No single step can be removed. For a run, no simplification of its plan that was tried still
+    /// No single step can be removed within the bounds. For a run, no simpler plan that was tried
     /// fails. A smaller counterexample may exist.
     LocallyMinimal,
     /// Nothing is known: it was not shrunk, or only in part. See [`EarlyStop`].
@@ -250,13 +258,14 @@ fn shrink_trace(
         }
     };
     let mut shrinker = Shrinker::new(scenario, trace.to_vec(), violation, effort, observer);
-    let minimality = shrinker.until_interrupted(|shrinker| {
+    let mut in_order = None;
+    let mut minimality = shrinker.until_interrupted(|shrinker| {
         // Removing steps would break the loop of a lasso, and exploration finds a short one.
         if LivenessViolation::find(scenario, trace, Some(invariant)).is_some() {
             shrinker.stage("found");
             return shrinker.stop(EarlyStop::Unsupported);
         }
-        shrinker.keep_first_failure();
+        shrinker.keep_first_failure(origin);
         shrinker.stage("found");
         shrinker.remove_nodes();
         shrinker.stage("scenario");
@@ -269,8 +278,18 @@ fn shrink_trace(
             system::slow_down_clients(shrinker, origin);
             shrinker.stage("fault plan");
         }
+        // A trace shrinks much further if clients may skip requests, and most gaps are easy to close.
+        if shrinker.allowed.requests.is_some() {
+            in_order =
+                Some((shrinker.allowed, shrinker.failing.clone(), shrinker.violation.clone()));
+            shrinker.allowed.requests = None;
+        }
         shrinker.minimize()
     });
+    if let Some((allowed, trace, violation)) = in_order {
+        shrinker.allowed = allowed;
+        minimality = shrinker.close_gaps(minimality, trace, violation);
+    }
     Ok(Shrunk {
         // Restore the invariants and goals that shrinking removed.
         scenario: scenario.with_nodes(shrinker.scenario.nodes),
@@ -301,6 +320,7 @@ struct Shrinker<'a, F> {
     scenario: AnyScenario,
     failing: F,
     violation: Violation,
+    allowed: Allowed,
     /// Cached `Debug` output of messages.
     cache: DebugCache<Value>,
     tries: u64,
@@ -335,6 +355,7 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
             scenario,
             failing,
             violation,
+            allowed: Allowed::default(),
             cache,
             tries,
             effort,
@@ -441,6 +462,39 @@ impl TraceShrinker<'_> {
         minimality
     }
 
+    /// Repairs a shrunk trace whose clients skip requests, and shrinks it again. If it fails only
+    /// because of its gaps, continues with `in_order`, a longer trace that has none.
+    fn close_gaps(
+        &mut self,
+        minimality: Minimality,
+        in_order: Vec<AnyStep>,
+        violation: Violation,
+    ) -> Minimality {
+        let scenario = self.scenario.clone();
+        let skipped =
+            self.allowed.requests.filter(|one| !one.are_in_order(&scenario, &self.failing));
+        let Some(requests) = skipped else { return minimality };
+        let with_gaps = std::mem::take(&mut self.failing);
+        self.accept(in_order, violation);
+        // If this is interrupted, so are the stages after it.
+        let _ = self.observer.interrupt(GRACE).run(|| {
+            [Substitute::Next, Substitute::Similar, Substitute::Same]
+                .into_iter()
+                .filter_map(|substitute| requests.without_gaps(&scenario, &with_gaps, substitute))
+                .any(|steps| self.attempt(&scenario, &steps))
+        });
+        self.stage("requests");
+        self.until_interrupted(|shrinker| {
+            if shrinker.failing.len() == with_gaps.len() && minimality == Minimality::LocallyMinimal
+            {
+                steps::remove_singles(shrinker);
+                shrinker.stage("steps");
+                return minimality;
+            }
+            shrinker.minimize()
+        })
+    }
+
     /// Runs the stages that work on steps. The exhaustive ones are cheap only for a short trace, so
     /// a longer one is edited first.
     fn shorten(&mut self) -> Minimality {
@@ -489,6 +543,7 @@ impl TraceShrinker<'_> {
         match replay(&self.scenario, trace, Some(&self.violation.invariant)) {
             Replay::Breaks { steps, violation } => (steps == trace.len()
                 && lenient::same_kind(&self.scenario, &violation, &self.violation)
+                && self.allowed.includes(&self.scenario, trace, &violation)
                 && self.is_realistic(&self.scenario, trace, &violation))
             .then_some(violation),
             Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
@@ -522,10 +577,19 @@ impl TraceShrinker<'_> {
                 continue;
             }
             let mut replayer = Replayer::new(scenario, strategy, &mut self.cache);
-            let failed = lenient::fails(scenario, steps, &self.violation, &mut replayer);
+            let mut failed = lenient::fails(scenario, steps, &self.violation, &mut replayer);
+            if let (Some((trace, _)), Some(requests)) = (&failed, self.allowed.requests)
+                && !requests.are_in_order(scenario, trace)
+            {
+                failed =
+                    requests.without_gaps(scenario, trace, Substitute::Next).and_then(|steps| {
+                        lenient::fails(scenario, &steps, &self.violation, &mut replayer)
+                    });
+            }
             was_ambiguous = replayer.was_ambiguous;
             if let Some((trace, violation)) = failed
                 && trace.len() < self.failing.len()
+                && self.allowed.includes(scenario, &trace, &violation)
                 && self.is_realistic(scenario, &trace, &violation)
             {
                 self.accept(trace, violation);
@@ -542,16 +606,18 @@ impl TraceShrinker<'_> {
         if self.failing.len() <= SHORT_TRACE { all } else { &all[..1] }
     }
 
-    /// Truncates the trace at the failure, and removes all other invariants from the scenario.
-    fn keep_first_failure(&mut self) {
+    /// Truncates the trace at the failure, removes all other invariants from the scenario, and
+    /// notes the rules that the trace obeys.
+    fn keep_first_failure(&mut self, origin: Option<&Origin>) {
         let target = &self.violation.invariant;
-        self.scenario.invariants.retain(|invariant| invariant.name == *target);
+        self.scenario.retain_invariants(|invariant| invariant.name == *target);
         if target != NO_PANIC {
             self.scenario.goals.clear();
         }
         let scenario = self.scenario.clone();
         let trace = self.failing.clone();
         self.attempt(&scenario, &trace);
+        self.allowed = Allowed::of(&scenario, &self.failing, &self.violation, origin);
     }
 }
 

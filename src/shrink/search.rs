@@ -49,6 +49,14 @@ pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     if !has_at_most_starts(&bounded, shrinker.effort.states) {
         return Minimality::LocallyMinimal;
     }
+    if shrinker.allowed.constrained {
+        bounded.boundary.clone_from(&shrinker.scenario.boundary);
+    }
+    // The trace's own counts imply the other bounds on timers. A prefix need not keep their turns.
+    if shrinker.allowed.searched && shrinker.scenario.prefix.is_none() {
+        let has_turns = |rule: &&AnyTimerRule| matches!(rule.firing, TimerBound::Turns(_));
+        bounded.timers.extend(shrinker.scenario.timers.iter().filter(has_turns).cloned());
+    }
     let steps = shrinker.failing.len() - initial_step_count(&shrinker.failing);
     bounded.depth = Some(steps.saturating_sub(1) as u32);
     let limits = Limits {

@@ -23,7 +23,7 @@ impl<F: Shrinkable> Shrinker<'_, F> {
         for nodes in self.scenario.least_nodes..self.scenario.nodes {
             let smaller = self.scenario.with_nodes(nodes);
             if F::try_fewer_nodes(self, &smaller)
-                || !self.is_exhausted() && self.reproduce_in(&smaller)
+                || !self.allowed.searched && !self.is_exhausted() && self.reproduce_in(&smaller)
             {
                 self.scenario = smaller;
                 return;

@@ -150,6 +150,14 @@ pub trait Observer {
         let _ = (operation, states);
     }
 
+    /// Called before a [`look`](Observer::look) of the fast search, with its work since the last
+    /// call. A unit costs about as much as a transition. The sum is the same in every run. `bytes` is
+    /// the size of the search, if it has a memory limit.
+    #[doc(hidden)]
+    fn worked(&mut self, units: u64, bytes: usize) {
+        let _ = (units, bytes);
+    }
+
     /// Is told that the search which starts now is not reduced, but would qualify.
     fn could_reduce(&mut self) {}
 }

@@ -210,6 +210,27 @@ pub(crate) fn prefix(scenario: &AnyScenario) -> Result<Vec<AnyStep>, String> {
     }
 }
 
+/// Returns whether a search of the scenario can take the steps of a trace: they follow the client
+/// scripts, and stay within the budgets, the depth and the state constraint. The last step may
+/// leave the constraint, and the scenario's prefix is exempt.
+pub(crate) fn is_within_bounds(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    let prefix = scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
+    let scripted = if trace.starts_with(prefix) { prefix.len() } else { 0 };
+    let (start, rest) = trace.split_at(scripted.max(initial_step_count(trace)));
+    // With waypoints, the depth counts from each of them.
+    let max_depth = scenario.depth.filter(|_| scenario.waypoints.is_empty());
+    let Ok(mut state) = replay_all(scenario, start) else { return false };
+    let mut out = scenario.outbox();
+    max_depth.is_none_or(|max| rest.len() <= max as usize + prefix.len() - scripted)
+        && rest.iter().enumerate().all(|(index, step)| {
+            // A search expands its only initial state even outside the constraint.
+            let is_only_start = index == 0 && start.len() == scripted;
+            (is_only_start || scenario.includes(&state.world))
+                && state.allows(scenario, step)
+                && step_in_place(scenario, &mut state, step, &mut out).is_ok()
+        })
+}
+
 /// Applies all steps of a trace, and returns the final state.
 ///
 /// # Errors
@@ -229,7 +250,7 @@ pub fn replay_all<P: Protocol>(
 /// run.
 pub(crate) fn without_monitors<P: Protocol>(scenario: &Scenario<P>) -> Scenario<P> {
     let mut bare = scenario.clone();
-    bare.invariants.clear();
+    bare.retain_invariants(|_| false);
     bare.goals.clear();
     bare
 }

@@ -76,6 +76,15 @@ impl<P: Protocol> SearchState<P> {
         steps
     }
 
+    /// Returns whether a step is one of the [`acts`](Self::acts), apart from its choices.
+    pub(crate) fn allows(&self, scenario: &Scenario<P>, step: &Step<P>) -> bool {
+        let mut enabled = Vec::new();
+        if self.panicked.is_none() && step.node.index() < scenario.nodes {
+            self.enabled_at(scenario, step.node, &mut enabled);
+        }
+        enabled.iter().any(|one| one.act == step.act) && self.check_budget(scenario, step).is_ok()
+    }
+
     /// Checks that the bounds allow an enabled step. The error is the bound that forbids it.
     pub(crate) fn check_budget(&self, scenario: &Scenario<P>, step: &Step<P>) -> Result<(), Bound> {
         match step.act {

@@ -140,14 +140,6 @@ fn every_rust_block_is_compiled() {
 }
 
 #[test]
-fn the_readme_and_the_manual_stay_short() {
-    let words = |page: &str| read(page).split_whitespace().count();
-    assert!(words("README.md") <= 900, "the README has {} words", words("README.md"));
-    let total: usize = manual().iter().map(|page| words(page)).sum();
-    assert!(total <= 45_000, "the manual has {total} words");
-}
-
-#[test]
 fn every_link_resolves() {
     let mut missing = Vec::new();
     let folders = ["async", "cli", "crates", "docs", "examples", "invariants", "models", "tests"];

@@ -280,7 +280,7 @@ proptest! {
         prop_assume!(full.exhausted);
         let reduced = run_search(&scenario, &limits);
         if matches!(reduced.searched.dead_mail, ObsoleteMessages::Refuted { .. }) {
-            prop_assert!(!reduced.exhausted || reduced.states == full.states);
+            prop_assert_eq!((reduced.states, &reduced.verdict), (full.states, &full.verdict));
         } else {
             let found = |explored: &Exploration<Table>| -> BTreeMap<String, usize> {
                 let found = explored.found.iter();

@@ -60,10 +60,25 @@ pub struct Table {
     pub deferred: Vec<bool>,
     /// The range of every timer's delay.
     pub delays: (Span, Span),
+    /// Whether a message for distance 0 answers the sender. It does not in [`scenarios`].
+    pub answers: bool,
+    /// Whether n0 has rules of its own, and the others send only to it. Not in [`scenarios`].
+    pub has_coordinator: bool,
+    /// A node and a state that properties may single out.
+    pub suspect: (NodeId, u8),
 }
 
 impl Table {
-    fn apply(&self, rules: &[Rule], state: &mut u8, trigger: u8, out: &mut Outbox<Self>) {
+    fn apply(
+        &self,
+        rules: &[Rule],
+        state: &mut u8,
+        from: NodeId,
+        trigger: u8,
+        out: &mut Outbox<Self>,
+    ) {
+        let is_coordinator = self.has_coordinator && out.me() == NodeId(0);
+        let trigger = (trigger + u8::from(is_coordinator)) % KINDS;
         let rule = &rules[usize::from(*state * KINDS + trigger)];
         let effect = match &rule.effects[..] {
             [only] => only.clone(),
@@ -75,7 +90,13 @@ impl Table {
         }
         for (offset, message) in effect.sends {
             let to = (usize::from(out.me().0) + usize::from(offset)) % out.cluster();
-            out.send(NodeId(to as u8), message);
+            if self.answers && offset == 0 {
+                out.send(from, message);
+            } else if !self.has_coordinator || is_coordinator || to == 0 {
+                out.send(NodeId(to as u8), message);
+            } else if message == 0 {
+                out.mark("not sent");
+            }
         }
         match effect.timer {
             Some((timer, true)) => out.set_timer(timer, self.delays.0..self.delays.1),
@@ -110,16 +131,16 @@ impl Protocol for Table {
         only
     }
 
-    fn on_message(&self, state: &mut u8, _: NodeId, message: u8, out: &mut Outbox<Self>) {
-        self.apply(&self.messages, state, message, out);
+    fn on_message(&self, state: &mut u8, from: NodeId, message: u8, out: &mut Outbox<Self>) {
+        self.apply(&self.messages, state, from, message, out);
     }
 
     fn on_timeout(&self, state: &mut u8, timer: u8, out: &mut Outbox<Self>) {
-        self.apply(&self.timers, state, timer, out);
+        self.apply(&self.timers, state, out.me(), timer, out);
     }
 
     fn on_input(&self, state: &mut u8, input: u8, out: &mut Outbox<Self>) {
-        self.apply(&self.inputs, state, input, out);
+        self.apply(&self.inputs, state, out.me(), input, out);
     }
 
     fn accepts(&self, _: NodeId, state: &u8, input: &u8) -> bool {
@@ -280,6 +301,9 @@ pub fn tables(clocks: bool) -> impl Strategy<Value = Table> {
                 ignored: Vec::new(),
                 deferred,
                 delays: (10.ms(), 50.ms()),
+                answers: false,
+                has_coordinator: false,
+                suspect: (NodeId(0), 0),
             }
         })
 }

@@ -132,8 +132,10 @@ fn no_reply_follows_a_panic_or_leaves_the_constraint() {
 
 #[test]
 fn silent_steps_continue_beyond_a_closure() {
-    assert_eq!(check(&ring(Ring::Count(30), Links::Set).invariant(below(30))), (1, true));
-    assert_eq!(check(&ring(Ring::Count(30), Links::Set).invariant(below(31))), (0, true));
+    let counting =
+        || ring(Ring::Count(300), Links::Set).timer("starts", |()| true, TimerBound::Times(1));
+    assert_eq!(check(&counting().invariant(below(300))), (1, true));
+    assert_eq!(check(&counting().invariant(below(301))), (0, true));
 }
 
 #[test]

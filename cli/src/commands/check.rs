@@ -128,7 +128,7 @@ fn run_task(
         Engine::Explore | Engine::ExploreDeep => {
             let limits = Limits { only, threads, ..Limits::default() };
             let reduce = check.reduce || task.model.reduced_scenarios().contains(&task.scenario);
-            let options = ExploreOptions::from(limits).reduce(reduce);
+            let options = ExploreOptions::from(limits).reduce(reduce).report_broken_prefix();
             explore::run(session, task.model, &request, &options, resources, save_flags, None)
         }
         Engine::Simulate => {

@@ -30,7 +30,7 @@ pub(crate) fn print(
     if style.details {
         page.row("searched", &searched(&report.searched));
     }
-    system(page, &report.system, style, is_brief);
+    system(page, Engine::Explore, &report.system, style, is_brief);
     super::bounds(page, &report.facts().bounds);
     let mut hit = describe_bounds(&report.facts().bounds_hit);
     if let Some(first) = hit.first_mut() {

@@ -97,10 +97,24 @@ pub(crate) fn reasons(page: &mut Page, verdict: &Verdict) {
 ///
 /// Parameters at their defaults need `--details`. A model has one list for all its scenarios and
 /// both engines, and some have no effect on a given check.
-pub(crate) fn system(page: &mut Page, system: &SystemReport, style: &Style, is_brief: bool) {
+pub(crate) fn system(
+    page: &mut Page,
+    engine: Engine,
+    system: &SystemReport,
+    style: &Style,
+    is_brief: bool,
+) {
     let invariants: Vec<String> = system.invariants.iter().map(|(name, ..)| name.clone()).collect();
     match &system.only {
-        Some(only) => page.row("invariants", &format!("only {only}; no other was checked")),
+        Some(only) if engine == Engine::Simulate => {
+            page.row("invariants", &format!("only {only}; no other was checked"));
+        }
+        Some(only) => {
+            page.row(
+                "invariants",
+                &format!("{only}; another is reported only if the search met a violation"),
+            );
+        }
         None if is_brief => {}
         None => page.list("invariants", &invariants, ", "),
     }

@@ -66,7 +66,7 @@ pub(crate) fn print(
         page.gap();
     }
     page.row("covered", &describe_extent(report, context.runs));
-    system(page, &report.system, style, is_brief);
+    system(page, Engine::Simulate, &report.system, style, is_brief);
     page.list("warning", context.ignored, " · ");
     if !is_brief {
         page.row("progress", &progress(report, context));

@@ -118,3 +118,14 @@ fn a_fault_that_cannot_be_injected_is_announced_on_standard_error() {
     assert_eq!(code, 3);
     pin(&err);
 }
+
+#[test]
+fn check_continues_after_a_prefix_that_cannot_happen() {
+    // The prefixes elect a leader with two votes, which are no majority of four.
+    let (code, out, _) = super::splitbrain(
+        "check raft --bug commit-old-term --nodes 4 --runs 1 --no-save --no-progress --json",
+    );
+    let checks = &super::parse_json(&out)["checks"];
+    assert_eq!((code, &checks[0]["verdict"]), (3, &"inconclusive".into()));
+    assert_eq!(checks[1]["runs"], 1);
+}

@@ -8,7 +8,6 @@ pub use counts::{RunCounts, count, fault_kinds, quantity};
 pub use overview::{Overview, Summary};
 pub use page::{INDENT, LABEL_WIDTH, Page, Tone, WIDTH};
 
-use splitbrain::explore::ObsoleteMessages;
 use splitbrain::report::{Assumption, ExploreReport, Facts};
 
 /// Leaves out which nodes may crash, if none does.
@@ -34,11 +33,7 @@ pub fn describe_notes(facts: &Facts) -> Vec<String> {
     facts.notes.iter().chain(&facts.caveats).map(|note| format!("{note:#}")).collect()
 }
 
-/// Like [`describe_notes`], and also reports a reduction that the search refuted.
+/// Describes each note and caveat of an exploration.
 pub fn exploration_notes(report: &ExploreReport) -> Vec<String> {
-    let mut notes = describe_notes(report.facts());
-    if let ObsoleteMessages::Refuted { why } = &report.searched.dead_mail {
-        notes.push(format!("obsolete messages were kept, as Protocol::ignores is wrong: {why}"));
-    }
-    notes
+    describe_notes(report.facts())
 }

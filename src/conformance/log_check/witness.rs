@@ -133,7 +133,7 @@ fn unreplayable(reason: String) -> Omission {
 /// steps.
 fn relaxed(strict: &AnyScenario) -> AnyScenario {
     let mut scenario = strict.clone();
-    scenario.invariants.retain(is_safety);
+    scenario.retain_invariants(is_safety);
     scenario.goals.clear();
     scenario.patience.clear();
     scenario.offered = None;

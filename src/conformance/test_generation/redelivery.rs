@@ -78,7 +78,7 @@ pub(super) fn late_runs(
     let mut scenarios = scenarios.to_vec();
     let mut runs = Vec::new();
     let mut covered = BTreeSet::new();
-    scenarios.iter_mut().for_each(|scenario| scenario.invariants.retain(is_safety));
+    scenarios.iter_mut().for_each(|scenario| scenario.retain_invariants(is_safety));
     let mut walks = 0;
     let mut fruitless = 0;
     while budget > 0 && fruitless < MAX_FRUITLESS_WALKS && should_continue() {

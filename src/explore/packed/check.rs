@@ -120,6 +120,13 @@ impl CheckedParts {
         by_state || open_goals || tables.any_violation
     }
 
+    /// Returns whether a state is checked even if all its parts are known. One outside the
+    /// constraint is never expanded, so nothing else proves that its images defer the same messages.
+    #[inline]
+    fn checks_every_state(&self, tables: &Tables, is_outside: bool) -> bool {
+        self.checks_world || is_outside && self.checks_quiescent && tables.symmetry.is_some()
+    }
+
     /// Returns whether a state has a part that was never checked.
     pub(super) fn may_need_check<W: Word>(
         &self,
@@ -138,7 +145,7 @@ impl CheckedParts {
         let monitors = state.key.field(state.layout.field(nodes + 1)) as usize;
         let local = state.local(tables, state.key, node);
         let changed = || state.local_changed(tables, local);
-        self.checks_world
+        self.checks_every_state(tables, is_outside)
             || self.checks_node && !is_marked(&self.locals[node], local as usize)
             || tables.violated[monitors] && !is_marked(&self.monitors, monitors)
             || (self.checks_nodes || open_goals)
@@ -175,7 +182,7 @@ impl CheckedParts {
         if self.checks_quiescent && is_quiescent(tables, state.layout, state.key) {
             is_new |= self.quiescent.insert(state.quiescent_tuple(tables));
         }
-        is_new || self.checks_world
+        is_new || self.checks_every_state(tables, is_outside)
     }
 
     /// Returns whether the step to a state would set [`became_quiescent`](Self::became_quiescent).

@@ -290,6 +290,7 @@ impl Core<'_> {
         threads: usize,
     ) -> Result<usize, String> {
         let mut pending = self.pending_checks(visited, workers);
+        self.work.checks += pending.len() as u64;
         if threads > 1 && (pending.len() >= PARALLEL_THRESHOLD || self.limits.force_parallel) {
             let has_finding = parallel::map("invariants", threads, pending.len(), &|nth| {
                 let PendingCheck { check, key, node, needs_check, .. } = pending[nth];

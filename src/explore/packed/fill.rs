@@ -9,6 +9,7 @@ use crate::explore::packed::interned::Interned;
 use crate::explore::packed::large::miss_log::log_misses;
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::node_values::NodeValues;
+use crate::explore::packed::reduced::lazy::ClosureCache;
 use crate::explore::packed::rows::DenseRows;
 use crate::explore::packed::tables::{
     Action, Extra, LOOP, NodeTable, SlotHead, Tables, UNKNOWN, VOID,
@@ -126,6 +127,7 @@ impl Values<'_> {
                     calls: &self.calls[node],
                     blocked: vec![Vec::new(); lists.len()],
                     needs: Interned::default(),
+                    closures: ClosureCache::default(),
                     envelopes: Vec::new(),
                     listed: Vec::new(),
                 });
@@ -177,6 +179,7 @@ pub(super) struct NodeFiller<'a> {
     /// By list: the misses that wait for templates.
     blocked: Vec<Vec<Miss>>,
     pub(super) needs: Interned<TemplateRequest>,
+    pub(super) closures: ClosureCache,
     /// Scratch space for the messages and the actions of a slot.
     envelopes: Vec<u32>,
     listed: Vec<Action>,
@@ -185,7 +188,6 @@ pub(super) struct NodeFiller<'a> {
 impl NodeFiller<'_> {
     #[inline]
     fn fill(&mut self, miss: Miss) -> Option<()> {
-        let first_lazy = self.values.first_lazy_slot;
         match miss {
             Miss::Target { slot, action, nth, .. } => self.find_target(slot, action, nth),
             Miss::Arrival { slot, batch, .. } => self.find_arrival(slot, batch),
@@ -194,28 +196,25 @@ impl NodeFiller<'_> {
                 if self.shared.is_reduced {
                     // Successors need not send these again.
                     self.find_replies(slot)?;
+                    self.list_lazy_actions(slot)?;
                 }
-                if slot < first_lazy {
-                    self.list_actions(slot, usage)?
-                } else {
-                    self.list_lazy_actions(slot)?
-                }
+                self.list_actions(slot, usage)?
             }
             Miss::Input { slot, input, .. } => {
                 let head = &self.table.heads[slot as usize];
                 if self.table.inputs.get(head.inputs, input).is_none() {
                     let code = ActionKind::Input(input).code();
-                    let action = if slot < first_lazy {
-                        self.action(head.local, code, WantsOutcomes::No)?
-                    } else {
+                    let action = if self.values.lazy.contains(slot) {
                         self.lazy_action(slot, code, WantsOutcomes::No)?
+                    } else {
+                        self.action(head.local, code, WantsOutcomes::No)?
                     };
                     self.add_input(slot, input, action);
                 }
             }
             Miss::Outcomes { slot, action, .. } => {
                 let Action { code: what, count, .. } = self.table.actions[action as usize];
-                if count == 0 && slot >= first_lazy {
+                if count == 0 && self.values.lazy.contains(slot) {
                     self.table.actions[action as usize] =
                         self.lazy_action(slot, what, WantsOutcomes::Yes)??;
                 } else if count == 0 {
@@ -262,7 +261,7 @@ impl NodeFiller<'_> {
     }
 
     /// Lists the actions of a slot, sorted by content, and those of the inputs that are next in
-    /// `usage`.
+    /// `usage`, unless they are listed already.
     fn list_actions(&mut self, slot: u32, usage: u32) -> Option<()> {
         let (local, mailbox) = self.values.parts(slot);
         let SlotHead { actions: UNKNOWN, up, .. } = self.table.heads[slot as usize] else {

@@ -30,6 +30,7 @@ use crate::explore::packed::tables::Tables;
 use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
+use crate::explore::packed::work::Work;
 use crate::explore::packed::worker::Worker;
 use crate::explore::peers::Peers;
 use crate::explore::threads::Threads;
@@ -38,7 +39,7 @@ use crate::observer::{Observer, Progress};
 use crate::parallel;
 use crate::system::untyped::AnyScenario;
 
-/// The number of states in a batch.
+/// The most states in a batch.
 pub(super) const BATCH_LEN: usize = 1 << 14;
 
 /// The most states that the index can number, leaving room for the successors of a batch.
@@ -47,7 +48,7 @@ pub(super) const MAX_IN_MEMORY: usize = u32::MAX as usize - 1000 * BATCH_LEN;
 /// The smallest number of states or successors that is worth several threads.
 const PARALLEL_THRESHOLD: usize = 64;
 
-/// The tables are measured again when the number of states has grown by one part in this many.
+/// The tables are measured again when they or the states have grown by one part in this many.
 pub(super) const REMEASURE_DIVISOR: usize = 8;
 
 /// The part of the search that works on ids only: the states, their parents and the findings.
@@ -82,14 +83,24 @@ pub(super) struct Core<'a> {
     compact: bool,
     /// Why the trace of a violation could not be rebuilt, if that happened.
     pub(super) trace_error: Option<String>,
-    /// The number of states when the tables were last measured, and their size in bytes.
-    pub(super) measured: (usize, usize),
+    pub(super) measured: Measurement,
     /// The states on disk. `on_disk` is whether only the disk has all of them.
     pub(super) archive: Option<Archive>,
     pub(super) on_disk: bool,
     pub(super) window: Option<OpenWindow>,
     /// The value of `cursor` at the last checkpoint.
     pub(super) saved: usize,
+    pub(super) work: Work,
+}
+
+/// The last measurement of a search's memory.
+#[derive(Default)]
+pub(super) struct Measurement {
+    /// The numbers of states and of table entries when the tables were measured.
+    counts: [usize; 2],
+    /// The sizes of the tables and of the whole search, in bytes.
+    tables: usize,
+    pub(super) total: usize,
 }
 
 /// Receives a state's number, depth and ids. An error ends the iteration.
@@ -174,13 +185,14 @@ impl<'a> Core<'a> {
             ids: Vec::new(),
             compact: false,
             trace_error: None,
-            measured: (0, 0),
+            measured: Measurement::default(),
             depth: 0,
             orbit_sizes: Vec::new(),
             archive: None,
             on_disk: false,
             window: None,
             saved: 0,
+            work: Work::default(),
         }
     }
 
@@ -324,7 +336,8 @@ impl Core<'_> {
                 return ends(SearchEnd::Found);
             }
             self.depth = self.findings.depth_of(self.cursor);
-            let mut end = self.level_end(self.cursor, visited.len()).min(self.cursor + BATCH_LEN);
+            let mut end =
+                self.level_end(self.cursor, visited.len()).min(self.cursor + self.work.batch_len());
             if let Some(waypoint) = target {
                 let at_waypoint = |index: &usize| {
                     values.is_at(waypoint, &ids_of(visited, visited.keys.get(*index)))
@@ -382,6 +395,7 @@ impl Core<'_> {
     ) -> Result<bool, Halt> {
         let fits = self.expand_batch(visited, values, end, scratch)?;
         if fits {
+            self.work.end_batch(values, end - self.cursor);
             self.commit_batch(visited, values, scratch)?;
         }
         Ok(fits)
@@ -512,6 +526,7 @@ impl Core<'_> {
         {
             return Some(self.out_of_memory());
         }
+        self.report_work(values, observer, states);
         self.report_progress(observer, self.cursor..states).map(StopReason::Other)
     }
 
@@ -544,11 +559,14 @@ impl Core<'_> {
         values: &Values<'_>,
     ) -> (usize, usize) {
         // Measuring the tables is slow, so it is repeated only after the search has grown.
-        let (states, _) = self.measured;
-        if visited.len() >= states + states / REMEASURE_DIVISOR {
-            self.measured = (visited.len(), self.bytes() + values.bytes());
+        let counts = [visited.len(), values.entries()];
+        let has_grown = |(now, then): (&usize, usize)| *now >= then + then / REMEASURE_DIVISOR;
+        if counts.iter().zip(self.measured.counts).any(has_grown) {
+            self.measured.counts = counts;
+            self.measured.tables = self.bytes() + values.bytes();
         }
-        let (_, tables) = self.measured;
+        let tables = self.measured.tables;
+        self.measured.total = visited.bytes_with(0) + tables;
         (visited.bytes_with(8 * BATCH_LEN), tables + tables / REMEASURE_DIVISOR)
     }
 

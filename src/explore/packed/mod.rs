@@ -25,6 +25,7 @@
 //! - [`reduced`]: the optional rules that leave out states.
 //! - [`mod@coverage`]: the coverage report.
 //! - [`large`]: checkpoints, spilling to disk, and distributed search.
+//! - [`work`]: a measure of cost that needs no clock.
 //! - [`rows`]: the underlying memo tables.
 //!
 //! Without those rules, it finds the same states in the same order as the reference search, and so
@@ -61,17 +62,16 @@ mod tree;
 mod values;
 mod visited;
 mod wide;
+mod work;
 mod worker;
 
 use crate::explore::{Exploration, Limits, ObsoleteMessages, findings, reference};
-use crate::facts::StopReason;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::{DETERMINISTIC, RefinementKind};
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::verdict::{Omission, Verdict};
-use crate::words::pluralize;
+use crate::verdict::Omission;
 use reduced::Rules;
 use search::Packed;
 
@@ -139,7 +139,7 @@ fn explore_once(
             return Ok(explored);
         }
     };
-    check_claims(scenario, limits, explored, &mut |full| explore_once(scenario, full, observer))
+    check_claims(limits, explored, &mut |full| explore_once(scenario, full, observer))
 }
 
 /// Explores a scenario on set links with the rules of a reduced search.
@@ -154,42 +154,36 @@ pub(super) fn explore_reduced(
 ) -> Result<Exploration, String> {
     let mut search =
         |limits: &Limits| symmetry::explore_detected_symmetry(scenario, limits, rules, observer);
-    check_claims(scenario, limits, search(limits)?, &mut search)
+    check_claims(limits, search(limits)?, &mut search)
 }
 
-/// Corrects the result of a search if it has discarded messages that were not obsolete.
+/// Repeats a search with all messages if it has discarded some that were not obsolete. A bug is
+/// often what makes the claim false, and its violation may need those messages.
 fn check_claims(
-    scenario: &AnyScenario,
     limits: &Limits,
-    mut explored: Exploration,
+    explored: Exploration,
     search: &mut dyn FnMut(&Limits) -> Result<Exploration, String>,
 ) -> Result<Exploration, String> {
-    let ObsoleteMessages::Refuted { why: reason } = explored.searched.dead_mail.clone() else {
-        return Ok(explored);
-    };
-    // Either the bug may be what makes the claim false, or the trace may not be the shortest.
-    let has_bug = |explored: &Exploration| {
-        scenario.bug.is_some() || matches!(explored.verdict, Verdict::Violated { .. })
-    };
-    if has_bug(&explored) || explored.searched.facts.stop == Some(StopReason::UnsoundReduction) {
-        let mut full = search(&Limits { full: true, ..limits.clone() })?;
-        full.searched.dead_mail = explored.searched.dead_mail.clone();
-        if has_bug(&explored) || has_bug(&full) {
-            return Ok(full);
-        }
-        explored = full;
-    }
-    let covered = format!(
-        "{}, {}; a search that keeps all messages (--keep-obsolete) needs no such claim",
-        pluralize(explored.states, "state"),
-        pluralize(explored.transitions, "transition")
-    );
-    explored.amend(|evidence| {
-        evidence.omitted.insert(0, Omission::UnsoundReduction(reason));
-        evidence.covered = covered;
+    let after_faults = explored.evidence.omitted.iter().find_map(|omission| match omission {
+        Omission::UnsoundReduction(reason) => Some(reason),
+        _ => None,
     });
-    explored.exhausted = false;
-    Ok(explored)
+    let reason = match (&explored.searched.dead_mail, after_faults) {
+        (ObsoleteMessages::Refuted { why }, _) | (_, Some(why)) => why.clone(),
+        _ => return Ok(explored),
+    };
+    let mut full = search(&Limits { full: true, ..limits.clone() })?;
+    if !full.exhausted && full.found.is_empty() {
+        // A trace without the discarded messages is a real run, if perhaps not a shortest one.
+        full.found = explored.found;
+        full.amend(|evidence| {
+            evidence.violation = explored.evidence.violation;
+            evidence.omitted.push(Omission::UnsoundReduction(reason.clone()));
+        });
+    }
+    full.add_note(format!("obsolete messages were kept, as Protocol::ignores is wrong: {reason}"));
+    full.searched.dead_mail = ObsoleteMessages::Refuted { why: reason };
+    Ok(full)
 }
 
 /// Returns a path through a scenario's waypoints; see [`path_to`](super::path_to).

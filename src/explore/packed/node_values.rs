@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::reduced::eager::Reply;
+use crate::explore::packed::reduced::lazy::LazySlots;
 use crate::explore::packed::rows::{Cells, RowSpan, Rows};
 use crate::explore::packed::tables::{NodeTable, SlotHead};
 use crate::explore::packed::templates::id;
@@ -46,8 +47,7 @@ pub(super) struct NodeValues {
     discards: bool,
     /// The lists of replies of its slots, in a reduced search.
     pub(super) replies: Interned<Vec<Reply>>,
-    /// The slots from this one on have lazy steps.
-    pub(super) first_lazy_slot: u32,
+    pub(super) lazy: LazySlots,
 }
 
 /// Cached data about a mailbox.
@@ -78,7 +78,7 @@ impl NodeValues {
             puts: Cells::default(),
             discards,
             replies: Interned::default(),
-            first_lazy_slot: u32::MAX,
+            lazy: LazySlots::default(),
         }
     }
 
@@ -172,6 +172,12 @@ impl NodeValues {
         id
     }
 
+    /// Returns the slot of a local state and a mailbox, if it is interned.
+    #[inline]
+    pub(super) fn find_slot(&self, local: u32, mailbox: u32) -> Option<u32> {
+        self.slot_ids.get(self.mailbox_info[mailbox as usize].slots, local)
+    }
+
     /// Returns the slot of a local state and a mailbox, after discarding obsolete messages.
     pub(super) fn intern_slot(
         &mut self,
@@ -180,7 +186,7 @@ impl NodeValues {
         local: u32,
         mailbox: u32,
     ) -> u32 {
-        if let Some(known) = self.slot_ids.get(self.mailbox_info[mailbox as usize].slots, local) {
+        if let Some(known) = self.find_slot(local, mailbox) {
             return known;
         }
         let live =

@@ -14,7 +14,7 @@ use crate::explore::packed::symmetry;
 use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
 use crate::explore::{Limits, ObsoleteMessages, SearchStats, Symmetry};
-use crate::facts::{Facts, StopReason};
+use crate::facts::{Facts, Reduction, StopReason};
 use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
@@ -101,9 +101,7 @@ impl<'a> Packed<'a> {
         tables.rules = rules;
         for (table, node) in tables.nodes.iter_mut().zip(&mut values.nodes) {
             table.initial_slots = node.slots.len() as u32;
-            if rules == Rules::EagerAndLazy {
-                node.first_lazy_slot = table.initial_slots;
-            }
+            node.lazy.is_enabled = rules == Rules::EagerAndLazy;
         }
         if let ([(_, ids)], Some(group)) =
             (&initial[..], symmetry::configured_group(scenario, limits))
@@ -228,12 +226,17 @@ impl<'a> Search<'a> for Packed<'a> {
             self.core.findings.coverage = Some(report(values, &self.core.tables, goals));
         }
         let stored = self.core.storage_stats();
+        let reduction = self.core.tables.rules.any().then(|| Reduction::Applied {
+            without_lazy: None,
+            as_set_links: false,
+            gave_up_lazy: values.nodes.iter().any(|node| node.lazy.is_given_up()),
+        });
         let stats = SearchStats {
             packed: true,
             fallback: None,
             on_disk: self.core.on_disk && self.limits.peers.is_none(),
             refused: self.refused.take(),
-            facts: Facts::default(),
+            facts: Facts { reduction, ..Facts::default() },
             key_bits: stored.key_bits,
             fingerprint: stored.fingerprint_bits,
             slots: values.nodes.iter().map(|node_data| node_data.slots.len()).sum(),

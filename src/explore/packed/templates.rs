@@ -374,7 +374,7 @@ impl Values<'_> {
         let after = self.nodes[node].local(result.local);
         if !result.panicked() && !self.scenario.includes_node(NodeId::at(node), after) {
             flags |= OUTSIDE;
-            if observed == 0 && self.can_skip_check(node, result.local) {
+            if observed == 0 && self.can_skip_check_of_images(node, result.local) {
                 flags |= UNCHECKED;
             }
         }

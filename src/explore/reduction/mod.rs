@@ -1,6 +1,7 @@
 //! Decides whether a search can be reduced, and runs the full one otherwise. The rules themselves
 //! are in [`packed::reduced`].
 
+mod race;
 mod unordered;
 
 use crate::explore::packed::reduced::Rules;
@@ -16,6 +17,8 @@ use crate::system::untyped::{AnyInvariant, AnyScenario};
 /// trace is a shortest one.
 const SHALLOW_STATES: usize = 2_000;
 
+const ENDED_FIRST: &str = "the full search ended first";
+
 /// Explores a scenario with the reductions that apply to it.
 pub(super) fn explore(
     scenario: &AnyScenario,
@@ -25,20 +28,17 @@ pub(super) fn explore(
     let reduced = qualify(scenario, limits).and_then(|()| {
         scenario.validate()?;
         // Only invariants that `Limits::only` leaves out can need the full search.
-        let all = scenario.invariants.iter().cloned();
-        let (invariants, left_out): (_, Vec<_>) =
-            all.partition(|invariant| needs_full_search(scenario, invariant).is_none());
-        let mut explored =
-            try_reduced(&AnyScenario { invariants, ..scenario.clone() }, limits, observer)?;
-        for AnyInvariant { name, .. } in left_out {
+        let is_kept = |invariant: &AnyInvariant| needs_full_search(scenario, invariant).is_none();
+        let mut reducible = scenario.clone();
+        reducible.retain_invariants(is_kept);
+        let mut explored = try_reduced(&reducible, limits, observer)?;
+        for AnyInvariant { name, .. } in scenario.invariants.iter().filter(|one| !is_kept(one)) {
             explored.amend(|evidence| evidence.covered += &format!("; `{name}` was not checked"));
         }
         Ok(explored)
     });
     reduced.or_else(|reason| {
-        let mut explored = packed::explore(scenario, limits, observer)?;
-        explored.set_reduction(Reduction::NotApplied(scenario.with_node_names(&reason)));
-        Ok(explored)
+        Ok(not_reduced(scenario, packed::explore(scenario, limits, observer)?, &reason))
     })
 }
 
@@ -55,14 +55,14 @@ fn try_reduced(
     let shallow = packed::explore(scenario, &shallow_limits, observer)?;
     let as_set_links = scenario.links != Links::Set;
     if has_target(&shallow, limits) || shallow.exhausted && as_set_links {
-        return Ok(ended_first(shallow));
+        return Ok(not_reduced(scenario, shallow, ENDED_FIRST));
     }
     let without_lazy = reads_several_nodes(scenario);
     let rules = if without_lazy.is_some() { Rules::Eager } else { Rules::EagerAndLazy };
     let search = if as_set_links { unordered::explore } else { packed::explore_reduced };
     let mut explored = search(scenario, limits, rules, observer)?;
-    if explored.reduction().is_none() {
-        explored.set_reduction(Reduction::Applied { without_lazy, as_set_links });
+    if let Some(&Reduction::Applied { gave_up_lazy, .. }) = explored.reduction() {
+        explored.set_reduction(Reduction::Applied { without_lazy, as_set_links, gave_up_lazy });
     }
     Ok(explored)
 }
@@ -75,8 +75,8 @@ fn has_target(explored: &Exploration, limits: &Limits) -> bool {
     })
 }
 
-fn ended_first(mut full: Exploration) -> Exploration {
-    full.set_reduction(Reduction::NotApplied("the full search ended first".to_string()));
+fn not_reduced(scenario: &AnyScenario, mut full: Exploration, reason: &str) -> Exploration {
+    full.set_reduction(Reduction::NotApplied(scenario.with_node_names(reason)));
     full
 }
 

@@ -1,25 +1,24 @@
 //! Reduces a search on unordered links by trying set links, which allow every run of theirs.
 //!
 //! An invariant that holds on set links therefore holds. A violation or a goal may need a duplicate
-//! that cannot happen, so each is confirmed on the real links.
+//! that cannot happen, so each is confirmed on the real links. Duplicates can also make a finite
+//! state space infinite, so the full search [takes turns](super::race) with the reduced one.
 
-use crate::explore::interrupted::StopWhen;
+use splitbrain_invariants::interrupt::Interrupt;
+
 use crate::explore::packed::reduced::Rules;
 use crate::explore::reach::reach;
-use crate::explore::reduction::{self, ended_first, has_target};
+use crate::explore::reduction::race::Race;
+use crate::explore::reduction::{self, ENDED_FIRST, not_reduced};
 use crate::explore::{Exploration, Limits, ObsoleteMessages, packed};
 use crate::facts::StopReason;
 use crate::observer::Observer;
-use crate::protocol::Links;
+use crate::protocol::node::try_user_code;
+use crate::protocol::{Links, Panicked};
 use crate::system::replay::{replay, walk};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{Replay, SearchState};
-
-/// Duplicates can make a finite state space infinite. So from this many states on, the full search
-/// gets a turn whenever the reduced one has grown by [`GROWTH`], with that many times its states.
-const FIRST_TURN: usize = 500;
-const GROWTH: usize = 4;
 
 /// The number and the length of the random runs in which deliveries are repeated, and the number of
 /// copies.
@@ -34,27 +33,48 @@ pub(super) fn explore(
     rules: Rules,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    if (0..WALKS).any(|run| counts_copies(scenario, &walk(scenario, (0, run), WALK_STEPS))) {
+    let walks = (0..WALKS).map(|run| walk(scenario, (0, run), WALK_STEPS));
+    if with_duplicates(|| Ok(walks.into_iter().any(|trace| counts_copies(scenario, &trace))))? {
         return Err("each copy of a duplicated message would change its receiver".to_string());
     }
-    let mut full = None;
-    let mut next_turn = FIRST_TURN;
-    let mut full_search_ends = |states, observer: &mut dyn Observer| {
-        if full.is_none() && states >= next_turn {
-            next_turn = states * GROWTH;
-            let observer = &mut StopWhen { observer, stops: &mut |states, _| states > next_turn };
-            let explored = packed::explore(scenario, &limits.for_auxiliary_search(), observer);
-            full =
-                explored.ok().filter(|full| full.completed.is_none() || has_target(full, limits));
-        }
-        full.is_some()
-    };
     let on_sets = AnyScenario { links: Links::Set, ..scenario.clone() };
-    let racing = &mut StopWhen { observer, stops: &mut full_search_ends };
-    let explored = packed::explore_reduced(&on_sets, limits, rules, racing);
+    let half = Limits { bytes: limits.bytes.map(|bytes| bytes / 2), ..limits.clone() };
+    let (explored, full) = std::thread::scope(|scope| {
+        let mut race = Race::new(scope, scenario, limits.for_auxiliary_search(), observer)?;
+        let reduced =
+            with_duplicates(|| packed::explore_reduced(&on_sets, &half, rules, &mut race));
+        let reason = match reduced.and_then(|reduced| confirm_violations(scenario, reduced)) {
+            _ if race.full_has_won() => ENDED_FIRST.to_string(),
+            Ok(reduced) => return Ok((reduced, race.stop_full())),
+            // A search with checkpoints must start again to write them.
+            Err(reason) if limits.checkpoint.is_some() => return Err(reason),
+            Err(reason) => reason,
+        };
+        match race.finish_full() {
+            Some(full) => Ok((not_reduced(scenario, full, &reason), None)),
+            None => Err(reason),
+        }
+    })?;
+    if !explored.searched.facts.is_reduced() {
+        return Ok(explored);
+    }
     match full {
-        Some(full) => Ok(ended_first(full)),
-        None => confirm(scenario, limits, explored?, observer),
+        // If the observer has stopped both searches, this may be the only violation.
+        Some(full) if explored.found.is_empty() && !full.found.is_empty() => {
+            Ok(not_reduced(scenario, full, ENDED_FIRST))
+        }
+        _ => confirm_goals(scenario, limits, explored, full.as_ref(), observer),
+    }
+}
+
+/// Runs work on set links. It may reach states that the scenario's own links cannot, and in which
+/// any function of the user may panic or give up.
+fn with_duplicates<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+    match Interrupt::default().run(|| try_user_code(work)) {
+        Ok(Ok(result)) => result,
+        Ok(Err(Panicked(reason))) | Err(reason) => {
+            Err(format!("the model fails if messages are duplicated: {reason}"))
+        }
     }
 }
 
@@ -87,12 +107,10 @@ fn counts_copies(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     false
 }
 
-/// Confirms the result of set links on the scenario's own links.
-fn confirm(
+/// Checks that the result of set links applies to the scenario's own links, apart from its goals.
+fn confirm_violations(
     scenario: &AnyScenario,
-    limits: &Limits,
-    mut explored: Exploration,
-    observer: &mut dyn Observer,
+    explored: Exploration,
 ) -> Result<Exploration, String> {
     if matches!(explored.searched.dead_mail, ObsoleteMessages::Refuted { .. }) {
         return Err("Protocol::ignores is wrong if messages are duplicated".to_string());
@@ -112,8 +130,22 @@ fn confirm(
             return Err(format!("`{name}` is violated if messages are duplicated"));
         }
     }
-    // The initial state has the same nodes on both kinds of link.
-    for (goal, depth) in explored.goals.iter_mut().filter(|(_, depth)| *depth > Some(0)) {
+    Ok(explored)
+}
+
+/// Reaches each goal again on the scenario's own links, unless the `full` search has done so.
+fn confirm_goals(
+    scenario: &AnyScenario,
+    limits: &Limits,
+    mut explored: Exploration,
+    full: Option<&Exploration>,
+    observer: &mut dyn Observer,
+) -> Result<Exploration, String> {
+    for (index, (goal, depth)) in explored.goals.iter_mut().enumerate() {
+        // The initial state has the same nodes on both kinds of link.
+        if *depth <= Some(0) || full.is_some_and(|full| full.goals[index].1.is_some()) {
+            continue;
+        }
         // The goals of an unfinished search decide nothing, and stay unconfirmed.
         if !explored.exhausted {
             *depth = None;

@@ -13,12 +13,13 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::Protocol;
 use crate::random::{Purpose, below, stream};
-use crate::scenario::{DETERMINISTIC, InvariantKind};
+use crate::scenario::{DETERMINISTIC, InvariantKind, Violation};
 use crate::shrink::TraceShrinker;
 use crate::shrink::costly::has_costly_steps;
 use crate::shrink::edits::linked::{EditedReplay, LinkedTrace, Orphans, Slot};
 use crate::shrink::edits::mutations::Mutator;
 use crate::shrink::targets::Targets;
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyStep, Value};
 
 /// The longest trace that is edited. A state is kept for each step.
@@ -146,10 +147,10 @@ impl Walk<'_, '_> {
         let failed = replay.fails(&self.shrinker.violation, max_len);
         self.shrinker.tries += 1;
         self.fruitless += replay.taken.len() as u64;
-        let Some((steps, violation)) = failed.filter(|(steps, _)| self.is_within_budget(steps))
-        else {
+        let Some((steps, violation)) = failed else { return };
+        if !self.is_within_budget(&steps) || !self.is_allowed(&steps, &violation) {
             return;
-        };
+        }
         self.current.replace(scenario, steps);
         if self.current.steps.len() < self.best && self.shrinker.still_fails(&self.current.trace())
         {
@@ -173,6 +174,12 @@ impl Walk<'_, '_> {
             latest.insert(*client, index) < Some(index)
                 && (node == step.node || self.targets.get(*client, input, step.node).admits(node))
         })
+    }
+
+    fn is_allowed(&self, steps: &[AnyStep], violation: &Violation) -> bool {
+        let TraceShrinker { scenario, failing, allowed, .. } = &*self.shrinker;
+        let trace = [&failing[..initial_step_count(failing)], steps].concat();
+        allowed.includes(scenario, &trace, violation)
     }
 
     fn is_within_budget(&self, steps: &[AnyStep]) -> bool {

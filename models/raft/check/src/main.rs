@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::NoObserver;
-use splitbrain::explore::Limits;
+use splitbrain::explore::{ExploreOptions, Limits};
 use splitbrain::simulate::{Campaign, Sampler};
 use splitbrain::testing::memory::cores;
 use splitbrain::{Evidence, Omission, Verdict};
@@ -77,7 +77,8 @@ fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
             (Summary::from_simulation(&report, &facts, runs), report.verdict)
         } else {
             let limits = Limits { threads: cores(), ..Limits::default() };
-            let report = MODEL.explore(&request, &limits, &mut NoObserver)?;
+            let options = ExploreOptions::from(limits).report_broken_prefix();
+            let report = MODEL.explore_using(&request, &options, &mut NoObserver)?;
             (Summary::from_exploration(&report), report.verdict)
         };
         let mut page = Page::new(false);
@@ -108,7 +109,8 @@ fn find_bug(name: &str, out: &mut dyn Write) -> Result<u8> {
     let only = Some(bug.invariant.to_string());
     let request = Request { scenario, bug: Some(name.to_string()), ..Request::default() };
     let limits = Limits { only, threads: cores(), ..Limits::default() };
-    let report = MODEL.explore(&request, &limits, &mut NoObserver)?;
+    let options = ExploreOptions::from(limits).report_broken_prefix();
+    let report = MODEL.explore_using(&request, &options, &mut NoObserver)?;
     let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
     if let Some(found) = found {
         writeln!(out, "{}", MODEL.diagram(&found.file, name)?.to_text())?;

@@ -24,7 +24,7 @@ use std::io;
 use crate::explore::findings::SearchEnd;
 use crate::explore::packed::found_states::{FoundStates, in_any_width};
 use crate::explore::packed::key::Word;
-use crate::explore::packed::level::{BATCH_LEN, Core, Halt, MAX_IN_MEMORY};
+use crate::explore::packed::level::{BATCH_LEN, Core, Halt, MAX_IN_MEMORY, Measurement};
 use crate::explore::packed::parents::Parents;
 use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
@@ -153,7 +153,7 @@ impl Core<'_> {
     fn free_memory(&mut self) {
         self.states.clear();
         self.parents = Parents::default();
-        self.measured = (0, 0);
+        self.measured = Measurement::default();
         if self.limits.bytes.is_some_and(|max| self.checked_parts.bytes() > max / 8) {
             self.checked_parts.clear_tuples();
         }

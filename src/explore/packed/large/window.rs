@@ -17,7 +17,7 @@ use crate::explore::packed::key::Word;
 use crate::explore::packed::large::archive::Archive;
 use crate::explore::packed::large::block::{BLOCK_LEN, StateBlock};
 use crate::explore::packed::large::encoding::read_keys;
-use crate::explore::packed::level::{BATCH_LEN, BatchScratch, Core, Halt};
+use crate::explore::packed::level::{BatchScratch, Core, Halt};
 use crate::explore::packed::parents::Parents;
 use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
@@ -159,10 +159,11 @@ impl Core<'_> {
         let max = self.limits.states.map(|max| max - archived + range.len());
         let mut scratch = BatchScratch::new(max, None);
         loop {
-            let end = range.len().min(self.cursor + BATCH_LEN);
+            let end = range.len().min(self.cursor + self.work.batch_len());
             if !self.process_batch(visited, values, end, &mut scratch)? {
                 return Ok(None);
             }
+            self.report_work(values, observer, archived);
             let stop = self.report_progress(observer, range.start + self.cursor..archived);
             if stop.is_some()
                 || self.cursor == range.len()

@@ -22,7 +22,8 @@ pub(crate) type Reply = (u32, u32);
 impl NodeFiller<'_> {
     /// Finds the replies of a slot.
     pub(crate) fn find_replies(&mut self, slot: u32) -> Option<()> {
-        self.table.replies.resize(self.values.slots.len(), UNKNOWN);
+        // A repeated miss must change nothing, because a checkpoint records it only once.
+        self.table.replies.resize(self.table.replies.len().max(slot as usize + 1), UNKNOWN);
         if self.table.replies[slot as usize] == UNKNOWN {
             let mut replies = self.steps_of(slot).replies()?;
             replies.shared_sort();
@@ -94,7 +95,12 @@ impl Saturator {
         self.replied.clear();
         for (&field, table) in fields.iter().zip(&tables.nodes) {
             let before = parent.field(field);
-            self.slots.push(key.field(field));
+            let slot = key.field(field);
+            // No step of any node follows one that leaves the state constraint.
+            if slot != before && table.heads[slot as usize].outside {
+                return Some(key);
+            }
+            self.slots.push(slot);
             self.replied.push(if before < table.initial_slots { UNKNOWN } else { before });
         }
         self.send_replies(tables, misses)?;
@@ -116,8 +122,7 @@ impl Saturator {
             for (node, table) in tables.nodes.iter().enumerate() {
                 let slot = slots[node];
                 let before = std::mem::replace(&mut replied[node], slot);
-                // No step follows one that leaves the state constraint.
-                if slot == before || table.heads[slot as usize].outside {
+                if slot == before {
                     continue;
                 }
                 let Some(replies) = table.replies_of(slot) else {

@@ -6,20 +6,70 @@
 //! the outcomes of all of them, which are called **moves**.
 //!
 //! Combinations of those local states are never built, so nothing may read several nodes at once.
+//!
+//! Any slot may take its silent steps like all others instead. One with too large a closure does,
+//! and so do all further slots of a node whose closures have not paid.
 
 use crate::explore::packed::fill::NodeFiller;
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::node_values::NodeValues;
 use crate::explore::packed::reduced::eager::Reply;
-use crate::explore::packed::tables::{Action, ActionOutcome, IMPURE, UNKNOWN};
+use crate::explore::packed::tables::{Action, ActionOutcome, IMPURE};
 use crate::explore::packed::templates::{ActionKind, Template, TemplateRequest, WantsOutcomes, id};
 use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::explore::packed::values::{Calls, Values};
 use crate::system::MessageAction;
 
-/// The limits of a closure, which could be infinite. A silent step beyond them is a move.
+/// The most members of a closure, which could be infinite.
 const MAX_MEMBERS: usize = 256;
-const MAX_DEPTH: u32 = 8;
+
+/// The number of members that a node may waste beyond those that it has saved.
+const WASTE_ALLOWANCE: usize = 4 * MAX_MEMBERS;
+
+/// Which slots of a node have lazy steps, and whether that pays.
+#[derive(Default)]
+pub(crate) struct LazySlots {
+    /// Whether the scenario allows lazy steps.
+    pub(crate) is_enabled: bool,
+    /// By slot: whether it has lazy steps, once that is decided.
+    decided: Vec<Option<bool>>,
+    /// The members of closures that were listed only there.
+    saved: usize,
+    /// The members that are slots too, or belong to a closure that was too large.
+    wasted: usize,
+    /// The number of actions of all members.
+    pub(crate) steps: usize,
+}
+
+impl LazySlots {
+    /// Returns whether a slot whose actions are listed has lazy steps.
+    #[inline]
+    pub(crate) fn contains(&self, slot: u32) -> bool {
+        self.decision(slot) == Some(true)
+    }
+
+    #[inline]
+    fn decision(&self, slot: u32) -> Option<bool> {
+        self.decided.get(slot as usize).copied().flatten()
+    }
+
+    fn decide(&mut self, slot: u32, is_lazy: bool) {
+        self.decided.resize(self.decided.len().max(slot as usize + 1), None);
+        self.decided[slot as usize] = Some(is_lazy);
+    }
+
+    pub(crate) fn is_given_up(&self) -> bool {
+        self.wasted > self.saved + WASTE_ALLOWANCE
+    }
+}
+
+/// What one pass over a node's misses remembers, because many of them are about the same slot.
+#[derive(Default)]
+pub(crate) struct ClosureCache {
+    /// The slots whose closures wait for templates.
+    blocked: Interned<u32>,
+    last: Option<(u32, Closure)>,
+}
 
 /// The steps of one slot. A method that returns `None` has added to `needs`.
 pub(crate) struct SlotSteps<'a> {
@@ -32,8 +82,8 @@ pub(crate) struct SlotSteps<'a> {
 struct Closure {
     /// The local states, starting with the slot's own.
     members: Interned<u32>,
-    /// For each member: the number of silent steps to it, and the last of them.
-    origins: Vec<(u32, Option<LocalStep>)>,
+    /// For each member: the last silent step to it.
+    origins: Vec<Option<LocalStep>>,
     replies: Vec<Reply>,
     /// The actions that some member has, except for inputs.
     codes: Interned<u32>,
@@ -113,17 +163,21 @@ impl<'a> SlotSteps<'a> {
         is_silent.then_some(result.local)
     }
 
+    /// Returns the slot's closure, or a part of it with more than [`MAX_MEMBERS`].
     fn closure(&mut self) -> Option<Closure> {
         let mut closure = Closure {
             members: Interned::default(),
-            origins: vec![(0, None)],
+            origins: vec![None],
             replies: self.replies()?,
             codes: Interned::default(),
         };
         closure.members.add(self.values.parts(self.slot).0);
         let mut complete = true;
         let mut member = 0;
-        while let Some(&(depth, _)) = closure.origins.get(member as usize) {
+        while (member as usize) < closure.members.len() {
+            if closure.members.len() > MAX_MEMBERS {
+                return Some(closure);
+            }
             let local = closure.members[member];
             let codes = self.codes(local);
             complete &= codes.is_some();
@@ -134,12 +188,10 @@ impl<'a> SlotSteps<'a> {
                 };
                 closure.codes.add(code);
                 for step in self.steps(member, template) {
-                    if depth < MAX_DEPTH
-                        && closure.members.len() < MAX_MEMBERS
-                        && let Some(target) = self.silent_target(&closure, step)
+                    if let Some(target) = self.silent_target(&closure, step)
                         && closure.members.add(target).1
                     {
-                        closure.origins.push((depth + 1, Some(step)));
+                        closure.origins.push(Some(step));
                     }
                 }
             }
@@ -176,8 +228,7 @@ impl<'a> SlotSteps<'a> {
         for &(member, template) in enabled {
             for step in self.steps(member, template) {
                 let result = &self.calls.results[step.result as usize];
-                let target = self.silent_target(closure, step);
-                if target.is_none_or(|target| closure.members.find(&target).is_none())
+                if self.silent_target(closure, step).is_none()
                     && known
                         .add([result.local, result.self_batch, result.post, step.outcome.extra])
                         .1
@@ -195,12 +246,38 @@ impl NodeFiller<'_> {
         SlotSteps { values: self.values, calls: self.calls, slot, needs: &mut self.needs }
     }
 
-    /// Lists the actions of a slot's closure, with the outcomes of those that are free.
+    /// Decides whether a slot has lazy steps. If so, lists the actions of its closure, with the
+    /// outcomes of those that are free.
     pub(crate) fn list_lazy_actions(&mut self, slot: u32) -> Option<()> {
-        if self.table.heads[slot as usize].actions != UNKNOWN {
+        let lazy = &self.values.lazy;
+        if self.closures.blocked.find(&slot).is_some() {
+            return None;
+        }
+        if !lazy.is_enabled
+            || lazy.is_given_up()
+            || slot < self.table.initial_slots
+            || lazy.decision(slot).is_some()
+        {
             return Some(());
         }
-        let closure = self.steps_of(slot).closure()?;
+        let Some(closure) = self.steps_of(slot).closure() else {
+            self.closures.blocked.add(slot);
+            return None;
+        };
+        let members = closure.members.len();
+        let is_lazy = members <= MAX_MEMBERS;
+        let mailbox = self.values.parts(slot).1;
+        let is_slot = |local: &&u32| self.values.find_slot(**local, mailbox).is_some();
+        let wasted =
+            if is_lazy { closure.members.iter().skip(1).filter(is_slot).count() } else { members };
+        let lazy = &mut self.values.lazy;
+        lazy.wasted += wasted;
+        lazy.saved += members - wasted;
+        lazy.steps += members * closure.codes.len();
+        lazy.decide(slot, is_lazy);
+        if !is_lazy {
+            return Some(());
+        }
         let first = self.table.actions.len();
         for &code in closure.codes.iter() {
             let action = self.action_in(slot, &closure, code, WantsOutcomes::IfFree);
@@ -219,8 +296,13 @@ impl NodeFiller<'_> {
         code: u32,
         outcomes: WantsOutcomes,
     ) -> Option<Option<Action>> {
-        let closure = self.steps_of(slot).closure()?;
-        self.action_in(slot, &closure, code, outcomes)
+        let closure = match self.closures.last.take() {
+            Some((last, closure)) if last == slot => closure,
+            _ => self.steps_of(slot).closure()?,
+        };
+        let action = self.action_in(slot, &closure, code, outcomes);
+        self.closures.last = Some((slot, closure));
+        action
     }
 
     fn action_in(
@@ -279,7 +361,7 @@ impl Values<'_> {
     /// Returns the single steps of a move, each with the local state before it.
     pub(crate) fn unfold(&self, step: PackedStep) -> Vec<(u32, PackedStep)> {
         let values = &self.nodes[step.node];
-        if step.slot < values.first_lazy_slot {
+        if !values.lazy.contains(step.slot) {
             return vec![(values.parts(step.slot).0, step)];
         }
         let calls = &self.calls[step.node];
@@ -297,7 +379,7 @@ impl Values<'_> {
         let mut unfolded = Vec::new();
         while let Some(LocalStep { member, code, nth, .. }) = last {
             unfolded.insert(0, (closure.members[member], PackedStep { action: code, nth, ..step }));
-            last = closure.origins[member as usize].1;
+            last = closure.origins[member as usize];
         }
         assert!(!unfolded.is_empty(), "the move was taken");
         unfolded

@@ -61,9 +61,16 @@ fn search(
     rules: Rules,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    explore_with_search(scenario, limits, observer, &|path| {
+    let explored = explore_with_search(scenario, limits, observer, &|path| {
         Packed::new(scenario, limits, rules, path)
-    })
+    })?;
+    // These traces are rebuilt from renamed or merged steps.
+    if (rules.any() || !limits.interchangeable.is_empty())
+        && let Some(found) = explored.found.iter().find(|found| !found.is_confirmed(scenario))
+    {
+        return Err(format!("a replay did not confirm the violation of `{}`", found.invariant));
+    }
+    Ok(explored)
 }
 
 /// Explores a scenario, and uses its symmetry if it is large and has one.
@@ -90,7 +97,7 @@ pub(super) fn explore_detected_symmetry(
     // Once the search is large, test for symmetric nodes, and stop it if there are any.
     let mut detected = None;
     let mut probe_at = threshold;
-    let mut probe = |states, _: &mut dyn Observer| {
+    let mut probe = |states| {
         if states >= probe_at && detected.is_none() {
             let for_pair = rules.scale(MIN_STATES_FOR_PAIR);
             match detect(PROBE_STATES[0]) {

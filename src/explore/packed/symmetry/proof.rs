@@ -8,6 +8,31 @@
 //! reached along two paths must get the same images. If it does not, the proof fails, and the
 //! search ends with an error that says where. That is no evidence that the nodes differ; see
 //! [`asymmetry`](super::asymmetry).
+//!
+//! # What the proof covers
+//!
+//! A canonical state may never put a given local state at a given node. So whatever the search
+//! caches or skips must be decided for all images at once, and from the cache's key alone.
+//!
+//! | cached or skipped | key | covered by |
+//! |---|---|---|
+//! | a handler's results, goals, marks, panics and purity | local state, cause | `learn_from_calls` |
+//! | timers with their costs, the clock, pending work, the node constraint | local state | `check_local_symmetric` |
+//! | the timers that a message holds back | message | `check_waits_symmetric` |
+//! | `accepts`, `defers` | local state, input or message | `check_accepts_symmetric`, `check_defers_symmetric` |
+//! | obsolete messages | local state, message | `fill_images`, `check_ignores_symmetric` |
+//! | monitors, and which of them are violated | monitors, observation | `learn_from_observations` |
+//! | budgets, crashes and the receivers of inputs | budget usage, cost | `swaps`, `fill_usage_images` |
+//! | an input guard, a global constraint | all that it reads | `evaluate_under_renamings` |
+//! | a guard about one node | its local state | the same; `begin_renaming` widens the key unless subjects follow the renamings |
+//! | invariants and goals in known parts of a state | the part | `check_invariants_symmetric`, when the part is new |
+//! | quiescent invariants in a state with work left | slots | `defers`, as the state is expanded; `CheckedParts` checks each state that is not |
+//! | invariants after a step out of the node constraint | local state | `can_skip_check_of_images` |
+//! | invariants after a lazy step | local state | `check_new_locals` |
+//! | steps that are asleep, eager replies, arrivals | slot | these follow from the rows above |
+//! | recovery from the other images | | [`recovery_proof`](super::recovery_proof) |
+//!
+//! Waypoints, refinement mappings, coverage and several initial states turn the reduction off.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +42,7 @@ use crate::explore::packed::symmetry::canonical::CanonicalForms;
 use crate::explore::packed::symmetry::group::{Group, Renaming};
 use crate::explore::packed::symmetry::matching::{mentions_node, timer_image, timers_match};
 use crate::explore::packed::symmetry::orbits::Orbits;
-use crate::explore::packed::tables::Tables;
+use crate::explore::packed::tables::{IMPURE, Tables};
 use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::explore::packed::values::{Cause, HandlerResult, Values};
@@ -122,6 +147,12 @@ impl Values<'_> {
                 }
             }
         }
+        if let Some(guard) = &mut tables.input_guard
+            && !subjects_follow_renamings(self.scenario, &group, &guard.subjects)
+        {
+            // The renamed guard reads another node, so results are cached by all nodes instead.
+            guard.subjects.clear();
+        }
         self.images = Some(value_images);
         tables.symmetry = Some(forms);
         for (node, &slot) in ids[..nodes].iter().enumerate() {
@@ -165,6 +196,10 @@ impl Values<'_> {
                     "n{node_index} sets {:?}, and n{to} {:?}",
                     one.timers, other.timers
                 ));
+            }
+            let protocol = &self.scenario.protocol;
+            if one.is_working(protocol) != other.is_working(protocol) {
+                return Err(describe_asymmetry("has work left", node_index, to));
             }
             let includes =
                 |node_index, node| self.scenario.includes_node(NodeId::at(node_index), node);
@@ -311,6 +346,9 @@ impl Values<'_> {
             if other.note != results[0].note || other.panicked() != results[0].panicked() {
                 return Err((renaming, "it reaches other goals, or panics"));
             }
+            if other.flags & IMPURE != results[0].flags & IMPURE {
+                return Err((renaming, "only one of them is deterministic"));
+            }
         }
         let locals: Vec<u32> = results.iter().map(|result| result.local).collect();
         let observed: Vec<u32> = results.iter().map(|result| result.observed).collect();
@@ -377,8 +415,8 @@ impl Values<'_> {
         let after = |pair: &(u32, u32)| tables.observations.get(pair.0, pair.1);
         let images: Vec<u32> =
             pairs.iter().map(|pair| after(pair).expect("it is cached")).collect();
-        let is_violated = |image: u32| tables.violated[image as usize];
-        let other = images.iter().position(|image| is_violated(*image) != is_violated(images[0]));
+        let violated = |image: u32| self.monitors[image].iter().map(|one| one.violation.is_some());
+        let other = images.iter().position(|image| violated(*image).ne(violated(images[0])));
         let learned = forms_of(tables).monitors.learn(group, 0, &images);
         match other.or(learned.err().map(usize::from)) {
             None => Ok(()),
@@ -412,6 +450,13 @@ impl Values<'_> {
         }
         let learned = forms_of(tables).usages.learn(&group, 0, &images);
         learned.map_err(|_| "the clients are not symmetric".to_string())
+    }
+
+    /// Like [`can_skip_check`](Self::can_skip_check), for a local state and all its images.
+    pub(crate) fn can_skip_check_of_images(&self, node: usize, local: u32) -> bool {
+        let can_skip = |(to, image, _)| self.can_skip_check(to, image);
+        self.can_skip_check(node, local)
+            && (self.images.is_none() || self.renamed(node, local).all(can_skip))
     }
 
     /// Checks that `accepts` gives the same result under every renaming.
@@ -674,6 +719,17 @@ impl Values<'_> {
 
 fn forms_of(tables: &mut Tables) -> &mut CanonicalForms {
     tables.symmetry.as_mut().expect("symmetry reduction is in use")
+}
+
+/// Returns whether each renamed input is about the renamed node. `subjects` has the node that each
+/// input is about, which need not exist.
+fn subjects_follow_renamings(scenario: &AnyScenario, group: &Group, subjects: &[u32]) -> bool {
+    group.renamings().all(|renaming| {
+        (0..).zip(subjects).all(|(input, &subject)| {
+            let renamed = renaming.nodes.get(subject as usize).map_or(subject, |to| (*to).into());
+            subjects[renamed_input(scenario, renaming, input) as usize] == renamed
+        })
+    })
 }
 
 /// Returns the corresponding input of the renamed client.

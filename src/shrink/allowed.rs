@@ -1,0 +1,90 @@
+//! The runs that a trace may shrink to.
+//!
+//! A replay takes any enabled step. So without these rules, a trace could lose the request that
+//! opens a file, and blame the protocol for the write that follows.
+
+use crate::scenario::{DETERMINISTIC, Violation};
+use crate::shrink::Origin;
+use crate::shrink::costly::has_costly_steps;
+use crate::shrink::requests::Requests;
+use crate::shrink::search::is_recovery;
+use crate::system::replay::{is_within_bounds, replay_all, step_in_place};
+use crate::system::starts::initial_step_count;
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+
+/// The rules that the original trace obeys, and that every shorter one must obey too.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Allowed {
+    /// It is within all bounds of a search.
+    pub(super) searched: bool,
+    /// It ends when it leaves the state constraint.
+    pub(super) constrained: bool,
+    /// It keeps as many nodes up as a simulation does.
+    available: bool,
+    /// Its clients skip no request.
+    pub(super) requests: Option<Requests>,
+}
+
+impl Allowed {
+    /// Returns the rules of a failing trace. One with an `origin` was simulated.
+    pub(super) fn of(
+        scenario: &AnyScenario,
+        trace: &[AnyStep],
+        violation: &Violation,
+        origin: Option<&Origin>,
+    ) -> Allowed {
+        // Programs have the rules of `costly`, and a nondeterministic handler does not repeat.
+        if has_costly_steps(scenario) || violation.invariant == DETERMINISTIC {
+            return Allowed::default();
+        }
+        let constrained = is_constrained(scenario, trace, violation);
+        if origin.is_none() && is_within_bounds(scenario, trace) {
+            return Allowed { searched: true, constrained, ..Allowed::default() };
+        }
+        let repeats = origin.map_or(scenario.repeats(), |origin| origin.plan.workload.repeats);
+        let requests = Some(Requests { repeats }).filter(|one| one.are_in_order(scenario, trace));
+        Allowed { searched: false, constrained, available: is_available(scenario, trace), requests }
+    }
+
+    /// Returns whether a trace that ends in `violation` obeys the rules.
+    pub(super) fn includes(
+        self,
+        scenario: &AnyScenario,
+        trace: &[AnyStep],
+        violation: &Violation,
+    ) -> bool {
+        self.requests.is_none_or(|requests| requests.are_in_order(scenario, trace))
+            && (!self.available || is_available(scenario, trace))
+            && (!self.searched || is_within_bounds(scenario, trace))
+            && (!self.constrained || is_constrained(scenario, trace, violation))
+    }
+}
+
+/// Returns whether at most the last step leaves the state constraint. Faults stop only within it.
+fn is_constrained(scenario: &AnyScenario, trace: &[AnyStep], violation: &Violation) -> bool {
+    if scenario.boundary.is_none() {
+        return true;
+    }
+    let (start, steps) = trace.split_at(initial_step_count(trace));
+    let exempt = usize::from(!is_recovery(scenario, &violation.invariant));
+    let Ok(mut state) = replay_all(scenario, start) else { return false };
+    let mut out = scenario.outbox();
+    steps[..steps.len().saturating_sub(exempt)].iter().all(|step| {
+        step_in_place(scenario, &mut state, step, &mut out).is_ok()
+            && scenario.includes(&state.world)
+    })
+}
+
+/// Returns whether enough nodes are up after each step.
+fn is_available(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    let needed = usize::from(scenario.storm.keeps.of(scenario.nodes as u8));
+    let mut up = scenario.nodes;
+    trace[initial_step_count(trace)..].iter().all(|step| {
+        match step.act {
+            AnyAct::Crash => up = up.saturating_sub(1),
+            AnyAct::Restart | AnyAct::Wiped => up += 1,
+            _ => {}
+        }
+        up >= needed
+    })
+}
