@@ -269,7 +269,7 @@ fn a_wide_state_gets_a_wide_key_and_the_same_result() {
         (40, false, 6_000, 65..=128),
         (80, false, 6_000, 129..=256),
         (80, true, 6_000, 129..=256),
-        (170, false, 3_000, 257..=512),
+        (240, false, 3_000, 257..=512),
     ] {
         let limits = Limits { states: Some(states), all_invariants: true, ..Limits::default() };
         let explored = explore_on_any_threads(&many(nodes, sends), &limits);

@@ -6,7 +6,9 @@ use crate::observer::{GRACE, Observer};
 use crate::reason_format::replace_cause;
 use crate::scenario::Violation;
 use crate::shrink::search::{is_recovery, proves_shortest};
-use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink, shrink_run};
+use crate::shrink::{
+    Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink_run, shrink_trace,
+};
 use crate::simulate::{Failure, Rerun, RunId, StallKind};
 use crate::system::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -87,8 +89,15 @@ pub(crate) fn minimize_trace(
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<Minimized, String> {
-    let Shrunk { scenario, trace, violation, minimality, before, tries, stages } =
-        shrink(scenario, trace, invariant, origin, effort, observer)?;
+    let Shrunk { scenario, trace, violation, minimality, before, tries, stages } = shrink_trace(
+        scenario,
+        trace,
+        invariant,
+        origin,
+        matches!(found_by, FoundBy::Explore),
+        effort,
+        observer,
+    )?;
     let file = Counterexample::new(&scenario, trace, violation, found_by, minimality);
     Ok(Minimized { scenario, file, before, tries, stages })
 }

@@ -8,7 +8,7 @@
 //! A large search takes states from the frontier in batches, so that `lookahead` can compute their
 //! steps in parallel. The batches are the same for any number of threads.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use splitbrain_invariants::{InvariantResult, interrupt};
@@ -506,6 +506,23 @@ impl<'a> Graph<'a> {
         while may_differ && self.parts.raise(&mut key[..nodes]) {
             if self.check(&key).is_ok() {
                 return true;
+            }
+        }
+        false
+    }
+
+    /// Whether the predicate of `stabilizes` is lost in a merged state once its terms are raised.
+    pub(super) fn is_lost_with_higher_terms(&mut self) -> bool {
+        let nodes = self.parts.scenario.nodes;
+        let mut known = BTreeSet::new();
+        for world in 0..self.is_merged.len() as u32 {
+            if self.is_merged[world as usize] && self.holds_in(world) {
+                let mut key = self.worlds.key(world);
+                while known.insert(key[..nodes].to_vec()) && self.parts.raise(&mut key[..nodes]) {
+                    if self.check(&key).is_err() {
+                        return true;
+                    }
+                }
             }
         }
         false

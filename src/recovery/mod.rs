@@ -274,6 +274,13 @@ impl<'a> Recovery<'a> {
                 graph.parts.terms.invariant_differs();
             }
             drop(cycle);
+            if graph.parts.rules.is_stability()
+                && analysis.lasso.is_none()
+                && graph.is_complete()
+                && graph.is_lost_with_higher_terms()
+            {
+                graph.parts.terms.invariant_differs();
+            }
             let terms = &graph.parts.terms;
             if let Some(reason) = terms.refuted.as_ref().filter(|_| !terms.merged_wrongly()) {
                 return Err(format!(

@@ -197,14 +197,18 @@ impl InternedParts<'_> {
         effect == ALWAYS
             || (0..self.origins.replies[effect as usize].len()).any(|index| {
                 let reply = self.origins.replies[effect as usize][index];
-                !self.is_obsolete_in(key, reply) && !sent.contains(&reply)
+                let to = key[self.receiver(reply).index()];
+                // The claim is checked wherever the reply can be delivered.
+                !(sent.contains(&reply)
+                    || self.is_obsolete_in(key, reply)
+                        && (!self.node_of(to).1.up || self.is_flushed(to, reply)))
             })
     }
 
     /// Returns the messages that a delivery sends, unless it has another effect or is deferred.
     fn only_replies(&mut self, node: u32, message: u32) -> Option<Vec<u32>> {
         let mut replies = Vec::new();
-        if !self.node_of(node).1.up || self.is_obsolete(node, message) {
+        if !self.node_of(node).1.up || self.is_flushed(node, message) {
             return Some(replies);
         }
         if self.defers(node, message) {

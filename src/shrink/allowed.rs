@@ -21,6 +21,8 @@ pub(super) struct Allowed {
     pub(super) constrained: bool,
     /// It keeps as many nodes up as a simulation does.
     available: bool,
+    /// The most nodes that are down when faults stop, if they then stay down.
+    max_down: Option<usize>,
     /// Its clients skip no request.
     pub(super) requests: Option<Requests>,
 }
@@ -43,7 +45,16 @@ impl Allowed {
         }
         let repeats = origin.map_or(scenario.repeats(), |origin| origin.plan.workload.repeats);
         let requests = Some(Requests { repeats }).filter(|one| one.are_in_order(scenario, trace));
-        Allowed { searched: false, constrained, available: is_available(scenario, trace), requests }
+        let stay_down =
+            scenario.faults.restarts == 0 && is_recovery(scenario, &violation.invariant);
+        let max_down = stay_down.then(|| down_after(trace).max(scenario.faults.crashes.into()));
+        Allowed {
+            searched: false,
+            max_down,
+            constrained,
+            available: is_available(scenario, trace),
+            requests,
+        }
     }
 
     /// Returns whether a trace that ends in `violation` obeys the rules.
@@ -55,6 +66,7 @@ impl Allowed {
     ) -> bool {
         self.requests.is_none_or(|requests| requests.are_in_order(scenario, trace))
             && (!self.available || is_available(scenario, trace))
+            && self.max_down.is_none_or(|max| down_after(trace) <= max)
             && (!self.searched || is_within_bounds(scenario, trace))
             && (!self.constrained || is_constrained(scenario, trace, violation))
     }
@@ -78,13 +90,21 @@ fn is_constrained(scenario: &AnyScenario, trace: &[AnyStep], violation: &Violati
 /// Returns whether enough nodes are up after each step.
 fn is_available(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     let needed = usize::from(scenario.storm.keeps.of(scenario.nodes as u8));
-    let mut up = scenario.nodes;
-    trace[initial_step_count(trace)..].iter().all(|step| {
+    down_counts(trace).all(|down| down + needed <= scenario.nodes)
+}
+
+fn down_after(trace: &[AnyStep]) -> usize {
+    down_counts(trace).last().unwrap_or(0)
+}
+
+/// Returns the number of nodes that are down after each step.
+fn down_counts(trace: &[AnyStep]) -> impl Iterator<Item = usize> {
+    trace[initial_step_count(trace)..].iter().scan(0_usize, |down, step| {
         match step.act {
-            AnyAct::Crash => up = up.saturating_sub(1),
-            AnyAct::Restart | AnyAct::Wiped => up += 1,
+            AnyAct::Crash => *down += 1,
+            AnyAct::Restart | AnyAct::Wiped => *down = down.saturating_sub(1),
             _ => {}
         }
-        up >= needed
+        Some(*down)
     })
 }

@@ -13,7 +13,7 @@
 //! The remaining steps are then reordered to be easy to read. Every candidate must violate the same
 //! invariant for the same kind of reason, so shrinking does not drift to another bug.
 //!
-//! A trace that is within the bounds of its scenario stays within them. A simulated trace stays
+//! The counterexample of a search stays within its scenario's bounds. A simulated trace stays
 //! within the state constraint and [`SimulationConfig::keeps`](crate::SimulationConfig::keeps()),
 //! and its clients skip no request.
 //!
@@ -198,6 +198,9 @@ pub struct Shrunk<P: Protocol = AnyProtocol> {
 
 /// Shrinks a trace that violates `invariant`.
 ///
+/// With an `origin`, the result keeps the rules of that simulation. Without one, it may have any
+/// steps that replay.
+///
 /// # Errors
 ///
 /// Returns an error if the trace does not violate the invariant, or its first replay is
@@ -213,7 +216,7 @@ pub fn shrink<P: Protocol>(
 ) -> Result<Shrunk<P>, String> {
     let system = scenario.erased();
     let trace = untyped_steps(trace);
-    let shrunk = shrink_trace(&system, &trace, invariant, origin, effort, observer)?;
+    let shrunk = shrink_trace(&system, &trace, invariant, origin, false, effort, observer)?;
     Ok(shrunk.typed(scenario))
 }
 
@@ -236,11 +239,13 @@ pub fn shrink_run<P: Protocol>(
     Ok(shrunk.typed(scenario))
 }
 
-fn shrink_trace(
+/// Like [`shrink`]. `is_searched` is whether a search has found the trace.
+pub(crate) fn shrink_trace(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     invariant: &str,
     origin: Option<&Origin>,
+    is_searched: bool,
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<Shrunk, String> {
@@ -265,7 +270,11 @@ fn shrink_trace(
             shrinker.stage("found");
             return shrinker.stop(EarlyStop::Unsupported);
         }
-        shrinker.keep_first_failure(origin);
+        shrinker.keep_first_failure();
+        if is_searched || origin.is_some() {
+            shrinker.allowed =
+                Allowed::of(&shrinker.scenario, &shrinker.failing, &shrinker.violation, origin);
+        }
         shrinker.stage("found");
         shrinker.remove_nodes();
         shrinker.stage("scenario");
@@ -606,9 +615,8 @@ impl TraceShrinker<'_> {
         if self.failing.len() <= SHORT_TRACE { all } else { &all[..1] }
     }
 
-    /// Truncates the trace at the failure, removes all other invariants from the scenario, and
-    /// notes the rules that the trace obeys.
-    fn keep_first_failure(&mut self, origin: Option<&Origin>) {
+    /// Truncates the trace at the failure, and removes all other invariants from the scenario.
+    fn keep_first_failure(&mut self) {
         let target = &self.violation.invariant;
         self.scenario.retain_invariants(|invariant| invariant.name == *target);
         if target != NO_PANIC {
@@ -617,7 +625,6 @@ impl TraceShrinker<'_> {
         let scenario = self.scenario.clone();
         let trace = self.failing.clone();
         self.attempt(&scenario, &trace);
-        self.allowed = Allowed::of(&scenario, &self.failing, &self.violation, origin);
     }
 }
 

@@ -72,11 +72,6 @@ fn blocks(page: &str, language: &str) -> Vec<String> {
     fenced.filter(|(info, _)| info.starts_with(language)).map(|(_, code)| code.into()).collect()
 }
 
-/// Returns the manual, without the lessons and the model pages.
-fn manual() -> Vec<String> {
-    [".", "docs", "docs/guide"].map(pages_in).concat()
-}
-
 /// Returns the Markdown files of a folder and its subfolders, without build output.
 fn pages_below(folder: &str) -> Vec<String> {
     let mut pages = pages_in(folder);

@@ -1,5 +1,6 @@
 //! `Invariant::recovers`: after faults stop, every fair schedule reaches a good state.
 
+mod assumptions;
 mod compare;
 mod in_flight;
 #[path = "../../examples/unfair_lock.rs"]

@@ -220,7 +220,7 @@ fn false_claims_about_obsolete_messages_decide_no_verdict() {
     for (claim, kind) in [
         (FalseClaim::ActsAtOnce, "holds"),
         (FalseClaim::ActsLater, "violated"),
-        (FalseClaim::Lapses, "inconclusive"),
+        (FalseClaim::Lapses, "holds"),
     ] {
         let scenario = without_timeouts(Scenario::new("claim", claim, 2));
         let scenario = recovers(scenario, |_, nodes| require(nodes[0].state, "n0 waits"));

@@ -257,7 +257,7 @@ pub(crate) struct Explore {
     /// Continue after a violation, to find a counterexample for every violated invariant
     #[arg(long, conflicts_with = "only")]
     pub(crate) all_invariants: bool,
-    /// Search until this invariant is violated; other violations on the way are reported too
+    /// Stop only for this invariant, but report other violations too
     #[arg(long, value_name = "INVARIANT")]
     pub(crate) only: Option<String>,
     /// Find up to N different counterexamples for each violated invariant. Two count as
