@@ -10,6 +10,7 @@ use std::process::ExitCode;
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{ExploreOptions, Limits};
+use splitbrain::report::ExploreReport;
 use splitbrain::simulate::{Campaign, Sampler};
 use splitbrain::testing::memory::cores;
 use splitbrain::{Evidence, Omission, Verdict};
@@ -56,6 +57,13 @@ fn help(out: &mut dyn Write) -> Result<u8> {
     Ok(0)
 }
 
+/// Explores a scenario as `splitbrain check` does.
+fn explore(request: &Request, limits: Limits) -> Result<ExploreReport> {
+    let reduce = MODEL.reduced_scenarios().contains(&request.scenario.as_str());
+    let options = ExploreOptions::from(limits).reduce(reduce).report_broken_prefix();
+    Ok(MODEL.explore_using(request, &options, &mut NoObserver)?)
+}
+
 /// Checks every scenario except the deep ones, and returns the most severe exit code.
 fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
     let scenarios = |engine| MODEL.scenarios().iter().filter(move |info| info.engine == engine);
@@ -77,8 +85,7 @@ fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
             (Summary::from_simulation(&report, &facts, runs), report.verdict)
         } else {
             let limits = Limits { threads: cores(), ..Limits::default() };
-            let options = ExploreOptions::from(limits).report_broken_prefix();
-            let report = MODEL.explore_using(&request, &options, &mut NoObserver)?;
+            let report = explore(&request, limits)?;
             (Summary::from_exploration(&report), report.verdict)
         };
         let mut page = Page::new(false);
@@ -109,8 +116,7 @@ fn find_bug(name: &str, out: &mut dyn Write) -> Result<u8> {
     let only = Some(bug.invariant.to_string());
     let request = Request { scenario, bug: Some(name.to_string()), ..Request::default() };
     let limits = Limits { only, threads: cores(), ..Limits::default() };
-    let options = ExploreOptions::from(limits).report_broken_prefix();
-    let report = MODEL.explore_using(&request, &options, &mut NoObserver)?;
+    let report = explore(&request, limits)?;
     let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
     if let Some(found) = found {
         writeln!(out, "{}", MODEL.diagram(&found.file, name)?.to_text())?;
