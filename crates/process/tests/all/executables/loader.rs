@@ -6,7 +6,7 @@ use splitbrain_process::Process;
 use splitbrain_process::executable::{Command, Failure};
 use tempfile::tempdir;
 
-use super::{Piped, on_linux, python, run, shell, stdout};
+use super::{Piped, on_linux, python, run, run_within, shell, stdout};
 use crate::golden::pin;
 
 #[test]
@@ -45,9 +45,8 @@ fn a_fault_is_a_failure() {
 
 #[test]
 fn what_is_not_simulated_is_inconclusive() {
-    for script in
-        ["while :; do :; done", "sleep 9 &", "no-such-program 2>/dev/null", "ulimit -v 100000"]
-    {
+    pin(&run_within(2, shell("while :; do :; done"), &[]).unwrap_err());
+    for script in ["sleep 9 &", "no-such-program 2>/dev/null", "ulimit -v 100000"] {
         pin(&run(shell(script), &[]).unwrap_err());
     }
 }

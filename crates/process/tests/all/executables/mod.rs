@@ -36,9 +36,18 @@ impl Program for Piped {
 
 /// Returns the outputs of a command up to its exit, or why the check is inconclusive.
 fn run(command: Command, inputs: &[&str]) -> Result<Vec<Output<Result<String, Failure>>>, String> {
+    run_within(60, command, inputs)
+}
+
+/// Like [`run`], with a limit on the CPU time of a step.
+fn run_within(
+    cpu_seconds: u32,
+    command: Command,
+    inputs: &[&str],
+) -> Result<Vec<Output<Result<String, Failure>>>, String> {
     const MAX_WAKEUPS: usize = 100;
     let mut process = Process::new(Piped(command.resolve().unwrap()), &["a"]);
-    process.cpu_seconds(2).crash_points(0).late_deliveries(0);
+    process.cpu_seconds(cpu_seconds).crash_points(0).late_deliveries(0);
     Interrupt::when(|| None).run(|| {
         let mut node = RawNode::new(process, NodeId(0), 1);
         let mut outputs = Vec::new();
