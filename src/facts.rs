@@ -36,6 +36,19 @@ pub struct Facts {
     pub reduction: Option<Reduction>,
     /// The counts of a simulation, if its nodes are programs.
     pub programs: Option<ProgramCounts>,
+    /// The tail runs that a simulation added.
+    pub tail: TailRuns,
+}
+
+/// The [tail runs](crate::simulate::Sampler) that a simulation added to the requested runs. Its
+/// [`Tally`](crate::simulate::Tally) does not include them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize)]
+#[non_exhaustive]
+pub struct TailRuns {
+    /// The number of tail runs.
+    pub runs: u64,
+    /// The number of their steps.
+    pub steps: u64,
 }
 
 /// A run on which a liveness property was neither proved nor refuted. It is no counterexample: the

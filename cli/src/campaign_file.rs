@@ -114,6 +114,8 @@ impl CampaignFile {
         match sampler {
             Sampler::Timed => identity["sampler"] = json!("timed"),
             Sampler::Paced => identity["sampler"] = json!("paced"),
+            Sampler::Tail => identity["sampler"] = json!("tail"),
+            Sampler::NoTail => identity["sampler"] = json!("no-tail"),
             _ => {}
         }
         let default_request = Request { parameters: BTreeMap::new(), ..request.clone() };

@@ -6,7 +6,7 @@ use splitbrain::Span;
 use splitbrain::explore::Fingerprint;
 use splitbrain::simulate::{Preset, RunId};
 
-/// Parses a run: `17`, or `17.2` for a paced one.
+/// Parses a run: `17`, `17.2` for a paced run, or `19.t2` for a tail run.
 pub(crate) fn run(text: &str) -> Result<u64, String> {
     text.parse().map(RunId::number)
 }
@@ -15,6 +15,7 @@ pub(crate) fn run(text: &str) -> Result<u64, String> {
 pub(crate) fn run_argument(number: u64) -> String {
     match RunId::of(number) {
         RunId::Paced(run, index) => format!("{run}.{index}"),
+        RunId::Tail(run, index) => format!("{run}.t{index}"),
         _ => number.to_string(),
     }
 }

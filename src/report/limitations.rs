@@ -59,6 +59,7 @@ pub(crate) fn simulated_facts(
         bounds: scenario.simulation_bounds(),
         notes: simulated.notes.clone(),
         programs: scenario.runs_programs().then_some(simulated.programs),
+        tail: simulated.tail,
         omitted: simulated.evidence.omitted.clone(),
         ..Facts::default()
     };

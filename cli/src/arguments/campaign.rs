@@ -13,8 +13,8 @@ use crate::values;
 /// Which runs a simulation makes, when it stops, and which files it writes.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct CampaignFlags {
-    /// Make only `timed` runs (long, with faults at random times) or only `paced` runs (short, with
-    /// frequent faults right after steps) [default: paced runs follow each timed run]
+    /// Make only `timed` runs (faults at random times), `paced` runs (faults right after steps) or
+    /// `tail` runs (long delays), or the first two with `no-tail` [default: all three]
     #[arg(long, value_name = "KIND", value_parser = str::parse::<Sampler>)]
     sampler: Option<Sampler>,
     /// Run for this much wall-clock time instead of a number of runs, such as 90s, 10m, 2h or 3d

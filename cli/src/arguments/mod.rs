@@ -332,12 +332,12 @@ pub(crate) struct Simulate {
 /// The flags that `simulate` and `run` share.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct SimulationFlags {
-    /// The number of runs, without the paced runs that follow them
+    /// The number of runs, without the paced and tail runs that follow them
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: u64,
     #[command(flatten)]
     pub(crate) long: CampaignFlags,
-    /// Start at run number K, or at a paced run such as 17.2
+    /// Start at run number K, such as 17, 17.2 or 19.t2
     #[arg(long, value_name = "K", default_value_t = 0, value_parser = values::run)]
     pub(crate) first_run: u64,
     /// The random seed

@@ -157,11 +157,12 @@ pub(super) fn run(
         ),
     );
     let paced = results.paced().unwrap_or_default();
-    if paced.runs > 0 {
-        page.row(
-            "paced",
-            &format!("{}, {}", quantity(paced.runs, "run"), quantity(paced.steps, "step")),
-        );
+    let tail = results.tail().unwrap_or_default();
+    for (kind, runs, steps) in [("paced", paced.runs, paced.steps), ("tail", tail.runs, tail.steps)]
+    {
+        if runs > 0 {
+            page.row(kind, &format!("{}, {}", quantity(runs, "run"), quantity(steps, "step")));
+        }
     }
     if let Some(first) = results.kept.first() {
         page.row(
@@ -178,6 +179,7 @@ pub(super) fn run(
         "shard": shard, "first_run": part.first, "asked": part.runs, "runs": results.runs,
         "failures": results.failures, "failure": results.kept.first(), "stopped": stopped,
         "unchecked": unchecked, "saved": file_name.to_string(), "exit_code": code, "paced": paced,
+        "tail": tail,
     });
     CheckOutput { page, value, code, save_error: None }.print(session)
 }
@@ -243,13 +245,17 @@ pub(super) fn merge(
     flags: &CampaignFlags,
 ) -> Result<(), CliError> {
     let parts = read_all(session, model, request, campaign, flags.sampler(), &flags.merge)?;
-    if parts.values().any(|(_, part)| part.results.paced().is_some()) {
-        for (file_name, _) in parts.values().filter(|(_, part)| part.results.paced().is_none()) {
-            session.eprintln(&format!(
-                "{file_name} was begun by an earlier release, and has no paced runs"
-            ));
+    let mut report_missing = |kind: &str, has_kind: fn(&CampaignState) -> bool| {
+        if parts.values().any(|(_, part)| has_kind(&part.results)) {
+            for (file_name, _) in parts.values().filter(|(_, part)| !has_kind(&part.results)) {
+                session.eprintln(&format!(
+                    "{file_name} was begun by an earlier release, and has no {kind} runs"
+                ));
+            }
         }
-    }
+    };
+    report_missing("paced", |results| results.paced().is_some());
+    report_missing("tail", |results| results.tail().is_some());
     let shards = parts.values().next().map_or(0, |(_, part)| part.shard.of);
     let mut gaps = Vec::new();
     for number in 1..=shards {

@@ -112,9 +112,15 @@ pub(super) fn simulate_scenario(
 /// Refuses flags that contradict `--sampler`.
 fn check_sampler(simulate: &SimulationFlags, plans: &Plans) -> Result<(), CliError> {
     let reason = match simulate.long.sampler() {
-        Sampler::Timed if RunId::of(simulate.first_run).is_paced() => {
+        Sampler::Timed | Sampler::Tail if RunId::of(simulate.first_run).is_paced() => {
             "--first-run names a paced run"
         }
+        Sampler::Timed | Sampler::Paced | Sampler::NoTail
+            if RunId::of(simulate.first_run).is_tail() =>
+        {
+            "--first-run names a tail run"
+        }
+        Sampler::Tail if *plans != Plans::Drawn => "--plan and --preset fix the latency",
         Sampler::Paced if !plans.allow_pacing() => {
             "--plan and the presets `calm` and `jepsen` fix when faults occur"
         }
@@ -160,8 +166,8 @@ fn print_plan(
     }
     let mut title =
         format!("{} {}, {} of seed {seed}", model.name(), request.scenario, RunId::of(run));
-    // The faults of a paced run fit only its own delays.
-    if RunId::of(run).is_paced() {
+    // The faults of a paced run fit only its own delays, and only a tail run ends its tail.
+    if !matches!(RunId::of(run), RunId::Timed(_)) {
         let run = run_argument(run);
         title += &format!("; repeat it with --plan FILE --seed {seed} --first-run {run} --runs 1");
     }
@@ -186,7 +192,8 @@ fn run_campaign(
     let sampler = flags.sampler();
     let from_saved = |report, campaign: &Campaign| {
         let paced = campaign.from.as_ref().and_then(|saved| saved.paced()).unwrap_or_default();
-        let facts = Facts::from_text(model.bounds(request, Engine::Simulate)?, &report);
+        let mut facts = Facts::from_text(model.bounds(request, Engine::Simulate)?, &report);
+        facts.tail = campaign.from.as_ref().and_then(|saved| saved.tail()).unwrap_or_default();
         Ok::<_, Error>((report, paced, facts))
     };
     let Some(path) = &flags.campaign else {
@@ -348,6 +355,7 @@ pub(super) fn run_and_report(
         let contents = report::Contents {
             report: &report,
             runs,
+            tail: facts.tail,
             parameters: &print::parameters(model, &report.system, false),
             program: session.opener(),
             saved: &saved,
@@ -367,6 +375,7 @@ pub(super) fn run_and_report(
     let mut value = serde_json::to_value(&report)?;
     value["engine"] = json!("simulate");
     value["paced"] = json!(paced);
+    value["tail"] = json!(facts.tail);
     if let Some(counts) = facts.programs {
         value["programs"] = json!(counts);
     }

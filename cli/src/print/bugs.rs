@@ -128,7 +128,7 @@ pub(crate) fn markdown(
          within the trace's own requests, timeouts and faults. *locally minimal* means that no \
          single step can be removed.\n\
          - **states**: the number of states stored until the violation.\n\
-         - **runs to find**: the timed runs of seed {seed} until one of them, or a paced run after it, fails; at most {}.\n\
+         - **runs to find**: the timed runs of seed {seed} until one of them, or a paced or tail run after it, fails; at most {}.\n\
          - **runs triggering it**: the number of those runs in which the buggy line had an effect.\n\
          - **found → shrunk**: the steps of that run before and after shrinking. Its scenario \
          differs from the explored one, so its trace may be shorter.\n\n\

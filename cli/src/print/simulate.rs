@@ -3,7 +3,7 @@
 use splitbrain::Verdict;
 use splitbrain::catalog::Engine;
 use splitbrain::report::{Facts, FailureReport, SimulateReport, SystemReport};
-use splitbrain::simulate::{Guided, RunId};
+use splitbrain::simulate::{Guided, RunId, TailRuns};
 use splitbrain_summary::{RunCounts, describe_notes, fault_kinds};
 
 use super::command::Command;
@@ -65,7 +65,7 @@ pub(crate) fn print(
         print_failure(page, failure, context, style);
         page.gap();
     }
-    page.row("covered", &describe_extent(report, context.runs));
+    page.row("covered", &describe_extent(report, context.runs, context.facts.tail));
     system(page, Engine::Simulate, &report.system, style, is_brief);
     page.list("warning", context.ignored, " · ");
     if !is_brief {
@@ -164,7 +164,7 @@ pub(crate) fn plan(page: &mut Page, label: &str, plan: &str) {
     }
 }
 
-pub(crate) fn describe_extent(report: &SimulateReport, runs: RunCounts) -> String {
+pub(crate) fn describe_extent(report: &SimulateReport, runs: RunCounts, tail: TailRuns) -> String {
     let runs = runs.describe();
     let failures = match report.failures {
         0 => String::new(),
@@ -172,8 +172,14 @@ pub(crate) fn describe_extent(report: &SimulateReport, runs: RunCounts) -> Strin
     };
     let plans = report.plans.as_ref().map_or(String::new(), |plans| format!(" {plans}"));
     let twice = if report.twice { ", each run twice" } else { "" };
+    let tail = match tail.runs {
+        0 => String::new(),
+        runs => {
+            format!(", and {} with {}", quantity(runs, "tail run"), quantity(tail.steps, "step"))
+        }
+    };
     format!(
-        "{runs}{plans}{twice}{failures} (seed {}), {}, {} of virtual time",
+        "{runs}{plans}{twice}{failures} (seed {}), {}, {} of virtual time{tail}",
         report.seed,
         quantity(report.tally.steps, "step"),
         virtual_time(report.virtual_micros / 1_000_000)

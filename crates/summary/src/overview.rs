@@ -51,9 +51,17 @@ impl Summary {
             ("after faults", format!("`{name}` becomes true within {within}"))
         }));
         notes.extend(labelled("note", &describe_notes(facts)));
-        let runs = RunCounts { requested: None, ..runs }.describe();
-        let steps = quantity(report.tally.steps, "step");
-        let size = format!("{runs} (seed {}), {steps}", report.seed);
+        let size = if facts.tail.runs > 0 {
+            // The line has no room for the steps as well.
+            let [timed, paced, tail] =
+                [(runs.timed, "run"), (runs.paced, "paced run"), (facts.tail.runs, "tail run")]
+                    .map(|(runs, noun)| quantity(runs, noun));
+            format!("{timed}, {paced} and {tail} (seed {})", report.seed)
+        } else {
+            let runs = RunCounts { requested: None, ..runs }.describe();
+            let steps = quantity(report.tally.steps, "step");
+            format!("{runs} (seed {}), {steps}", report.seed)
+        };
         let bounds = facts.bounds.clone();
         let gaps = facts.notes.clone();
         Summary { system: report.system.clone(), simulated: true, bounds, size, notes, gaps }

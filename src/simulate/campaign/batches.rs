@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::facts::Note;
+use crate::facts::{Note, TailRuns};
 use crate::observer::{Observer, Progress};
 use crate::scenario::DETERMINISTIC;
 use crate::simulate::campaign::announcement::Announcement;
@@ -37,6 +37,9 @@ impl CampaignTotals {
         let is_resumable = campaign.guided.is_none();
         if runner.adds_paced {
             self.results.add_paced(PacedRuns::default());
+        }
+        if runner.adds_tail {
+            self.results.add_tail(TailRuns::default());
         }
         let mut stopped = None;
         let mut interrupt = observer.interrupt(Duration::ZERO);

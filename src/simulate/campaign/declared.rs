@@ -67,7 +67,7 @@ impl CampaignState {
         ProgramCounts { holds, stalls, full_runs, shortened_runs }
     }
 
-    /// Returns the entries with `prefix`, each with its number of timed and paced runs.
+    /// Returns the entries with `prefix`, each with its number of runs of all kinds.
     fn reserved(&self, prefix: &'static str) -> impl Iterator<Item = (&str, u64)> {
         self.marks
             .iter()
@@ -84,7 +84,7 @@ impl CampaignState {
     pub(super) fn has_only_known(&self, first: u64) -> bool {
         let added = self.paced().filter(|_| !RunId::of(first).is_paced()).unwrap_or_default();
         let known: u64 = self.reserved(KNOWN).map(|(_, runs)| runs).sum();
-        known > 0 && known == self.runs + added.runs
+        known > 0 && known == self.runs + added.runs + self.tail().unwrap_or_default().runs
     }
 
     /// Checks that the violations which saved runs have continued past are still known.

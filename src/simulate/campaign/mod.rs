@@ -25,10 +25,9 @@ pub(crate) mod totals;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::facts::{Note, ProgramCounts};
+use crate::facts::{Note, ProgramCounts, TailRuns};
 use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
-use crate::random::{Purpose, stream};
 use crate::scenario::{InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::announcement::Announcement;
 use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
@@ -56,7 +55,7 @@ use crate::words::pluralize;
 /// The settings of a campaign: a series of simulated runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Campaign {
-    /// The number of runs, if `until` is [`Until::Runs`]. Paced runs are added; see [`Sampler`].
+    /// The number of runs, if `until` is [`Until::Runs`]. Other runs are added; see [`Sampler`].
     pub runs: u64,
     /// When the campaign ends.
     pub until: Until,
@@ -78,7 +77,7 @@ pub struct Campaign {
     /// Where the runs' plans come from.
     pub plans: Plans,
     /// The saved state to resume from. Its runs are not executed again. A campaign that began
-    /// without paced runs continues without them. One with a corpus resumes from that instead.
+    /// without paced or tail runs continues without them. One with a corpus resumes from that.
     pub from: Option<Box<CampaignState>>,
     /// The corpus of runs to repeat first, if any.
     pub guided: Option<Guidance>,
@@ -137,7 +136,7 @@ impl Campaign {
 
 /// What a campaign found and covered.
 ///
-/// In the counts of runs, a timed run and the paced runs that follow it are one run. They end at
+/// In the counts of runs, a timed run and the runs that follow it are one run. They end at
 /// their first failure.
 #[derive(Clone, Debug)]
 pub struct Simulation<P: Protocol = AnyProtocol> {
@@ -153,6 +152,8 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub runs: u64,
     /// The number of paced runs, and their share of the steps.
     pub paced: PacedRuns,
+    /// The added tail runs, which `tally` and `digest` do not include.
+    pub tail: TailRuns,
     /// The counts that only programs have.
     pub(crate) programs: ProgramCounts,
     /// The number of runs that failed.
@@ -181,7 +182,7 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub unserved: u64,
     /// One such run, as an offset from the first run.
     pub(crate) one_unserved: Option<u64>,
-    /// Counts of steps, messages and faults over all runs.
+    /// Counts of steps, messages and faults over the requested and the paced runs.
     pub tally: Tally,
     /// Each goal in the scenario's order, with the number of runs that reached it.
     pub goals: Vec<(&'static str, u64)>,
@@ -191,7 +192,7 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub measures: Measures,
     /// The virtual time of the requested runs.
     pub lasted: Span,
-    /// A fingerprint of everything that happened in all runs.
+    /// A fingerprint of everything that happened in the requested and the paced runs.
     pub digest: u64,
     /// Statistics of the corpus, if the campaign had one.
     pub guided: Option<Guided>,
@@ -300,10 +301,11 @@ pub(crate) fn simulate(
         }
         simulation.verdict = simulation.evidence.verdict();
     }
-    if runner.lacks_paced {
-        let note = "the campaign began without paced runs, and continues without them";
-        simulation.untested.push(note.to_string());
-        simulation.notes.push(Note::Other(note.to_string()));
+    if !runner.lacks.is_empty() {
+        let kinds = runner.lacks.join(" and ");
+        let note = format!("the campaign began without {kinds} runs, and continues without them");
+        simulation.untested.push(note.clone());
+        simulation.notes.push(Note::Other(note));
     }
     Ok(Simulation { guided, known, ..simulation })
 }
@@ -356,20 +358,23 @@ pub(in crate::simulate) fn record(
 pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan {
     let strategy = PlanStrategy::of(scenario);
     match RunId::of(run) {
-        RunId::Timed(_) => strategy.sample(&mut stream(seed, run, Purpose::Plan)),
+        RunId::Timed(_) | RunId::Tail(..) => strategy.sample_run(seed, run),
         RunId::Paced(..) => paced_plan(&scenario.erased(), &strategy, (seed, run)),
     }
 }
 
 impl CampaignTotals {
     /// Adds a round to the totals.
-    fn add(&mut self, Round { outcome, first_digest, paced, .. }: &Round) {
+    fn add(&mut self, Round { outcome, first_digest, paced, tail, .. }: &Round) {
         if self.results.runs == 0 {
             self.first_digest = self.stamped(*first_digest);
         }
         let results = &mut self.results;
         if paced.runs > 0 {
             results.add_paced(*paced);
+        }
+        if tail.runs > 0 {
+            results.add_tail(*tail);
         }
         if outcome.measures.is_starved() {
             results.unserved += 1;
@@ -409,7 +414,7 @@ impl CampaignTotals {
     ) -> Evidence {
         let results = &self.results;
         let seconds = results.virtual_micros / 1_000_000;
-        let covered = format!(
+        let mut covered = format!(
             "in {}{}{} (seed {}), {}, {}",
             results.paced().unwrap_or_default().describe_with(campaign.first, results.runs),
             campaign.plans.in_words().map_or(String::new(), |plans| format!(" {plans}")),
@@ -418,6 +423,10 @@ impl CampaignTotals {
             pluralize(results.tally.steps, "step"),
             pluralize(seconds, "virtual second")
         );
+        if let Some(TailRuns { runs: runs @ 1.., steps }) = results.tail() {
+            covered +=
+                &format!(", and {} with {}", pluralize(runs, "tail run"), pluralize(steps, "step"));
+        }
         let missing = results.goals.iter().filter(|(name, runs)| {
             *runs == 0 && confirmation::is_required(scenario, &campaign.plans, name)
         });
@@ -528,6 +537,7 @@ impl<P: Protocol> Simulation<P> {
             others: self.others.into_iter().map(|failure| failure.map_steps(convert)).collect(),
             runs: self.runs,
             paced: self.paced,
+            tail: self.tail,
             programs: self.programs,
             failures: self.failures,
             cut_short: self.cut_short,

@@ -6,9 +6,9 @@ use std::thread;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::facts::TailRuns;
 use crate::lists::SharedSort;
 use crate::protocol::Span;
-use crate::random::{Purpose, stream};
 use crate::scenario::{NO_PANIC, Violation};
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::corpus::Entry;
@@ -19,6 +19,7 @@ use crate::simulate::plan::Plan;
 use crate::simulate::plan::nemesis::AUDITED_PACED_RUNS;
 use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::PlanStrategy;
+use crate::simulate::plan::tail::MAX_TAIL_RUNS;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::AnyScenario;
@@ -35,8 +36,10 @@ pub(super) struct Runner<'a> {
     strategy: PlanStrategy,
     /// Whether paced runs follow each timed run.
     pub(super) adds_paced: bool,
-    /// Whether they would, had the campaign not begun without them.
-    pub(super) lacks_paced: bool,
+    /// Whether tail runs follow some timed runs.
+    pub(super) adds_tail: bool,
+    /// The kinds of run that would follow, had the campaign not begun without them.
+    pub(super) lacks: Vec<&'static str>,
     /// The saved runs that are executed first.
     corpus: &'a [Entry],
     /// The number of the first sampled run.
@@ -45,7 +48,7 @@ pub(super) struct Runner<'a> {
     profile: OnceLock<Profile>,
 }
 
-/// A requested run and the paced runs that follow it, up to the first failure.
+/// A requested run and the paced and tail runs that follow it, up to the first failure.
 pub(super) struct Round {
     /// Its first run that left recovery undecided.
     pub(super) undecided: Option<Entry>,
@@ -54,6 +57,7 @@ pub(super) struct Round {
     /// The fingerprint of the requested run alone.
     pub(super) first_digest: u64,
     pub(super) paced: PacedRuns,
+    pub(super) tail: TailRuns,
     /// The run that failed, or else the requested run.
     pub(super) entry: Entry,
     /// The runs that ended at a known violation, by number. They are not failures in `outcome`.
@@ -75,12 +79,20 @@ impl<'a> Runner<'a> {
                        their runs cannot be paced";
             return Err(why.to_string());
         }
+        if sampler == Sampler::Tail && !strategy.has_tail_runs() {
+            let why = "tail runs need a model that allows pauses or slow links, and neither a \
+                       written plan nor a preset";
+            return Err(why.to_string());
+        }
         let began_paced = campaign.from.as_ref().is_none_or(|saved| saved.paced().is_some());
-        let wants_paced = sampler == Sampler::Both
-            && campaign.plans.allow_pacing()
-            && strategy.has_paced_faults();
+        let wants_paced =
+            sampler.adds_paced() && campaign.plans.allow_pacing() && strategy.has_paced_faults();
         let adds_paced = wants_paced && began_paced;
-        let lacks_paced = wants_paced && !began_paced;
+        let began_tail = campaign.from.as_ref().is_none_or(|saved| saved.tail().is_some());
+        let wants_tail = sampler == Sampler::Both && strategy.has_tail_runs();
+        let adds_tail = wants_tail && began_tail;
+        let mut lacks = Vec::from_iter((wants_paced && !began_paced).then_some("paced"));
+        lacks.extend((wants_tail && !began_tail).then_some("tail"));
         let corpus = campaign.guided.as_ref().map_or(&[][..], |guidance| &guidance.corpus);
         // Continue after the last run in the corpus.
         let own = corpus.iter().filter(|entry| entry.seed == campaign.seed);
@@ -95,7 +107,8 @@ impl<'a> Runner<'a> {
             is_known: &|_| false,
             strategy,
             adds_paced,
-            lacks_paced,
+            adds_tail,
+            lacks,
             corpus,
             first,
             profile,
@@ -121,7 +134,7 @@ impl<'a> Runner<'a> {
 
     fn timed_entry(&self, run: u64) -> Entry {
         let seed = self.campaign.seed;
-        Entry { seed, run, plan: self.strategy.sample(&mut stream(seed, run, Purpose::Plan)) }
+        Entry { seed, run, plan: self.strategy.sample_run(seed, run) }
     }
 
     /// Executes one run, and returns the inputs that reproduce it.
@@ -157,7 +170,7 @@ impl<'a> Runner<'a> {
         (entry, outcome)
     }
 
-    /// Executes the campaign's requested run `index`, from 0, and the paced runs that follow it.
+    /// Executes the campaign's requested run `index`, from 0, and the runs that follow it.
     fn round(&self, index: u64) -> Round {
         let sampled = index.checked_sub(self.corpus.len() as u64);
         let sampled = sampled.map(|offset| self.first.wrapping_add(offset));
@@ -169,14 +182,30 @@ impl<'a> Runner<'a> {
         let first_digest = outcome.digest;
         let steps = outcome.tally.steps;
         let undecided = outcome.recovery_undecided.then(|| entry.clone());
-        let mut round =
-            Round { outcome, undecided, first_digest, paced: PacedRuns::default(), entry, known };
+        let mut round = Round {
+            outcome,
+            undecided,
+            first_digest,
+            paced: PacedRuns::default(),
+            tail: TailRuns::default(),
+            entry,
+            known,
+        };
         match sampled {
             _ if self.is_paced(sampled.unwrap_or(self.first)) => {
                 round.paced = PacedRuns { runs: 1, steps }
             }
-            Some(run) if self.adds_paced && round.outcome.violation.is_none() => {
-                self.add_paced(&mut round, run);
+            Some(run) if !RunId::of(run).is_tail() => {
+                if self.adds_paced && round.outcome.violation.is_none() {
+                    self.add_paced(&mut round, run);
+                }
+                // Latency matters only to a protocol that sends messages.
+                if self.adds_tail
+                    && round.outcome.violation.is_none()
+                    && round.outcome.tally.delivered > 0
+                {
+                    self.add_tail(&mut round, run);
+                }
             }
             Some(_) | None => {}
         }
@@ -222,19 +251,16 @@ impl<'a> Runner<'a> {
         };
         let mut spent = 0;
         for index in 0..runs {
-            let (entry, mut outcome) =
+            let (entry, outcome) =
                 self.execute_paced(RunId::Paced(timed, index).number(), index > 0);
-            round.known.extend(self.take_known(&entry, &mut outcome));
             round.paced.runs += 1;
             round.paced.steps += outcome.tally.steps;
             // Starting a node costs as much as a step.
             spent += outcome.tally.steps + self.prepared.scenario.nodes as u64;
-            if outcome.recovery_undecided {
-                round.undecided.get_or_insert_with(|| entry.clone());
-            }
-            round.outcome.add_paced(outcome);
+            round.outcome.tally.add(&outcome.tally);
+            round.outcome.digest = chain_digest(round.outcome.digest, outcome.digest);
+            self.add_findings(round, entry, outcome);
             if round.outcome.violation.is_some() {
-                round.entry = entry;
                 return;
             }
             // Stop if an average run would take the total further from the budget.
@@ -242,6 +268,32 @@ impl<'a> Runner<'a> {
                 return;
             }
         }
+    }
+
+    /// Adds tail runs until they have used their budget of steps.
+    fn add_tail(&self, round: &mut Round, timed: u64) {
+        let budget = self.strategy.tail_budget(timed, round.outcome.tally.steps);
+        while round.tail.steps < budget
+            && round.tail.runs < MAX_TAIL_RUNS
+            && round.outcome.violation.is_none()
+        {
+            let (entry, outcome) = self.execute(RunId::Tail(timed, round.tail.runs).number());
+            round.tail.runs += 1;
+            round.tail.steps += outcome.tally.steps;
+            self.add_findings(round, entry, outcome);
+        }
+    }
+
+    /// Adds what a paced run or a tail run has found to its round.
+    fn add_findings(&self, round: &mut Round, entry: Entry, mut outcome: Outcome) {
+        round.known.extend(self.take_known(&entry, &mut outcome));
+        if outcome.recovery_undecided {
+            round.undecided.get_or_insert_with(|| entry.clone());
+        }
+        if outcome.violation.is_some() {
+            round.entry = entry;
+        }
+        round.outcome.add_findings(outcome);
     }
 
     /// Executes the rounds `first..first + count` in parallel and returns them in order. Rounds
@@ -324,13 +376,13 @@ pub(in crate::simulate) fn paced_plan(
 }
 
 impl Outcome {
-    /// Adds a paced run to the timed run that it follows.
-    fn add_paced(&mut self, paced: Outcome) {
+    /// Adds the results of a run, without its tally and digest, to the timed run that it follows.
+    fn add_findings(&mut self, added: Outcome) {
         // No `..`, so that a new field is a compile error here. Virtual time and client metrics
         // describe timed runs: under constant faults they say nothing about a protocol.
         let Outcome {
             violation,
-            tally,
+            tally: _,
             goals,
             marks,
             lasted: _,
@@ -342,10 +394,9 @@ impl Outcome {
             cut_short: truncated,
             at_boundary: at_constraint,
             measures: _,
-            digest,
-        } = paced;
+            digest: _,
+        } = added;
         self.violation = violation;
-        self.tally.add(&tally);
         self.goals.iter_mut().zip(goals).for_each(|(reached, also)| *reached |= also);
         marks.into_iter().for_each(|(mark, times)| *self.marks.entry(mark).or_default() += times);
         self.quiet += quiet;
@@ -356,6 +407,5 @@ impl Outcome {
         self.recovery_undecided |= recovery_undecided;
         self.cut_short |= truncated;
         self.at_boundary |= at_constraint;
-        self.digest = chain_digest(self.digest, digest);
     }
 }

@@ -1,4 +1,4 @@
-//! The two kinds of run, and how they are numbered and counted.
+//! The kinds of run, and how they are numbered and counted.
 
 use std::fmt;
 use std::str::FromStr;
@@ -11,29 +11,42 @@ use crate::words::pluralize;
 ///
 /// A *timed* run is long, and its faults begin at times that are sampled in advance. A *paced* run
 /// is short and has few requests, and each step is followed by a fault with a fixed probability.
+/// A *tail* run is a timed run in which some messages take hundreds of times as long as others, and
+/// clients send their scripts once. Only models have tail runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum Sampler {
-    /// The requested runs are timed. Each is followed by paced runs with about as many steps.
+    /// The requested runs are timed. Each is followed by paced runs with about as many steps, and
+    /// every fourth by tail runs.
     #[default]
     Both,
     /// The requested runs are timed, and there are no others.
     Timed,
     /// The requested runs are paced, and there are no others.
     Paced,
+    /// The requested runs are tail runs, and there are no others.
+    Tail,
+    /// Like the default, but without tail runs.
+    NoTail,
 }
 
 impl Sampler {
+    /// Returns whether paced runs follow the requested runs.
+    pub(crate) fn adds_paced(self) -> bool {
+        matches!(self, Sampler::Both | Sampler::NoTail)
+    }
+
     /// Returns the number of the run that this sampler makes when `run` is requested.
     pub fn run_number(self, run: u64) -> u64 {
         match (self, RunId::of(run)) {
             (Sampler::Paced, RunId::Timed(run)) => RunId::Paced(run, 0).number(),
+            (Sampler::Tail, RunId::Timed(run)) => RunId::Tail(run, 0).number(),
             (_, _) => run,
         }
     }
 }
 
-/// Parses `timed` or `paced`.
+/// Parses `timed`, `paced`, `tail` or `no-tail`.
 impl FromStr for Sampler {
     type Err = String;
 
@@ -41,7 +54,9 @@ impl FromStr for Sampler {
         match text {
             "timed" => Ok(Sampler::Timed),
             "paced" => Ok(Sampler::Paced),
-            _ => Err("choose `timed` or `paced`, or leave it out to use both".to_string()),
+            "tail" => Ok(Sampler::Tail),
+            "no-tail" => Ok(Sampler::NoTail),
+            _ => Err("choose `timed`, `paced`, `tail` or `no-tail`, or leave it out".to_string()),
         }
     }
 }
@@ -58,7 +73,8 @@ const STRIDE: u64 = FIRST_PACED / PACED_PER_TIMED;
 /// The meaning of a run number.
 ///
 /// Timed run 17 is followed by the paced runs 17.0, 17.1, and so on. Files and functions identify a
-/// run by a single number, which for paced run `n.k` is `10^15 + k * 10^12 + n`.
+/// run by a single number, which for paced run `n.k` is `10^15 + k * 10^12 + n`. Tail runs are written
+/// `n.tk`, such as 19.t2, and their numbers are greater by `10^15`.
 /// [`plan_of`](crate::simulate::plan_of) and [`Campaign::first`](crate::simulate::Campaign::first)
 /// accept it like any other.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -68,6 +84,8 @@ pub enum RunId {
     Timed(u64),
     /// Paced run `n.k`.
     Paced(u64, u64),
+    /// Tail run `n.tk`.
+    Tail(u64, u64),
 }
 
 impl RunId {
@@ -75,6 +93,7 @@ impl RunId {
     pub fn of(number: u64) -> RunId {
         match number / FIRST_PACED {
             1 => RunId::Paced(number % STRIDE, number % FIRST_PACED / STRIDE),
+            2 => RunId::Tail(number % STRIDE, number % FIRST_PACED / STRIDE),
             _ => RunId::Timed(number),
         }
     }
@@ -86,6 +105,7 @@ impl RunId {
             RunId::Paced(run, index) => {
                 FIRST_PACED + index % PACED_PER_TIMED * STRIDE + run % STRIDE
             }
+            RunId::Tail(run, index) => FIRST_PACED + RunId::Paced(run, index).number(),
         }
     }
 
@@ -94,25 +114,31 @@ impl RunId {
         matches!(self, RunId::Paced(..))
     }
 
-    /// Returns the number of this timed run, or of the one that this paced run follows.
+    /// Returns whether this is a tail run.
+    pub fn is_tail(self) -> bool {
+        matches!(self, RunId::Tail(..))
+    }
+
+    /// Returns the number of this timed run, or of the one that this run follows.
     pub(crate) fn timed(self) -> u64 {
         match self {
-            RunId::Timed(run) | RunId::Paced(run, _) => run,
+            RunId::Timed(run) | RunId::Paced(run, _) | RunId::Tail(run, _) => run,
         }
     }
 }
 
-/// Formats the run as `run 17` or `paced run 17.2`.
+/// Formats the run as `run 17`, `paced run 17.2` or `tail run 19.t2`.
 impl fmt::Display for RunId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             RunId::Timed(run) => write!(f, "run {run}"),
             RunId::Paced(run, index) => write!(f, "paced run {run}.{index}"),
+            RunId::Tail(run, index) => write!(f, "tail run {run}.t{index}"),
         }
     }
 }
 
-/// Parses `17` or `17.2`.
+/// Parses `17`, `17.2` or `19.t2`.
 impl FromStr for RunId {
     type Err = String;
 
@@ -121,11 +147,13 @@ impl FromStr for RunId {
             None => Some(RunId::of(text.parse().ok()?)),
             Some((run, index)) => {
                 let run = run.parse().ok()?;
-                let index = index.parse().ok()?;
-                (run < STRIDE && index < PACED_PER_TIMED).then_some(RunId::Paced(run, index))
+                let tail = index.strip_prefix('t');
+                let kind = if tail.is_some() { RunId::Tail } else { RunId::Paced };
+                let index = tail.unwrap_or(index).parse().ok()?;
+                (run < STRIDE && index < PACED_PER_TIMED).then_some(kind(run, index))
             }
         };
-        parse().ok_or_else(|| "write a run such as 17, or a paced run such as 17.2".to_string())
+        parse().ok_or_else(|| "write a run such as 17, 17.2 (paced) or 19.t2 (tail)".to_string())
     }
 }
 
@@ -147,7 +175,7 @@ impl PacedRuns {
         let paced = pluralize(self.runs, "paced run");
         match RunId::of(first) {
             _ if self.runs == 0 => timed,
-            RunId::Timed(_) => format!("{timed} and {paced}"),
+            RunId::Timed(_) | RunId::Tail(..) => format!("{timed} and {paced}"),
             RunId::Paced(..) => paced,
         }
     }

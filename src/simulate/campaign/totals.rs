@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::facts::Note;
+use crate::facts::{Note, TailRuns};
 use crate::protocol::{Links, Protocol, Span};
 use crate::scenario::capturing::Capture;
 use crate::scenario::{DETERMINISTIC, Violation};
@@ -63,8 +63,8 @@ pub struct CampaignState {
     pub tally: Tally,
     /// Each goal with the number of runs that reached it.
     pub goals: Vec<(String, u64)>,
-    /// For each marked line, the number of runs that executed it and the total count. One reserved
-    /// entry holds [`CampaignState::paced`].
+    /// For each marked line, the number of runs that executed it and the total count. Reserved
+    /// entries hold [`CampaignState::paced`] and [`CampaignState::tail`].
     pub marks: BTreeMap<String, (u64, u64)>,
     /// Virtual time, in microseconds.
     pub virtual_micros: u64,
@@ -100,6 +100,8 @@ const CAPTURE_SALT: u64 = 2;
 /// The entry of [`CampaignState::marks`] that counts paced runs and their steps. A field of its own would
 /// break the struct literals of users.
 const PACED_RUNS: &str = "(paced runs)";
+/// The same for tail runs.
+const TAIL_RUNS: &str = "(tail runs)";
 
 impl CampaignState {
     /// Returns the paced runs so far, or `None` if the campaign makes none.
@@ -111,6 +113,17 @@ impl CampaignState {
         let (runs, steps) = self.marks.entry(PACED_RUNS.to_string()).or_default();
         *runs += paced.runs;
         *steps += paced.steps;
+    }
+
+    /// Returns the tail runs so far, or `None` if the campaign adds none.
+    pub fn tail(&self) -> Option<TailRuns> {
+        self.marks.get(TAIL_RUNS).map(|&(runs, steps)| TailRuns { runs, steps })
+    }
+
+    pub(super) fn add_tail(&mut self, tail: TailRuns) {
+        let (runs, steps) = self.marks.entry(TAIL_RUNS.to_string()).or_default();
+        *runs += tail.runs;
+        *steps += tail.steps;
     }
 
     /// Checks that the state has the scenario's goals and counts.
@@ -253,6 +266,8 @@ impl CampaignTotals {
         let CampaignTotals { mut results, digest, .. } = self;
         let paced = results.paced().unwrap_or_default();
         results.marks.remove(PACED_RUNS);
+        let tail = results.tail().unwrap_or_default();
+        results.marks.remove(TAIL_RUNS);
         let declared = results.declared_goals();
         let programs = results.program_counts();
         results.remove_reserved_marks();
@@ -264,6 +279,7 @@ impl CampaignTotals {
             others: Vec::new(),
             runs: results.runs,
             paced,
+            tail,
             programs,
             failures: results.failures,
             cut_short: results.cut_short,
@@ -373,6 +389,7 @@ impl CampaignTotals {
         let in_range = |kept: &DistinctFailure| {
             (campaign.first..end).contains(&kept.run)
                 || results.paced().is_some() && RunId::of(kept.run).is_paced()
+                || results.tail().is_some() && RunId::of(kept.run).is_tail()
         };
         if let Some(other) = results.kept.iter().find(|kept| !in_range(kept)) {
             let first = campaign.first;

@@ -3,6 +3,7 @@
 //! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `availability` keeps enough
 //!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run,
 //!   and `nemesis` those of a paced run of programs, which can also have a `program_fault`.
+//!   `tail` samples the plan of a tail run.
 //! - `compose` builds plans by hand, and `validate` checks them. `injectable` finds the requested
 //!   faults that cannot occur.
 //! - `script` reads and writes TOML, using `spans` for durations and `json` for line numbers.
@@ -28,6 +29,7 @@ pub(crate) mod program_fault;
 pub(crate) mod script;
 pub(crate) mod spans;
 pub(crate) mod strategy;
+pub(crate) mod tail;
 pub(crate) mod topology;
 pub(crate) mod validate;
 pub(crate) mod weighted;

@@ -4,7 +4,6 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::protocol::Protocol;
-use crate::random::{Purpose, stream};
 use crate::scenario::{FaultKinds, Scenario};
 use crate::simulate::campaign::runner::paced_plan;
 use crate::simulate::campaign::sampler::RunId;
@@ -164,7 +163,7 @@ pub fn plan_under<P: Protocol>(
     if RunId::of(run).is_paced() && plans.allow_pacing() {
         return Ok(paced_plan(&scenario.erased(), &strategy, (seed, run)));
     }
-    Ok(strategy.sample(&mut stream(seed, run, Purpose::Plan)))
+    Ok(strategy.sample_run(seed, run))
 }
 
 #[cfg(test)]

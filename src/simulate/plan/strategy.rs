@@ -54,9 +54,11 @@ pub struct PlanStrategy {
     /// The space of workloads, if the scenario has operations.
     workloads: Option<WorkloadSpace>,
     /// Whether clients repeat their scripts.
-    repeats: bool,
+    pub(super) repeats: bool,
+    pub(super) has_progress_goal: bool,
+    pub(super) allows_long_delays: bool,
     /// The source of plans.
-    plans: Plans,
+    pub(super) plans: Plans,
 }
 
 impl PlanStrategy {
@@ -81,6 +83,8 @@ impl PlanStrategy {
             },
             workloads: config.workload_space(),
             repeats: scenario.repeats(),
+            has_progress_goal: config.progress.is_some(),
+            allows_long_delays: scenario.allows_long_delays(),
             plans: Plans::Drawn,
         }
     }

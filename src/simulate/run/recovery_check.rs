@@ -43,7 +43,7 @@ impl RecoveryCheck {
 /// Returns how many states run number `run` may search for a short counterexample, once a sampled
 /// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
 pub(super) fn state_limit(run: u64) -> usize {
-    if RunId::of(run).is_paced() { 2_000 } else { MAX_STATES }
+    if matches!(RunId::of(run), RunId::Timed(_)) { MAX_STATES } else { 2_000 }
 }
 
 /// A simulated run that left an invariant undecided.

@@ -5,6 +5,7 @@ use rand::rand_core::Rng;
 
 use crate::protocol::NodeId;
 use crate::random::chance;
+use crate::simulate::plan::tail::HEALED_LATENCY;
 use crate::simulate::plan::topology::{Link, Loss, Network};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::simulate::run::Run;
@@ -224,6 +225,22 @@ impl Run<'_> {
     /// Samples the latency of a message sent now, in microseconds.
     #[inline]
     pub(in crate::simulate) fn travel_time(&mut self, from: NodeId, to: NodeId) -> u64 {
+        if self.has_tail { self.tail_latency(from, to) } else { self.planned_latency(from, to) }
+    }
+
+    /// Samples a latency in a tail run. A message that is still delayed when faults stop arrives as if
+    /// it were sent then.
+    #[inline(never)]
+    fn tail_latency(&mut self, from: NodeId, to: NodeId) -> u64 {
+        let remaining = self.fault_phase.as_micros().saturating_sub(self.now);
+        match self.planned_latency(from, to) {
+            latency if latency < remaining => latency,
+            _ => remaining + HEALED_LATENCY.sample(&mut self.stream),
+        }
+    }
+
+    #[inline]
+    fn planned_latency(&mut self, from: NodeId, to: NodeId) -> u64 {
         let sampled = self.plan.latency.sample(&mut self.stream);
         if self.network.slow.is_empty() {
             return sampled;

@@ -8,6 +8,7 @@ use std::fmt::Write;
 
 use splitbrain::Verdict;
 use splitbrain::report::SimulateReport;
+use splitbrain::simulate::TailRuns;
 use splitbrain::simulate::{Requests, Slice};
 use splitbrain_summary::{RunCounts, fault_kinds};
 
@@ -21,6 +22,7 @@ const STYLE: &str = include_str!("style.css");
 pub(crate) struct Contents<'a> {
     pub(crate) report: &'a SimulateReport,
     pub(crate) runs: RunCounts,
+    pub(crate) tail: TailRuns,
     /// The parameters that differ from their defaults, formatted.
     pub(crate) parameters: &'a [String],
     /// The program's name.
@@ -112,7 +114,11 @@ fn head(body: &mut String, contents: &Contents<'_>) {
         put!(body, "<p class=\"why\">The scenario is meant for {EXPLORATION_ONLY}. Instead:</p>");
         put!(body, "<pre class=\"commands\">{}</pre>", escape(&contents.suggestions.join("\n")));
     }
-    put!(body, "<p class=\"covered\">{}</p>", escape(&describe_extent(report, contents.runs)));
+    put!(
+        body,
+        "<p class=\"covered\">{}</p>",
+        escape(&describe_extent(report, contents.runs, contents.tail))
+    );
     put!(body, "</header>");
 }
 

@@ -1,0 +1,79 @@
+//! Samples the plan of a tail run, and decides how many of them a campaign adds.
+//!
+//! Some bugs need one message to be overtaken by a whole exchange of others, in a system that
+//! repeated requests have not yet saturated. So a tail run has heavy-tailed latency, and sends each
+//! script once.
+
+use crate::protocol::{Protocol, Span, Units};
+use crate::random::{Purpose, stream};
+use crate::scenario::Scenario;
+use crate::simulate::plan::strategy::{PlanStrategy, pick};
+use crate::simulate::{Latency, Plan, Plans, RunId};
+
+/// The median latencies in milliseconds. Each run samples one.
+const MEDIANS: [u64; 4] = [2, 10, 50, 250];
+
+/// One message in six takes over 20 times the median, and one in 44 over 400 times.
+const SPREAD: u32 = 3_000;
+
+/// The latency after faults stop. Timed runs sample it too, so progress goals allow for it.
+pub(in crate::simulate) const HEALED_LATENCY: Latency =
+    Latency::Uniform { least: Span::ZERO, most: Span::millis(10) };
+
+/// Tail runs follow one in this many timed runs, because one may cost as much as a timed run.
+const PERIOD: u64 = 4;
+
+/// The most tail runs after one timed run. Very short runs have few schedules.
+pub(in crate::simulate) const MAX_TAIL_RUNS: u64 = 64;
+
+/// The first timed runs are topped up to a minimum of steps each. That makes a short simulation
+/// thorough, without slowing down a long one.
+const TOPPED_UP_RUNS: u64 = 100;
+const MIN_STEPS: u64 = 2_000;
+
+impl<P: Protocol> Scenario<P> {
+    /// Whether this is a model in which a message may be delayed for any time.
+    pub(in crate::simulate) fn allows_long_delays(&self) -> bool {
+        let runtime = self.protocol.runtime();
+        let runs_processes = self.runs_programs() || runtime.needs_one_thread();
+        let kinds = self.simulated_faults();
+        (kinds.pauses || kinds.slow) && runtime.max_latency().is_none() && !runs_processes
+    }
+}
+
+impl PlanStrategy {
+    /// Returns whether the scenario and the source of plans leave the latency to tail runs.
+    pub(in crate::simulate) fn has_tail_runs(&self) -> bool {
+        self.allows_long_delays && self.plans == Plans::Drawn
+    }
+
+    /// Samples the plan of a timed run or a tail run.
+    pub(in crate::simulate) fn sample_run(&self, seed: u64, run: u64) -> Plan {
+        let stream = &mut stream(seed, run, Purpose::Plan);
+        let mut plan = self.sample(stream);
+        if RunId::of(run).is_tail() && self.has_tail_runs() {
+            let median = pick(stream, &MEDIANS).ms();
+            plan.latency = Latency::LogNormal { median, spread: SPREAD };
+            plan.network = None;
+            // A progress goal may need requests after faults stop.
+            plan.workload.repeats &= self.has_progress_goal;
+        }
+        plan
+    }
+
+    /// Returns the number of steps for the tail runs after run `timed`, which took `steps` together
+    /// with its paced runs.
+    pub(in crate::simulate) fn tail_budget(&self, timed: u64, steps: u64) -> u64 {
+        if timed % PERIOD != PERIOD - 1 {
+            return 0;
+        }
+        // Steps that repeat a script are no substitute for runs that send it once.
+        let has_other_workload = self.repeats && self.clients > 0 && !self.has_progress_goal;
+        let missing = match timed {
+            TOPPED_UP_RUNS.. => 0,
+            _ if has_other_workload => MIN_STEPS,
+            _ => MIN_STEPS.saturating_sub(steps),
+        };
+        (missing * PERIOD).max(steps / 4)
+    }
+}
