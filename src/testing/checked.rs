@@ -47,9 +47,13 @@ pub struct CheckSize {
     pub runs: u64,
     /// The number of paced runs; see [`Sampler`].
     pub paced_runs: u64,
-    /// The number of steps in all runs; 0 for an exploration.
+    /// The number of added tail runs.
+    pub tail_runs: u64,
+    /// The number of their steps.
+    pub tail_steps: u64,
+    /// The number of steps in the requested and the paced runs; 0 for an exploration.
     pub steps: u64,
-    /// The number of requests that nodes accepted in all runs; 0 for an exploration.
+    /// The number of requests that nodes accepted in those runs; 0 for an exploration.
     pub requests: u64,
 }
 
@@ -94,10 +98,10 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     facts: Facts,
     /// What a pass does not show of the properties that were asked for.
     caveats: Vec<String>,
-    /// The arguments of the simulation, if a paced run ended it before its last timed run.
+    /// If an added run ended the simulation, the arguments that repeat it without such runs.
     preempted: Option<SimulationOptions>,
-    /// The counterexample of the timed runs alone, once it is needed.
-    timed: OnceLock<Option<Counterexample<P>>>,
+    /// The result of that simulation, once it is needed.
+    timed: OnceLock<Option<Box<Checked<P>>>>,
 }
 
 impl<P: Saved> Scenario<P> {
@@ -139,7 +143,7 @@ impl<P: Saved> Scenario<P> {
 
     /// Simulates `runs` random runs on all cores, stops at the first failure, and shrinks it. The
     /// same `seed` gives the same runs. Each is followed by short runs with frequent faults, which
-    /// take about as many steps; see [`Sampler`].
+    /// take about as many steps, and some by runs with long delays; see [`Sampler`].
     ///
     /// Unlike exploration, simulation cannot prove that a bug is absent. Clients repeat their
     /// inputs; see [`Scenario::client`].
@@ -264,12 +268,18 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     });
     let stop = found.as_ref().and_then(|found| EarlyStop::of(&found.stages));
     let counterexample = found.map(|found| (found.scenario, found.file));
-    let is_paced = failure.is_some_and(|failure| RunId::of(failure.run).is_paced());
-    let preempted = (is_paced && sampler == Sampler::Both).then(|| options.clone());
+    let preempted = match failure.map(|failure| RunId::of(failure.run)) {
+        Some(RunId::Tail(..)) if sampler == Sampler::Both => Some(Sampler::NoTail),
+        Some(RunId::Paced(..)) if sampler.adds_paced() => Some(Sampler::Timed),
+        _ => None,
+    };
+    let preempted = preempted.map(|sampler| options.clone().sampler(sampler));
     let Tally { steps, requests, .. } = simulated.tally;
     let covered = CheckSize {
         runs: simulated.runs,
         paced_runs: simulated.paced.runs,
+        tail_runs: simulated.tail.runs,
+        tail_steps: simulated.tail.steps,
         steps,
         requests,
         ..CheckSize::default()
@@ -419,7 +429,8 @@ impl<P: Saved> Checked<P> {
 
     /// Asserts that the invariant called `invariant` is violated, and returns the counterexample.
     ///
-    /// If a paced run ended a simulation by violating another invariant, the timed runs decide.
+    /// If a tail run or a paced run ended a simulation by violating another invariant, the
+    /// simulation is repeated without that kind of run.
     ///
     /// # Panics
     /// If nothing or a different invariant is violated, or if the scenario has no such invariant.
@@ -430,9 +441,7 @@ impl<P: Saved> Checked<P> {
         match &self.counterexample {
             Some((_, file)) if file.invariant == invariant => file,
             Some(_) => {
-                if let Some(file) =
-                    self.timed_counterexample().filter(|file| file.invariant == invariant)
-                {
+                if let Some(file) = self.preempted_counterexample(invariant) {
                     return file;
                 }
                 panic!(
@@ -468,14 +477,20 @@ impl<P: Saved> Checked<P> {
         Some(file.diagram(scenario))
     }
 
-    /// Returns the counterexample that the simulation would have found without paced runs.
-    fn timed_counterexample(&self) -> Option<&Counterexample<P>> {
-        let options = self.preempted.clone()?.sampler(Sampler::Timed);
+    /// Returns the violation of `invariant` that the simulation finds with fewer kinds of run.
+    fn preempted_counterexample(&self, invariant: &str) -> Option<&Counterexample<P>> {
+        let options = self.preempted.as_ref()?;
         let simulate = || {
-            let timed = run_simulation(&self.scenario.erased_saved(), &options);
-            Some(timed.ok()?.counterexample?.1.typed())
+            let repeated = run_simulation(&self.scenario.erased_saved(), options).ok()?;
+            Some(Box::new(repeated.typed(&self.scenario)))
         };
-        self.timed.get_or_init(simulate).as_ref()
+        let repeated = self.timed.get_or_init(simulate).as_ref()?;
+        let (_, file) = repeated.counterexample.as_ref()?;
+        if file.invariant == invariant {
+            Some(file)
+        } else {
+            repeated.preempted_counterexample(invariant)
+        }
     }
 
     fn verdict_with_notes(&self) -> String {

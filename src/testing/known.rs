@@ -28,7 +28,7 @@ pub(super) fn add_to_evidence(
     sampler: Sampler,
     simulated: &mut Simulation,
 ) -> Verdict {
-    let added = if sampler == Sampler::Both { simulated.paced.runs } else { 0 };
+    let added = if sampler.adds_paced() { simulated.paced.runs + simulated.tail.runs } else { 0 };
     if simulated.runs > 0 && simulated.known.len() as u64 == simulated.runs + added {
         let reason = "every run ended at a known violation".to_string();
         simulated.evidence.omitted.push(Omission::Unchecked(reason));
