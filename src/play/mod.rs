@@ -531,6 +531,7 @@ impl<'a> PlayPosition<'a> {
         if let Err(panic) = try_user_code(|| play.scenario.protocol.visualize(state, &mut view)) {
             view.field("visualize", panic);
         }
+        view.take_pinned();
         view.map_values(&|value| play.scenario.with_client_names(value));
         view
     }

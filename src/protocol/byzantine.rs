@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::node::dispatch;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
-    ClientId, Delay, Embeds, Node, NodeId, Nodes, Occurrence, Outbox, Protocol, Rules,
+    Answered, ClientId, Delay, Embeds, Node, NodeId, Nodes, Occurrence, Outbox, Protocol, Rules,
     RuntimeHooks, Saved, Shared, StateView, Steps, Summary, Terms,
 };
 
@@ -45,6 +45,16 @@ impl<S> ByzantineState<S> {
     /// Returns the node's state if it is honest.
     pub fn honest(&self) -> Option<&S> {
         (!self.is_byzantine).then_some(&self.state)
+    }
+}
+
+/// Gives access to the fields of `S`. A Byzantine node keeps its initial state, so a predicate that
+/// must skip it needs [`honest`](ByzantineState::honest).
+impl<S> std::ops::Deref for ByzantineState<S> {
+    type Target = S;
+
+    fn deref(&self) -> &S {
+        &self.state
     }
 }
 
@@ -263,6 +273,10 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
 
     fn leaves_out(&self) -> Option<String> {
         self.honest.leaves_out()
+    }
+
+    fn awaited_answers(&self) -> Option<Answered<Self>> {
+        self.honest.awaited_answers()
     }
 
     fn client_name(&self, client: ClientId) -> Option<&'static str> {

@@ -4,7 +4,28 @@ use crate::protocol::{Mailbox, Node, NodeId, Protocol, Shared};
 use std::sync::Arc;
 
 /// All nodes, indexed by [`NodeId::index`]. Each element dereferences to a [`Node`].
+///
+/// A [`NodeId`] works as an index. Each item dereferences to its [`Node`], so pass a function of
+/// `&Node<P>` to an iterator as `|node| is_leader(node)`.
 pub type Nodes<P> = [Shared<Node<P>>];
+
+impl<T> std::ops::Index<NodeId> for [Shared<T>] {
+    type Output = Shared<T>;
+
+    #[track_caller]
+    fn index(&self, node: NodeId) -> &Shared<T> {
+        &self[node.index()]
+    }
+}
+
+impl<T> std::ops::Index<NodeId> for Vec<Shared<T>> {
+    type Output = Shared<T>;
+
+    #[track_caller]
+    fn index(&self, node: NodeId) -> &Shared<T> {
+        &self[node.index()]
+    }
+}
 
 /// The global state: the nodes and the messages in flight. Parts that a step does not change are
 /// shared with the previous state.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::shape::split_at_quotes;
 
-/// The id of a node, printed as `n0`, `n1`, …
+/// The id of a node, printed as `n0`, `n1`, … [`NodeId::at`] creates one from a `usize`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct NodeId(pub u8);
 

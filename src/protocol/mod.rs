@@ -212,8 +212,21 @@ pub trait Protocol: Data {
 
     /// Selects the fields and logs that the `play` page shows on a node's card. [`StateView`] has an
     /// example. By default the card shows the fields that have changed.
+    /// [`StateView::pin`] adds a field to the rows of a trace.
     fn visualize(&self, state: &Self::State, view: &mut StateView) {
         let _ = (state, view);
+    }
+
+    /// Makes simulated clients wait for each answer and never retry, as a protocol needs that would
+    /// execute a repeated request twice. Returns a function that gives the client and the request
+    /// number (from 0) that an event answers: `Some(|done| Some((done.client, done.number)))`.
+    ///
+    /// This replaces [`SimulationConfig::answered`](crate::simulate::SimulationConfig::answered()),
+    /// and scripts are sent only once. A request may be lost, so after faults stop a client
+    /// moves on once it has waited for a quarter of the recovery phase. In exploration, only
+    /// [`accepts`](Protocol::accepts) and input guards make a client wait.
+    fn awaited_answers(&self) -> Option<Answered<Self>> {
+        None
     }
 
     /// Returns the name that diagrams and reasons show in place of a client's id, such as `c0`.
@@ -290,6 +303,9 @@ pub trait Protocol: Data {
         None
     }
 }
+
+/// Returns the client and the request number (from 0) that an event answers, if any.
+pub type Answered<P> = fn(&<P as Protocol>::Event) -> Option<(ClientId, u32)>;
 
 /// The fields of a state that logs and generated tests refer to; see [`Protocol::summarize`].
 #[derive(Debug, Default)]

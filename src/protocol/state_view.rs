@@ -1,4 +1,4 @@
-//! What the `play` page shows of a node's state.
+//! What the `play` page and traces show of a node's state.
 
 use std::fmt::Debug;
 
@@ -53,6 +53,8 @@ const MAX_ENTRIES: usize = 8;
 pub struct StateView {
     fields: Vec<(String, String)>,
     logs: Vec<LogView>,
+    #[serde(skip)]
+    pinned: Vec<(String, String)>,
 }
 
 /// A log in a [`StateView`]: one cell for each entry, coloured by term, as in Figure 8 of the Raft
@@ -88,6 +90,18 @@ impl StateView {
     /// Adds a named value.
     pub fn field(&mut self, name: &str, value: impl Debug) {
         self.fields.push((name.to_string(), simplified_debug(&value)));
+    }
+
+    /// Shows a value in the compact diagram of a trace, in each step of the node that leaves it
+    /// unchanged: `locked stays 'b'`. A row otherwise has only what changes. This affects neither the
+    /// node's card nor the diagram of a stalled run.
+    pub fn pin(&mut self, name: &str, value: impl Debug) {
+        self.pinned.push((name.to_string(), simplified_debug(&value)));
+    }
+
+    /// Removes and returns the names and values that were pinned.
+    pub(crate) fn take_pinned(&mut self) -> Vec<(String, String)> {
+        std::mem::take(&mut self.pinned)
     }
 
     /// Adds an empty log, and returns it.

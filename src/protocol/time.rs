@@ -107,7 +107,7 @@ impl FromStr for Span {
     }
 }
 
-/// Creates a [`Span`] from an integer: `150.ms()`, `2.s()`.
+/// Creates a [`Span`] from a `u64`: `150.ms()`, `2.s()`, `u64::from(round).s()`.
 pub trait Units {
     /// Returns `self` microseconds.
     fn us(self) -> Span;

@@ -96,6 +96,8 @@ impl<P: Protocol> Goal<P> {
 
     /// Creates a goal that is reached when some node emits a matching event: `|event|
     /// matches!(event, Event::Elected { .. })`.
+    ///
+    /// A closure that reads a field needs the type of its argument: `|done: &Done| done.is_ok`.
     pub fn event(name: &str, description: &str, reached: fn(&P::Event) -> bool) -> Goal<P> {
         Goal::event_capturing(name, description, reached).with_predicate(reached as usize)
     }

@@ -188,8 +188,8 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Names the nodes in traces and diagrams.
-    pub fn names(mut self, names: &[&'static str]) -> Self {
-        self.names = names.to_vec();
+    pub fn names(mut self, names: &[&str]) -> Self {
+        self.names = names.iter().map(|name| intern(name)).collect();
         self
     }
 

@@ -1,5 +1,6 @@
 //! The settings of a simulation: its duration, kinds of fault and workload.
 
+pub use crate::protocol::Answered;
 use crate::protocol::{ClientId, Links, Protocol, Span, Units};
 use crate::scenario::invariant::Goal;
 use crate::scenario::{Faults, Scenario, To};
@@ -7,9 +8,6 @@ use crate::scenario::{Faults, Scenario, To};
 /// Returns a client's request with the given number (from 0) and its target, or `None` if the
 /// client is done.
 pub type ClientRequest<P> = fn(&P, ClientId, u32) -> Option<(To, <P as Protocol>::Input)>;
-
-/// Returns the client and the request number (from 0) that an event answers, if any.
-pub type Answered<P> = fn(&<P as Protocol>::Event) -> Option<(ClientId, u32)>;
 
 /// A named counter of the events that match a predicate.
 pub type Count<P> = (&'static str, fn(&<P as Protocol>::Event) -> bool);
@@ -141,6 +139,7 @@ impl<P: Protocol> SimulationConfig<P> {
     ///
     /// A client then retries its request, at any permitted node, until it gets an answer or gives
     /// up. By default a client does not retry a request that a node has accepted.
+    /// For clients that wait but never retry, see [`Protocol::awaited_answers`].
     pub fn answered(mut self, answered: Answered<P>) -> Self {
         self.answered = Some(answered);
         self
@@ -381,10 +380,26 @@ impl<P: Protocol> Scenario<P> {
         requests
     }
 
+    /// Returns the function that matches events to requests, if simulated clients wait for answers.
+    pub(crate) fn answered(&self) -> Option<Answered<P>> {
+        self.protocol.awaited_answers().or(self.storm.answered)
+    }
+
+    /// Whether simulated clients wait for each answer, and never retry.
+    pub(crate) fn waits_without_retries(&self) -> bool {
+        self.protocol.awaited_answers().is_some()
+    }
+
+    /// Whether a simulated client may send a request again that a node has accepted.
+    pub(crate) fn retries(&self) -> bool {
+        self.storm.answered.is_some() && !self.waits_without_retries()
+    }
+
     /// Whether simulated clients repeat their scripts.
     pub(crate) fn repeats(&self) -> bool {
         let config = &self.storm;
         !config.generates_requests()
+            && !self.waits_without_retries()
             && config.repeats.unwrap_or(!self.asked_once && !self.has_explicit_kinds())
     }
 }

@@ -52,7 +52,7 @@ impl Requests {
                 requests.iter().any(|(to, request)| request == input && to.admits(step.node))
             };
             let (next, last) = clients.entry(*client).or_default();
-            let may_retry = last.replace(input) == Some(input) && scenario.storm.answered.is_some();
+            let may_retry = last.replace(input) == Some(input) && scenario.retries();
             let is_next = is_request(*next);
             *next += u32::from(is_next);
             is_next || may_retry && is_request(*next - 1)
@@ -81,7 +81,7 @@ impl Requests {
                 choices: step.choices.clone(),
             };
             if let Some((_, request)) = last.get(&client).filter(|(last, _)| *last == input)
-                && scenario.storm.answered.is_some()
+                && scenario.retries()
             {
                 steps.push(send(request));
                 continue;

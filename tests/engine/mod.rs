@@ -73,5 +73,9 @@ mod simulation;
 mod stalling;
 mod starts;
 #[cfg(thorough)]
+mod tail;
+#[cfg(thorough)]
+mod waiting_clients;
+#[cfg(thorough)]
 mod workloads;
 mod world;

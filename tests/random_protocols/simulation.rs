@@ -189,9 +189,9 @@ fn exploration_could_take_every_simulated_step() {
             *budget = if *budget > 0 { Faults::ANY } else { 0 };
         }
         larger.clocks.until = u64::MAX;
-        for run in (4 * index..4 * (index + 1))
-            .flat_map(|run| SAMPLERS.map(|sampler| sampler.run_number(run)))
-        {
+        for run in (4 * index..4 * (index + 1)).flat_map(|run| {
+            [Sampler::Timed, Sampler::Paced, Sampler::Tail].map(|sampler| sampler.run_number(run))
+        }) {
             let mut steps = steps_of(&scenario, run);
             steps.truncate(20);
             let taken = explorable(&larger, &steps);

@@ -1,4 +1,4 @@
-//! Paced runs on the command line: selecting, counting, repeating and resuming them.
+//! Paced and tail runs on the command line: selecting, counting, repeating and resuming them.
 
 use std::path::Path;
 
@@ -27,6 +27,8 @@ fn the_sampler_selects_the_runs_that_are_counted() {
     }
     for flags in [
         "--sampler fast",
+        "--first-run 7.t0 --sampler timed",
+        "--sampler tail --preset calm",
         "--first-run 7.1000",
         "--first-run 7.0 --sampler timed",
         "--sampler paced --preset jepsen",
@@ -63,6 +65,18 @@ fn the_printed_command_and_the_printed_plan_repeat_a_paced_run() {
 }
 
 #[test]
+fn tail_runs_are_counted_separately_and_selected_by_number() {
+    let dir = tempdir().expect("a folder");
+    let report = |flags| report(dir.path(), &format!("paxos --runs 4 {flags}"));
+    let (with, without) = (report(""), report("--sampler no-tail"));
+    assert!(with["tail"]["runs"].as_u64() > Some(0) && without["tail"]["runs"] == 0);
+    assert_eq!(with["tally"], without["tally"]);
+    let tail = report("--sampler tail");
+    assert_ne!(tail["digest"], report("--sampler timed")["digest"]);
+    assert_eq!(tail["digest"], report("--first-run 0.t0")["digest"]);
+}
+
+#[test]
 fn an_old_campaign_continues_without_paced_runs() {
     let dir = tempdir().expect("a folder");
     let timed = report(dir.path(), "clocks --runs 30 --sampler timed");
@@ -76,7 +90,7 @@ fn an_old_campaign_continues_without_paced_runs() {
 
 #[test]
 fn a_campaign_is_not_resumed_with_another_sampler() {
-    let flags = ["", "--sampler timed", "--sampler paced"];
+    let flags = ["", "--sampler timed", "--sampler paced", "--sampler tail", "--sampler no-tail"];
     for original in flags {
         let dir = tempdir().expect("a folder");
         let code =

@@ -16,6 +16,21 @@ fn packages() -> Vec<Value> {
     output["packages"].as_array().expect("packages").clone()
 }
 
+/// Cargo rebuilds the engine if one of its dependencies gains a feature.
+#[test]
+fn adding_the_command_line_does_not_rebuild_the_engine() {
+    let tree = |package| -> BTreeSet<String> {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.args(["tree", "--offline", "--no-default-features", "--package", package]);
+        cargo.args(["--edges=normal,build", "--prefix=none", "--no-dedupe", "--format={p} {f}"]);
+        let output = cargo.output().expect("cargo runs");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8_lossy(&output.stdout).lines().map(String::from).collect()
+    };
+    let changed = &tree("splitbrain") - &tree("splitbrain-cli");
+    assert!(changed.is_empty(), "these gain a feature: {changed:?}");
+}
+
 /// Cargo puts the programs of all packages into one folder.
 #[test]
 fn example_names_are_unique() {

@@ -388,7 +388,7 @@ impl LogChecker<'_> {
         let mut inputs = Vec::new();
         for (client, &count) in run.request_counts.iter().enumerate() {
             let script = scenario.lanes.get(client).map_or(&[][..], |script| &script.inputs);
-            let last = count.checked_sub(1).filter(|_| scenario.storm.answered.is_some());
+            let last = count.checked_sub(1).filter(|_| scenario.retries());
             for number in [Some(count), last].into_iter().flatten() {
                 let index = if scenario.repeats() && !script.is_empty() {
                     number as usize % script.len()

@@ -38,6 +38,8 @@ pub(super) enum Rank {
     Ordinary,
     /// Timers, messages that never arrive, and an event that repeats the message.
     Routine,
+    /// An unchanged field that the user has asked for. It is shown besides all others.
+    Pinned,
 }
 
 pub(super) struct Effect {
@@ -206,6 +208,14 @@ impl<'a> Describer<'a> {
             && matches!(step.kind, StepKind::Deliver | StepKind::Timeout | StepKind::Input)
         {
             effects.push(Effect { text: "no effect".to_string(), rank: Rank::Essential });
+        }
+        if !matches!(step.kind, StepKind::Drop | StepKind::Duplicate | StepKind::Tick) {
+            for (_, name, value) in
+                self.diagram.pinned.iter().filter(|(number, ..)| *number == step.number)
+            {
+                let value = self.notation.format_labelled(&self.parse(step, value), "");
+                effects.push(Effect { text: format!("{name} stays {value}"), rank: Rank::Pinned });
+            }
         }
         // An action is nothing but its changes.
         if is_violating || !self.diagram.trace.has_nodes() {

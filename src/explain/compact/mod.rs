@@ -39,6 +39,8 @@ pub struct CompactDiagram {
     kind: Option<InvariantKind>,
     /// The numbers of the steps that changed the monitor of that invariant.
     observed: Vec<usize>,
+    /// The pinned fields that a step left unchanged, each with its number, a name and a value.
+    pinned: Vec<(usize, String, String)>,
     states: Vec<states::FinalState>,
     highlights: Highlights,
     width: usize,
@@ -54,6 +56,7 @@ impl CompactDiagram {
             trace,
             excerpts: Vec::new(),
             kind: None,
+            pinned: Vec::new(),
             observed,
             states,
             highlights: Highlights::USUAL,
@@ -71,18 +74,29 @@ impl CompactDiagram {
             invariant.and_then(|name| scenario.find_invariant(name)).map(|found| found.kind());
         let monitor = invariant.and_then(|name| scenario.monitor_index(name));
         let mut observed = Vec::new();
+        let mut pinned = Vec::new();
         let mut take = |renderer: &mut Renderer<'_>, step: &AnyStep| {
             let watch = |renderer: &Renderer<'_>| renderer.state.watches.get(monitor?).cloned();
             let before = watch(renderer);
             renderer.value_width = effects::MAX_VALUE_LEN;
+            let old = states::pinned_fields(scenario, &renderer.state.world, step.node);
             renderer.take(step)?;
+            for field in states::pinned_fields(scenario, &renderer.state.world, step.node) {
+                if old.contains(&field) {
+                    pinned.push((
+                        renderer.steps.len(),
+                        field.0,
+                        scenario.with_client_names(field.1),
+                    ));
+                }
+            }
             observed.extend((watch(renderer) != before).then_some(renderer.steps.len()));
             Ok(())
         };
         let (mut trace, mut world) = render_with(scenario, steps, invariant, &mut take);
         continuation::append_continuation(scenario, &mut trace, &mut world);
         let states = states::final_states(scenario, &trace, &world, kind, &observed);
-        CompactDiagram { kind, observed, states, ..CompactDiagram::from_trace(trace) }
+        CompactDiagram { kind, observed, pinned, states, ..CompactDiagram::from_trace(trace) }
     }
 
     #[inline]

@@ -127,7 +127,10 @@ impl Page<'_> {
         }
         let action = (self.lanes.prefix(step) + &self.describer.action(step), style);
         let effects = self.describer.effects(step, &action.0);
-        let shown = self.select(&action, &effects);
+        // Pinned fields come last, and must not displace a change.
+        let unpinned = effects.partition_point(|effect| effect.rank != Rank::Pinned);
+        let mut shown = self.select(&action, &effects[..unpinned]);
+        shown.resize(effects.len(), true);
         self.has_omissions |= shown.contains(&false);
         self.add(
             row,
@@ -155,7 +158,7 @@ impl Page<'_> {
             }
             let allowed = match effects[index].rank {
                 _ if position == 0 => usize::MAX,
-                Rank::Essential => usize::MAX,
+                Rank::Essential | Rank::Pinned => usize::MAX,
                 Rank::Read | Rank::Prominent if self.length <= SHORT_TRACE => least + 2,
                 Rank::Ordinary if self.length <= SHORT_TRACE => least + 1,
                 Rank::Read | Rank::Prominent if self.length < LONG_TRACE => least + 1,

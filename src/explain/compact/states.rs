@@ -1,10 +1,11 @@
-//! The final states that a violated invariant read.
+//! The final states that a violated invariant read, and the fields that the protocol pins.
 
 use super::effects::MAX_VALUE_LEN;
 use super::parse_with_names;
 use crate::explain::notation::{Notation, as_newtype, name_of};
 use crate::explain::rendered::{Ending, RenderedTrace, at_node};
-use crate::protocol::Protocol;
+use crate::protocol::node::try_user_code;
+use crate::protocol::{NodeId, Protocol, StateView};
 use crate::scenario::InvariantKind;
 use crate::shape::{Shape, simplified_debug};
 use crate::system::untyped::{AnyScenario, AnyWorld};
@@ -77,6 +78,21 @@ pub(super) fn final_states(
         }
     });
     states.collect()
+}
+
+/// Returns the name and value of each field that is [pinned](StateView::pin) at a node that is up.
+#[inline]
+pub(super) fn pinned_fields(
+    scenario: &AnyScenario,
+    world: &AnyWorld,
+    node: NodeId,
+) -> Vec<(String, String)> {
+    let mut view = StateView::default();
+    if let Some(node) = world.nodes.get(node.index()).filter(|node| node.up) {
+        // A faulty view must not hide the counterexample. The `play` page reports its panic.
+        let _ = try_user_code(|| scenario.protocol.visualize(&node.state, &mut view));
+    }
+    view.take_pinned()
 }
 
 /// Returns whether an invariant is about what happens after faults stop.

@@ -19,7 +19,6 @@ use crate::simulate::plan::Plan;
 use crate::simulate::plan::nemesis::AUDITED_PACED_RUNS;
 use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::PlanStrategy;
-use crate::simulate::plan::tail::MAX_TAIL_RUNS;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::AnyScenario;
@@ -273,10 +272,7 @@ impl<'a> Runner<'a> {
     /// Adds tail runs until they have used their budget of steps.
     fn add_tail(&self, round: &mut Round, timed: u64) {
         let budget = self.strategy.tail_budget(timed, round.outcome.tally.steps);
-        while round.tail.steps < budget
-            && round.tail.runs < MAX_TAIL_RUNS
-            && round.outcome.violation.is_none()
-        {
+        while round.tail.need_more(budget) && round.outcome.violation.is_none() {
             let (entry, outcome) = self.execute(RunId::Tail(timed, round.tail.runs).number());
             round.tail.runs += 1;
             round.tail.steps += outcome.tally.steps;

@@ -5,19 +5,20 @@ use rand::rand_core::Rng;
 use crate::lists::collect_by_insert;
 use crate::protocol::{Protocol, Units};
 use crate::random::{below, between};
-use crate::scenario::{Operations, SimulationConfig};
+use crate::scenario::{Operations, Scenario};
 use crate::simulate::plan::strategy::pick;
 use crate::simulate::plan::workload::{Arrivals, Keys, Retries, Spacing, Workload};
 use crate::words::pluralize;
 
-impl<P: Protocol> SimulationConfig<P> {
+impl<P: Protocol> Scenario<P> {
     /// Returns the space of workloads to sample, if the scenario has operations.
     pub(in crate::simulate) fn workload_space(&self) -> Option<WorkloadSpace> {
-        self.operations.as_ref().map(|operations| WorkloadSpace {
+        self.storm.operations.as_ref().map(|operations| WorkloadSpace {
             names: operations.names,
             keys: operations.keys,
-            sessions: self.clients,
-            awaits_responses: self.answered.is_some(),
+            sessions: self.storm.clients,
+            awaits_responses: self.answered().is_some(),
+            retries: self.retries(),
         })
     }
 }
@@ -26,8 +27,9 @@ impl Workload {
     /// Returns an error message if the workload conflicts with the simulation settings.
     pub(in crate::simulate) fn conflict<P: Protocol>(
         &self,
-        config: &SimulationConfig<P>,
+        scenario: &Scenario<P>,
     ) -> Option<String> {
+        let config = &scenario.storm;
         let open = self.arrivals.is_some();
         let retries = self.retries.is_some();
         if !config.generates_requests() && !self.is_plain() {
@@ -38,6 +40,13 @@ impl Workload {
         if config.generates_requests() && self.repeats {
             let why = "the scenario's clients generate their requests, and have no script to \
              repeat; leave out repeats";
+            return Some(why.to_string());
+        }
+        if scenario.waits_without_retries()
+            && (retries || self.waits.is_some() || self.repeats || self.gives_up > 0)
+        {
+            let why = "the protocol's clients wait for each answer and never retry; leave out \
+             waits, retries, gives_up and repeats";
             return Some(why.to_string());
         }
         if config.answered.is_none() && (retries || self.waits.is_some()) {
@@ -87,6 +96,8 @@ pub(in crate::simulate) struct WorkloadSpace {
     sessions: u8,
     /// Whether clients wait for responses.
     awaits_responses: bool,
+    /// Whether they may retry.
+    retries: bool,
 }
 
 impl WorkloadSpace {
@@ -121,7 +132,7 @@ impl WorkloadSpace {
             ],
         );
         let retries = pick(stream, &[0, 0, 1, 2, 3]);
-        if !self.awaits_responses {
+        if !self.retries {
             return;
         }
         let gives_up = workload.gives_up > 0;

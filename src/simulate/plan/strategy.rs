@@ -53,6 +53,7 @@ pub struct PlanStrategy {
     pub(super) clients: u8,
     /// The space of workloads, if the scenario has operations.
     workloads: Option<WorkloadSpace>,
+    may_give_up: bool,
     /// Whether clients repeat their scripts.
     pub(super) repeats: bool,
     pub(super) has_progress_goal: bool,
@@ -81,7 +82,8 @@ impl PlanStrategy {
             } else {
                 scenario.lanes.len() as u8
             },
-            workloads: config.workload_space(),
+            workloads: scenario.workload_space(),
+            may_give_up: !scenario.waits_without_retries(),
             repeats: scenario.repeats(),
             has_progress_goal: config.progress.is_some(),
             allows_long_delays: scenario.allows_long_delays(),
@@ -185,7 +187,7 @@ impl PlanStrategy {
             workload: Workload {
                 clients: clients.min(self.clients),
                 think,
-                gives_up,
+                gives_up: if self.may_give_up { gives_up } else { 0 },
                 repeats: self.repeats,
                 ..Workload::default()
             },

@@ -4,6 +4,7 @@
 //! repeated requests have not yet saturated. So a tail run has heavy-tailed latency, and sends each
 //! script once.
 
+use crate::facts::TailRuns;
 use crate::protocol::{Protocol, Span, Units};
 use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
@@ -23,8 +24,8 @@ pub(in crate::simulate) const HEALED_LATENCY: Latency =
 /// Tail runs follow one in this many timed runs, because one may cost as much as a timed run.
 const PERIOD: u64 = 4;
 
-/// The most tail runs after one timed run. Very short runs have few schedules.
-pub(in crate::simulate) const MAX_TAIL_RUNS: u64 = 64;
+/// The most tail runs after one timed run.
+const MAX_TAIL_RUNS: u64 = 128;
 
 /// The first timed runs are topped up to a minimum of steps each. That makes a short simulation
 /// thorough, without slowing down a long one.
@@ -38,6 +39,14 @@ impl<P: Protocol> Scenario<P> {
         let runs_processes = self.runs_programs() || runtime.needs_one_thread();
         let kinds = self.simulated_faults();
         (kinds.pauses || kinds.slow) && runtime.max_latency().is_none() && !runs_processes
+    }
+}
+
+impl TailRuns {
+    /// Returns whether another run follows these. Very short runs have few schedules, so their number
+    /// stays within twice their mean length.
+    pub(in crate::simulate) fn need_more(self, budget: u64) -> bool {
+        self.steps < budget && self.runs < MAX_TAIL_RUNS && self.runs * self.runs <= 2 * self.steps
     }
 }
 

@@ -103,7 +103,7 @@ impl Plan {
             );
             return Some((PlanPart::Workload, why));
         }
-        if let Some(why) = self.workload.conflict(&scenario.storm) {
+        if let Some(why) = self.workload.conflict(scenario) {
             return Some((PlanPart::Workload, why));
         }
         if let Some(network) = &self.network {

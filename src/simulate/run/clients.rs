@@ -7,15 +7,15 @@ use crate::simulate::run::event_queue::SimEvent;
 use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent};
 
 /// The maximum mean think time after faults stop.
-const HEALED_THINK: Span = Span::millis(200);
+pub(super) const HEALED_THINK: Span = Span::millis(200);
 
 /// The state of a client.
 #[derive(Clone, Copy, Default)]
 pub(in crate::simulate) struct ClientCursor {
     /// The index of its current request.
     pub(in crate::simulate) request: u32,
-    /// Whether a node has accepted the request.
-    accepted: bool,
+    /// When a node last accepted the request, if one has.
+    accepted_at: Option<u64>,
     /// The number of requests that it has given up.
     given_up: u8,
     /// The sequence number of its current `SimEvent::Request` event. Others are stale.
@@ -50,6 +50,16 @@ impl Run<'_> {
         if self.sessions.is_some() {
             return self.on_session_event(client);
         }
+        if let Some(since) = self.clients[usize::from(client.0)].accepted_at
+            && self.scenario.waits_without_retries()
+        {
+            if !self.is_overdue(since) {
+                return self.think(client);
+            }
+            self.metrics.on_give_up(client, self.now);
+            self.clients[usize::from(client.0)].accepted_at = None;
+            self.next_request(client);
+        }
         let request = self.current_request(client);
         if !self.cluster.generate_request(AnyRequest::Next(client, request), &mut self.acceptors) {
             return;
@@ -57,12 +67,18 @@ impl Run<'_> {
         self.metrics.on_request(client, self.now);
         self.think(client);
         if let Some(node) = self.pick_acceptor() {
-            self.clients[usize::from(client.0)].accepted = true;
+            self.clients[usize::from(client.0)].accepted_at = Some(self.now);
             if self.scenario.storm.answered.is_none() {
                 self.next_request(client);
             }
             self.deliver_request(client, node);
         }
+    }
+
+    /// Returns whether a client that never retries gives up a request that was accepted at `since`.
+    /// Otherwise one lost request would make the run miss its progress goal.
+    pub(super) fn is_overdue(&self, since: u64) -> bool {
+        self.now > since.max(self.fault_phase.as_micros()) + self.recovery_phase.as_micros() / 4
     }
 
     /// Picks a random node among those that accept the current request and are not paused.
@@ -95,14 +111,14 @@ impl Run<'_> {
     /// but not answered.
     fn current_request(&mut self, client: ClientId) -> u32 {
         let cursor = &mut self.clients[usize::from(client.0)];
-        let waits = cursor.accepted && self.scenario.storm.answered.is_some();
+        let waits = cursor.accepted_at.is_some() && self.scenario.storm.answered.is_some();
         if waits
             && cursor.given_up < self.plan.workload.gives_up
             && chance(&mut self.stream, 100_000)
         {
             self.metrics.on_give_up(client, self.now);
             cursor.given_up += 1;
-            cursor.accepted = false;
+            cursor.accepted_at = None;
             self.next_request(client);
         }
         self.clients[usize::from(client.0)].request
@@ -117,7 +133,7 @@ impl Run<'_> {
             } else if let Some(cursor) = self.clients.get_mut(usize::from(client.0))
                 && cursor.request == request
             {
-                cursor.accepted = false;
+                cursor.accepted_at = None;
                 self.next_request(client);
                 self.metrics.on_response(client, self.now);
             }

@@ -15,6 +15,7 @@ use crate::simulate::plan::Plan;
 use crate::simulate::plan::weighted::WeightedIndex;
 use crate::simulate::plan::workload::{Arrivals, Keys, Retries};
 use crate::simulate::run::Run;
+use crate::simulate::run::clients::HEALED_THINK;
 use crate::system::untyped::AnyProtocol;
 use crate::system::untyped::numbered_cluster::AnyRequest;
 
@@ -185,6 +186,17 @@ impl Run<'_> {
             return;
         }
         let session = usize::from(client.0);
+        if let Some(OpenRequest { accepted_at: Some(since), .. }) =
+            self.sessions().sessions[session].request
+            && self.scenario.waits_without_retries()
+        {
+            if !self.is_overdue(since) {
+                let next = self.next_try(session);
+                return self.schedule(client, next);
+            }
+            self.metrics.on_give_up(client, self.now);
+            return self.complete_request(session);
+        }
         if self.try_give_up(session) && self.plan.workload.arrivals.is_some() {
             return self.free_session(session);
         }
@@ -290,6 +302,9 @@ impl Run<'_> {
         let until = request.accepted_at.filter(|_| may_give_up).zip(workload.waits);
         let until = until.map(|(since, waits)| (since + waits.as_micros()).max(now + 1));
         let retry = match (workload.retries, until) {
+            _ if self.scenario.waits_without_retries() => {
+                now + self.sample_pause(workload.think.min(HEALED_THINK))
+            }
             (Some(Retries::Never), Some(until)) => return until,
             (Some(Retries::Same(spacing) | Retries::Anew(spacing)), _) => {
                 now + spacing.after(request.tries).as_micros()

@@ -7,7 +7,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use crate::protocol::{
-    ByzantineNodes, ClientId, Embeds, Node, NodeId, Occurrence, Outbox, Protocol, Rules,
+    Answered, ByzantineNodes, ClientId, Embeds, Node, NodeId, Occurrence, Outbox, Protocol, Rules,
     RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
 use crate::scenario::{FunctionId, SampledOperation, To};
@@ -53,6 +53,7 @@ pub(crate) trait ErasedProtocol:
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
     fn is_work(&self, timer: &Value) -> bool;
     fn leaves_out(&self) -> Option<String>;
+    fn awaits_answers(&self) -> bool;
     fn client_name(&self, client: ClientId) -> Option<&'static str>;
     fn assumes(&self) -> Option<String>;
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>>;
@@ -177,6 +178,10 @@ impl Protocol for AnyProtocol {
 
     fn leaves_out(&self) -> Option<String> {
         self.0.leaves_out()
+    }
+
+    fn awaited_answers(&self) -> Option<Answered<Self>> {
+        self.0.awaits_answers().then_some(|_| super::scenario::via_rules())
     }
 
     fn client_name(&self, client: ClientId) -> Option<&'static str> {

@@ -46,7 +46,7 @@ impl<P: Saved> Scenario<P> {
 
 /// The body of a function pointer whose arguments do not identify its typed original. Searches call
 /// the original through [`Scenario::rules`], and simulations through their typed cluster.
-fn via_rules() -> ! {
+pub(super) fn via_rules() -> ! {
     unreachable!("only the typed function is called")
 }
 
@@ -120,7 +120,7 @@ fn untyped<P: Protocol>(
             sentence: waypoint.sentence,
             reached: |_, _| via_rules(),
         }),
-        storm: untyped_config(&scenario.storm, adapter),
+        storm: untyped_config(&scenario, adapter),
         protocol: adapter.wrap(scenario, codec),
     }
 }
@@ -166,9 +166,10 @@ pub(super) fn typed_script<P: Protocol>(script: &ClientScript<AnyProtocol>) -> C
 }
 
 fn untyped_config<P: Protocol>(
-    config: &SimulationConfig<P>,
+    scenario: &Scenario<P>,
     adapter: Adapter<P>,
 ) -> SimulationConfig<AnyProtocol> {
+    let config = &scenario.storm;
     let operations = config.operations.as_ref().map(|operations| Operations {
         names: operations.names,
         keys: operations.keys,
@@ -187,7 +188,7 @@ fn untyped_config<P: Protocol>(
             |protocol, client, number| protocol.0.request(client, number)
         }),
         operations,
-        answered: config.answered.map(|_| -> Answered<AnyProtocol> { |_| via_rules() }),
+        answered: scenario.answered().map(|_| -> Answered<AnyProtocol> { |_| via_rules() }),
         progress: config.progress.as_ref().map(adapter.goal),
         counts: map_vec(&config.counts, |(name, _)| -> Count<AnyProtocol> {
             (*name, |_| via_rules())

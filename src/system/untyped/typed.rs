@@ -203,6 +203,10 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.leaves_out()
     }
 
+    fn awaits_answers(&self) -> bool {
+        self.scenario.protocol.awaited_answers().is_some()
+    }
+
     fn client_name(&self, client: ClientId) -> Option<&'static str> {
         self.scenario.protocol.client_name(client)
     }
