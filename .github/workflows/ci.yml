@@ -27,12 +27,31 @@ jobs:
           - quick thorough
           - runtimes promise
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ matrix.stages }}
       - run: .ci/run ${{ matrix.stages }}
+
+  api:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - uses: Swatinem/rust-cache@v2
+      # Caches are saved in reverse order, so this one is saved before rust-cache prunes `target`.
+      - uses: actions/cache@v6
+        with:
+          path: target/tools/semver
+          key: semver-checks-${{ hashFiles('.ci/programs') }}
+      - run: .ci/programs semver
 
   programs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -48,18 +67,22 @@ jobs:
       matrix:
         stages:
           - packages schema workshop features
-          - msrv platforms semver
-          - install wheel full servers systems deep
-          - deep-tests benchmarks
+          - msrv platforms
+          - install wheel full servers systems deep planted
+          - deep-tests benchmarks speed
+          - deep-sizes
           - runtimes workloads languages
           - projects adapters
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: |
           git config --global --add safe.directory "$PWD"
           apt-get update
           apt-get install -y --no-install-recommends default-jdk-headless iproute2 nodejs procps python3-venv
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ matrix.stages }}
       - run: .ci/programs ${{ matrix.stages }}
