@@ -373,7 +373,10 @@ fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
             let hashed = Limits { fingerprint: Some(Fingerprint::BITS_64), ..wide };
             let hashed = report(model, &request, &hashed);
             // Recovery can only be checked with exact states.
-            if !exact.recovers.is_empty() {
+            let is_stability = |(_, bound): &(_, _)| {
+                matches!(bound, splitbrain::report::RecoveryBound::Stable { .. })
+            };
+            if !exact.recovers.is_empty() || exact.facts().recovery.iter().any(is_stability) {
                 assert_eq!((hashed.verdict.exit_code(), &hashed.goals), (3, &exact.goals));
             } else {
                 assert_eq!(summary(&hashed), summary(&exact), "{name}");

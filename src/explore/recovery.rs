@@ -79,16 +79,20 @@ pub(super) fn check_recovery<'a>(
                 break result;
             }
         };
-        let discarded = search.discarded(recovery.parts());
+        let name = invariant.name;
         if matches!(result, RecoveryResult::Within(_))
-            && !discarded.is_empty()
-            && let Err(reason) = recovery.parts().verify_obsolete(&discarded)
+            && let Some(step) = recovery.parts().nondeterministic_step()
         {
-            let reason = format!("after faults stop, {reason}");
-            results.unknown.push(Omission::UnsoundReduction(reason));
+            let why = format!("the handler of `{step}` is not deterministic");
+            results.unknown.push(Omission::Recovery { invariant: name.to_string(), why });
             continue;
         }
-        let name = invariant.name;
+        if matches!(result, RecoveryResult::Within(_) | RecoveryResult::Undecided { .. })
+            && let Some(omission) = false_claim(search, &mut recovery)
+        {
+            results.unknown.push(omission);
+            continue;
+        }
         match result {
             RecoveryResult::Within(timeouts) => {
                 results.shifts_terms |= recovery.parts().terms.are_declared();
@@ -141,16 +145,25 @@ pub(super) fn check_recovery<'a>(
                 if found.is_none() {
                     let reason = "a run seems not to recover, but a replay does not find it again \
                                within its limits on states and timeouts (RecoveryConfig::timeouts)";
-                    results.unknown.push(Omission::Recovery {
-                        invariant: name.to_string(),
-                        why: reason.to_string(),
-                    });
+                    let undecided =
+                        Omission::Recovery { invariant: name.to_string(), why: reason.to_string() };
+                    results.unknown.push(false_claim(search, &mut recovery).unwrap_or(undecided));
                 }
                 results.found.extend(found);
             }
         }
     }
     Ok(results)
+}
+
+/// Returns an omission if a message that the main search discarded has an effect after faults stop.
+fn false_claim<'a>(search: &impl Search<'a>, recovery: &mut Recovery<'_>) -> Option<Omission> {
+    let discarded = search.discarded(recovery.parts());
+    if discarded.is_empty() {
+        return None;
+    }
+    let reason = recovery.parts().verify_obsolete(&discarded).err()?;
+    Some(Omission::UnsoundReduction(format!("after faults stop, {reason}")))
 }
 
 /// Returns the callback that ends a recovery search at a limit or at the observer's request. `main`

@@ -108,6 +108,7 @@ impl RecoveryAction {
 }
 
 /// The result of an action for one combination of the handler's choices.
+#[derive(PartialEq)]
 pub(crate) struct RecoveryOutcome {
     pub(crate) choices: Vec<u32>,
     pub(crate) node: u32,
@@ -615,6 +616,15 @@ impl<'a> InternedParts<'a> {
         self.call_indices.insert(before, action.code(), self.calls.len() as u32);
         self.calls.push(((before, action), Arc::clone(&outcomes)));
         outcomes
+    }
+
+    /// Repeats every cached call, and returns a step whose result differs.
+    pub(crate) fn nondeterministic_step(&mut self) -> Option<AnyStep> {
+        let mut calls = self.calls().into_iter();
+        let (before, action) = calls.find(|&(before, action)| {
+            *self.outcomes(before, action) != self.call(before, action)
+        })?;
+        self.step_of(before, action)
     }
 
     /// Calls the handler once for each combination of its choices.

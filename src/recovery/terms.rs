@@ -287,6 +287,7 @@ impl InternedParts<'_> {
         let kind = terms.iter().filter(|(kind, _)| *kind == TermKind::Current);
         let min = kind.map(|(_, term)| *term).min();
         let mut from: Vec<u64> = terms.into_iter().map(|(_, term)| term).collect();
+        let max = from.iter().copied().max().unwrap_or(0);
         from.retain(|term| min.is_none_or(|min| *term <= min));
         from.shared_sort();
         from.dedup();
@@ -297,6 +298,10 @@ impl InternedParts<'_> {
                     .all(|term| self.commutes(before, action, outcomes, TermChange::Up(*term)))
         {
             self.terms.absolute.insert((before, action));
+        }
+        if self.responds_to_high_terms(before, action, outcomes, max) {
+            self.terms.absolute.insert((before, action));
+            self.terms.are_in_responses = true;
         }
         if has_zero && matches!(self.terms.zero, ZeroTerm::Absent | ZeroTerm::Assumed) {
             // A handler that makes 1 from 0 does so however high the other terms are.
@@ -318,6 +323,27 @@ impl InternedParts<'_> {
                 self.terms.refuted = Some(reason);
             }
         }
+    }
+
+    /// Whether a call closes other obligations once its highest term, `max`, is raised to the limit.
+    /// A monitor may compare a term with a constant.
+    fn responds_to_high_terms(
+        &mut self,
+        before: u32,
+        action: RecoveryAction,
+        outcomes: &[RecoveryOutcome],
+        max: u64,
+    ) -> bool {
+        if self.responses.monitor.is_none() || !(1..MAX_TERM).contains(&max) {
+            return false;
+        }
+        // The handler must still be able to increment it.
+        let raise = &mut |_, term| if term == 0 { 0 } else { term + MAX_TERM - 1 - max };
+        let node = self.map_terms(PartId::Node(before), raise);
+        let message = action.message().map(|id| self.map_terms(PartId::Message(id), raise));
+        let repeated = self.call(node, action.with_message(|_| message.expect("it is about one")));
+        let mut pairs = outcomes.iter().zip(&repeated);
+        pairs.any(|(one, other)| !self.responses.are_equivalent(one.response, other.response))
     }
 
     /// Whether a handler returns a term below `min`, the lowest current one that it was given. It

@@ -250,18 +250,19 @@ pub(crate) fn shrink_trace(
     observer: &mut dyn Observer,
 ) -> Result<Shrunk, String> {
     let replayed = observer.interrupt(GRACE).run(|| replay(scenario, trace, Some(invariant)));
-    let violation = match replayed.map_err(|why| format!("its replay was interrupted: {why}"))? {
-        Replay::Breaks { violation, .. } => violation,
-        Replay::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
-        Replay::WentAnotherWay(divergence) => {
-            return Err(format!(
-                "step {} of the trace ({}) cannot happen: {}",
-                divergence.at + 1,
-                divergence.step,
-                divergence.why
-            ));
-        }
-    };
+    let (steps, violation) =
+        match replayed.map_err(|why| format!("its replay was interrupted: {why}"))? {
+            Replay::Breaks { steps, violation } => (steps, violation),
+            Replay::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
+            Replay::WentAnotherWay(divergence) => {
+                return Err(format!(
+                    "step {} of the trace ({}) cannot happen: {}",
+                    divergence.at + 1,
+                    divergence.step,
+                    divergence.why
+                ));
+            }
+        };
     let mut shrinker = Shrinker::new(scenario, trace.to_vec(), violation, effort, observer);
     let mut in_order = None;
     let mut minimality = shrinker.until_interrupted(|shrinker| {
@@ -270,11 +271,12 @@ pub(crate) fn shrink_trace(
             shrinker.stage("found");
             return shrinker.stop(EarlyStop::Unsupported);
         }
-        shrinker.keep_first_failure();
+        shrinker.keep_only_target();
         if is_searched || origin.is_some() {
             shrinker.allowed =
-                Allowed::of(&shrinker.scenario, &shrinker.failing, &shrinker.violation, origin);
+                Allowed::of(&shrinker.scenario, &trace[..steps], &shrinker.violation, origin);
         }
+        shrinker.attempt(&shrinker.scenario.clone(), trace);
         shrinker.stage("found");
         shrinker.remove_nodes();
         shrinker.stage("scenario");
@@ -616,15 +618,12 @@ impl TraceShrinker<'_> {
     }
 
     /// Truncates the trace at the failure, and removes all other invariants from the scenario.
-    fn keep_first_failure(&mut self) {
+    fn keep_only_target(&mut self) {
         let target = &self.violation.invariant;
         self.scenario.retain_invariants(|invariant| invariant.name == *target);
         if target != NO_PANIC {
             self.scenario.goals.clear();
         }
-        let scenario = self.scenario.clone();
-        let trace = self.failing.clone();
-        self.attempt(&scenario, &trace);
     }
 }
 

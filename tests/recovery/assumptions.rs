@@ -1,5 +1,7 @@
 //! Declared terms, claims of obsolete messages and shrinking do not change a liveness verdict.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::*;
 
@@ -58,7 +60,6 @@ fn a_false_claim_hides_no_message_on_set_links() {
 }
 
 #[test]
-#[ignore = "fails: `keep_first_failure` cuts the trace before `Allowed` applies"]
 fn shrinking_keeps_a_restart_that_every_simulated_crash_has() {
     let crashes = FaultKinds { crashes: true, ..FaultKinds::NONE };
     let checked =
@@ -74,8 +75,8 @@ impl Protocol for Candidate {
     type State = u32;
     type Message = ();
     type Timer = ();
-    type Input = Nothing;
-    type Event = Nothing;
+    type Input = ();
+    type Event = u32;
     fn start(&self, out: &mut Outbox<Self>) -> u32 {
         out.set_timer((), 100.ms());
         1
@@ -83,8 +84,10 @@ impl Protocol for Candidate {
     fn on_message(&self, _: &mut u32, _: NodeId, (): (), _: &mut Outbox<Self>) {}
     fn on_timeout(&self, term: &mut u32, (): (), out: &mut Outbox<Self>) {
         *term += 1;
+        out.emit(*term);
         out.set_timer((), 100.ms());
     }
+    fn on_input(&self, _: &mut u32, (): (), _: &mut Outbox<Self>) {}
     fn terms_in_state(&self, term: &mut u32, terms: &mut Terms<'_>) {
         terms.current(term);
     }
@@ -107,4 +110,102 @@ fn a_predicate_that_is_lost_in_a_later_term_is_not_stable() {
         settings::TimerBound::Times(1),
     );
     assert!(matches!(scenario.invariant(low).explore().verdict, Verdict::Inconclusive { .. }));
+}
+
+#[test]
+fn an_answer_in_a_later_term_is_no_loop() {
+    let track = |open: &mut Obligations<()>, observed: &Observed<'_, Candidate>| match observed {
+        Observed::Input { .. } => open.open(()),
+        Observed::Event { event: 9.., .. } => open.close(&()),
+        _ => {}
+    };
+    let scenario = Scenario::new("terms", Candidate, 1)
+        .timer("elections", |()| true, settings::TimerBound::Times(1))
+        .client([(To::Any, ())])
+        .invariant(Invariant::responds("answered", "Always.", RecoveryConfig::default(), track));
+    scenario.explore().assert_holds();
+}
+
+/// A node that goes from `ASLEEP` to `AWAKE` after two seconds, and then may become `DONE`.
+#[data(Saved)]
+enum Sleeper {
+    /// Only the first call of its handler makes it done.
+    Impure,
+    /// It defers the message that makes it done, and wrongly claims to ignore it.
+    Deferring,
+    /// It answers requests at once while it sleeps. A later one makes it done, without an answer.
+    Forgetful,
+}
+
+const ASLEEP: u8 = 0;
+const AWAKE: u8 = 1;
+const DONE: u8 = 2;
+
+impl Protocol for Sleeper {
+    type State = u8;
+    type Message = ();
+    type Timer = ();
+    type Input = ();
+    type Event = ();
+    fn start(&self, out: &mut Outbox<Self>) -> u8 {
+        out.set_timer((), 2.s());
+        if *self == Sleeper::Deferring {
+            out.send(out.me(), ());
+        }
+        ASLEEP
+    }
+    fn on_timeout(&self, state: &mut u8, (): (), _: &mut Outbox<Self>) {
+        static IS_FIRST: AtomicBool = AtomicBool::new(true);
+        let is_done = *self == Sleeper::Impure && IS_FIRST.swap(false, Ordering::Relaxed);
+        *state = if is_done { DONE } else { AWAKE };
+    }
+    fn on_message(&self, state: &mut u8, _: NodeId, (): (), _: &mut Outbox<Self>) {
+        *state = DONE;
+    }
+    fn on_input(&self, state: &mut u8, (): (), out: &mut Outbox<Self>) {
+        if *state == ASLEEP { out.emit(()) } else { *state = DONE }
+    }
+    fn defers(&self, _: NodeId, state: &u8, _: NodeId, (): &()) -> bool {
+        *state == ASLEEP
+    }
+    fn ignores(&self, _: NodeId, state: &u8, _: NodeId, (): &()) -> bool {
+        *state == ASLEEP
+    }
+}
+
+/// Returns a scenario whose node wakes up only after faults stop.
+fn sleeper(protocol: Sleeper) -> Scenario<Sleeper> {
+    Scenario::new("sleeper", protocol, 1)
+        .timer("alarms", |()| true, settings::TimerBound::Times(0))
+        .client([(To::Any, ())])
+}
+
+fn gets_done() -> Invariant<Sleeper> {
+    Invariant::recovers("done", "It gets done.", RecoveryConfig::default(), |_, nodes| {
+        if nodes[0].state == DONE { Ok(()) } else { violated("not yet") }
+    })
+}
+
+#[test]
+fn a_handler_that_is_impure_only_after_faults_stop_is_no_pass() {
+    let verdict = sleeper(Sleeper::Impure).invariant(gets_done()).explore().verdict;
+    assert!(verdict.to_string().contains("is not deterministic"), "{verdict}");
+}
+
+#[test]
+fn a_false_claim_about_a_deferred_message_leaves_the_verdict() {
+    sleeper(Sleeper::Deferring).invariant(gets_done()).explore().assert_holds();
+}
+
+#[test]
+fn a_simulated_request_after_the_fault_phase_needs_an_answer() {
+    let track = |open: &mut Obligations<()>, observed: &Observed<'_, Sleeper>| match observed {
+        Observed::Input { .. } => open.open(()),
+        _ => open.close(&()),
+    };
+    let done = Goal::<Sleeper>::node("done", "It gets done.", |node| node.state == DONE);
+    let scenario = sleeper(Sleeper::Forgetful)
+        .simulation(SimulationConfig::default().lasts(1.s(), 60.s()).progress(done))
+        .invariant(Invariant::responds("answered", "Always.", RecoveryConfig::default(), track));
+    scenario.simulate(10, 1).assert_violates("answered");
 }

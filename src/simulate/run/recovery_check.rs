@@ -10,7 +10,7 @@ use crate::system::SearchState;
 use crate::system::checks::check_invariant;
 use crate::system::convergence::converges_with_messages;
 use crate::system::untyped::numbered_cluster::{LastChange, RecordLevel};
-use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::verdict::Omission;
 use crate::words::pluralize;
 
@@ -146,6 +146,14 @@ impl Run<'_> {
         self.outcome.recovery_undecided |= !converges;
     }
 
+    /// Checks the obligations that are open at the end of a run. Clients may have opened them after
+    /// faults stopped, while the run waited for its progress goal.
+    pub(in crate::simulate) fn check_responses_at_end(&mut self) {
+        if self.scenario.storm.progress.is_some() && !self.is_over() {
+            self.check_recovery_of(|invariant| invariant.has_monitor(), false);
+        }
+    }
+
     /// Called before a restart. If the budget has crashes but no restarts, the system must also
     /// recover without it.
     pub(in crate::simulate) fn check_crash_stop(&mut self) {
@@ -171,13 +179,17 @@ impl Run<'_> {
     /// Checks the `recovers` invariants as if faults stopped now, and on request those of
     /// `converges`.
     fn check_recovery(&mut self, convergence: bool) {
+        self.check_recovery_of(|_| true, convergence);
+    }
+
+    fn check_recovery_of(&mut self, is_due: fn(&AnyInvariant) -> bool, convergence: bool) {
         let scenario = self.scenario;
         let only = self.only;
         let mut world = None;
         for invariant in scenario
             .invariants
             .iter()
-            .filter(|invariant| only.is_none_or(|only| only == invariant.name))
+            .filter(|invariant| is_due(invariant) && only.is_none_or(|only| only == invariant.name))
         {
             let reason = match &invariant.scope {
                 _ if self.outcome.violation.is_some() => return,
