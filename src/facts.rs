@@ -38,6 +38,26 @@ pub struct Facts {
     pub programs: Option<ProgramCounts>,
     /// The tail runs that a simulation added.
     pub tail: TailRuns,
+    /// How far [`Scenario::check`](crate::Scenario::check) got with each property, if it found no
+    /// violation.
+    pub properties: Vec<(&'static str, PropertyStatus)>,
+    /// The bounds of the search that the counterexample of `check` exceeds. A simulation found it.
+    pub exceeded_bounds: Vec<Assumption>,
+    /// The calls to add to a scenario whose search did not end in `check`. A trial search with
+    /// them did end.
+    pub suggested_bounds: Vec<String>,
+}
+
+/// How far a check got with a property.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum PropertyStatus {
+    /// It holds in every run within the bounds.
+    Proved,
+    /// No simulated run has violated it, but no search of it has ended.
+    Sampled,
+    /// It was neither searched to the end nor simulated.
+    Unproved,
 }
 
 /// The [tail runs](crate::simulate::Sampler) that a simulation added to the requested runs. Its

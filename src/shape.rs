@@ -172,6 +172,18 @@ pub(crate) fn split_at_quotes(text: &str) -> impl Iterator<Item = &str> {
     text.split(is_quote)
 }
 
+/// Returns the name that a value starts with, such as `RequestVote` for `RequestVote { term: 2 }`.
+/// It is empty if there is none, as for a number.
+pub(crate) fn leading_name(text: &str) -> String {
+    let is_part = |c: &char| c.is_alphanumeric() || *c == '_';
+    match text.chars().next() {
+        Some(first) if first.is_alphabetic() || first == '_' => {
+            text.chars().take_while(is_part).collect()
+        }
+        Some(_) | None => String::new(),
+    }
+}
+
 fn joined(parts: impl Iterator<Item = String>) -> String {
     parts.collect::<Vec<_>>().join(", ")
 }

@@ -85,7 +85,10 @@ impl Interrupt {
             return Err(reason);
         }
         let outer = ACTIVE.replace(Some(Active { condition: Arc::clone(condition), fired: None }));
+        // The points at which the condition is evaluated then depend only on the work.
+        let polls_left = POLLS_LEFT.replace(POLLS_PER_CHECK);
         let result = enter(work);
+        POLLS_LEFT.set(polls_left);
         // The work may have caught the unwinding and carried on: its result is void all the same.
         match ACTIVE.replace(outer).and_then(|active| active.fired) {
             Some(reason) => Err(reason),

@@ -101,6 +101,9 @@ impl Parent {
 /// The number of states that a search by value expands between two calls of the observer.
 pub(super) const POLL_INTERVAL: usize = 1_024;
 
+/// The [work](Observer::worked) of a transition in a search by value.
+const TRANSITION_WORK: u64 = 20;
+
 /// Why a search ended.
 pub(super) enum SearchEnd {
     /// Every state was expanded.
@@ -250,6 +253,8 @@ impl<S> Findings<S> {
         if !current.is_multiple_of(POLL_INTERVAL) {
             return None;
         }
+        let transitions = self.transitions * POLL_INTERVAL as u64 / current.max(1) as u64;
+        observer.worked(transitions * TRANSITION_WORK, 0);
         observer
             .look(&Progress::Exploring {
                 states,
@@ -334,12 +339,20 @@ pub(super) fn explore_with_search<'a, S: Search<'a>>(
         visit_waypoints::<S>(scenario, limits, observer)?;
     if let Some((search, ended)) = missed {
         let recovered = RecoveryResults::default();
-        return Ok(report(scenario, limits, search, recovered, &ended, path, waypoints));
+        return Ok(report(
+            scenario,
+            limits,
+            search,
+            recovered,
+            &ended,
+            (path, waypoints),
+            observer,
+        ));
     }
     let mut search = begin(&path)?;
     let ended = search.run(observer, None)?;
     let recovered = check_recovery(scenario, limits, &search, &path, &ended, observer)?;
-    Ok(report(scenario, limits, search, recovered, &ended, path, waypoints))
+    Ok(report(scenario, limits, search, recovered, &ended, (path, waypoints), observer))
 }
 
 /// Returns a shortest path through a scenario's waypoints, including its prefix. The inner error
@@ -358,8 +371,15 @@ pub(super) fn path<'a, S: Search<'a>>(
         Some((search, ended)) => {
             let recovered = RecoveryResults::default();
             let path = progress.path;
-            let report =
-                report(scenario, limits, search, recovered, &ended, path, progress.waypoints);
+            let report = report(
+                scenario,
+                limits,
+                search,
+                recovered,
+                &ended,
+                (path, progress.waypoints),
+                observer,
+            );
             Err(report.verdict.to_string())
         }
     })
@@ -408,12 +428,14 @@ fn report<'a, S: Search<'a>>(
     search: S,
     recovered: RecoveryResults,
     ended: &SearchEnd,
-    path: Vec<AnyStep>,
-    waypoints: Vec<(&'static str, usize)>,
+    (path, waypoints): (Vec<AnyStep>, Vec<(&'static str, usize)>),
+    observer: &dyn Observer,
 ) -> Exploration {
     let states = search.states();
     // A caller who limits the number of states expects the search to be cut off.
-    let unexpected = matches!(ended, SearchEnd::Stopped(..)) && limits.states.is_none();
+    let unexpected = matches!(ended, SearchEnd::Stopped(..))
+        && limits.states.is_none()
+        && observer.wants_growth_hint();
     let (mut findings, stats) = search.finish(limits.coverage || unexpected);
     findings.found.extend(recovered.found);
     // The state of a process is its whole history, which nothing merges or constrains.

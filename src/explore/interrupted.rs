@@ -81,6 +81,10 @@ impl Observer for LastProgress<'_> {
         self.observer.worked(units, bytes);
     }
 
+    fn wants_growth_hint(&self) -> bool {
+        self.observer.wants_growth_hint()
+    }
+
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
         self.observer.wants_checkpoint(level_ended)
     }
@@ -112,6 +116,10 @@ impl Observer for StopWhen<'_> {
 
     fn worked(&mut self, units: u64, bytes: usize) {
         self.observer.worked(units, bytes);
+    }
+
+    fn wants_growth_hint(&self) -> bool {
+        self.observer.wants_growth_hint()
     }
 
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {

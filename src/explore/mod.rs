@@ -53,6 +53,7 @@ use crate::system::untyped::{AnyProtocol, AnyScenario, ConvertSteps, typed_steps
 use crate::verdict::{Evidence, Omission, Verdict};
 
 pub(crate) use distinct::add_counterexamples;
+pub(crate) use reduction::reducible_part;
 
 pub use estimate::estimate;
 pub use options::ExploreOptions;

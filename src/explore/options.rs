@@ -137,7 +137,7 @@ impl ExploreOptions {
         self
     }
 
-    /// Fills in [`Exploration::coverage`].
+    /// Fills in [`Exploration::coverage`]. In a test, assertions print it, for `--nocapture`.
     pub fn coverage(mut self) -> Self {
         self.limits.coverage = true;
         self

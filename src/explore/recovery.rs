@@ -12,6 +12,9 @@ use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
 
+/// The [work](Observer::worked) of a state of the recovery search.
+const STATE_WORK: u64 = 20;
+
 /// The results for the recovery invariants.
 #[derive(Default)]
 pub(super) struct RecoveryResults {
@@ -175,7 +178,10 @@ fn limit_callback<'l>(
     stop: &'l mut Option<StopReason>,
     observer: &'l mut dyn Observer,
 ) -> impl FnMut(RecoverySize) -> Option<String> + 'l {
+    let mut reported = 0;
     move |size| {
+        let added = size.states.saturating_sub(std::mem::replace(&mut reported, size.states));
+        observer.worked(added as u64 * STATE_WORK, main.bytes + size.bytes);
         let states = main.states + size.states;
         let out_of_memory = limits.out_of_memory(main.bytes + size.bytes);
         if let Some(reason) = out_of_memory.or(limits.out_of_states(states)) {

@@ -5,7 +5,7 @@ pub(crate) mod recheck;
 mod replayed_file;
 
 pub use crate::facts::{
-    Facts, InFlightLoss, Note, RecoveryBound, Reduction, StopReason, UndecidedRun,
+    Facts, InFlightLoss, Note, PropertyStatus, RecoveryBound, Reduction, StopReason, UndecidedRun,
 };
 pub use crate::scenario::bounds::Assumption;
 pub use recheck::Recheck;

@@ -617,7 +617,7 @@ impl TraceShrinker<'_> {
         if self.failing.len() <= SHORT_TRACE { all } else { &all[..1] }
     }
 
-    /// Truncates the trace at the failure, and removes all other invariants from the scenario.
+    /// Removes all invariants but the violated one from the scenario.
     fn keep_only_target(&mut self) {
         let target = &self.violation.invariant;
         self.scenario.retain_invariants(|invariant| invariant.name == *target);

@@ -150,12 +150,18 @@ pub trait Observer {
         let _ = (operation, states);
     }
 
-    /// Called before a [`look`](Observer::look) of the fast search, with its work since the last
+    /// Called before a [`look`](Observer::look) of a search, with its work since the last
     /// call. A unit costs about as much as a transition. The sum is the same in every run. `bytes` is
     /// the size of the search, if it has a memory limit.
     #[doc(hidden)]
     fn worked(&mut self, units: u64, bytes: usize) {
         let _ = (units, bytes);
+    }
+
+    /// Returns whether a search that this observer has stopped should analyse what makes it large.
+    #[doc(hidden)]
+    fn wants_growth_hint(&self) -> bool {
+        true
     }
 
     /// Is told that the search which starts now is not reduced, but would qualify.

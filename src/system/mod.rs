@@ -7,6 +7,7 @@
 //! - `labels` evaluates the fairness and liveness predicates of a transition system, and `behaviour`
 //!   decides whether a trace is a lasso that violates a liveness property.
 //! - `handler_result` compares the results of two calls of a handler.
+//! - `growth` names what keeps growing along a run.
 //! - `untested` reports invariants that may hold vacuously.
 //! - `search_tree` stores the states of a small search.
 //! - `replay` replays traces. `sent_messages` and `causality` find the causes of their steps.
@@ -17,6 +18,7 @@ pub(crate) mod behaviour;
 pub(crate) mod causality;
 pub(crate) mod checks;
 pub(crate) mod convergence;
+pub(crate) mod growth;
 pub(crate) mod handler_result;
 pub(crate) mod labels;
 pub(crate) mod monitors;

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use rand_chacha::ChaCha8Rng;
 
 use crate::lists::distinct;
-use crate::protocol::{Outbox, Protocol, Step};
+use crate::protocol::{Act, Outbox, Protocol, Step};
 use crate::random::{Purpose, below, stream};
-use crate::scenario::{DETERMINISTIC, Faults, Scenario, TimerBound, Violation};
+use crate::scenario::bounds::Assumption;
+use crate::scenario::{Bound, DETERMINISTIC, Faults, Scenario, TimerBound, Violation};
 use crate::system::starts::{check_start_count, initial_step_count};
 use crate::system::untyped::{
     AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps,
@@ -229,6 +230,30 @@ pub(crate) fn is_within_bounds(scenario: &AnyScenario, trace: &[AnyStep]) -> boo
                 && state.allows(scenario, step)
                 && step_in_place(scenario, &mut state, step, &mut out).is_ok()
         })
+}
+
+/// Returns the bounds of a search that a simulated trace exceeds.
+pub(crate) fn exceeded_bounds(scenario: &AnyScenario, trace: &[AnyStep]) -> Vec<Assumption> {
+    let (start, rest) = trace.split_at(initial_step_count(trace));
+    let (mut state, _) = SearchState::after_trace(scenario, start);
+    let mut out = scenario.outbox();
+    let mut bounds = BTreeSet::new();
+    let mut follows_scripts = true;
+    for step in rest {
+        bounds.extend(state.check_budget(scenario, step).err());
+        follows_scripts &= !matches!(step.act, Act::Input { .. }) || state.allows(scenario, step);
+        state.take(scenario, step, &mut out);
+    }
+    bounds.extend(scenario.depth.filter(|max| rest.len() > *max as usize).map(|_| Bound::Depth));
+    let follows_prefix = scenario.prefix.iter().all(|(_, steps)| trace.starts_with(steps));
+    let mut exceeded = scenario.exploration_bounds();
+    exceeded.retain(|bound| match bound {
+        Assumption::Inputs { .. } => !follows_scripts,
+        Assumption::Prefix { .. } => !follows_prefix,
+        _ => false,
+    });
+    exceeded.extend(bounds.into_iter().map(|bound| scenario.assumption(bound)));
+    exceeded
 }
 
 /// Applies all steps of a trace, and returns the final state.

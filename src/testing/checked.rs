@@ -7,7 +7,8 @@ use std::time::Duration;
 use crate::counterexample::Counterexample;
 use crate::counterexample::minimize::{from_failure, from_violation};
 use crate::explain::{CompactDiagram, RenderedTrace};
-use crate::explore::ExploreOptions;
+use crate::explore::coverage::Coverage;
+use crate::explore::{Exploration, ExploreOptions, Limits};
 use crate::facts::{Facts, Note};
 use crate::protocol::{Protocol, Saved};
 use crate::report::limitations::{
@@ -18,10 +19,11 @@ use crate::scenario::{Scenario, Violation};
 use crate::shrink::costly::has_costly_steps;
 use crate::shrink::{EarlyStop, Effort};
 use crate::simulate::campaign::simulate;
-use crate::simulate::{Campaign, Plans, RunId, Sampler, Tally};
+use crate::simulate::{Campaign, Plans, RunId, Sampler, Simulation, Tally};
 use crate::system::CheckedBy;
 use crate::system::refinement::is_safety_only;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
+use crate::testing::coverage::describe_coverage;
 use crate::testing::failure::{failure_message, list_bounds};
 use crate::testing::memory::cores;
 use crate::testing::progress::TestObserver;
@@ -57,7 +59,7 @@ pub struct CheckSize {
     pub requests: u64,
 }
 
-/// The result of [`Scenario::explore`] or [`Scenario::simulate`]. Call
+/// The result of [`Scenario::check`], [`Scenario::explore`] or [`Scenario::simulate`]. Call
 /// [`assert_holds`](Checked::assert_holds) or [`assert_violates`](Checked::assert_violates) on it,
 /// or read its statistics:
 ///
@@ -95,11 +97,12 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     verdict_except_known: Verdict,
     scenario: Scenario<P>,
     system: String,
-    facts: Facts,
+    pub(super) facts: Facts,
+    coverage: Option<Coverage>,
     /// What a pass does not show of the properties that were asked for.
     caveats: Vec<String>,
     /// If an added run ended the simulation, the arguments that repeat it without such runs.
-    preempted: Option<SimulationOptions>,
+    pub(super) preempted: Option<SimulationOptions>,
     /// The result of that simulation, once it is needed.
     timed: OnceLock<Option<Box<Checked<P>>>>,
 }
@@ -192,18 +195,29 @@ impl<P: Saved> Scenario<P> {
 
 fn run_exploration(scenario: &AnyScenario, mut options: ExploreOptions) -> Result<Checked, String> {
     let mut observer = TestObserver::with_time_limit(&scenario.name, options.time);
-    let limits = &mut options.limits;
+    use_this_machine(&mut options.limits);
+    let explored =
+        options.explore(scenario, &mut observer).map_err(|why| scenario.invalid(&why))?;
+    Ok(from_exploration(scenario, &explored, options.limits.only.as_deref(), &mut observer))
+}
+
+/// Gives a search all cores and the available memory, unless it has its own limits.
+pub(super) fn use_this_machine(limits: &mut Limits) {
     limits.bytes = limits.bytes.or(TestObserver::memory_limit().map(|bytes| bytes as usize));
     if limits.threads == 0 {
         limits.threads = cores();
     }
-    let explored =
-        options.explore(scenario, &mut observer).map_err(|why| scenario.invalid(&why))?;
-    let only = options.limits.only.as_deref();
+}
+
+pub(super) fn from_exploration(
+    scenario: &AnyScenario,
+    explored: &Exploration,
+    only: Option<&str>,
+    observer: &mut TestObserver,
+) -> Checked {
     let found = explored.found.iter().find(|found| Some(found.invariant.as_str()) == only);
     let found = found.or(explored.found.first());
-    let counterexample =
-        found.map(|found| from_violation(scenario, &explored, found, &mut observer));
+    let counterexample = found.map(|found| from_violation(scenario, explored, found, observer));
     let covered = CheckSize {
         states: explored.states,
         transitions: explored.transitions,
@@ -216,9 +230,9 @@ fn run_exploration(scenario: &AnyScenario, mut options: ExploreOptions) -> Resul
         let bounded = |name| format!("`{name}` holds only for the behaviours within the bounds");
         caveats.extend(scenario.temporal_names(only).into_iter().map(bounded));
     }
-    let verdict = explored_verdict(scenario, &explored);
-    let facts = explored_facts(scenario, &explored);
-    Ok(Checked {
+    let verdict = explored_verdict(scenario, explored);
+    let facts = explored_facts(scenario, explored);
+    Checked {
         verdict_except_known: verdict.clone(),
         verdict,
         covered,
@@ -226,10 +240,11 @@ fn run_exploration(scenario: &AnyScenario, mut options: ExploreOptions) -> Resul
         scenario: scenario.clone(),
         system: scenario.headline(),
         facts,
+        coverage: explored.coverage.clone(),
         caveats,
         preempted: None,
         timed: OnceLock::new(),
-    })
+    }
 }
 
 fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result<Checked, String> {
@@ -241,7 +256,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
         plan.validate_for(scenario)
             .map_err(|why| format!("the plan does not suit `{name}`: {why}"))?;
     }
-    let is_known = |found: &Violation| known.iter().any(|known| known.matches(scenario, found));
+    let is_known = |found: &Violation| options.is_known(scenario, found);
     let campaign =
         Campaign { threads: cores(), plans: options.plans.clone(), ..Campaign::new(runs, seed) };
     let mut observer = TestObserver::with_time_limit(&scenario.name, time_limit);
@@ -250,18 +265,30 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     } else if has_costly_steps(scenario) {
         observer.shrink_limit = COSTLY_SHRINK_LIMIT;
     }
-    let mut simulated = simulate(scenario, &campaign, sampler, &is_known, &mut observer)
+    let simulated = simulate(scenario, &campaign, sampler, &is_known, &mut observer)
         .map_err(|why| scenario.invalid(&why))?;
+    Ok(from_simulation(scenario, options, &campaign, simulated, &mut observer))
+}
+
+/// Shrinks the failure of a simulation, if it has one.
+pub(super) fn from_simulation(
+    scenario: &AnyScenario,
+    options: &SimulationOptions,
+    campaign: &Campaign,
+    mut simulated: Simulation,
+    observer: &mut TestObserver,
+) -> Checked {
+    let SimulationOptions { sampler, shrink_tries, ref known, .. } = *options;
     let states = scenario.protocol.runtime().affordable_states().unwrap_or(SHRINK_STATES);
     let tries = shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });
     let failure = simulated.failure.as_ref();
     let found = failure.and_then(|failure| {
-        let found = from_failure(scenario, failure, effort, &mut observer)?;
+        let found = from_failure(scenario, failure, effort, observer)?;
         // Shrinking may change the values in a reason to those of a known violation.
         let shrunk = Violation { reason: found.file.reason.clone(), ..failure.violation.clone() };
-        if is_known(&shrunk) {
-            from_failure(scenario, failure, None, &mut observer)
+        if options.is_known(scenario, &shrunk) {
+            from_failure(scenario, failure, None, observer)
         } else {
             Some(found)
         }
@@ -286,7 +313,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     };
     let verdict_except_known = known::add_to_evidence(scenario, sampler, &mut simulated);
     let verdict = simulated_verdict(scenario, &simulated);
-    let mut facts = simulated_facts(scenario, &campaign, &simulated);
+    let mut facts = simulated_facts(scenario, campaign, &simulated);
     if counterexample.is_some() {
         // What the runs did not exercise is irrelevant next to a counterexample.
         facts.notes = Vec::from_iter(stall_note(scenario, &simulated).map(Note::Other));
@@ -307,7 +334,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
         caveats.push(text);
     }
     let scenario = scenario.clone();
-    Ok(Checked {
+    Checked {
         verdict,
         verdict_except_known,
         covered,
@@ -315,10 +342,11 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
         scenario,
         system,
         facts,
+        coverage: None,
         caveats,
         preempted,
         timed: OnceLock::new(),
-    })
+    }
 }
 
 /// Returns a caveat for each refinement of which the check shows only safety.
@@ -349,13 +377,13 @@ impl AnyScenario {
         format!("{}: {}", self.name, list_bounds(self, &self.in_words()))
     }
 
-    fn invalid(&self, why: &str) -> String {
+    pub(super) fn invalid(&self, why: &str) -> String {
         format!("the scenario `{}` is invalid: {why}", self.name)
     }
 }
 
 impl Checked {
-    fn typed<P: Protocol>(self, original: &Scenario<P>) -> Checked<P> {
+    pub(super) fn typed<P: Protocol>(self, original: &Scenario<P>) -> Checked<P> {
         let typed = |(scenario, file): (AnyScenario, Counterexample)| {
             (original.with_nodes(scenario.nodes), file.typed())
         };
@@ -364,6 +392,7 @@ impl Checked {
         let scenario = original.clone();
         Checked {
             verdict,
+            coverage: self.coverage,
             verdict_except_known: self.verdict_except_known,
             covered,
             counterexample,
@@ -464,6 +493,12 @@ impl<P: Saved> Checked<P> {
         &self.facts
     }
 
+    /// Returns the coverage of the search, if [`ExploreOptions::coverage`] has asked for it.
+    /// Assertions print it, for `--nocapture`.
+    pub fn coverage(&self) -> Option<&Coverage> {
+        self.coverage.as_ref()
+    }
+
     /// Returns the counterexample as a trace that can be rendered as text or as a diagram.
     #[doc(alias = "trace")]
     pub fn render(&self) -> Option<RenderedTrace> {
@@ -499,7 +534,12 @@ impl<P: Saved> Checked<P> {
 
     fn notes(&self) -> String {
         let runs = self.facts.undecided_runs.iter().map(|run| format!("\n\n{}", run.diagram));
-        runs.chain(self.facts.notes.iter().map(|note| format!("\nnote: {note}"))).collect()
+        let notes = self.facts.notes.iter().map(|note| format!("\nnote: {note}"));
+        let coverage = self
+            .coverage
+            .iter()
+            .map(|coverage| describe_coverage(&self.scenario.erased(), coverage));
+        runs.chain(notes).chain(coverage).collect()
     }
 
     /// Returns the failure message for the violation, and saves the counterexample.

@@ -1,6 +1,6 @@
 //! Checking a scenario in `cargo test`.
 //!
-//! [`Scenario::explore`](crate::Scenario::explore) and
+//! [`Scenario::check`](crate::Scenario::check), [`Scenario::explore`](crate::Scenario::explore) and
 //! [`Scenario::simulate`](crate::Scenario::simulate) return a [`Checked`] to assert on.
 //! [`assert_reproduces`] and [`assert_fixed`] turn a folder of saved counterexamples into a
 //! regression test.
@@ -9,7 +9,9 @@
 //! or at the time limit given to [`explore_within`](crate::Scenario::explore_within) or
 //! [`simulate_within`](crate::Scenario::simulate_within).
 
+mod check;
 mod checked;
+mod coverage;
 mod failure;
 mod keys;
 mod known;
@@ -22,6 +24,7 @@ mod real_system;
 mod regression;
 mod watch;
 
+pub use check::CheckOptions;
 pub use checked::{CheckSize, Checked};
 pub use options::SimulationOptions;
 #[doc(hidden)]

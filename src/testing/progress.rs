@@ -84,7 +84,7 @@ impl Observer for TestObserver {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         let stop = self.limits.poll(|now, recovery| {
             if now >= LINE_INTERVAL && std::mem::take(&mut self.suggests_reduce) {
-                let advice = "`explore_using(&ExploreOptions::new())` may be much faster";
+                let advice = "`check()` may be much faster, and says what to bound";
                 let _ = writeln!(std::io::stderr(), "\n{}: {advice}", self.status.name);
             }
             self.status.show(now, &describe_progress(progress, recovery));

@@ -2,6 +2,7 @@
 
 use crate::lists::SharedSort;
 use crate::shape::Shape;
+pub(in crate::explore) use crate::shape::leading_name as kind;
 
 /// A list of values is shown only if it has fewer characters than this.
 const MAX_LIST_CHARS: usize = 40;
@@ -12,18 +13,6 @@ pub(in crate::explore) const VARIANT: &str = "its variant";
 
 /// The name of the part that holds a value without fields.
 pub(super) const VALUE: &str = "its value";
-
-/// Returns the name that a value starts with, such as `RequestVote` for `RequestVote { term: 2 }`.
-/// It is empty if there is none, as for a number.
-pub(in crate::explore) fn kind(text: &str) -> String {
-    let is_part = |c: &char| c.is_alphanumeric() || *c == '_';
-    match text.chars().next() {
-        Some(first) if first.is_alphabetic() || first == '_' => {
-            text.chars().take_while(is_part).collect()
-        }
-        Some(_) | None => String::new(),
-    }
-}
 
 /// Returns the named parts of a value: its variant, its fields, and the fields of those that are
 /// structs.

@@ -239,7 +239,7 @@ impl Coverage {
 
     /// Describes what varies most and which bound would help, for a search that did not finish.
     /// `names_api` adds the functions that set the bound, for the author of a test.
-    pub(super) fn growth_hint(&self, names_api: bool) -> Option<String> {
+    pub(crate) fn growth_hint(&self, names_api: bool) -> Option<String> {
         let [merge, constraint, timer, faults] =
             ["Async::merge", "Scenario::node_constraint", "Scenario::timer", "Scenario::faults"]
                 .map(|name| if names_api { format!(" ({name})") } else { String::new() });

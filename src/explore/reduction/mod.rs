@@ -42,6 +42,13 @@ pub(super) fn explore(
     })
 }
 
+/// Returns the scenario with only the invariants that a reduced search checks, if it qualifies then.
+pub(crate) fn reducible_part(scenario: &AnyScenario, limits: &Limits) -> Option<AnyScenario> {
+    let mut part = scenario.clone();
+    part.retain_invariants(|invariant| needs_full_search(scenario, invariant).is_none());
+    qualify(&part, limits).is_ok().then_some(part)
+}
+
 /// Explores a scenario that qualifies. The error says why the full search is needed after all.
 fn try_reduced(
     scenario: &AnyScenario,

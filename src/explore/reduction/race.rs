@@ -40,6 +40,7 @@ struct Pausing {
     pauses: Sender<Pause>,
     /// Delivers the reason to stop, or `None` to continue.
     answers: Receiver<Option<String>>,
+    wants_growth_hint: bool,
 }
 
 impl Observer for Pausing {
@@ -59,12 +60,17 @@ impl Observer for Pausing {
             levels: levels.to_vec(),
         };
         let answer = self.pauses.send(pause).ok().and_then(|()| self.answers.recv().ok());
+        self.wants_growth_hint &= answer.is_some();
         answer.unwrap_or_else(|| Some(TAKEN_OVER.to_string()))
     }
 
     fn worked(&mut self, units: u64, bytes: usize) {
         self.work += units;
         self.bytes = bytes;
+    }
+
+    fn wants_growth_hint(&self) -> bool {
+        self.wants_growth_hint
     }
 }
 
@@ -95,9 +101,15 @@ impl<'a> Race<'a> {
         let (answers, answer_receiver) = channel();
         let max_full_bytes = limits.bytes.map_or(usize::MAX, |bytes| bytes / 3);
         let interrupt = Interrupt::current();
+        let wants_growth_hint = observer.wants_growth_hint();
         let search = move || {
-            let mut pausing =
-                Pausing { work: 0, bytes: 0, pauses: pause_sender, answers: answer_receiver };
+            let mut pausing = Pausing {
+                work: 0,
+                bytes: 0,
+                pauses: pause_sender,
+                answers: answer_receiver,
+                wants_growth_hint,
+            };
             if pausing.answers.recv() != Ok(None) {
                 return Ok(None);
             }
@@ -155,7 +167,9 @@ impl<'a> Race<'a> {
 
     /// Stops the full search, and returns what it has found, if it had a turn.
     pub(super) fn stop_full(mut self) -> Option<Exploration> {
-        while self.resume(Some(TAKEN_OVER.to_string())).is_some() {}
+        // Disconnecting stops it at every later pause.
+        self.answers = channel().0;
+        self.resume(None);
         self.full
     }
 }
@@ -168,8 +182,7 @@ impl Observer for Race<'_> {
             && self.full_bytes < self.max_full_bytes
             && let Some(pause) = self.resume(None)
         {
-            // The reference search may have taken over, and counts no work.
-            self.lead -= if pause.work > 0 { pause.work as i64 } else { HEAD_START };
+            self.lead -= pause.work as i64;
             stop = self.observer.look(progress);
         }
         stop.or_else(|| self.full_has_won().then(|| TAKEN_OVER.to_string()))
@@ -178,6 +191,10 @@ impl Observer for Race<'_> {
     fn worked(&mut self, units: u64, bytes: usize) {
         self.lead += units as i64;
         self.observer.worked(units, bytes);
+    }
+
+    fn wants_growth_hint(&self) -> bool {
+        !self.full_has_won() && self.observer.wants_growth_hint()
     }
 
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {

@@ -1,0 +1,160 @@
+//! Finds the steps that make a state space infinite, with random walks that repeat one kind of step.
+
+use std::collections::BTreeSet;
+
+use rand_chacha::ChaCha8Rng;
+
+use crate::protocol::Protocol;
+use crate::random::{Purpose, below, stream};
+use crate::shape::leading_name;
+use crate::system::SearchState;
+use crate::system::growth::{Growth, SECTIONS};
+use crate::system::replay::{walk, without_monitors};
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
+
+/// The number of random states from which each kind of step is repeated. The walk to each has one
+/// step more than the last.
+const STARTS: u64 = 24;
+/// The number of steps in a section of a walk, and the interval at which states are measured.
+const SECTION_STEPS: usize = 80;
+const MEASURE_INTERVAL: usize = 16;
+
+/// A kind of step that can repeat forever.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Driver {
+    /// The timeouts of the variant with this name.
+    Timer(String),
+    AllTimers,
+    Forgeries,
+    Faults,
+    /// Deliveries, and the actions of a transition system.
+    OtherSteps,
+}
+
+impl Driver {
+    fn of_step(scenario: &AnyScenario, step: &AnyStep) -> Driver {
+        match &step.act {
+            AnyAct::Timeout(timer) => Driver::of_timer(scenario, timer),
+            AnyAct::Deliver { .. } | AnyAct::Input { .. } | AnyAct::Tick => Driver::OtherSteps,
+            _ => Driver::Faults,
+        }
+    }
+
+    pub(super) fn of_timer(scenario: &AnyScenario, timer: &Value) -> Driver {
+        if scenario.forgery_in(timer).is_some() {
+            Driver::Forgeries
+        } else if scenario.protocol.is_work(timer) || scenario.protocol.as_transitions().is_some() {
+            Driver::OtherSteps
+        } else {
+            Driver::Timer(leading_name(&format!("{timer:?}")))
+        }
+    }
+
+    pub(super) fn includes(&self, other: &Driver) -> bool {
+        self == other || matches!((self, other), (Driver::AllTimers, Driver::Timer(_)))
+    }
+
+    /// Returns the end of a sentence about something that grows.
+    pub(super) fn describe(&self) -> String {
+        match self {
+            Driver::Timer(name) if !name.is_empty() => format!("as the timer `{name}` fires"),
+            Driver::Timer(_) | Driver::AllTimers => "as timers fire".to_string(),
+            Driver::Forgeries => "as messages are forged".to_string(),
+            Driver::Faults => "as faults repeat".to_string(),
+            Driver::OtherSteps => {
+                "without any timeout; Scenario::constraint can bound that".to_string()
+            }
+        }
+    }
+}
+
+/// What the walks have shown.
+#[derive(Default)]
+pub(super) struct Diagnosis {
+    /// The kinds of step that were enabled.
+    pub(super) seen: BTreeSet<Driver>,
+    /// The kinds that make something grow, each with what grows.
+    pub(super) growing: Vec<(Driver, Vec<String>)>,
+}
+
+pub(super) fn diagnose(scenario: &AnyScenario) -> Diagnosis {
+    let scenario = &without_monitors(scenario);
+    let start = |run| SearchState::after_trace(scenario, &walk(scenario, (0, run), run as usize)).0;
+    let starts = Vec::from_iter((0..STARTS).map(start));
+    let mut diagnosis = Diagnosis::default();
+    // Every walk takes these steps, so what they cause would be blamed on each other kind.
+    if diagnosis.try_driver(scenario, &starts, Driver::OtherSteps) {
+        return diagnosis;
+    }
+    let mut tried = BTreeSet::from([Driver::OtherSteps]);
+    while let Some(driver) = diagnosis.seen.difference(&tried).next().cloned() {
+        tried.insert(driver.clone());
+        diagnosis.try_driver(scenario, &starts, driver);
+    }
+    if !diagnosis.growing.iter().any(|(driver, _)| Driver::AllTimers.includes(driver)) {
+        diagnosis.try_driver(scenario, &starts, Driver::AllTimers);
+    }
+    diagnosis
+}
+
+impl Diagnosis {
+    /// Returns whether the driver makes something grow.
+    fn try_driver(
+        &mut self,
+        scenario: &AnyScenario,
+        starts: &[SearchState],
+        driver: Driver,
+    ) -> bool {
+        let rng = &mut stream(0, 0, Purpose::Run);
+        let growing = starts
+            .iter()
+            .filter_map(|start| self.repeat(scenario, start.clone(), &driver, rng))
+            .map(|growth| growth.growing(scenario))
+            .find(|growing| !growing.is_empty());
+        let grows = growing.is_some();
+        self.growing.extend(growing.map(|growing| (driver, growing)));
+        grows
+    }
+
+    /// Takes a step of the driver whenever one is enabled, and one of the other steps if not.
+    /// Returns `None` if the walk ends, or the driver stops.
+    fn repeat(
+        &mut self,
+        scenario: &AnyScenario,
+        mut state: SearchState,
+        driver: &Driver,
+        rng: &mut ChaCha8Rng,
+    ) -> Option<Growth> {
+        let mut out = scenario.outbox();
+        let mut growth = Growth::default();
+        for section in 0..SECTIONS {
+            let mut is_driven = false;
+            for index in 1..=SECTION_STEPS {
+                let (mut driven, mut others) = (Vec::new(), Vec::new());
+                for step in state.acts(scenario, &mut BTreeSet::new()) {
+                    let kind = Driver::of_step(scenario, &step);
+                    if driver.includes(&kind) {
+                        driven.push(step);
+                    } else if kind == Driver::OtherSteps {
+                        others.push(step);
+                    }
+                    self.seen.insert(kind);
+                }
+                is_driven |= !driven.is_empty();
+                let steps = [driven, others].into_iter().find(|steps| !steps.is_empty())?;
+                state.take(scenario, &steps[below(rng, steps.len() as u64) as usize], &mut out);
+                if state.panicked.is_some() || !scenario.includes(&state.world) {
+                    return None;
+                }
+                if index % MEASURE_INTERVAL == 0 {
+                    let nodes = Vec::from_iter(state.world.nodes.iter().map(|node| &**node));
+                    let envelopes = state.world.mail.iter().flat_map(|mailbox| mailbox.envelopes());
+                    let messages = Vec::from_iter(envelopes.map(|envelope| &envelope.message));
+                    growth.record(section, &nodes, &messages);
+                }
+            }
+            is_driven.then_some(())?;
+        }
+        Some(growth)
+    }
+}

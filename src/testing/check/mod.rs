@@ -1,0 +1,177 @@
+//! [`Scenario::check`]: the engines take turns until one has the answer.
+//!
+//! - `searches` and `sampling` run the engines, and `turn` stops them.
+//! - `drivers` finds what keeps a search from ending, and `advice` tries bounds on that.
+//! - `summary` says what was proved and what was sampled.
+
+mod advice;
+mod drivers;
+mod options;
+mod sampling;
+mod searches;
+mod summary;
+mod turn;
+
+use std::any::type_name;
+use std::time::Duration;
+
+use crate::observer::Observer;
+use crate::protocol::{Protocol, Saved};
+use crate::scenario::Scenario;
+use crate::system::untyped::AnyScenario;
+use crate::testing::Checked;
+use crate::testing::checked::{from_exploration, use_this_machine};
+use crate::testing::progress::TestObserver;
+
+use advice::Trials;
+use drivers::{Diagnosis, diagnose};
+pub use options::CheckOptions;
+use sampling::Sampling;
+use searches::Search;
+
+/// The shares of the budget that the searches and the simulation get in each turn, in thousandths.
+/// The last turn is much the largest, because the searches repeat the work of the earlier ones.
+const TURNS: [(u64, u64); 4] = [(2, 10), (8, 30), (32, 70), (500, 200)];
+/// The share of one trial of bounds.
+const TRIAL: u64 = 60;
+
+/// The most seeds that a turn simulates. The first turn, which ends a small check, has one.
+const MAX_SEEDS: u64 = 1_000;
+
+/// How much more a step costs if it runs a program.
+const PROGRAM_COST: u64 = 100;
+
+impl<P: Saved> Scenario<P> {
+    /// Checks the scenario with searches and simulations, which take turns. Start here: it needs no
+    /// bounds, and ends after about half a minute at most.
+    ///
+    /// - It stops at the first **violation**. A simulated run may have more faults and timeouts than
+    ///   the scenario's bounds allow a search, and the report then says so.
+    /// - It **holds** only if every property was searched to the end.
+    /// - Otherwise it is **inconclusive**. It then says what was proved and what was only sampled,
+    ///   what keeps growing, and which bounds let a trial search end.
+    ///
+    /// Clients send each scripted input once, unless
+    /// [`SimulationConfig::repeats`](crate::simulate::SimulationConfig::repeats()) asks for more.
+    ///
+    /// # Panics
+    /// If the scenario is [invalid](Scenario::validate).
+    #[track_caller]
+    pub fn check(&self) -> Checked<P> {
+        self.check_using(&CheckOptions::new())
+    }
+
+    /// Like [`check`](Scenario::check), with settings such as a larger budget.
+    ///
+    /// # Panics
+    /// If the scenario is invalid.
+    #[track_caller]
+    pub fn check_using(&self, options: &CheckOptions) -> Checked<P> {
+        let scenario = self.erased_saved();
+        match Check::new(&scenario, options.clone()).run(type_name::<P::Timer>()) {
+            Ok(checked) => checked.typed(self),
+            Err(why) => panic!("{}", scenario.invalid(&why)),
+        }
+    }
+}
+
+/// A check in progress.
+struct Check<'a> {
+    scenario: &'a AnyScenario,
+    options: CheckOptions,
+    observer: TestObserver,
+    searches: Vec<Search>,
+    sampling: Sampling,
+}
+
+impl<'a> Check<'a> {
+    fn new(scenario: &'a AnyScenario, mut options: CheckOptions) -> Check<'a> {
+        use_this_machine(&mut options.limits);
+        Check {
+            scenario,
+            observer: TestObserver::with_time_limit(&scenario.name, options.time_limit()),
+            searches: Search::all(scenario, &options.limits),
+            sampling: Sampling::new(scenario, options.seed),
+            options,
+        }
+    }
+
+    fn run(mut self, timer_type: &str) -> Result<Checked, String> {
+        if let Some(violated) = self.take_turns()? {
+            return Ok(violated);
+        }
+        if !self.main_search().is_too_large() || self.has_costly_steps() {
+            return Ok(self.summarize(&Diagnosis::default(), None));
+        }
+        let Check { scenario, .. } = self;
+        let interrupt = self.observer.interrupt(Duration::ZERO);
+        let diagnosis = interrupt.run(|| diagnose(scenario)).unwrap_or_default();
+        let work = self.work(TRIAL);
+        let (limits, observer) = (&self.options.limits, &mut self.observer);
+        Ok(match (Trials { scenario, timer_type, limits, observer, work }).best(&diagnosis) {
+            // A run within narrower bounds is a run of the scenario.
+            Some(trial) if trial.search.has_violation() => {
+                from_exploration(&trial.scenario, trial.search.result(), None, observer)
+            }
+            trial => self.summarize(&diagnosis, trial),
+        })
+    }
+
+    /// Runs the engines, and returns the result if one finds a violation.
+    fn take_turns(&mut self) -> Result<Option<Checked>, String> {
+        for (turn, (searched, simulated)) in TURNS.into_iter().enumerate() {
+            if let Some(violated) = self.search(self.work(searched), turn + 1 == TURNS.len())? {
+                return Ok(Some(violated));
+            }
+            let is_proved = self.main_search().result().evidence.omitted.is_empty()
+                && self.unsearchable().is_empty();
+            // Even then, a short simulation looks beyond the bounds.
+            if self.options.simulates && (turn == 0 || !is_proved) {
+                let seeds = if turn == 0 { 1 } else { MAX_SEEDS };
+                let work = self.work(simulated);
+                if let Some(violated) = self.sampling.run(&mut self.observer, work, seeds)? {
+                    return Ok(Some(violated));
+                }
+            }
+            if is_proved || self.observer.limits.reached().is_some() {
+                break;
+            }
+        }
+        Ok(None)
+    }
+
+    /// Divides `work` among the searches that have not ended.
+    fn search(&mut self, mut work: u64, is_last: bool) -> Result<Option<Checked>, String> {
+        let mut open = Vec::from_iter(self.searches.iter_mut().filter(|search| !search.has_ended));
+        while !open.is_empty() {
+            let share = work / open.len() as u64;
+            let search = open.remove(0);
+            work -= share - search.run(&mut self.observer, share, is_last)?;
+            if search.has_violation() {
+                let explored = search.result();
+                return Ok(Some(from_exploration(
+                    self.scenario,
+                    explored,
+                    None,
+                    &mut self.observer,
+                )));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the search of all properties.
+    fn main_search(&self) -> &Search {
+        self.searches.last().expect("a search")
+    }
+
+    fn has_costly_steps(&self) -> bool {
+        self.scenario.protocol.runtime().affordable_states().is_some()
+    }
+
+    /// Returns the work of a share of the budget.
+    fn work(&self, thousandths: u64) -> u64 {
+        let cost = if self.has_costly_steps() { PROGRAM_COST } else { 1 };
+        self.options.work() / 1_000 * thousandths / cost
+    }
+}

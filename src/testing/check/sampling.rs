@@ -1,0 +1,110 @@
+//! The simulation of a check, which continues from turn to turn.
+
+use crate::facts::Note;
+use crate::simulate::campaign::simulate;
+use crate::simulate::{Campaign, Sampler, Simulation};
+use crate::system::replay::exceeded_bounds;
+use crate::system::untyped::AnyScenario;
+use crate::testing::check::turn::SimulationTurn;
+use crate::testing::checked::from_simulation;
+use crate::testing::progress::TestObserver;
+use crate::testing::{CheckSize, Checked, SimulationOptions};
+use crate::verdict::Omission;
+use crate::words::to_strings;
+
+/// The most steps of a run, so that one storm of messages does not take a whole turn.
+const MAX_STEPS: u64 = 200_000;
+/// The first runs of a seed have the most tail runs, which find most bugs of a small protocol.
+const RUNS_PER_SEED: u64 = 100;
+
+pub(super) struct Sampling {
+    scenario: AnyScenario,
+    seed: u64,
+    next_run: u64,
+    /// The counts of all turns.
+    pub(super) covered: CheckSize,
+    /// The omissions of the first campaign that had any.
+    pub(super) omitted: Vec<Omission>,
+}
+
+impl Sampling {
+    pub(super) fn new(scenario: &AnyScenario, seed: u64) -> Sampling {
+        let mut scenario = scenario.clone();
+        scenario.storm.repeats =
+            Some(scenario.storm.repeats == Some(true) && !scenario.storm.named);
+        scenario.storm.steps = scenario.storm.steps.min(MAX_STEPS);
+        Sampling { scenario, seed, next_run: 0, covered: CheckSize::default(), omitted: Vec::new() }
+    }
+
+    /// Takes a turn with at most `seeds` seeds, and returns the result of the check if a run fails.
+    pub(super) fn run(
+        &mut self,
+        observer: &mut TestObserver,
+        work: u64,
+        seeds: u64,
+    ) -> Result<Option<Checked>, String> {
+        let mut turn = SimulationTurn::new(observer, work);
+        let first_run = self.next_run;
+        for _ in 0..seeds {
+            let seed = self.seed.wrapping_add(self.next_run / RUNS_PER_SEED);
+            let first = self.next_run % RUNS_PER_SEED;
+            let campaign = Campaign { first, ..Campaign::new(RUNS_PER_SEED - first, seed) };
+            let simulated =
+                simulate(&self.scenario, &campaign, Sampler::Both, &|_| false, &mut turn)?;
+            self.add(&simulated, turn.is_over());
+            if simulated.failure.is_some() {
+                return Ok(Some(self.violation(&campaign, simulated, observer)));
+            }
+            if simulated.runs < campaign.runs {
+                break;
+            }
+        }
+        // The next turn repeats the interrupted run, unless that took all of this one.
+        self.next_run = self.next_run.max(first_run + 1);
+        Ok(None)
+    }
+
+    fn add(&mut self, simulated: &Simulation, is_turn_over: bool) {
+        self.next_run += simulated.runs;
+        self.covered.runs += simulated.runs;
+        self.covered.paced_runs += simulated.paced.runs;
+        self.covered.tail_runs += simulated.tail.runs;
+        self.covered.tail_steps += simulated.tail.steps;
+        self.covered.steps += simulated.tally.steps;
+        self.covered.requests += simulated.tally.requests;
+        if self.omitted.is_empty() {
+            self.omitted.clone_from(&simulated.evidence.omitted);
+            self.omitted.retain(|omission| match omission {
+                Omission::Stopped(_) => !is_turn_over,
+                // Liveness under fairness is left to the search.
+                Omission::Unchecked(_) => false,
+                _ => true,
+            });
+        }
+    }
+
+    fn violation(
+        &self,
+        campaign: &Campaign,
+        simulated: Simulation,
+        observer: &mut TestObserver,
+    ) -> Checked {
+        let options = SimulationOptions::new(campaign.runs, campaign.seed);
+        let mut checked = from_simulation(&self.scenario, &options, campaign, simulated, observer);
+        checked.covered = self.covered;
+        checked.preempted = None;
+        if let Some((scenario, file)) = &checked.counterexample
+            && file.run.is_none()
+        {
+            checked.facts.exceeded_bounds = exceeded_bounds(scenario, &file.steps);
+        }
+        if !checked.facts.exceeded_bounds.is_empty() {
+            checked.facts.notes.push(Note::Other(format!(
+                "this run is beyond the bounds of the search ({}); if the protocol may rely on \
+                 them, use CheckOptions::no_simulation",
+                to_strings(&checked.facts.exceeded_bounds).join("; ")
+            )));
+        }
+        checked
+    }
+}

@@ -1,0 +1,79 @@
+//! The searches that prove a scenario's properties.
+
+use crate::explore::{Exploration, ExploreOptions, Limits, reducible_part};
+use crate::facts::StopReason;
+use crate::scenario::InvariantKind;
+use crate::system::untyped::{AnyInvariant, AnyScenario};
+use crate::testing::check::turn::SearchTurn;
+use crate::testing::progress::TestObserver;
+use crate::verdict::Omission;
+
+/// A search that starts again in each turn, so that it holds no memory in between.
+pub(super) struct Search {
+    scenario: AnyScenario,
+    options: ExploreOptions,
+    result: Option<Exploration>,
+    /// Whether more work would not change the result.
+    pub(super) has_ended: bool,
+}
+
+impl Search {
+    /// Returns the searches of a scenario. The last one checks all of its properties. If that one
+    /// cannot be reduced, a reduced search of some of them may come first.
+    pub(super) fn all(scenario: &AnyScenario, limits: &Limits) -> Vec<Search> {
+        let search = |scenario, reduce| {
+            let options = ExploreOptions::from(limits.clone()).reduce(reduce);
+            Search { scenario, options, result: None, has_ended: false }
+        };
+        let full = search(scenario.clone(), false);
+        match reducible_part(scenario, limits) {
+            Some(part) if part.invariants.len() == scenario.invariants.len() => {
+                vec![search(part, true)]
+            }
+            Some(part) if !part.invariants.is_empty() => vec![search(part, true), full],
+            _ => vec![full],
+        }
+    }
+
+    /// Takes a turn, and returns the work that is left.
+    pub(super) fn run(
+        &mut self,
+        observer: &mut TestObserver,
+        work: u64,
+        is_last: bool,
+    ) -> Result<u64, String> {
+        let mut turn = SearchTurn::new(observer, work, is_last);
+        let explored = self.options.explore(&self.scenario, &mut turn)?;
+        self.has_ended = turn.work_left() > 0 || explored.evidence.omitted.is_empty();
+        self.result = Some(explored);
+        Ok(turn.work_left())
+    }
+
+    /// Returns the result of the last turn.
+    pub(super) fn result(&self) -> &Exploration {
+        self.result.as_ref().expect("a search that has had a turn")
+    }
+
+    pub(super) fn has_violation(&self) -> bool {
+        !self.result().found.is_empty()
+    }
+
+    /// Returns whether the search has too many states for its work or its memory.
+    pub(super) fn is_too_large(&self) -> bool {
+        let stop = &self.result().searched.facts.stop;
+        !self.has_ended
+            || matches!(stop, Some(StopReason::MemoryLimit(_) | StopReason::TooManyStates))
+    }
+
+    /// Returns whether the search has checked this invariant to the end.
+    pub(super) fn proves(&self, invariant: &AnyInvariant) -> bool {
+        let Exploration { evidence, searched, .. } = self.result();
+        // Recovery is checked after everything else, and for each invariant separately.
+        let is_recovery = |omission: &Omission| matches!(omission, Omission::Recovery { .. });
+        let recovers = searched.facts.recovery.iter().any(|(name, _)| *name == invariant.name);
+        self.scenario.find_invariant(invariant.name).is_some()
+            && evidence.unreached.is_empty()
+            && evidence.omitted.iter().all(is_recovery)
+            && (recovers || invariant.kind() != InvariantKind::Recovers)
+    }
+}

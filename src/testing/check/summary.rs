@@ -1,0 +1,116 @@
+//! The result of a check that has found no violation.
+
+use crate::facts::{Note, PropertyStatus};
+use crate::scenario::InvariantKind;
+use crate::system::growth::keep_growing;
+use crate::system::untyped::AnyInvariant;
+use crate::testing::check::Check;
+use crate::testing::check::advice::Trial;
+use crate::testing::check::drivers::Diagnosis;
+use crate::testing::check::turn::OUT_OF_BUDGET;
+use crate::testing::checked::from_exploration;
+use crate::testing::{CheckSize, Checked};
+use crate::verdict::Omission;
+use crate::words::pluralize;
+
+impl Check<'_> {
+    /// Returns what the scenario asks for, and no search checks.
+    pub(super) fn unsearchable(&self) -> Vec<Omission> {
+        let progress = self.scenario.storm.progress.iter().map(|goal| {
+            format!(
+                "no search checks the progress goal `{}`: state it with Invariant::responds or \
+                 Invariant::recovers, or call `simulate`",
+                goal.name
+            )
+        });
+        let requests = "no search sends generated requests: add a script with Scenario::client";
+        let requests = self.lacks_scripts().then(|| requests.to_string());
+        progress.chain(requests).map(Omission::Unchecked).collect()
+    }
+
+    fn lacks_scripts(&self) -> bool {
+        self.scenario.storm.generates_requests() && self.scenario.lanes.is_empty()
+    }
+
+    pub(super) fn summarize(mut self, diagnosis: &Diagnosis, trial: Option<Trial>) -> Checked {
+        let mut explored = self.main_search().result().clone();
+        let evidence = &mut explored.evidence;
+        for omission in evidence.omitted.iter_mut().filter(|_| !self.main_search().has_ended) {
+            // The advice below replaces the search's own.
+            if let Omission::Stopped(reason) = omission {
+                *reason = OUT_OF_BUDGET.to_string();
+            }
+        }
+        evidence.omitted.extend(self.unsearchable());
+        let sampled = self.sampling.covered;
+        if self.options.simulates {
+            let runs = pluralize(sampled.runs + sampled.paced_runs + sampled.tail_runs, "run");
+            let steps = pluralize(sampled.steps + sampled.tail_steps, "step");
+            evidence.covered += &format!("; also simulated {runs} with {steps}");
+        }
+        let mut checked = from_exploration(self.scenario, &explored, None, &mut self.observer);
+        let CheckSize { states, transitions, depth, .. } = checked.covered;
+        checked.covered = CheckSize { states, transitions, depth, ..sampled };
+
+        let facts = &mut checked.facts;
+        facts.properties = self.properties();
+        let mut notes = Vec::new();
+        if !facts.omitted.is_empty() {
+            notes.extend(facts.properties.iter().map(describe_property));
+        }
+        notes.extend(
+            self.sampling.omitted.iter().map(|omission| format!("in simulation, {omission}")),
+        );
+        for search in self.searches.iter().filter(|_| !facts.omitted.is_empty()).take(1) {
+            let unreached = search.result().evidence.unreached.iter();
+            notes.extend(unreached.map(|goal| format!("no run within the bounds reaches {goal}")));
+        }
+        for (driver, growing) in &diagnosis.growing {
+            notes.push(format!("{} {}", keep_growing(growing), driver.describe()));
+        }
+        if let Some(Trial { calls, search, .. }) = trial {
+            let explored = search.result();
+            notes.push(format!(
+                "add these bounds to the scenario; with them, a trial search {} after {}:\n    {}",
+                if explored.verdict.holds() { "passed" } else { "ended without a verdict" },
+                pluralize(explored.states, "state"),
+                calls.join("\n    ")
+            ));
+            facts.suggested_bounds = calls;
+        } else if self.main_search().is_too_large() {
+            notes.extend(facts.growth_hint.clone().filter(|_| diagnosis.growing.is_empty()));
+            let advice = "no bound was found that lets a short search end and reach the goals: try \
+                          fewer nodes or inputs, or raise CheckOptions::budget";
+            notes.push(advice.to_string());
+        }
+        facts.notes.extend(notes.into_iter().map(Note::Other));
+        checked
+    }
+
+    fn properties(&self) -> Vec<(&'static str, PropertyStatus)> {
+        let has_runs = self.sampling.covered.runs > 0;
+        let sampled = if has_runs { PropertyStatus::Sampled } else { PropertyStatus::Unproved };
+        let status = |invariant: &AnyInvariant| {
+            if !self.lacks_scripts() && self.searches.iter().any(|search| search.proves(invariant))
+            {
+                PropertyStatus::Proved
+            } else if invariant.kind() == InvariantKind::Temporal {
+                PropertyStatus::Unproved
+            } else {
+                sampled
+            }
+        };
+        let invariants = self.scenario.invariants.iter().map(|one| (one.name, status(one)));
+        invariants
+            .chain(self.scenario.storm.progress.iter().map(|goal| (goal.name, sampled)))
+            .collect()
+    }
+}
+
+fn describe_property((name, status): &(&str, PropertyStatus)) -> String {
+    match status {
+        PropertyStatus::Proved => format!("`{name}` is proved within the bounds"),
+        PropertyStatus::Sampled => format!("`{name}` was only sampled"),
+        PropertyStatus::Unproved => format!("`{name}` was neither proved nor sampled"),
+    }
+}

@@ -1,0 +1,42 @@
+//! The coverage of a search, as a test prints it.
+
+use crate::explore::coverage::{Category, Coverage, KindCount, Unreached};
+use crate::system::untyped::AnyScenario;
+use crate::words::pluralize;
+
+/// Describes what happened, what never did, and what makes the state space large.
+pub(super) fn describe_coverage(scenario: &AnyScenario, coverage: &Coverage) -> String {
+    let mut text = "\ncoverage, in distinct handler calls:".to_string();
+    let width = coverage.kinds.iter().map(|kind| kind.name.len()).max().unwrap_or(0);
+    for KindCount { sort, name, calls, idle, nodes, .. } in &coverage.kinds {
+        let nodes = Vec::from_iter(nodes.iter().map(|node| scenario.node_name(*node))).join(", ");
+        text += &format!("\n  {:7}  {name:width$}  {calls:7} at {nodes}", noun(*sort));
+        if *idle > 0 {
+            text += &format!("; {idle} without an effect");
+        }
+    }
+    for Unreached { sort, name, why } in &coverage.never {
+        text += &format!("\n  never: {} {name} ({why})", noun(*sort));
+    }
+    for node in &coverage.nodes {
+        text += &format!(
+            "\n  {} has {}, and up to {} in flight to it",
+            scenario.node_name(node.node),
+            pluralize(node.locals.count, "local state"),
+            pluralize(node.most_letters, "message"),
+        );
+    }
+    text.extend(coverage.growth_hint(true).map(|hint| format!("\n  {hint}")));
+    text
+}
+
+fn noun(category: Category) -> &'static str {
+    match category {
+        Category::Message => "message",
+        Category::Timer => "timer",
+        Category::Input => "input",
+        Category::Fault => "fault",
+        Category::Event => "event",
+        Category::Goal => "goal",
+    }
+}
