@@ -14,9 +14,10 @@
 //!   them, the clients, and a budget of [`Faults`].
 //! - An [`Invariant`] is a property that must hold. A [`Goal`] is a condition that must be
 //!   reachable, so that a protocol which does nothing cannot pass.
-//! - [`Scenario::explore`] tries every schedule of a small cluster, like TLC.
+//! - [`Scenario::check`] checks a scenario with two engines, which you can also call yourself.
+//!   [`Scenario::explore`] tries every schedule of a small cluster, like TLC.
 //!   [`Scenario::simulate`] samples random runs of a larger one, with random faults.
-//! - Both return a [`Verdict`] and, for a violation, a counterexample: a list of [`Step`]s.
+//! - Each returns a [`Verdict`] and, for a violation, a counterexample: a list of [`Step`]s.
 //!
 //! # Example
 //!
@@ -69,9 +70,8 @@
 //!         .goal(Goal::nodes("granted", "n1 gets the lock.", |_, nodes| nodes[1].state))
 //! }
 //!
-//! scenario(true).explore().assert_holds();
-//! scenario(true).simulate(100, 1).assert_holds();
-//! scenario(false).explore().assert_violates("mutex");
+//! scenario(true).check().assert_holds();
+//! scenario(false).check().assert_violates("mutex");
 //! ```
 //!
 //! The last line finds the bug: the server grants the lock, restarts, and grants it again. With
@@ -81,7 +81,7 @@
 //!
 //! # What a pass means
 //!
-//! After exploration, [`Verdict::Holds`] means that no reachable state within the scenario's bounds
+//! After `check` or `explore`, [`Verdict::Holds`] means that no reachable state within the bounds
 //! violates an invariant. By default states are compared exactly, not by hash. After simulation, it
 //! means only that the sampled runs found no violation. A check that stops early is
 //! [inconclusive](Verdict::Inconclusive), and one that misses a goal is

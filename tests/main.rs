@@ -14,6 +14,8 @@ mod bugs;
 #[cfg(thorough)]
 mod caspaxos;
 #[cfg(thorough)]
+mod check;
+#[cfg(thorough)]
 mod conformance;
 mod counterexamples;
 mod determinism;

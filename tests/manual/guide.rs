@@ -59,7 +59,7 @@ mod election {
 
     #[test]
     fn chapter_4_shows_the_trace_that_a_failing_test_prints() {
-        let fails = || with_crash(Some(Bug::ForgetsVote)).explore().assert_holds();
+        let fails = || with_crash(Some(Bug::ForgetsVote)).check().assert_holds();
         let message = crate::golden::panic_message(fails);
         let shown = super::blocks(super::CHAPTERS[3], "text");
         assert_eq!(shown.len(), 1);
@@ -69,7 +69,17 @@ mod election {
     #[test]
     fn the_forgotten_vote_is_not_found_without_a_restart() {
         let faults = Faults { crashes: 1, ..Faults::NONE };
-        with_crash(Some(Bug::ForgetsVote)).faults(faults).explore().assert_holds();
+        with_crash(Some(Bug::ForgetsVote)).faults(faults).check().assert_holds();
+    }
+
+    #[test]
+    #[cfg(thorough)]
+    fn the_advice_for_an_unbounded_election_is_the_bound_of_the_guide() {
+        let mut unbounded = with_crash(None);
+        unbounded.timers.clear();
+        let checked = unbounded.check_using(&splitbrain::testing::CheckOptions::new().budget(0.05));
+        let message = crate::golden::panic_message(|| checked.assert_holds());
+        assert!(message.contains(&super::blocks("docs/exploration.md", "text")[0]), "{message}");
     }
 }
 

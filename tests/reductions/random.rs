@@ -1,4 +1,4 @@
-//! Symmetry and the reduced search agree with the reference search on random protocols.
+//! Symmetry, the reduced search and `check` agree with the reference search on random protocols.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -8,8 +8,9 @@ use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 use splitbrain::byzantine::WithByzantine;
 use splitbrain::engine::{Replay, replay, walk};
-use splitbrain::explore::{ExploreOptions, Limits, ObsoleteMessages, Symmetry};
-use splitbrain::report::Reduction;
+use splitbrain::explore::{Exploration, ExploreOptions, Limits, ObsoleteMessages, Symmetry};
+use splitbrain::report::{Assumption, Reduction};
+use splitbrain::testing::CheckOptions;
 use splitbrain::{Faults, Goal, Invariant, Links, Node, NodeId, Observed, Scenario, To};
 
 use super::{Interrupter, Seen, assert_is_counterexample, compare, limits, outcome, search};
@@ -230,6 +231,7 @@ fn check(scenario: &Scenario<Random>, variation: &Variation) -> Option<Vec<(&'st
     if let Some((scenario, file)) = &shrunk {
         assert_is_counterexample(scenario, &file.steps, &file.invariant);
     }
+    let is_beyond = compare_check(scenario, &expected);
     let rules = reduced.reduction();
     let stats = &reduced.searched;
     Some(vec![
@@ -239,9 +241,39 @@ fn check(scenario: &Scenario<Random>, variation: &Variation) -> Option<Vec<(&'st
         ("symmetric", matches!(stats.symmetry, Symmetry::Found { .. })),
         ("false claim", matches!(stats.dead_mail, ObsoleteMessages::Refuted { .. })),
         ("prefix", scenario.prefix.is_some()),
+        ("beyond the bounds", is_beyond),
         ("shrunk", shrunk.is_some()),
         ("holds", expected.verdict.holds()),
     ])
+}
+
+/// Compares `Scenario::check` with a full search. Returns whether it reports a violation beyond the
+/// bounds.
+fn compare_check(scenario: &Scenario<Random>, expected: &Exploration<Random>) -> bool {
+    let checked = scenario.check_using(&CheckOptions::new().budget(0.03));
+    let is_beyond = !checked.facts().exceeded_bounds.is_empty();
+    if !is_beyond {
+        assert_eq!(
+            checked.verdict.exit_code(),
+            expected.verdict.exit_code(),
+            "{}",
+            checked.verdict
+        );
+    }
+    if let Some((scenario, file)) = &checked.counterexample {
+        assert!(matches!(file.replay(scenario), Replay::Breaks { .. }));
+        assert!(is_beyond || expected.found.iter().any(|found| found.invariant == file.invariant));
+    }
+    for bound in &checked.facts().exceeded_bounds {
+        let is_assumed = match bound {
+            Assumption::AtMost { quantity: "crashes", .. } => scenario.faults.restarts == 0,
+            Assumption::AtMost { quantity: "clocks", .. } => false,
+            Assumption::AtMost { max: 0, .. } | Assumption::Inputs { .. } => true,
+            _ => false,
+        };
+        assert!(!is_assumed, "{bound}: {}", checked.diagram().unwrap().to_text());
+    }
+    is_beyond
 }
 
 fn compare_random(cases: u32) {

@@ -104,7 +104,7 @@ fn cluster(nodes: usize, timeouts: u16, bug: Option<Bug>) -> Scenario<Election> 
 
 #[test]
 fn a_leader_can_be_elected() {
-    cluster(3, 2, None).explore().assert_holds();
+    cluster(3, 2, None).check().assert_holds();
 }
 
 use splitbrain::{Invariant, violated};
@@ -123,10 +123,10 @@ fn one_leader() -> Invariant<Election> {
 
 #[test]
 fn half_of_the_votes_are_not_enough() {
-    let explore = |nodes, bug| cluster(nodes, 2, bug).invariant(one_leader()).explore();
-    explore(3, None).assert_holds();
-    explore(3, Some(Bug::HalfIsEnough)).assert_holds();
-    explore(4, Some(Bug::HalfIsEnough)).assert_violates("one-leader");
+    let check = |nodes, bug| cluster(nodes, 2, bug).invariant(one_leader()).check();
+    check(3, None).assert_holds();
+    check(3, Some(Bug::HalfIsEnough)).assert_holds();
+    check(4, Some(Bug::HalfIsEnough)).assert_violates("one-leader");
 }
 
 fn terms_up_to(bound: u64) -> Invariant<Election> {
@@ -162,14 +162,14 @@ fn election_safety() -> Invariant<Election> {
 
 #[test]
 fn each_term_elects_at_most_one_leader() {
-    cluster(3, 2, None).invariant(election_safety()).explore().assert_holds();
+    cluster(3, 2, None).invariant(election_safety()).check().assert_holds();
 }
 
 use splitbrain::Verdict;
 
 #[test]
 fn a_check_without_elections_is_vacuous() {
-    let checked = cluster(3, 0, None).invariant(election_safety()).explore();
+    let checked = cluster(3, 0, None).invariant(election_safety()).check();
     assert!(matches!(checked.verdict, Verdict::Vacuous { .. }));
 }
 
@@ -183,15 +183,15 @@ fn with_crash(bug: Option<Bug>) -> Scenario<Election> {
 
 #[test]
 fn a_vote_must_survive_a_crash() {
-    with_crash(None).explore().assert_holds();
-    with_crash(Some(Bug::ForgetsVote)).explore().assert_violates("election-safety");
+    with_crash(None).check().assert_holds();
+    with_crash(Some(Bug::ForgetsVote)).check().assert_violates("election-safety");
 }
 
 use splitbrain::Links;
 
 #[test]
 fn duplicated_messages_are_harmless() {
-    with_crash(None).links(Links::Set).explore().assert_holds();
+    with_crash(None).links(Links::Set).check().assert_holds();
 }
 
 use std::path::Path;
@@ -247,9 +247,9 @@ fn elects_a_leader() -> Invariant<Election> {
 
 #[test]
 fn a_split_vote_needs_a_retry() {
-    let explore = |bug| cluster(3, 3, bug).invariant(elects_a_leader()).explore();
-    explore(None).assert_holds();
-    explore(Some(Bug::NeverRetries)).assert_violates("elects-a-leader");
+    let check = |bug| cluster(3, 3, bug).invariant(elects_a_leader()).check();
+    check(None).assert_holds();
+    check(Some(Bug::NeverRetries)).assert_violates("elects-a-leader");
 }
 
 #[test]

@@ -109,14 +109,13 @@ fn scenario(forgets: bool) -> Scenario<Jobs> {
 
 #[test]
 fn the_protocol_is_correct() {
-    scenario(false).explore().assert_holds(); // Every schedule within the bounds.
-    scenario(false).simulate(50, 1).assert_holds(); // 50 random runs, with seed 1.
+    scenario(false).check().assert_holds(); // Every schedule within the bounds, and random runs.
 }
 
 #[test]
 #[ignore = "run once, then commit the file"]
 fn find_and_save_the_bug() {
-    let checked = scenario(true).explore();
+    let checked = scenario(true).check();
     checked.assert_violates("once").save(Path::new("counterexamples/jobs/forgets.json")).unwrap();
     println!("{}", checked.diagram().unwrap().to_text());
 }
