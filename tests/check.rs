@@ -193,7 +193,8 @@ fn inputs_repeat_only_on_request() {
 fn what_only_a_simulation_checks_is_no_pass() {
     let progress =
         Goal::<Retry>::nodes("idle", "Nobody waits.", |_, nodes| !nodes[0].state.is_waiting);
-    let scenario = draft(Retry::Plain).simulation(SimulationConfig::default().progress(progress));
+    let scenario = draft(Retry::Plain)
+        .simulation(SimulationConfig::default().repeats(false).progress(progress));
     let checked = scenario.check_using(&brief());
     assert_eq!(checked.verdict.exit_code(), 3, "{}", checked.verdict);
     assert_eq!(checked.facts().properties, [("once", Proved), ("idle", Sampled)]);

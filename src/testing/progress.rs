@@ -138,7 +138,7 @@ impl Drop for StatusLine {
     }
 }
 
-fn describe_limit(limit: LimitReached) -> String {
+pub(super) fn describe_limit(limit: LimitReached) -> String {
     match limit {
         LimitReached::Cancelled => "cancelled".to_string(),
         LimitReached::Time(time) => format!("out of time: the limit is {time:?}"),

@@ -6,11 +6,15 @@
 use crate::explore::packed::level::{BATCH_LEN, Core};
 use crate::explore::packed::values::Values;
 use crate::observer::Observer;
+use crate::protocol::Protocol;
+use crate::system::untyped::AnyScenario;
 
 /// A transition of a reduced search is never asleep, and is followed by its replies.
 const REDUCED_TRANSITION: u64 = 2;
 const SLOT: u64 = 12;
 const HANDLER_CALL: u64 = 40;
+/// Each possible forgery is a timer of the receiver, which every handler call copies and compares.
+const FORGERY: u64 = 8;
 /// An evaluation of the invariants, under one renaming.
 const CHECK: u64 = 4;
 
@@ -67,10 +71,17 @@ impl Core<'_> {
         let total = transitions as u64
             * if self.tables.rules.any() { REDUCED_TRANSITION } else { 1 }
             + tables.sum::<u64>()
-            + values.handler_calls * HANDLER_CALL
+            + values.handler_calls * handler_work(self.scenario)
             + self.work.checks * renamings * CHECK;
         let units = total.saturating_sub(self.work.reported);
         self.work.reported += units;
         observer.worked(units, self.measured.total);
     }
+}
+
+fn handler_work(scenario: &AnyScenario) -> u64 {
+    let Some(byzantine) = scenario.protocol.byzantine_nodes() else { return HANDLER_CALL };
+    let senders = scenario.node_ids().filter(|node| byzantine.include(*node));
+    HANDLER_CALL
+        + FORGERY * senders.map(|node| byzantine.messages_of(node).len() as u64).sum::<u64>()
 }

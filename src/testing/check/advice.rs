@@ -54,7 +54,7 @@ impl Trials<'_> {
                 break;
             }
             let mut search = Search::all(&scenario, self.limits).pop()?;
-            search.run(self.observer, self.work, false).ok()?;
+            search.run(self.observer, self.work).ok()?;
             if search.has_violation() {
                 return Some(Trial { calls, scenario, search });
             }

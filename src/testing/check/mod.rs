@@ -29,13 +29,30 @@ pub use options::CheckOptions;
 use sampling::Sampling;
 use searches::Search;
 
-/// The shares of the budget that the searches and the simulation get in each turn, in thousandths.
-/// The last turn is much the largest, because the searches repeat the work of the earlier ones.
-const TURNS: [(u64, u64); 4] = [(2, 10), (8, 30), (32, 70), (500, 200)];
-/// The share of one trial of bounds.
-const TRIAL: u64 = 60;
+/// What runs in a turn.
+#[derive(Clone, Copy)]
+enum Engine {
+    Searches,
+    Simulation,
+}
 
-/// The most seeds that a turn simulates. The first turn, which ends a small check, has one.
+// Shares of the budget are in thousandths.
+
+/// The shares of the shallow search and the short simulation with which every check begins.
+const OPENING: (u64, u64) = (4, 10);
+/// The turns after that. The last search is the largest, because it repeats the earlier ones.
+const TURNS: [(Engine, u64); 6] = [
+    (Engine::Simulation, 50),
+    (Engine::Searches, 20),
+    (Engine::Simulation, 80),
+    (Engine::Searches, 80),
+    (Engine::Simulation, 150),
+    (Engine::Searches, 500),
+];
+/// The share of one trial of bounds.
+const TRIAL: u64 = 70;
+
+/// The most seeds that a turn simulates.
 const MAX_SEEDS: u64 = 1_000;
 
 /// How much more a step costs if it runs a program.
@@ -100,7 +117,10 @@ impl<'a> Check<'a> {
         if let Some(violated) = self.take_turns()? {
             return Ok(violated);
         }
-        if !self.main_search().is_too_large() || self.has_costly_steps() {
+        if !self.main_search().is_too_large()
+            || self.has_costly_steps()
+            || self.observer.limits.reached().is_some()
+        {
             return Ok(self.summarize(&Diagnosis::default(), None));
         }
         let Check { scenario, .. } = self;
@@ -119,34 +139,50 @@ impl<'a> Check<'a> {
 
     /// Runs the engines, and returns the result if one finds a violation.
     fn take_turns(&mut self) -> Result<Option<Checked>, String> {
-        for (turn, (searched, simulated)) in TURNS.into_iter().enumerate() {
-            if let Some(violated) = self.search(self.work(searched), turn + 1 == TURNS.len())? {
-                return Ok(Some(violated));
-            }
+        let work = self.work(OPENING.0);
+        let main = self.searches.last_mut().expect("a search");
+        main.run_shallow(&mut self.observer, work)?;
+        if main.has_violation() {
+            return Ok(Some(from_exploration(
+                self.scenario,
+                main.result(),
+                None,
+                &mut self.observer,
+            )));
+        }
+        // Even after a proof, this looks beyond the bounds.
+        let mut violated = self.simulate(self.work(OPENING.1), 1)?;
+        for (engine, share) in TURNS {
             let is_proved = self.main_search().result().evidence.omitted.is_empty()
                 && self.unsearchable().is_empty();
-            // Even then, a short simulation looks beyond the bounds.
-            if self.options.simulates && (turn == 0 || !is_proved) {
-                let seeds = if turn == 0 { 1 } else { MAX_SEEDS };
-                let work = self.work(simulated);
-                if let Some(violated) = self.sampling.run(&mut self.observer, work, seeds)? {
-                    return Ok(Some(violated));
-                }
-            }
-            if is_proved || self.observer.limits.reached().is_some() {
+            if violated.is_some() || is_proved || self.observer.limits.reached().is_some() {
                 break;
             }
+            violated = match engine {
+                Engine::Searches => self.search(self.work(share))?,
+                Engine::Simulation => self.simulate(self.work(share), MAX_SEEDS)?,
+            };
         }
-        Ok(None)
+        Ok(violated)
+    }
+
+    fn simulate(&mut self, work: u64, seeds: u64) -> Result<Option<Checked>, String> {
+        if !self.options.simulates {
+            return Ok(None);
+        }
+        self.sampling.run(&mut self.observer, work, seeds)
     }
 
     /// Divides `work` among the searches that have not ended.
-    fn search(&mut self, mut work: u64, is_last: bool) -> Result<Option<Checked>, String> {
+    fn search(&mut self, mut work: u64) -> Result<Option<Checked>, String> {
+        if !self.main_search().is_too_large() {
+            return Ok(None);
+        }
         let mut open = Vec::from_iter(self.searches.iter_mut().filter(|search| !search.has_ended));
         while !open.is_empty() {
             let share = work / open.len() as u64;
             let search = open.remove(0);
-            work -= share - search.run(&mut self.observer, share, is_last)?;
+            work -= share - search.run(&mut self.observer, share)?;
             if search.has_violation() {
                 let explored = search.result();
                 return Ok(Some(from_exploration(

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::explore::Limits;
 
 /// The default budget, in the units of [`Observer::worked`](crate::observer::Observer::worked).
-const DEFAULT_WORK: f64 = 400e6;
+const DEFAULT_WORK: f64 = 100e6;
 /// The time after which the default budget counts as spent, however slow the handlers are.
 const DEFAULT_TIME: Duration = Duration::from_secs(300);
 

@@ -30,10 +30,20 @@ pub(super) struct Sampling {
 impl Sampling {
     pub(super) fn new(scenario: &AnyScenario, seed: u64) -> Sampling {
         let mut scenario = scenario.clone();
-        scenario.storm.repeats =
-            Some(scenario.storm.repeats == Some(true) && !scenario.storm.named);
-        scenario.storm.steps = scenario.storm.steps.min(MAX_STEPS);
+        let config = &mut scenario.storm;
+        // A progress goal may need requests after faults stop.
+        if config.progress.is_none() {
+            // `fault_kinds` turns repeats on too, although the user has not asked for them.
+            config.repeats = Some(config.repeats == Some(true) && !config.named);
+        }
+        config.steps = config.steps.min(MAX_STEPS);
         Sampling { scenario, seed, next_run: 0, covered: CheckSize::default(), omitted: Vec::new() }
+    }
+
+    pub(super) fn sends_scripts_once(&self) -> bool {
+        !self.scenario.lanes.is_empty()
+            && !self.scenario.storm.generates_requests()
+            && !self.scenario.repeats()
     }
 
     /// Takes a turn with at most `seeds` seeds, and returns the result of the check if a run fails.

@@ -8,6 +8,9 @@ use crate::testing::check::turn::SearchTurn;
 use crate::testing::progress::TestObserver;
 use crate::verdict::Omission;
 
+/// The most states of a search without reductions.
+const SHALLOW_STATES: usize = 30_000;
+
 /// A search that starts again in each turn, so that it holds no memory in between.
 pub(super) struct Search {
     scenario: AnyScenario,
@@ -36,17 +39,44 @@ impl Search {
     }
 
     /// Takes a turn, and returns the work that is left.
-    pub(super) fn run(
+    pub(super) fn run(&mut self, observer: &mut TestObserver, work: u64) -> Result<u64, String> {
+        self.run_with(&self.options.clone(), SearchTurn::new(observer, work, false))
+    }
+
+    /// Takes a turn without reductions, which cost more than they save in a small search.
+    pub(super) fn run_shallow(
         &mut self,
         observer: &mut TestObserver,
         work: u64,
-        is_last: bool,
+    ) -> Result<(), String> {
+        let options = self.options.clone().reduce(false).states(SHALLOW_STATES);
+        self.run_with(&options, SearchTurn::new(observer, work, false)).map(drop)
+    }
+
+    fn run_with(
+        &mut self,
+        options: &ExploreOptions,
+        mut turn: SearchTurn<'_>,
     ) -> Result<u64, String> {
-        let mut turn = SearchTurn::new(observer, work, is_last);
-        let explored = self.options.explore(&self.scenario, &mut turn)?;
-        self.has_ended = turn.work_left() > 0 || explored.evidence.omitted.is_empty();
+        let explored = options.explore(&self.scenario, &mut turn)?;
+        let is_cut_off = turn.work_left() == 0
+            || matches!(explored.searched.facts.stop, Some(StopReason::StateLimit(_)));
+        self.has_ended = !is_cut_off || explored.evidence.omitted.is_empty();
         self.result = Some(explored);
         Ok(turn.work_left())
+    }
+
+    /// Searches briefly, and says what varies most.
+    pub(super) fn growth_hint(&self, observer: &mut TestObserver, work: u64) -> Option<String> {
+        let turn = &mut SearchTurn::new(observer, work, true);
+        self.options
+            .clone()
+            .reduce(false)
+            .explore(&self.scenario, turn)
+            .ok()?
+            .searched
+            .facts
+            .growth_hint
     }
 
     /// Returns the result of the last turn.
@@ -67,7 +97,7 @@ impl Search {
 
     /// Returns whether the search has checked this invariant to the end.
     pub(super) fn proves(&self, invariant: &AnyInvariant) -> bool {
-        let Exploration { evidence, searched, .. } = self.result();
+        let Some(Exploration { evidence, searched, .. }) = &self.result else { return false };
         // Recovery is checked after everything else, and for each invariant separately.
         let is_recovery = |omission: &Omission| matches!(omission, Omission::Recovery { .. });
         let recovers = searched.facts.recovery.iter().any(|(name, _)| *name == invariant.name);

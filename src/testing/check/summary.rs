@@ -4,11 +4,12 @@ use crate::facts::{Note, PropertyStatus};
 use crate::scenario::InvariantKind;
 use crate::system::growth::keep_growing;
 use crate::system::untyped::AnyInvariant;
-use crate::testing::check::Check;
 use crate::testing::check::advice::Trial;
 use crate::testing::check::drivers::Diagnosis;
 use crate::testing::check::turn::OUT_OF_BUDGET;
+use crate::testing::check::{Check, TRIAL};
 use crate::testing::checked::from_exploration;
+use crate::testing::progress::describe_limit;
 use crate::testing::{CheckSize, Checked};
 use crate::verdict::Omission;
 use crate::words::pluralize;
@@ -35,10 +36,12 @@ impl Check<'_> {
     pub(super) fn summarize(mut self, diagnosis: &Diagnosis, trial: Option<Trial>) -> Checked {
         let mut explored = self.main_search().result().clone();
         let evidence = &mut explored.evidence;
-        for omission in evidence.omitted.iter_mut().filter(|_| !self.main_search().has_ended) {
-            // The advice below replaces the search's own.
-            if let Omission::Stopped(reason) = omission {
-                *reason = OUT_OF_BUDGET.to_string();
+        // The last search may have been the shallow one, whose limit on states is not the user's.
+        if !self.main_search().has_ended {
+            let limit = self.observer.limits.reached().map(describe_limit);
+            evidence.omitted.retain(|omission| !matches!(omission, Omission::Stopped(_)));
+            if limit.is_some() || evidence.omitted.is_empty() {
+                evidence.omitted.push(Omission::Stopped(limit.unwrap_or(OUT_OF_BUDGET.into())));
             }
         }
         evidence.omitted.extend(self.unsearchable());
@@ -47,6 +50,9 @@ impl Check<'_> {
             let runs = pluralize(sampled.runs + sampled.paced_runs + sampled.tail_runs, "run");
             let steps = pluralize(sampled.steps + sampled.tail_steps, "step");
             evidence.covered += &format!("; also simulated {runs} with {steps}");
+            if self.sampling.sends_scripts_once() {
+                evidence.covered += ", sending each input once";
+            }
         }
         let mut checked = from_exploration(self.scenario, &explored, None, &mut self.observer);
         let CheckSize { states, transitions, depth, .. } = checked.covered;
@@ -61,7 +67,12 @@ impl Check<'_> {
         notes.extend(
             self.sampling.omitted.iter().map(|omission| format!("in simulation, {omission}")),
         );
-        for search in self.searches.iter().filter(|_| !facts.omitted.is_empty()).take(1) {
+        for search in self
+            .searches
+            .iter()
+            .filter(|search| search.has_ended && !facts.omitted.is_empty())
+            .take(1)
+        {
             let unreached = search.result().evidence.unreached.iter();
             notes.extend(unreached.map(|goal| format!("no run within the bounds reaches {goal}")));
         }
@@ -77,8 +88,13 @@ impl Check<'_> {
                 calls.join("\n    ")
             ));
             facts.suggested_bounds = calls;
-        } else if self.main_search().is_too_large() {
-            notes.extend(facts.growth_hint.clone().filter(|_| diagnosis.growing.is_empty()));
+        } else if self.main_search().is_too_large() && self.observer.limits.reached().is_none() {
+            if diagnosis.growing.is_empty() {
+                let work = self.work(TRIAL);
+                let main = self.searches.last().expect("a search");
+                facts.growth_hint = main.growth_hint(&mut self.observer, work);
+                notes.extend(facts.growth_hint.clone());
+            }
             let advice = "no bound was found that lets a short search end and reach the goals: try \
                           fewer nodes or inputs, or raise CheckOptions::budget";
             notes.push(advice.to_string());

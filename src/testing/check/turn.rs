@@ -12,7 +12,7 @@ use crate::testing::progress::TestObserver;
 pub(super) const OUT_OF_BUDGET: &str = "the search did not end within the budget";
 
 /// The work of a simulation between two evaluations of its interrupt.
-const POLLS_WORK: u64 = 32 * 20;
+const POLLS_WORK: u64 = 32 * 10;
 
 /// Values grow along a path, so a step at this depth counts twice, and so on up to the maximum.
 const COSTLY_DEPTH: u32 = 100;
@@ -23,12 +23,12 @@ pub(super) struct SearchTurn<'a> {
     observer: &'a mut TestObserver,
     work_left: u64,
     depth: u32,
-    is_last: bool,
+    wants_hint: bool,
 }
 
 impl<'a> SearchTurn<'a> {
-    pub(super) fn new(observer: &'a mut TestObserver, work: u64, is_last: bool) -> Self {
-        SearchTurn { observer, work_left: work, depth: 0, is_last }
+    pub(super) fn new(observer: &'a mut TestObserver, work: u64, wants_hint: bool) -> Self {
+        SearchTurn { observer, work_left: work, depth: 0, wants_hint }
     }
 
     pub(super) fn work_left(&self) -> u64 {
@@ -50,7 +50,7 @@ impl Observer for SearchTurn<'_> {
     }
 
     fn wants_growth_hint(&self) -> bool {
-        self.is_last
+        self.wants_hint
     }
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
