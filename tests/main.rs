@@ -51,7 +51,6 @@ mod recovery {
     mod compare;
     mod random;
 }
-#[cfg(thorough)]
 mod reductions;
 mod refinement;
 mod support;
