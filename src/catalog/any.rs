@@ -194,6 +194,12 @@ pub trait AnyModel: Send + Sync {
         Ok(texts.into_iter().map(Assumption::Other).collect())
     }
 
+    /// Returns the names that the scenario gives to its first nodes.
+    #[doc(hidden)]
+    fn node_names(&self, _: &Request) -> Vec<&'static str> {
+        Vec::new()
+    }
+
     /// Returns the omission that a simulation will report if no run can inject a requested fault.
     #[doc(hidden)]
     fn omitted_fault(&self, _: &Request, _: &Plans) -> Option<Omission> {
@@ -425,6 +431,11 @@ impl<M: Model> AnyModel for M {
     }
     fn itself(&self) -> &dyn AnyModel {
         self
+    }
+    fn node_names(&self, request: &Request) -> Vec<&'static str> {
+        operations::build_requested(self, request)
+            .map(|scenario| scenario.names)
+            .unwrap_or_default()
     }
     fn system(&self, request: &ScenarioRequest<'_>) -> Result<AnyScenario, String> {
         Ok(self.build(request)?.erased_saved_via(self.adapter()))

@@ -116,7 +116,7 @@ fn a_default_simulation_finds_a_bug_that_needs_a_long_delay() {
 
 #[test]
 fn tail_runs_are_counted_separately_on_any_number_of_threads() {
-    for (first, steps) in [(0, 12_000..16_000), (100, 1..400)] {
+    for (first, steps) in [(0, 8_000..16_000), (100, 1..400)] {
         let campaign = Campaign { first, ..Campaign::new(8, 1) };
         let with = simulated(&rally(), &campaign, Sampler::Both);
         let without = simulated(&rally(), &campaign, Sampler::NoTail);

@@ -180,7 +180,7 @@ pub(super) fn run(
         );
     }
     if limits.coverage {
-        print::coverage::print(&mut page, &report);
+        print::coverage::print(&mut page, &report, &model.node_names(request));
     }
     let value = to_json(&report, &saved, code)?;
     Ok((CheckOutput { page, value, code, save_error }, Summary::from_exploration(&report)))

@@ -67,7 +67,7 @@ fn the_printed_command_and_the_printed_plan_repeat_a_paced_run() {
 #[test]
 fn tail_runs_are_counted_separately_and_selected_by_number() {
     let dir = tempdir().expect("a folder");
-    let report = |flags| report(dir.path(), &format!("paxos --runs 4 {flags}"));
+    let report = |flags| report(dir.path(), &format!("paxos --runs 8 {flags}"));
     let (with, without) = (report(""), report("--sampler no-tail"));
     assert!(with["tail"]["runs"].as_u64() > Some(0) && without["tail"]["runs"] == 0);
     assert_eq!(with["tally"], without["tally"]);

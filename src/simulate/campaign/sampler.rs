@@ -17,7 +17,7 @@ use crate::words::pluralize;
 #[non_exhaustive]
 pub enum Sampler {
     /// The requested runs are timed. Each is followed by paced runs with about as many steps, and
-    /// every fourth by tail runs.
+    /// some by tail runs.
     #[default]
     Both,
     /// The requested runs are timed, and there are no others.

@@ -57,6 +57,7 @@ pub struct PlanStrategy {
     /// Whether clients repeat their scripts.
     pub(super) repeats: bool,
     pub(super) has_progress_goal: bool,
+    pub(super) generates_requests: bool,
     pub(super) allows_long_delays: bool,
     /// The source of plans.
     pub(super) plans: Plans,
@@ -85,6 +86,7 @@ impl PlanStrategy {
             workloads: scenario.workload_space(),
             may_give_up: !scenario.waits_without_retries(),
             repeats: scenario.repeats(),
+            generates_requests: config.generates_requests(),
             has_progress_goal: config.progress.is_some(),
             allows_long_delays: scenario.allows_long_delays(),
             plans: Plans::Drawn,

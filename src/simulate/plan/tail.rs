@@ -22,13 +22,16 @@ pub(in crate::simulate) const HEALED_LATENCY: Latency =
     Latency::Uniform { least: Span::ZERO, most: Span::millis(10) };
 
 /// Tail runs follow one in this many timed runs, because one may cost as much as a timed run.
-const PERIOD: u64 = 4;
+const PERIOD: u64 = 8;
+/// The same for runs that are topped up.
+const TOP_UP_PERIOD: u64 = 4;
 
 /// The most tail runs after one timed run.
 const MAX_TAIL_RUNS: u64 = 128;
 
 /// The first timed runs are topped up to a minimum of steps each. That makes a short simulation
-/// thorough, without slowing down a long one.
+/// thorough, without slowing down a long one. The bugs that need it were those of scripts and of
+/// protocols without clients, so generated workloads are not topped up.
 const TOPPED_UP_RUNS: u64 = 100;
 const MIN_STEPS: u64 = 2_000;
 
@@ -73,16 +76,18 @@ impl PlanStrategy {
     /// Returns the number of steps for the tail runs after run `timed`, which took `steps` together
     /// with its paced runs.
     pub(in crate::simulate) fn tail_budget(&self, timed: u64, steps: u64) -> u64 {
-        if timed % PERIOD != PERIOD - 1 {
+        if timed % TOP_UP_PERIOD != TOP_UP_PERIOD - 1 {
             return 0;
         }
         // Steps that repeat a script are no substitute for runs that send it once.
         let has_other_workload = self.repeats && self.clients > 0 && !self.has_progress_goal;
         let missing = match timed {
             TOPPED_UP_RUNS.. => 0,
+            _ if self.generates_requests => 0,
             _ if has_other_workload => MIN_STEPS,
             _ => MIN_STEPS.saturating_sub(steps),
         };
-        (missing * PERIOD).max(steps / 4)
+        let share = if timed % PERIOD == PERIOD - 1 { steps / 2 } else { 0 };
+        share.max(missing * TOP_UP_PERIOD)
     }
 }

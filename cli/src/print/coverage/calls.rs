@@ -17,7 +17,7 @@ const LEGEND: &str = "A call is one handler applied to one local state, counted 
     effect. (n) marks a cell in which all calls are idle, and · one that never occurred.";
 
 /// Prints the table, the goals, and what never happened.
-pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage) {
+pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage, names: &[&str]) {
     page.row_with_width(0, "", LEGEND);
     if !report.exhausted {
         page.row_with_width(
@@ -35,7 +35,7 @@ pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage
         );
     }
     page.gap();
-    table(page, coverage);
+    table(page, coverage, names);
     page.gap();
     page.list("goals", &goals(coverage), ", ");
     let never = coverage
@@ -67,7 +67,7 @@ impl Column {
     }
 }
 
-fn table(page: &mut Page, coverage: &Coverage) {
+fn table(page: &mut Page, coverage: &Coverage, names: &[&str]) {
     let kinds = &coverage.kinds;
     if kinds.is_empty() {
         return page.row("calls", "none: nothing happened");
@@ -87,7 +87,7 @@ fn table(page: &mut Page, coverage: &Coverage) {
     ];
     let labels: Vec<String> = kinds.iter().map(label).collect();
     let max_width = labels.iter().map(|label| label.chars().count()).max().unwrap_or(0);
-    let at: Vec<String> = kinds.iter().map(|kind| nodes(&kind.nodes)).collect();
+    let at: Vec<String> = kinds.iter().map(|kind| nodes(&kind.nodes, names)).collect();
     let last = GAP + at.iter().map(|at| at.chars().count()).max().unwrap_or(0);
     let numbers = by_variant.iter().chain(&rest).map(Column::width).sum::<usize>();
     // Variants are columns if they fit. Otherwise they are listed below each row.

@@ -13,20 +13,20 @@ use super::{INDENT, LABEL_WIDTH, Page, Tone, WIDTH, count, quantity};
 const MAX_DEPTHS: usize = 40;
 
 /// Prints the coverage, or why it is not available.
-pub(crate) fn print(page: &mut Page, report: &ExploreReport) {
+pub(crate) fn print(page: &mut Page, report: &ExploreReport, names: &[&str]) {
     page.gap();
     let Some(coverage) = &report.coverage else {
         page.row("coverage", "not available: only the fast search collects it");
         return;
     };
     page.headline(Tone::Plain, "handler calls, by node state");
-    calls::print(page, report, coverage);
+    calls::print(page, report, coverage, names);
     page.gap();
     page.headline(Tone::Plain, "states by depth");
     depths(page, &report.levels);
     page.gap();
     page.headline(Tone::Plain, "why the state space is large");
-    size::print(page, report, coverage);
+    size::print(page, report, coverage, names);
 }
 
 /// Prints a sparkline of the states per depth, and the counts if there are few.
@@ -56,8 +56,8 @@ fn sparkline(levels: &[usize], max_width: usize) -> (String, usize) {
     (sums.iter().map(|states| BARS[height(states)]).collect(), per_column)
 }
 
-/// Formats nodes with ranges collapsed: `n0–n2 n4`.
-fn nodes(nodes: &[NodeId]) -> String {
+/// Formats nodes by their `names`, with ranges collapsed: `n0–n2 n4`.
+fn nodes(nodes: &[NodeId], names: &[&str]) -> String {
     let mut runs: Vec<(u8, u8)> = Vec::new();
     for node in nodes {
         match runs.last_mut() {
@@ -65,10 +65,13 @@ fn nodes(nodes: &[NodeId]) -> String {
             Some(_) | None => runs.push((node.0, node.0)),
         }
     }
+    let name = |node: &u8| {
+        names.get(usize::from(*node)).map_or(NodeId(*node).to_string(), ToString::to_string)
+    };
     let shown = runs.iter().map(|(first, last)| match last - first {
-        0 => format!("n{first}"),
-        1 => format!("n{first} n{last}"),
-        _ => format!("n{first}–n{last}"),
+        0 => name(first),
+        1 => format!("{} {}", name(first), name(last)),
+        _ => format!("{}–{}", name(first), name(last)),
     });
     shown.collect::<Vec<_>>().join(" ")
 }
@@ -120,7 +123,7 @@ mod tests {
             counterexamples: Vec::new(),
         };
         let mut page = Page::new(false);
-        print(&mut page, &report);
+        print(&mut page, &report, &[]);
         page.finish()
     }
 
@@ -158,7 +161,8 @@ mod tests {
             (vec![], ""),
         ] {
             let ids: Vec<NodeId> = ids.into_iter().map(NodeId).collect();
-            assert_eq!(nodes(&ids), expected);
+            assert_eq!(nodes(&ids, &[]), expected);
         }
+        assert_eq!(nodes(&[NodeId(0), NodeId(2)], &["writer"]), "writer n2");
     }
 }

@@ -24,11 +24,11 @@ const CAVEAT: &str = "These counts are per part. The effect on the number of sta
     parts combine.";
 
 /// Prints how many values each part of a state takes, and what to bound first.
-pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage) {
+pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage, names: &[&str]) {
     page.row_with_width(0, "", LEGEND);
     for group in group_nodes(&coverage.nodes) {
         page.gap();
-        print_group(page, &group);
+        print_group(page, &group, names);
     }
     page.gap();
     parts(page, "budgets", &coverage.budgets, "combination", "combinations");
@@ -37,7 +37,7 @@ pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage
     let suggestions = coverage.bound_hints();
     let mut label = "bound first";
     for suggestion in suggestions.iter().take(MAX_SUGGESTIONS) {
-        page.row(label, &advice(suggestion));
+        page.row(label, &advice(suggestion, names));
         label = "";
     }
     page.row(label, if suggestions.is_empty() { "nothing: every part is small" } else { CAVEAT });
@@ -59,7 +59,7 @@ fn group_nodes(all: &[NodeStates]) -> Vec<Vec<&NodeStates>> {
     groups
 }
 
-fn print_group(page: &mut Page, group: &[&NodeStates]) {
+fn print_group(page: &mut Page, group: &[&NodeStates], names: &[&str]) {
     let all: Vec<NodeId> = group.iter().map(|node| node.node).collect();
     let NodeStates { slots, locals, mails: mailboxes, most_letters: max_messages, .. } = group[0];
     let slots = format!(
@@ -70,7 +70,8 @@ fn print_group(page: &mut Page, group: &[&NodeStates]) {
         quantity(*max_messages as u64, "message")
     );
     let each = if all.len() > 1 { ", each" } else { "" };
-    page.row(&format!("{}{each}", nodes(&all)), &slots);
+    let label = format!("{}{each}", nodes(&all, names));
+    page.row_with_width(LABEL_WIDTH.max(label.chars().count() + 1), &label, &slots);
     parts(page, "  state", locals, "local state", "local states");
     parts(page, "  messages", mailboxes, "mailbox", "mailboxes");
 }
@@ -119,7 +120,7 @@ fn parts(page: &mut Page, label: &str, counts: &ValueSummary, singular: &str, pl
     page.row_with_width(label.len(), &label, &rest.join("; "));
 }
 
-fn advice(suggestion: &BoundHint) -> String {
+fn advice(suggestion: &BoundHint, names: &[&str]) -> String {
     let name = &suggestion.name;
     let (subject, counted) = match suggestion.of {
         // `its clock` is not a field of the state.
@@ -137,7 +138,8 @@ fn advice(suggestion: &BoundHint) -> String {
         }
     }
     let gains = groups.iter().map(|(with, without, all)| {
-        let location = if all.is_empty() { String::new() } else { format!(" at {}", nodes(all)) };
+        let location =
+            if all.is_empty() { String::new() } else { format!(" at {}", nodes(all, names)) };
         format!("from {} to {}{location}", count(*with as u64), count(*without as u64))
     });
     let more = groups.len().saturating_sub(MAX_PARTS);
