@@ -14,7 +14,7 @@
 //! invariant for the same kind of reason, so shrinking does not drift to another bug.
 //!
 //! The counterexample of a search stays within its scenario's bounds. A simulated trace stays
-//! within the state constraint and [`SimulationConfig::keeps`](crate::SimulationConfig::keeps()),
+//! within the state constraint and [`SimulationConfig::keeps`](crate::simulate::SimulationConfig::keeps()),
 //! and its clients skip no request.
 //!
 //! If steps are costly, as those of real processes are, the run is first simulated again with less
