@@ -7,7 +7,7 @@ fn main() {
         println!("cargo::rerun-if-env-changed={switch}");
     }
     println!("cargo::rustc-check-cfg=cfg(thorough)");
-    if switches.iter().any(|switch| std::env::var_os(switch).is_some()) {
+    if switches.iter().any(|switch| std::env::var_os(switch).is_some_and(|value| value != "0")) {
         println!("cargo::rustc-cfg=thorough");
     }
 }

@@ -6,7 +6,7 @@
 
 /// Returns whether `DEEP` is set.
 pub fn deep() -> bool {
-    std::env::var_os("DEEP").is_some()
+    std::env::var_os("DEEP").is_some_and(|value| value != "0")
 }
 
 /// Returns whether `THOROUGH` or `DEEP` was set for the build. See `cli/build.rs`.

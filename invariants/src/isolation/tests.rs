@@ -243,7 +243,11 @@ fn compare_classic_levels(history: &[Txn]) -> [Option<Phenomenon>; 3] {
 }
 
 fn cases(default: usize) -> usize {
-    if std::env::var_os("THOROUGH").is_some() { 10 * default } else { default }
+    if std::env::var_os("THOROUGH").is_some_and(|value| value != "0") {
+        10 * default
+    } else {
+        default
+    }
 }
 
 #[test]

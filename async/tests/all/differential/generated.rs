@@ -131,7 +131,7 @@ fn scenario(seed: u64, target: Option<Outcome>) -> Scenario<Async<Program>> {
 
 /// Returns the seeds to try. `THOROUGH=1` asks for more.
 fn seeds() -> std::ops::Range<u64> {
-    0..if std::env::var_os("THOROUGH").is_some() { 3_000 } else { 300 }
+    0..if std::env::var_os("THOROUGH").is_some_and(|value| value != "0") { 3_000 } else { 300 }
 }
 
 #[test]

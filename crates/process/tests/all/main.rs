@@ -37,7 +37,7 @@ use splitbrain_process::{Output, Process, Program};
 
 /// Returns `full` with `THOROUGH=1`, and otherwise `quick`.
 fn effort(quick: u64, full: u64) -> u64 {
-    if std::env::var_os("THOROUGH").is_some_and(|it| it == "1") { full } else { quick }
+    if std::env::var_os("THOROUGH").is_some_and(|value| value != "0") { full } else { quick }
 }
 
 /// A scenario whose nodes emit `Ok` for progress, which must happen, and `Err` for a violation of

@@ -50,7 +50,7 @@ fn write(root: &TempDir, name: &str, text: &str) -> String {
 }
 
 fn is_thorough() -> bool {
-    std::env::var_os("THOROUGH").is_some()
+    std::env::var_os("THOROUGH").is_some_and(|value| value != "0")
 }
 
 fn try_test(bin: &str, flags: &str) -> Result<Report, Error> {
