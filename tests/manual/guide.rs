@@ -44,6 +44,12 @@ mod relocated {
 
 mod lock {
     include!("../../docs/guide/code/lock.rs");
+
+    #[test]
+    fn the_readme_shows_the_trace_that_a_failing_test_prints() {
+        let message = crate::golden::panic_message(|| scenario(false).check().assert_holds());
+        assert!(message.contains(&super::blocks("README.md", "text")[0]), "{message}");
+    }
 }
 
 mod jobs {

@@ -250,7 +250,7 @@ fn check(scenario: &Scenario<Random>, variation: &Variation) -> Option<Vec<(&'st
 /// Compares `Scenario::check` with a full search. Returns whether it reports a violation beyond the
 /// bounds.
 fn compare_check(scenario: &Scenario<Random>, expected: &Exploration<Random>) -> bool {
-    let checked = scenario.check_using(&CheckOptions::new().budget(0.03));
+    let checked = scenario.check_using(&CheckOptions::new().budget(0.02));
     let is_beyond = !checked.facts().exceeded_bounds.is_empty();
     if !is_beyond {
         assert_eq!(

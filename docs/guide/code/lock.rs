@@ -51,7 +51,6 @@ fn scenario(durable: bool) -> Scenario<Lock> {
 
 #[test]
 fn the_lock_must_be_durable() {
-    scenario(true).explore().assert_holds(); // Every schedule.
-    scenario(true).simulate(100, 1).assert_holds(); // 100 random runs, with seed 1.
-    scenario(false).explore().assert_violates("mutex");
+    scenario(true).check().assert_holds();
+    scenario(false).check().assert_violates("mutex");
 }

@@ -1,4 +1,4 @@
-//! Decides which failures of real programs count. Every entry point gets its verdict through here.
+//! Decides which failures of real programs count. Maelstrom confirms its own.
 //!
 //! A model that does not repeat has a bug, but a program has only met a limit of the simulator. And
 //! a service is not to blame if its clients cannot observe it even without faults.

@@ -41,9 +41,10 @@ enum Engine {
 /// The shares of the shallow search and the short simulation with which every check begins.
 const OPENING: (u64, u64) = (4, 10);
 /// The turns after that. The last search is the largest, because it repeats the earlier ones.
-const TURNS: [(Engine, u64); 6] = [
+const TURNS: [(Engine, u64); 7] = [
+    (Engine::Searches, 6),
     (Engine::Simulation, 50),
-    (Engine::Searches, 20),
+    (Engine::Searches, 24),
     (Engine::Simulation, 80),
     (Engine::Searches, 80),
     (Engine::Simulation, 150),
@@ -152,7 +153,9 @@ impl<'a> Check<'a> {
         }
         // Even after a proof, this looks beyond the bounds.
         let mut violated = self.simulate(self.work(OPENING.1), 1)?;
-        for (engine, share) in TURNS {
+        // With Byzantine nodes, a reduced search takes seconds to start, so the simulation goes first.
+        let first = usize::from(self.scenario.protocol.byzantine_nodes().is_some());
+        for &(engine, share) in &TURNS[first..] {
             let is_proved = self.main_search().result().evidence.omitted.is_empty()
                 && self.unsearchable().is_empty();
             if violated.is_some() || is_proved || self.observer.limits.reached().is_some() {
