@@ -3,6 +3,7 @@
 use crate::catalog::{ScenarioRequest, digits};
 use crate::protocol::{NodeId, Protocol, Step};
 use crate::scenario::invariant::Goal;
+use crate::scenario::text::intern;
 use crate::scenario::{Faults, Invariant, Scenario, TimerBound, To};
 
 #[doc(hidden)]
@@ -20,6 +21,13 @@ impl ScenarioRequest<'_> {
     /// Like [`times`](Self::times), unless `turns` lists the nodes whose timers fire.
     pub fn times_or_turns(&self, parameter: &str, turns: Vec<NodeId>) -> TimerBound {
         if turns.is_empty() { self.times(parameter) } else { TimerBound::Turns(turns) }
+    }
+
+    /// Returns whether every crashed node is up again after faults stop. A budget of one restart is
+    /// enough for that.
+    pub fn crashed_nodes_restart(&self) -> bool {
+        let Faults { crashes, restarts, .. } = self.faults();
+        crashes == 0 || restarts > 0
     }
 
     /// Returns the fault budget from `crashes` and, if the model declares them, `restarts`, `drops`
@@ -52,6 +60,20 @@ impl<P: Protocol> Scenario<P> {
     /// Adds an invariant if it `applies`.
     pub fn invariant_if(self, applies: bool, invariant: Invariant<P>) -> Self {
         if applies { self.invariant(invariant) } else { self }
+    }
+
+    /// Declares that the named invariants rest on `assumption`. Unless it `holds`, their descriptions
+    /// say so, and with them the report of a violation.
+    pub fn assuming(mut self, holds: bool, invariants: &[&str], assumption: &str) -> Self {
+        for invariant in &mut self.invariants {
+            if !holds && invariants.contains(&invariant.name) {
+                invariant.sentence = intern(&format!(
+                    "{} These parameters break the assumption that {assumption}.",
+                    invariant.sentence
+                ));
+            }
+        }
+        self
     }
 
     /// Adds several goals.

@@ -11,6 +11,7 @@ mod invariants;
 mod lock;
 mod multi_leader;
 mod multi_paxos;
+mod parameters;
 mod paxos;
 mod paxos_made_simple;
 mod paxos_tla;

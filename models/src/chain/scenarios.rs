@@ -80,6 +80,8 @@ scenarios! {
     /// A spare joins a chain of two; one of the three fails, and restarts.
     explore "join-return" { members: 2, spares: 1, updates: 1, crashes: 1, restarts: 1 }
         => { quiescence: false },
+    /// Any one of three servers fails, restarts and rejoins, while a query goes to any server.
+    explore "wide" { apportioned: 1, updates: 1, crashes: 1, restarts: 1 } => { quiescence: false },
     /// Any one server fails, and queries go to any running server.
     deep "craq-crash" { apportioned: 1, queries: 2, crashes: 1 },
     /// A chain of four, of which any two fail, one after the other or at once.
@@ -160,7 +162,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Chain>> {
     let setup = Setup::new(request);
     let quiescence = setup.quiescence && !setup.lossy;
     // A server that stays down never rejoins the chain.
-    let all_restart = request.get("crashes") == 0 || request.get("restarts") > 0;
+    let all_restart = request.crashed_nodes_restart();
     applicable([
         (true, invariants::update_propagation()),
         (true, invariants::clean_is_everywhere()),
@@ -168,7 +170,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Chain>> {
         (true, counted::linearizability()),
         (quiescence, invariants::all_pass_on()),
         (quiescence, invariants::all_clean()),
-        (is_simulation(request) || setup.recovery, invariants::recovers()),
+        (all_restart && (is_simulation(request) || setup.recovery), invariants::recovers()),
         (all_restart && setup.rejoins, invariants::whole_in_the_end()),
     ])
 }

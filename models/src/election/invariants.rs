@@ -29,6 +29,22 @@ pub(super) fn one_leader() -> Invariant<Election> {
     )
 }
 
+/// The bully algorithm elects by rank. A restarted node is live before it can take over.
+pub(super) fn highest_leads() -> Invariant<Election> {
+    Invariant::nodes(
+        "highest-leads",
+        "Without restarts, the bully algorithm lets only the highest live node lead.",
+        |_, nodes| {
+            let mut live = nodes.iter().enumerate().filter_map(|(at, node)| live_status(at, node));
+            let Some((highest, _)) = live.next_back() else { return Ok(()) };
+            match live.find(|(_, status)| matches!(status, Standing::Leads(_))) {
+                Some((lower, _)) => violated(format!("{lower} leads, although {highest} is up")),
+                None => Ok(()),
+            }
+        },
+    )
+}
+
 /// At quiescence, all nodes that know a leader agree.
 pub(super) fn leaders_agree() -> Invariant<Election> {
     Invariant::quiescent(

@@ -172,6 +172,8 @@ impl Member {
 
     /// Handles the announcement of the current election's winner.
     fn on_elected(&mut self, protocol: &Election, leader: NodeId, out: &mut Out) {
+        // No default search gets into this branch: a node starts a new election when it begins to
+        // skip its successor, so the announcement is outdated by then.
         if self.skips(protocol, leader, out) {
             return self.elect(protocol, self.epoch.next(), out);
         }

@@ -64,6 +64,8 @@ scenarios! {
         family: Family = Family::Bully,
         /// Whether to check that a leader lasts after faults stop.
         stability: bool = false,
+        /// Whether to check which bully node leads, instead of the costlier check that one does.
+        rank: bool = false,
     }
 
     /// The leader crashes, and the next lower node takes over.
@@ -76,6 +78,8 @@ scenarios! {
     explore "bully-crashes" { crashes: 2, retries: 1, mortal: 2 },
     /// The leader crashes and restarts. After that, all nodes keep one leader.
     explore "bully-stable" { crashes: 1, restarts: 1, mortal: 1 } => { stability: true },
+    /// The leader crashes during an election that is then repeated. Only the highest live node leads.
+    explore "wide-bully" { callers: 1, crashes: 1, mortal: 1, retries: 1 } => { rank: true },
     /// All nodes call an election at once, and one id completes the ring.
     explore "ring" { callers: 3 } => { family: Family::Ring },
     /// Ids descend along the ring: they are forwarded until they meet a higher one, and are
@@ -146,6 +150,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
         .invariant(invariants::leader_known())
         .with_clients(scripts(request, algorithm));
     scenario = match algorithm {
+        Algorithm::Bully if Setup::new(request).rank => bully(scenario, request)
+            .invariant_if(request.get("restarts") == 0, invariants::highest_leads()),
         Algorithm::Bully => bully(scenario, request).invariant(invariants::eventual_leader()),
         Algorithm::Ring | Algorithm::RingInOrder { .. } => {
             scenario.invariant(invariants::passes_once()).may_crash(crashable(request))
@@ -154,6 +160,22 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
     };
     Ok(scenario
         .invariant_if(Setup::new(request).stability, invariants::stable_leader())
+        .assuming(
+            algorithm != Algorithm::Bully || request.get("synchrony") == 1,
+            &[
+                "one-leader-per-epoch",
+                "leaders-agree",
+                "highest-leads",
+                "leader-in-the-end",
+                "stable-leader",
+            ],
+            "a timeout implies a crash",
+        )
+        .assuming(
+            request.get("reports") > 0,
+            &["leader-in-the-end", "stable-leader"],
+            "every crash is reported",
+        )
         .with_goals(goals(request, algorithm)))
 }
 

@@ -85,6 +85,8 @@ scenarios! {
     explore "three" { clients: 3, lease: 3, skew: 2, ticks: 3 },
     /// Holders renew, write twice and release, while leases expire and a message arrives twice.
     explore "wide" { renews: 1, writes: 2, releases: 1, duplicates: 1 },
+    /// Holders release the lock and ask again, while a request is retried and a message arrives twice.
+    explore "wide-rounds" { acquires: 2, writes: 0, releases: 1, retries: 1, duplicates: 1, ticks: 0 },
     /// Holders write, release and ask again, under leases that may expire.
     deep "rounds" { acquires: 2, releases: 1, ticks: 3 },
     /// Holders renew, write and release while a message arrives twice.
@@ -173,10 +175,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Lock>> {
         store_invariants::mutual_exclusion(),
     ];
     // A service that stays down serves nobody.
-    if request.get("crashes") == 0
-        || request.get("restarts") > 0
-        || Setup::new(request).may_crash == MayCrash::Clients
-    {
+    if request.crashed_nodes_restart() || Setup::new(request).may_crash == MayCrash::Clients {
         all.push(invariants::eventually_served());
     }
     if request.get("reads") > 0 {

@@ -147,14 +147,16 @@ fn client_request(protocol: &MultiLeader, client: ClientId, k: u32) -> Option<(T
     Some((To::Node(NodeId(leader)), input))
 }
 
-/// Convergence is checked only where leaders run anti-entropy.
+/// Convergence is checked only where leaders run anti-entropy, and none stays down: the check would
+/// let the others pick that one as their peer every time.
 fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<MultiLeader>> {
     let mut all = vec![
         invariants::same_writes_same_values(),
         invariants::no_silent_loss(),
         invariants::causal_order(usize::from(request.count("leaders"))),
     ];
-    if is_simulation(request) || Setup::new(request).converges {
+    if (is_simulation(request) || Setup::new(request).converges) && request.crashed_nodes_restart()
+    {
         all.push(invariants::converges());
     }
     all

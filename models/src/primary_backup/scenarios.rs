@@ -50,6 +50,8 @@ scenarios! {
     struct Setup {
         /// Whether an exploration checks recovery after faults stop, as every simulation does.
         recovery: bool = false,
+        /// Whether the first client sends its update twice.
+        retry: bool = false,
         /// Builds the simulation settings.
         simulation: fn() -> SimulationConfig<PrimaryBackup> = simulation,
     }
@@ -74,6 +76,8 @@ scenarios! {
     explore "return" { updates: 1, suspicions: 1, crashes: 1, restarts: 1, repeats: 1 },
     /// A server crashes and restarts before it is suspected, and the system recovers.
     explore "reboot" { crashes: 1, restarts: 1 } => { recovery: true },
+    /// A backup joins, a server is suspected, messages are resent, and the client retries.
+    explore "wide" { backups: 0, spares: 1, updates: 1, suspicions: 1, repeats: 1 } => { retry: true },
     /// Two backups, two suspicions, and a server that rejoins as a backup.
     deep "deep" { backups: 2, suspicions: 2, repeats: 1 },
     /// Like `deep`, but the primary waits only for the first backup.
@@ -108,6 +112,10 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PrimaryBackup>, Strin
     let one_primary = invariants::one_primary(&protocol);
     let waits_for_backup = protocol.mode != Mode::Asynchronous;
     let recovery = is_simulation(request) || Setup::new(request).recovery;
+    let mut scripts = counted::scripts(request, Input::Update, Input::Query);
+    if Setup::new(request).retry && request.get("updates") > 0 {
+        scripts[0].extend_from_within(..);
+    }
     Ok(Scenario::new("primary_backup", protocol, nodes)
         .names(&NAMES[..nodes])
         .faults(request.faults())
@@ -115,12 +123,13 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PrimaryBackup>, Strin
         .timer("suspicions", |timer| matches!(timer, Timer::Dead(_)), request.times("suspicions"))
         .timer("repeats", |timer| *timer == Timer::Repeat, request.times("repeats"))
         .simulation((Setup::new(request).simulation)())
-        .with_clients(counted::scripts(request, Input::Update, Input::Query))
+        .with_clients(scripts)
         .invariant(one_primary)
         .invariant(invariants::replica_agreement())
         .invariant_if(waits_for_backup, invariants::durability())
         .invariant_if(waits_for_backup, counted::linearizability())
         .invariant_if(recovery, invariants::recovers())
+        .assuming(request.crashed_nodes_restart(), &["recovers"], "crashed servers restart")
         .with_goals(goals(request)))
 }
 

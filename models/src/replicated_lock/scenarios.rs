@@ -146,10 +146,16 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
     let nodes = usize::from(servers + clients) + 1;
     let turns = nodes_named(request, "turns", 0..servers, "set `servers` higher")?;
     let any_leader = Setup::new(request).any_leader;
-    let (elections, candidates) = if any_leader {
-        (TimerBound::Times(turns.len() as u16), (0..servers).map(NodeId).collect())
+    let elections = if any_leader {
+        TimerBound::Times(turns.len() as u16)
     } else {
-        (TimerBound::Turns(turns.clone()), turns)
+        TimerBound::Turns(turns.clone())
+    };
+    // A simulation fires the election timers of all servers.
+    let candidates = if any_leader || is_simulation(request) {
+        (0..servers).map(NodeId).collect()
+    } else {
+        turns
     };
     let mut scenario = Scenario::new("replicated_lock", protocol, nodes)
         .names(&names(usize::from(servers), usize::from(clients)))
@@ -172,8 +178,16 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
     }
     scenario.may_crash = Setup::new(request).may_crash.map(|node| vec![node]);
     if let Some((name, _)) = WAYPOINTS[..usize::from(request.count("from"))].last() {
-        let steps = path_to_waypoint(&scenario, usize::from(request.count("from")))?;
-        scenario = scenario.after(name, steps);
+        let from = usize::from(request.count("from"));
+        let allows_start = candidates.contains(&LEADER)
+            && (from < 4 || candidates.contains(&NodeId(1)))
+            && (from < 5 || request.get("crashes") > 0);
+        scenario = match path_to_waypoint(&scenario, from) {
+            Ok(steps) => scenario.after(name, steps),
+            // The handlers may be at fault. The search reports what it misses, and other checks run.
+            Err(_) if allows_start => with_waypoints(scenario, from),
+            Err(error) => return Err(error),
+        };
     }
     scenario = scenario.with_invariants(invariants_of(request));
     // Progress needs a running majority, and a clock at every server, because any of them may lead
@@ -181,9 +195,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
     let have_clocks = (0..servers).all(|server| scenario.clocks.of.contains(&NodeId(server)));
     Ok(scenario
         .invariant_if(
-            have_clocks
-                && !any_leader
-                && (request.get("crashes") == 0 || request.get("restarts") > 0),
+            have_clocks && !any_leader && request.crashed_nodes_restart(),
             invariants::eventually_answered(),
         )
         .with_goals(goals(request)))
@@ -221,11 +233,14 @@ fn path_to_waypoint(
     search.timers.iter_mut().filter(|rule| rule.name == "retries").for_each(|rule| {
         rule.firing = TimerBound::Times(0);
     });
-    for (description, reached) in &WAYPOINTS[..waypoints] {
-        search = search.waypoint(description, *reached);
-    }
-    path_to(&search, &Limits::default(), &mut NoObserver)
+    path_to(&with_waypoints(search, waypoints), &Limits::default(), &mut NoObserver)
         .map_err(|error| format!("the starting state of the exploration is unreachable: {error}"))
+}
+
+fn with_waypoints(scenario: Scenario<ReplicatedLock>, count: usize) -> Scenario<ReplicatedLock> {
+    WAYPOINTS[..count]
+        .iter()
+        .fold(scenario, |scenario, (name, reached)| scenario.waypoint(name, *reached))
 }
 
 fn server(nodes: &Nodes<ReplicatedLock>, index: usize) -> &Server {

@@ -2,7 +2,8 @@
 
 use splitbrain::invariants::Monotonic;
 use splitbrain::{
-    Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig, Units, violated,
+    Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig, Span, Units,
+    violated,
 };
 
 use super::{Event, State, Swim};
@@ -13,7 +14,7 @@ type View = (NodeId, NodeId);
 
 /// Returns all invariants. Accuracy is checked only under the timing assumption.
 pub fn all(assumes_timing: bool) -> Vec<Invariant<Swim>> {
-    with_convergence(assumes_timing, views_converge())
+    with_convergence(assumes_timing, views_converge(60.s()))
 }
 
 /// Like `all`, with `views` as the convergence invariant.
@@ -153,11 +154,11 @@ pub(super) fn no_false_death() -> Invariant<Swim> {
 }
 
 /// Completeness and accuracy, after faults stop.
-pub(super) fn views_converge() -> Invariant<Swim> {
+pub(super) fn views_converge(within: Span) -> Invariant<Swim> {
     Invariant::converges(
         "views-converge",
         "After faults stop, each member eventually considers exactly the live members alive.",
-        60.s(),
+        within,
         |_, nodes| check_views(nodes),
     )
 }
@@ -165,7 +166,7 @@ pub(super) fn views_converge() -> Invariant<Swim> {
 /// Convergence on every schedule, for small groups. Large ones need more timeouts than the check
 /// allows.
 pub(super) fn views_converge_always() -> Invariant<Swim> {
-    let Invariant { name, sentence: description, .. } = views_converge();
+    let Invariant { name, sentence: description, .. } = views_converge(Span::ZERO);
     Invariant::recovers_despite_loss(name, description, RecoveryConfig::default(), |_, nodes| {
         check_views(nodes)
     })

@@ -54,8 +54,13 @@
 //!
 //! **Completeness and convergence**: from every reachable state, if faults stop, each member
 //! eventually considers exactly the live members alive. This holds on every schedule in which no
-//! probe times out while its ack is in flight. After a simulation's faults, a single run of at most
-//! a minute is checked, because recovery may take more timeouts than the exhaustive check allows.
+//! probe times out while its ack is in flight. After a simulation's faults, a single run with a
+//! deadline is checked, because recovery may take more timeouts than the exhaustive check allows.
+//!
+//! **A permanently broken link** is tolerated only while indirect probes across it succeed. If one
+//! fails and the gossip about the refutation is lost, a live member stays dead to the other end,
+//! because dead members are pinged only directly. In the paper a death is final anyway. memberlist
+//! does not probe the dead either, but it has a periodic full-state exchange.
 //!
 //! Not modelled:
 //! - Protocol periods of one fixed length: a probe that is answered directly takes one wait, and

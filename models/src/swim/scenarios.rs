@@ -5,7 +5,7 @@ use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Goal, NodeId, Scenario, To, Units};
+use splitbrain::{Goal, NodeId, Scenario, Span, To, Units};
 
 use super::bugs::BUGS;
 use super::invariants::{
@@ -98,6 +98,8 @@ scenarios! {
     explore "broken-link" {
         patience: 1, cut: 1, suspicion: 2, turns: [1, 2, 1, 2, 1, 2, 1, 2, 1, 2, 1, 2],
     } => { goals: &[acked_through_relay] },
+    /// n2 joins late, no probe times out early, and nobody is declared dead.
+    explore "wide" { patience: 1, outside: 1, inputs: 1, turns: [1, 1, 1, 1, 1, 1] },
     /// n1 is declared dead twice, though it refutes the first time.
     deep "buried" { turns: [1, 1, 1, 1, 1, 1, 1, 1, 1], suspicion: 0 }
         => { goals: &[refutation_received] },
@@ -163,14 +165,39 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
     if !inputs.is_empty() {
         scenario = scenario.client(inputs);
     }
-    let invariants = if is_simulation(request) || nodes > 3 {
-        invariants::all(assumes_timing)
+    let convergence = if is_simulation(request) || nodes > 3 {
+        invariants::views_converge(recovery_time(request))
     } else {
-        invariants::with_convergence(assumes_timing, invariants::views_converge_always())
+        invariants::views_converge_always()
+    };
+    let is_lossy =
+        request.get("drops") > 0 || is_simulation(request) && Setup::new(request).faults.loss;
+    let relays_suffice =
+        nodes > 2 && assumes_timing && !is_lossy && outside + request.get("inputs") == 0;
+    let min_suspicion = match is_lossy {
+        true if is_simulation(request) => 40,
+        true => (nodes - 1) * request.get("drops").div_ceil(2),
+        false => 0,
     };
     Ok(scenario
-        .with_invariants(invariants)
+        .with_invariants(invariants::with_convergence(assumes_timing, convergence))
+        .assuming(
+            request.get("cut") == 0 || relays_suffice,
+            &["views-converge", "no-false-death"],
+            "indirect probes across a broken link succeed",
+        )
+        .assuming(
+            request.get("suspicion") >= min_suspicion,
+            &["no-false-death"],
+            "a suspicion outlasts the loss of messages",
+        )
         .with_goals(Setup::new(request).goals.iter().map(|goal| goal())))
+}
+
+/// Returns the time in which views must converge. A period takes up to a second, and a crashed member
+/// stays on the lists until its suspicion has run out.
+fn recovery_time(request: &ScenarioRequest<'_>) -> Span {
+    Span::seconds(20 + request.get("suspicion").max(40))
 }
 
 /// The last node leaves and joins in turn, or joins first if it is outside.
@@ -185,7 +212,7 @@ fn inputs(request: &ScenarioRequest<'_>) -> Vec<(To, Input)> {
 fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Swim> {
     let setup = Setup::new(request);
     let config = SimulationConfig::default()
-        .lasts(120.s(), 60.s())
+        .lasts(120.s(), recovery_time(request))
         .fault_kinds(setup.faults)
         .repeats(false)
         .progress(invariants::views_accurate());

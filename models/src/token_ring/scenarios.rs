@@ -110,6 +110,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TokenRing>, String> {
         .simulation(simulation())
         .invariant(mutual_exclusion())
         .invariant(starvation_freedom())
+        .assuming(request.crashed_nodes_restart(), &["everybody-gets-in"], "crashed nodes restart")
         .goal(one_inside_one_waiting())
         .goal(completed_ring());
     for node in scenario.node_ids() {

@@ -70,6 +70,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TwoPhaseCommit>, Stri
             Setup::new(request).recovery && request.get("restarts") > 0,
             invariants::transaction_decided(),
         )
+        .assuming(request.crashed_nodes_restart(), &["outcome-known"], "crashed nodes restart")
         .with_goals(goals(request)))
 }
 

@@ -44,6 +44,11 @@ pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(
         .invariant(invariants::agreement())
         .invariant(invariants::all_said_yes(participants))
         .invariant(invariants::outcome_known())
+        .assuming(
+            request.crashed_nodes_restart() || !is_simulation && 2 * usize::from(crashes) < sites,
+            &["outcome-known"],
+            "a majority of the sites is eventually up",
+        )
         .goal(invariants::committed())
         .goal(invariants::aborted())
         .with_goals(outlives_coordinator.then(invariants::committed_without_coordinator))

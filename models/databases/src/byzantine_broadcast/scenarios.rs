@@ -100,7 +100,13 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<System>, String> {
     } else {
         scenario.client([(To::Node(SENDER), Broadcast(Value::A))]).invariant(invariants::validity())
     };
-    Ok(scenario.with_goals(goals(byzantine_sender, values)))
+    Ok(scenario
+        .assuming(
+            request.get("surplus") == 0,
+            &["agreement", "integrity", "totality", "validity"],
+            "less than a third of the nodes are Byzantine",
+        )
+        .with_goals(goals(byzantine_sender, values)))
 }
 
 /// Returns the Byzantine nodes: the sender if requested, then the highest-numbered nodes.

@@ -93,7 +93,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Percolator>, String> 
         .simulation(simulation_config())
         .invariant(invariants::read_committed())
         .invariant(invariants::snapshot_isolation())
-        .invariant_if(for_update || serializable, invariants::serializable());
+        .invariant_if(for_update || serializable, invariants::serializable())
+        .assuming(for_update, &["serializable"], "transactions read for update");
     // No transaction can finish without the oracle and the rows.
     if request.get("restarts") == 0 {
         scenario = scenario.may_crash(clients.clone());

@@ -91,7 +91,8 @@ impl<S: StateMachine> Past<S> {
 
 /// No server is stuck in an old term: when no messages are in flight, a pre-candidate knows the
 /// latest term of any running server. Two servers that reject each other forever violate this
-/// (etcd#8243).
+/// (etcd#8243). So does a correct server that misses an election and whose request is then lost, so
+/// use this only with two servers, two election timeouts and one lost message.
 pub fn mutual_block<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::quiescent(
         "no-mutual-block",
