@@ -38,6 +38,7 @@ mod programs;
 mod progress;
 mod session;
 mod shard;
+mod turn;
 mod values;
 
 // The former name.

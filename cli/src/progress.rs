@@ -1,6 +1,7 @@
 //! Shows the engines' progress, and stops them at a time or memory limit or on a signal. This is
 //! the only module that reads a clock.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use crate::campaign_file::CampaignFile;
 use crate::print::metrics::format_virtual_time;
 use crate::print::{count, format_bytes, format_estimate, format_tries, quantity};
 use crate::session::{CliError, to_stderr};
+use crate::turn::Turn;
 
 #[expect(clippy::disallowed_types, reason = "the one clock: limits and progress, never a verdict")]
 type Clock = std::time::Instant;
@@ -106,6 +108,7 @@ pub(crate) const MORE_MEMORY: &str = "; give it more memory (--memory)";
 pub(crate) struct Watcher {
     /// Enforces `--time` and `--memory`, and knows which limit stopped the work.
     pub(crate) limits: LimitWatcher,
+    turn: Option<Arc<Turn>>,
     display: Display,
     /// The duration requested with `--for`, and the time spent before resuming.
     target_duration: Option<Duration>,
@@ -211,6 +214,7 @@ impl Watcher {
                 interrupted,
                 describe,
             ),
+            turn: resources.turn.clone(),
             display: if show_progress { Display::new(title) } else { Display::Hidden },
             target_duration: None,
             prior_elapsed: Duration::ZERO,
@@ -305,6 +309,10 @@ impl Observer for Watcher {
     /// Shows a violation at once, because shrinking it may take a while.
     fn found(&mut self, violation: &str) {
         self.suggests_reduce = false;
+        if let Some(turn) = &self.turn {
+            turn.found_violation();
+            self.display.say(&format!("{violation}; shrinking"));
+        }
         match &mut self.display {
             Display::Hidden => {}
             #[cfg(feature = "progress-bar")]
@@ -327,6 +335,9 @@ impl Observer for Watcher {
         if self.campaign.as_ref().is_some_and(|open| open.error.is_some()) {
             return Some("the campaign file cannot be written (--campaign)".to_string());
         }
+        if let Some(reason) = self.turn.as_deref().and_then(Turn::stop) {
+            return Some(reason);
+        }
         self.limits.poll(|elapsed, recovery| {
             if elapsed >= SLOW_SEARCH && std::mem::take(&mut self.suggests_reduce) {
                 self.display.say("--reduce gives the same verdict, and may be much faster");
@@ -340,7 +351,18 @@ impl Observer for Watcher {
     }
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
-        self.limits.interrupt(grace)
+        let limits = self.limits.interrupt(grace);
+        match &self.turn {
+            // Work with a grace period records a failure, and may outlast the turn.
+            Some(turn) if grace.is_zero() => Arc::clone(turn).interrupt(limits),
+            Some(_) | None => limits,
+        }
+    }
+
+    fn worked(&mut self, units: u64, _: usize) {
+        if let Some(turn) = &self.turn {
+            turn.count(units);
+        }
     }
 
     fn recovering(&mut self, invariant: &str, states: usize) {

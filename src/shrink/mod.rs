@@ -31,6 +31,7 @@ mod lenient;
 mod requests;
 mod run;
 pub(crate) mod search;
+mod step_budget;
 mod steps;
 mod system;
 mod targets;
@@ -51,6 +52,7 @@ use crate::scenario::{NO_PANIC, Scenario, Violation};
 use crate::shrink::allowed::Allowed;
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy};
 use crate::shrink::requests::Substitute;
+use crate::shrink::step_budget::StepBudget;
 use crate::simulate::{Failure, Plan};
 use crate::system::replay::replay;
 use crate::system::starts::initial_step_count;
@@ -151,7 +153,8 @@ pub struct Origin {
 /// Limits on the work that shrinking does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Effort {
-    /// The maximum number of replays and runs. [`shrink_run`] uses a hundredth of it.
+    /// The maximum number of replays and runs. [`shrink_run`] uses a hundredth of it. With the
+    /// default, shrinking also ends after some millions of steps without a substantial gain.
     ///
     /// If steps are costly, as those of real processes are, the default stands for as many attempts
     /// as fit in a fixed number of steps, and [`shrink_run`] uses all of any other value.
@@ -289,6 +292,7 @@ pub(crate) fn shrink_trace(
             system::slow_down_clients(shrinker, origin);
             shrinker.stage("fault plan");
         }
+        shrinker.step_budget.renew();
         // A trace shrinks much further if clients may skip requests, and most gaps are easy to close.
         if shrinker.allowed.requests.is_some() {
             in_order =
@@ -336,8 +340,9 @@ struct Shrinker<'a, F> {
     cache: DebugCache<Value>,
     tries: u64,
     effort: Effort,
-    /// The number of steps that further attempts may take.
+    /// The number of steps that further attempts may take, if steps are costly.
     steps_left: u64,
+    step_budget: StepBudget,
     observer: &'a mut dyn Observer,
     workers: costly::Workers,
     stopped: bool,
@@ -363,6 +368,7 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
         let stopped = false;
         let steps_left = costly::step_budget(&scenario, effort, failing.steps());
         Shrinker {
+            step_budget: StepBudget::new(&scenario, effort),
             scenario,
             failing,
             violation,
@@ -402,7 +408,8 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
     fn is_exhausted(&mut self) -> bool {
         let progress = Progress::Shrinking { tries: self.tries, steps: self.failing.steps() };
         self.stopped = self.stopped || self.observer.look(&progress).is_some();
-        let is_spent = self.tries >= self.effort.tries || self.steps_left == 0;
+        let is_spent =
+            self.tries >= self.effort.tries || self.steps_left == 0 || self.step_budget.is_spent();
         self.is_cut_short |= is_spent;
         self.stopped || is_spent
     }
@@ -587,6 +594,7 @@ impl TraceShrinker<'_> {
                 // shortcut does not change how far the effort reaches.
                 continue;
             }
+            self.step_budget.count_replay(steps.len(), self.failing.len());
             let mut replayer = Replayer::new(scenario, strategy, &mut self.cache);
             let mut failed = lenient::fails(scenario, steps, &self.violation, &mut replayer);
             if let (Some((trace, _)), Some(requests)) = (&failed, self.allowed.requests)

@@ -10,6 +10,7 @@ use crate::observer::{GRACE, Observer};
 use crate::protocol::{Protocol, Span};
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::costly::{self, has_costly_steps};
+use crate::shrink::step_budget::StepBudget;
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, Shrinkable, Shrinker, Stage};
 use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
@@ -51,9 +52,11 @@ pub(super) fn shrink(
     let is_costly = has_costly_steps(scenario);
     let max_runs = if is_costly { effort.tries } else { effort.tries / 100 };
     let before = run.steps as usize;
+    let step_budget = StepBudget::new(scenario, effort);
     let runs = effort.runs.min(max_runs / 4);
     let effort = Effort { tries: max_runs, runs, ..effort };
     let mut shrinker = Shrinker::new(scenario, run, violation, effort, observer);
+    shrinker.step_budget = step_budget;
     let minimality = shrinker.until_interrupted(|shrinker| {
         shrinker.stage("found");
         if is_costly {
@@ -64,6 +67,7 @@ pub(super) fn shrink(
         shrinker.remove_nodes();
         shrinker.stage("scenario");
         shrinker.effort.tries = shrinker.tries.saturating_add(max_runs);
+        shrinker.step_budget.renew();
         shrinker.is_cut_short = false;
         shrinker.simplify();
         shrinker.failing.later = shrinker.failing.later(&shrinker.scenario, invariant);
@@ -172,8 +176,10 @@ impl Shrinker<'_, Rerun> {
         let others = (0..OTHER_STREAMS).filter(|other| *other != run);
         for run in std::iter::once(run).chain(others) {
             self.tries += 1;
-            let failing = Rerun::failing(scenario, &plan, (seed, run), &self.violation.invariant);
-            if failing.is_some_and(|failing| self.keep(scenario, failing)) {
+            let (run, violation) =
+                Rerun::execute(scenario, &plan, (seed, run), &self.violation.invariant);
+            self.step_budget.count_run(run.steps);
+            if violation.is_some_and(|violation| self.keep(scenario, (run, violation))) {
                 return true;
             }
             if self.is_exhausted() {
@@ -186,6 +192,9 @@ impl Shrinker<'_, Rerun> {
     /// Keeps a failing run. If the current run is stuck, the new one must be stuck too.
     fn keep(&mut self, scenario: &AnyScenario, (run, violation): (Rerun, Violation)) -> bool {
         let is_stuck = self.failing.later == StallKind::Stuck;
+        if is_stuck {
+            self.step_budget.count_run(run.later_steps(scenario));
+        }
         if is_stuck && run.later(scenario, &self.violation.invariant) != StallKind::Stuck {
             return false;
         }

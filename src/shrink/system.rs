@@ -119,6 +119,7 @@ pub(super) fn simplify_plan(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
         shrinker.tries += 1;
         let only = Some(shrinker.violation.invariant.as_str());
         let (outcome, trace) = record(&scenario, &tree.current(), streams, only);
+        shrinker.step_budget.count_run(trace.len() as u64);
         let failed =
             outcome.violation.filter(|found| same_kind(&scenario, found, &shrinker.violation));
         match failed {

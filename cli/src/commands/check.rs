@@ -1,4 +1,9 @@
 //! `check`: checks every scenario of a model with its engine, or looks for one bug with both.
+//!
+//! A change to a model can make any scenario slow or infinite, so each gets a brief turn first.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 use splitbrain::Evidence;
@@ -10,10 +15,11 @@ use splitbrain::testing::memory::cores;
 use splitbrain_summary::{Overview, Summary};
 
 use super::{CheckOutput, explore, simulate};
-use crate::arguments::{CampaignFlags, Check, Invocation};
+use crate::arguments::{CampaignFlags, Check, Invocation, ResourceLimits};
 use crate::print::{Page, Tone, quantity};
 use crate::progress::{Stopwatch, interrupted};
 use crate::session::{CliError, Session, exit};
+use crate::turn::{Length, Turn};
 
 /// One scenario and the engine that checks it.
 struct Task<'a> {
@@ -56,35 +62,135 @@ pub(super) fn check(
         session.eprintln(&format!("`{bug}` is not simulated: {reason}"));
     }
     for systems in systems.chunk_by(|first, next| first.0.model == next.0.model) {
-        let mut overview = Overview::new(systems);
-        for task in tasks.drain(..systems.len()) {
-            if interrupted() || session.closed {
-                totals.not_started += 1;
-                continue;
-            }
-            let stopwatch = Stopwatch::start();
-            let (result, summary) = run_task(session, invocation, check, &task)?;
-            let mut page = Page::new(session.colour);
-            if result.code == exit::HOLDS && !session.details {
-                overview.add(&mut page, summary, session.terminal.then(|| stopwatch.seconds()));
-                totals.summarized = true;
-            } else {
-                overview.add_report(&mut page, result.page.text());
-            }
-            if !session.json {
-                session.print(page.text())?;
-            }
-            // The other engine finds the same bug.
-            if task.bug.is_some() && result.code == exit::VIOLATED && !session.details {
-                session.diagrams = false;
-            }
-            totals.add(result);
-        }
-        if !session.json {
-            session.print(&overview.finish())?;
-        }
+        let tasks = Vec::from_iter(tasks.drain(..systems.len()));
+        let overview = Overview::new(systems);
+        let results = BTreeMap::new();
+        ModelCheck { session, invocation, check, tasks: &tasks, overview, results }
+            .run(&mut totals)?;
     }
     totals.report(session, skipped_deep)
+}
+
+/// A task that has its verdict.
+struct Finished {
+    output: CheckOutput,
+    /// Taken when the result is printed.
+    summary: Option<Summary>,
+    seconds: f64,
+}
+
+/// The tasks of one model, in progress.
+struct ModelCheck<'a, 's> {
+    session: &'a mut Session<'s>,
+    invocation: &'a Invocation,
+    check: &'a Check,
+    tasks: &'a [Task<'a>],
+    overview: Overview,
+    /// The results so far, by the index of their task.
+    results: BTreeMap<usize, Finished>,
+}
+
+impl ModelCheck<'_, '_> {
+    fn run(mut self, totals: &mut Totals) -> Result<(), CliError> {
+        let all = 0..self.tasks.len();
+        if self.check.bug.is_none() && all.len() > 1 {
+            self.look_briefly()?;
+            self.finish_all_but_long_searches()?;
+        }
+        for index in all.clone() {
+            self.finish(index, Length::Unlimited)?;
+        }
+        let unfinished = (all.len() - self.results.len()) as u64;
+        if self.has_failed() {
+            totals.skipped += unfinished;
+        } else {
+            totals.not_started += unfinished;
+        }
+        for Finished { output, .. } in self.results.into_values() {
+            totals.summarized |= output.code == exit::HOLDS && !self.session.details;
+            totals.add(output);
+        }
+        if self.session.json { Ok(()) } else { self.session.print(&self.overview.finish()) }
+    }
+
+    /// Gives each task a brief turn. Only violations are printed, so that the other results keep
+    /// their order.
+    fn look_briefly(&mut self) -> Result<(), CliError> {
+        for index in 0..self.tasks.len() {
+            self.attempt(index, Length::Brief)?;
+            if self.results.get(&index).is_some_and(|done| done.output.code == exit::VIOLATED) {
+                self.print(index)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Finishes the tasks in order. Once a search turns out long, and perhaps infinite, the remaining
+    /// searches wait for the simulations.
+    fn finish_all_but_long_searches(&mut self) -> Result<(), CliError> {
+        let mut searches_wait = false;
+        for (index, task) in self.tasks.iter().enumerate() {
+            let length = match task.engine {
+                Engine::Explore | Engine::ExploreDeep if searches_wait => continue,
+                Engine::Explore => Length::Long,
+                Engine::ExploreDeep | Engine::Simulate => Length::Unlimited,
+            };
+            self.finish(index, length)?;
+            searches_wait |= !self.results.contains_key(&index);
+        }
+        Ok(())
+    }
+
+    /// Returns whether there is a violation, and the user has not asked for every report.
+    fn has_failed(&self) -> bool {
+        let wants_all = self.session.details || self.session.json || self.check.bug.is_some();
+        !wants_all && self.results.values().any(|done| done.output.code == exit::VIOLATED)
+    }
+
+    /// Attempts a task and prints its result, unless that would bury a violation.
+    fn finish(&mut self, index: usize, length: Length) -> Result<(), CliError> {
+        if self.has_failed() {
+            return Ok(());
+        }
+        self.attempt(index, length)?;
+        self.print(index)
+    }
+
+    /// Runs a task that has no result yet. A turn that is cut off counts only if it finds a violation.
+    fn attempt(&mut self, index: usize, length: Length) -> Result<(), CliError> {
+        if self.results.contains_key(&index) || interrupted() || self.session.closed {
+            return Ok(());
+        }
+        let stopwatch = Stopwatch::start();
+        let turn = Turn::start(length);
+        let (output, summary) =
+            run_task(self.session, self.invocation, self.check, &self.tasks[index], &turn)?;
+        if output.code == exit::VIOLATED || !turn.was_cut_off() {
+            let seconds = stopwatch.seconds();
+            self.results.insert(index, Finished { output, summary: Some(summary), seconds });
+        }
+        Ok(())
+    }
+
+    /// Prints the result of a task, if it has one that is not yet printed.
+    fn print(&mut self, index: usize) -> Result<(), CliError> {
+        let Some(Finished { output, summary, seconds }) = self.results.get_mut(&index) else {
+            return Ok(());
+        };
+        let Some(summary) = summary.take() else { return Ok(()) };
+        let session = &mut *self.session;
+        let mut page = Page::new(session.colour);
+        if output.code == exit::HOLDS && !session.details {
+            self.overview.add(&mut page, summary, session.terminal.then_some(*seconds));
+        } else {
+            self.overview.add_report(&mut page, output.page.text());
+        }
+        // The other engine finds the same bug.
+        if self.check.bug.is_some() && output.code == exit::VIOLATED && !session.details {
+            session.diagrams = false;
+        }
+        if session.json { Ok(()) } else { session.print(page.text()) }
+    }
 }
 
 /// Returns a task for each engine that finds the bug in reasonable time.
@@ -117,13 +223,17 @@ fn run_task(
     invocation: &Invocation,
     check: &Check,
     task: &Task<'_>,
+    turn: &Arc<Turn>,
 ) -> Result<(CheckOutput, Summary), CliError> {
     let request = invocation.request(task.scenario, task.bug.map(|bug| bug.name));
     let only = task.bug.map(|bug| bug.invariant.to_string());
-    let resources = &check.resources;
+    let resources = &ResourceLimits { turn: Some(Arc::clone(turn)), ..check.resources.clone() };
     let save_flags = &check.saving;
     // Checks run one after the other, so each may use all threads.
-    let threads = check.threads.map_or_else(cores, usize::from);
+    let threads = match turn.length {
+        Length::Brief => 1,
+        Length::Long | Length::Unlimited => check.threads.map_or_else(cores, usize::from),
+    };
     match task.engine {
         Engine::Explore | Engine::ExploreDeep => {
             let limits = Limits { only, threads, ..Limits::default() };
@@ -153,6 +263,8 @@ struct Totals {
     /// The number of checks with each exit code.
     by_code: [u64; 5],
     not_started: u64,
+    /// The checks that were left unfinished because their model had a violation.
+    skipped: u64,
     /// Whether a report was replaced by its summary.
     summarized: bool,
     save_error: Option<CliError>,
@@ -205,6 +317,9 @@ impl Totals {
         if self.not_started > 0 {
             parts.push(format!("{} not started", self.not_started));
         }
+        if self.skipped > 0 {
+            parts.push(format!("{} skipped", self.skipped));
+        }
         if parts.is_empty() {
             parts.push("nothing to check".to_string());
         }
@@ -213,14 +328,16 @@ impl Totals {
             exit::VIOLATED => Tone::Bad,
             _ => Tone::Unsure,
         };
-        let checks: u64 = self.by_code.iter().sum::<u64>() + self.not_started;
+        let checks: u64 = self.by_code.iter().sum::<u64>() + self.not_started + self.skipped;
         page.headline(tone, &format!("{}: {}", quantity(checks, "check"), parts.join(", ")));
         let mut hints = Vec::new();
         if skipped_deep > 0 {
             let skipped = quantity(skipped_deep, "large scenario");
             hints.push(format!("Not checked without --deep: {skipped}."));
         }
-        if self.summarized {
+        if self.skipped > 0 {
+            hints.push("Add --details to finish every check.".to_string());
+        } else if self.summarized {
             hints.push("Add --details for the full reports.".to_string());
         }
         page.block(&hints.join(" "));

@@ -27,6 +27,7 @@ use crate::print::{self, Page, metrics, report};
 use crate::programs::{Programs, plan_path};
 use crate::progress::Watcher;
 use crate::session::{CliError, Session, exit, verdict_code};
+use crate::turn::Length;
 use crate::values::run_argument;
 
 /// Simulates a scenario.
@@ -260,7 +261,9 @@ pub(super) fn run_and_report(
     save_flags: &SaveFlags,
 ) -> Result<(CheckOutput, Summary), CliError> {
     // The runs may still find a violation.
-    if let Some(omission) = model.omitted_fault(request, &campaign.plans) {
+    if let Some(omission) = model.omitted_fault(request, &campaign.plans)
+        && resources.turn.as_ref().is_none_or(|turn| turn.length != Length::Brief)
+    {
         session.eprintln(&format!("warning: this simulation cannot pass, because {omission}"));
     }
     let has_saved_runs =

@@ -40,6 +40,7 @@ mod shards;
 mod summaries;
 mod toy;
 mod toy_variant;
+mod turns;
 mod units;
 
 use std::path::Path;

@@ -68,15 +68,30 @@ impl Rerun {
     pub(crate) fn failing(
         scenario: &AnyScenario,
         plan: &Plan,
-        (seed, run): (u64, u64),
+        streams: (u64, u64),
         goal: &str,
     ) -> Option<(Rerun, Violation)> {
+        let (rerun, violation) = Rerun::execute(scenario, plan, streams, goal);
+        Some((rerun, violation?))
+    }
+
+    /// Like [`Rerun::failing`], but also returns a run that reaches `goal`.
+    pub(crate) fn execute(
+        scenario: &AnyScenario,
+        plan: &Plan,
+        (seed, run): (u64, u64),
+        goal: &str,
+    ) -> (Rerun, Option<Violation>) {
         let later = StallKind::Unknown;
         let mut rerun = Rerun { seed, run, plan: plan.clone(), steps: 0, later };
         let (outcome, journal) = rerun.count(scenario, goal);
         rerun.steps = journal.count;
-        let violation = outcome.violation.filter(|found| found.invariant == goal)?;
-        Some((rerun, violation))
+        (rerun, outcome.violation.filter(|found| found.invariant == goal))
+    }
+
+    /// Estimates the number of steps that [`Rerun::later`] executes.
+    pub(crate) fn later_steps(&self, scenario: &AnyScenario) -> u64 {
+        (self.steps * TIMEOUT_FACTOR).min(scenario.storm.steps)
     }
 
     /// Returns the outcome with ten times the timeout.

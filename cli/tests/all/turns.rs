@@ -1,0 +1,82 @@
+//! `check` reports a violation promptly, whatever the other scenarios and shrinking would cost.
+
+use splitbrain::catalog::{Catalog, Scenarios};
+use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, data, violated};
+
+use super::run_cli;
+
+/// Two nodes return a ball to each other, and count the strokes.
+#[data(Saved)]
+struct Rally {
+    ends_at: u32,
+    fails_at: u32,
+}
+
+const NEVER: u32 = u32::MAX;
+/// More strokes than a first look covers.
+const MANY: u32 = 40_000;
+
+impl Protocol for Rally {
+    type State = u32;
+    type Message = u32;
+    type Timer = Nothing;
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> u32 {
+        if out.me() == NodeId(0) {
+            out.send(NodeId(1), 1);
+        }
+        0
+    }
+
+    fn on_message(&self, last: &mut u32, from: NodeId, stroke: u32, out: &mut Outbox<Self>) {
+        *last = stroke;
+        if stroke < self.ends_at {
+            out.send(from, stroke + 1);
+        }
+    }
+}
+
+fn rally(name: &str, ends_at: u32, fails_at: u32) -> Scenario<Rally> {
+    let short = Invariant::<Rally>::node("short", "The rally is short.", |rally, _, node| {
+        if node.state < rally.fails_at { Ok(()) } else { violated("it is long") }
+    });
+    Scenario::new(name, Rally { ends_at, fails_at }, 2).invariant(short)
+}
+
+fn check(first: Scenario<Rally>, second: Scenario<Rally>, flags: &str) -> (u8, String) {
+    let catalog = Catalog::new().with(Scenarios::new("rally").explore(first).explore(second));
+    let (code, out, _) = run_cli("rally", &catalog, &format!("check rally --no-save {flags}"));
+    (code, out)
+}
+
+#[test]
+fn an_infinite_scenario_does_not_hide_a_later_violation() {
+    let (code, out) = check(rally("endless", NEVER, NEVER), rally("faulty", 5, 3), "");
+    assert_eq!(code, 1, "{out}");
+    assert!(out.contains("2 checks: 1 violated, 1 skipped"), "{out}");
+}
+
+#[test]
+fn a_long_scenario_is_finished_and_keeps_its_place() {
+    let (code, out) = check(rally("long", MANY, NEVER), rally("small", 5, NEVER), "");
+    assert_eq!(code, 0, "{out}");
+    assert!(out.lines().next().is_some_and(|line| line.contains("40,001 states")), "{out}");
+}
+
+#[test]
+fn json_has_every_check_in_order_despite_a_violation() {
+    let run = |flags| check(rally("long", MANY, NEVER), rally("faulty", 5, 3), flags).1;
+    assert!(run("").contains("1 skipped"));
+    let report: serde_json::Value = serde_json::from_str(&run("--json")).expect("JSON");
+    assert_eq!([0, 1].map(|at| report["checks"][at]["exit_code"].as_u64()), [Some(0), Some(1)]);
+}
+
+#[test]
+fn a_long_trace_that_cannot_shrink_spends_the_budget_of_steps() {
+    let catalog = Catalog::new().with(Scenarios::new("rally").simulate(rally("a", NEVER, 2_500)));
+    let (code, out, _) = run_cli("rally", &catalog, "check rally --no-save");
+    assert_eq!(code, 1, "{out}");
+    assert!(out.contains("out of budget"), "{out}");
+}
