@@ -359,6 +359,10 @@ impl Observer for Watcher {
         }
     }
 
+    fn wants_growth_hint(&self) -> bool {
+        !self.turn.as_deref().is_some_and(Turn::was_cut_off)
+    }
+
     fn worked(&mut self, units: u64, _: usize) {
         if let Some(turn) = &self.turn {
             turn.count(units);
