@@ -69,7 +69,7 @@ jobs:
           - packages schema workshop features
           - msrv platforms
           - install wheel full servers systems deep planted
-          - deep-tests benchmarks speed
+          - deep-tests mutants benchmarks speed
           - deep-sizes
           - runtimes workloads languages
           - projects adapters

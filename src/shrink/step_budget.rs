@@ -53,3 +53,24 @@ impl StepBudget {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns whether 1,000 replays at each of these lengths spend the budget.
+    fn is_spent_by(lengths: &[usize]) -> bool {
+        let mut budget = StepBudget { applies: true, spent: 0, length: usize::MAX };
+        lengths.iter().any(|&length| {
+            (0..1_000).for_each(|_| budget.count_replay(length - 1, length));
+            budget.is_spent()
+        })
+    }
+
+    #[test]
+    fn only_a_long_trace_that_hardly_shrinks_spends_the_budget() {
+        assert!(is_spent_by(&[2_000, 1_900]));
+        assert!(!is_spent_by(&[2_000, 1_500, 1_000]));
+        assert!(!is_spent_by(&[200; 200]));
+    }
+}

@@ -1,4 +1,4 @@
-//! `check` reports a violation promptly, whatever the other scenarios and shrinking would cost.
+//! `check` reports a violation promptly, whatever the other scenarios would cost.
 
 use splitbrain::catalog::{Catalog, Scenarios};
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, data, violated};
@@ -14,7 +14,7 @@ struct Rally {
 
 const NEVER: u32 = u32::MAX;
 /// More strokes than a first look covers.
-const MANY: u32 = 40_000;
+const MANY: u32 = 500;
 
 impl Protocol for Rally {
     type State = u32;
@@ -31,6 +31,8 @@ impl Protocol for Rally {
     }
 
     fn on_message(&self, last: &mut u32, from: NodeId, stroke: u32, out: &mut Outbox<Self>) {
+        // Polls count as work, so a short rally stands for a large search.
+        (0..100).for_each(|_| splitbrain::invariants::interrupt::poll_now());
         *last = stroke;
         if stroke < self.ends_at {
             out.send(from, stroke + 1);
@@ -62,7 +64,7 @@ fn an_infinite_scenario_does_not_hide_a_later_violation() {
 fn a_long_scenario_is_finished_and_keeps_its_place() {
     let (code, out) = check(rally("long", MANY, NEVER), rally("small", 5, NEVER), "");
     assert_eq!(code, 0, "{out}");
-    assert!(out.lines().next().is_some_and(|line| line.contains("40,001 states")), "{out}");
+    assert!(out.lines().next().is_some_and(|line| line.contains("501 states")), "{out}");
 }
 
 #[test]
@@ -71,12 +73,4 @@ fn json_has_every_check_in_order_despite_a_violation() {
     assert!(run("").contains("1 skipped"));
     let report: serde_json::Value = serde_json::from_str(&run("--json")).expect("JSON");
     assert_eq!([0, 1].map(|at| report["checks"][at]["exit_code"].as_u64()), [Some(0), Some(1)]);
-}
-
-#[test]
-fn a_long_trace_that_cannot_shrink_spends_the_budget_of_steps() {
-    let catalog = Catalog::new().with(Scenarios::new("rally").simulate(rally("a", NEVER, 2_500)));
-    let (code, out, _) = run_cli("rally", &catalog, "check rally --no-save");
-    assert_eq!(code, 1, "{out}");
-    assert!(out.contains("out of budget"), "{out}");
 }
