@@ -13,7 +13,7 @@ const BRIEF_WORK: u64 = 1_500_000;
 const LONG_WORK: u64 = 100_000_000;
 /// The work between two evaluations of an interrupt. Simulations, monitors and checks of recovery
 /// report no work, but they all poll.
-const POLLS_WORK: u64 = 200;
+const POLLS_WORK: u64 = 100;
 
 /// How much work an attempt may do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

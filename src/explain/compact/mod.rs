@@ -41,6 +41,9 @@ pub struct CompactDiagram {
     observed: Vec<usize>,
     /// The pinned fields that a step left unchanged, each with its number, a name and a value.
     pinned: Vec<(usize, String, String)>,
+    /// Whether the trace is a long run that does not stabilize. Its changes matter more than its
+    /// last state.
+    is_unstable: bool,
     states: Vec<states::FinalState>,
     highlights: Highlights,
     width: usize,
@@ -56,6 +59,7 @@ impl CompactDiagram {
             trace,
             excerpts: Vec::new(),
             kind: None,
+            is_unstable: false,
             pinned: Vec::new(),
             observed,
             states,
@@ -95,8 +99,23 @@ impl CompactDiagram {
         };
         let (mut trace, mut world) = render_with(scenario, steps, invariant, &mut take);
         continuation::append_continuation(scenario, &mut trace, &mut world);
-        let states = states::final_states(scenario, &trace, &world, kind, &observed);
-        CompactDiagram { kind, observed, pinned, states, ..CompactDiagram::from_trace(trace) }
+        let is_unstable = trace.steps.len() > page::SHORT_TRACE
+            && invariant
+                .and_then(|name| scenario.find_invariant(name))
+                .is_some_and(|found| found.is_stability());
+        let states = if is_unstable {
+            Vec::new()
+        } else {
+            states::final_states(scenario, &trace, &world, kind, &observed)
+        };
+        CompactDiagram {
+            kind,
+            observed,
+            pinned,
+            is_unstable,
+            states,
+            ..CompactDiagram::from_trace(trace)
+        }
     }
 
     #[inline]

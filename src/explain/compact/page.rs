@@ -87,12 +87,18 @@ impl Page<'_> {
         self.lanes.up = (0..trace.nodes.len()).map(|node| !trace.down.contains(&node)).collect();
         self.remarks_after(0);
         let mut folds = folds.iter().peekable();
+        let mut times = 1;
         for step in &trace.steps {
             self.lanes.up[step.node] = step.up;
             if let Some(fold) = folds.next_if(|fold| fold.last == step.number) {
                 self.fold(fold);
             } else if folds.peek().is_none_or(|fold| step.number < fold.first) {
-                self.step(step);
+                let is_next_folded = folds.peek().is_some_and(|fold| fold.first == step.number + 1);
+                if self.diagram.is_unstable && !is_next_folded && self.is_repeated(step) {
+                    times += 1;
+                } else {
+                    self.step(step, std::mem::replace(&mut times, 1));
+                }
             }
             self.remarks_after(step.number);
         }
@@ -107,8 +113,26 @@ impl Page<'_> {
         }
     }
 
+    /// Returns whether `step` is a timeout without effects, and the next step is the same.
     #[inline]
-    fn step(&mut self, step: &RenderedStep) {
+    fn is_repeated(&self, step: &RenderedStep) -> bool {
+        let trace = &self.diagram.trace;
+        let is_idle = |step: &RenderedStep| {
+            step.kind == StepKind::Timeout
+                && step.changes.is_empty()
+                && step.sends.is_empty()
+                && step.events.is_empty()
+        };
+        is_idle(step)
+            && trace.remarks_after(step.number).next().is_none()
+            && trace.steps.get(step.number).is_some_and(|next| {
+                is_idle(next) && next.node == step.node && next.subject == step.subject
+            })
+    }
+
+    /// Adds a step that is the last of `times` equal ones.
+    #[inline]
+    fn step(&mut self, step: &RenderedStep, times: usize) {
         let style = match step.kind {
             StepKind::Deliver | StepKind::Action | StepKind::Start => Style::Message,
             StepKind::Timeout | StepKind::Tick => Style::Timer,
@@ -125,7 +149,10 @@ impl Page<'_> {
         if self.describer.is_violating(step) {
             row.put(0, "✗", Style::Fault);
         }
-        let action = (self.lanes.prefix(step) + &self.describer.action(step), style);
+        let mut action = (self.lanes.prefix(step) + &self.describer.action(step), style);
+        if times > 1 {
+            action.0 += &format!(", {times} times");
+        }
         let effects = self.describer.effects(step, &action.0);
         // Pinned fields come last, and must not displace a change.
         let unpinned = effects.partition_point(|effect| effect.rank != Rank::Pinned);
