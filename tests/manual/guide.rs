@@ -83,7 +83,8 @@ mod election {
     fn the_manual_shows_the_advice_for_an_unbounded_election() {
         let mut unbounded = with_crash(None);
         unbounded.timers.clear();
-        let checked = unbounded.check_using(&splitbrain::testing::CheckOptions::new().budget(0.1));
+        let checked =
+            unbounded.check_using(&::splitbrain::testing::CheckOptions::new().budget(0.1));
         let message = crate::golden::panic_message(|| checked.assert_holds());
         assert!(message.contains(&super::blocks("docs/exploration.md", "text")[0]), "{message}");
     }
