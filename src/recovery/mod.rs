@@ -63,7 +63,9 @@ pub(crate) use lookahead::Batching;
 pub(crate) use origins::Origin;
 
 /// The state limit of a search that has a single origin.
-pub(crate) const MAX_STATES: usize = 2_000_000;
+const MAX_STATES: usize = 2_000_000;
+/// The same once a sampled schedule has failed, so that the search could only find a shorter run.
+pub(crate) const SHORTENING_STATES: usize = 1 << 17;
 /// The graph may be infinite, so the search looks for a failing run after this many states, and
 /// again each time it has doubled.
 const FIRST_ANALYSIS: usize = 1 << 15;
@@ -307,21 +309,30 @@ impl<'a> Recovery<'a> {
     /// Returns a short run that does not recover if faults stop in this state. Where there are too
     /// many states to try all runs, it may be a sampled one.
     pub(crate) fn failing_run(&mut self, origin: Origin<'_>) -> Option<FailingRun> {
-        self.failing_run_within(origin, MAX_STATES)
+        self.failing_run_within(origin, SHORTENING_STATES).unwrap_or_else(|Undecided| {
+            self.graph = self.graph.empty_like();
+            self.failing_run_within(origin, MAX_STATES).ok()?
+        })
     }
 
-    fn failing_run_within(&mut self, origin: Origin<'_>, max: usize) -> Option<FailingRun> {
+    /// The error means that the search has not ended, and no sampled schedule fails.
+    fn failing_run_within(
+        &mut self,
+        origin: Origin<'_>,
+        max: usize,
+    ) -> Result<Option<FailingRun>, Undecided> {
         let mut found = self.search_from(self.cases(), origin, max).ok();
         if matches!(found, Some((_, Analysis { lasso: None, .. }))) && !self.flushed_soundly() {
             found = self.search_from(self.cases(), origin, max).ok();
         }
         let Some((fate, Analysis { summary, lasso: Some(lasso), .. })) = found else {
             let is_decided = found.is_some() && self.graph.cut_off.is_none();
-            return if is_decided { None } else { self.sample(origin).ok().flatten() };
+            let sampled = if is_decided { None } else { self.sample(origin).ok().flatten() };
+            return if sampled.is_some() || found.is_some() { Ok(sampled) } else { Err(Undecided) };
         };
         let first = self.graph.parts.initial_key(origin, fate);
         let run = lasso.run(&mut self.graph, &summary, first);
-        Some(self.with_drops(run, origin, fate))
+        Ok(Some(self.with_drops(run, origin, fate)))
     }
 
     /// Samples schedules from a state, and returns one that does not recover.
@@ -356,7 +367,7 @@ impl<'a> Recovery<'a> {
         self.graph = self.graph.empty_like();
         match sampled {
             Ok(None) => Ok(None),
-            Ok(Some(_)) => self.failing_run_within(origin, max).map(Some).ok_or(Undecided),
+            Ok(Some(_)) => self.failing_run_within(origin, max)?.map(Some).ok_or(Undecided),
             Err(_) => match self.search_from(self.cases(), origin, FIRST_ANALYSIS * 2) {
                 Ok((_, Analysis { lasso: Some(_), .. })) => {
                     self.graph = self.graph.empty_like();
@@ -466,7 +477,7 @@ impl SearchState {
     ) -> Result<Option<Violation>, Undecided> {
         let Some(name) = name else { return Ok(None) };
         let Some(mut recovery) = self.recovery(scenario, name) else { return Ok(None) };
-        let run = recovery.sample_failure(Origin::State(self), MAX_STATES)?;
+        let run = recovery.sample_failure(Origin::State(self), SHORTENING_STATES)?;
         Ok(run.map(|run| Violation { invariant: name.to_string(), reason: run.to_string() }))
     }
 

@@ -50,9 +50,13 @@ impl Growth {
         }
     }
 
+    /// Returns whether a value in a node or in a message grows.
+    pub(crate) fn has_growing_value(&self) -> bool {
+        self.fields.values().any(grows)
+    }
+
     /// Describes what grows. A field that grows at several nodes is listed for the first.
     pub(crate) fn growing(&self, scenario: &AnyScenario) -> Vec<String> {
-        let grows = |maxima: &Maxima| maxima.is_sorted_by(|one, next| one < next);
         let mut fields =
             Vec::from_iter(self.fields.iter().filter(|entry| grows(entry.1)).map(|entry| entry.0));
         fields.dedup_by_key(|(field, _)| field.clone());
@@ -76,6 +80,10 @@ impl Growth {
         });
         fields.into_iter().map(describe).chain(piles).collect()
     }
+}
+
+fn grows(maxima: &Maxima) -> bool {
+    maxima.is_sorted_by(|one, next| one < next)
 }
 
 /// Says that the first few of these things keep growing.

@@ -57,6 +57,11 @@ impl TestObserver {
         }
     }
 
+    /// Sets the name with which progress is shown.
+    pub(super) fn rename(&mut self, name: &str) {
+        self.status.name = name.to_string();
+    }
+
     /// Returns the memory limit in bytes, which all checks of this process share.
     pub(super) fn memory_limit() -> Option<u64> {
         static ALLOWED: OnceLock<Option<u64>> = OnceLock::new();
@@ -77,7 +82,7 @@ impl Observer for TestObserver {
 
     fn found(&mut self, violation: &str) {
         self.suggests_reduce = false;
-        self.status.name = format!("{}: {violation}; shrinking", self.status.name);
+        self.status.name = format!("{}: {violation}", self.status.name);
         self.shrink_deadline = self.limits.elapsed().checked_add(self.shrink_limit);
     }
 

@@ -1,7 +1,7 @@
 //! Checks the `recovers` and `converges` invariants of a run.
 
 use crate::protocol::{Links, NodeId};
-use crate::recovery::{MAX_STATES, Origin, Recovery, UnfinishedRun};
+use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun};
 use crate::scenario::{Faults, InvariantKind, Scope, Violation};
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
 use crate::simulate::run::{PreparedScenario, Run};
@@ -43,7 +43,7 @@ impl RecoveryCheck {
 /// Returns how many states run number `run` may search for a short counterexample, once a sampled
 /// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
 pub(super) fn state_limit(run: u64) -> usize {
-    if matches!(RunId::of(run), RunId::Timed(_)) { MAX_STATES } else { 2_000 }
+    if matches!(RunId::of(run), RunId::Timed(_)) { SHORTENING_STATES } else { 2_000 }
 }
 
 /// A simulated run that left an invariant undecided.

@@ -13,8 +13,8 @@ use crate::testing::progress::TestObserver;
 const SIZES: [u16; 5] = [1, 2, 3, 4, 6];
 /// A larger bound is tried only if this one does not reach the goals.
 const SUFFICIENT: u16 = 3;
-/// The steps of a depth bound, for each unit of its size.
-const DEPTH_UNIT: u32 = 8;
+/// The steps of a depth bound, for each unit of its size. Most bugs need more than ten.
+const DEPTH_UNIT: u32 = 24;
 
 /// A scenario with more bounds, and a search of it that has ended.
 pub(super) struct Trial {

@@ -62,7 +62,7 @@ impl Driver {
             Driver::Forgeries => "as messages are forged".to_string(),
             Driver::Faults => "as faults repeat".to_string(),
             Driver::OtherSteps => {
-                "without any timeout; Scenario::constraint can bound that".to_string()
+                "without any timeout; Scenario::node_constraint can bound a field".to_string()
             }
         }
     }
@@ -75,6 +75,8 @@ pub(super) struct Diagnosis {
     pub(super) seen: BTreeSet<Driver>,
     /// The kinds that make something grow, each with what grows.
     pub(super) growing: Vec<(Driver, Vec<String>)>,
+    /// Whether a value grows, and not only the number of copies of a message.
+    pub(super) has_growing_value: bool,
 }
 
 pub(super) fn diagnose(scenario: &AnyScenario) -> Diagnosis {
@@ -106,14 +108,14 @@ impl Diagnosis {
         driver: Driver,
     ) -> bool {
         let rng = &mut stream(0, 0, Purpose::Run);
-        let growing = starts
+        let growth = starts
             .iter()
             .filter_map(|start| self.repeat(scenario, start.clone(), &driver, rng))
-            .map(|growth| growth.growing(scenario))
-            .find(|growing| !growing.is_empty());
-        let grows = growing.is_some();
-        self.growing.extend(growing.map(|growing| (driver, growing)));
-        grows
+            .find(|growth| !growth.growing(scenario).is_empty());
+        let Some(growth) = growth else { return false };
+        self.has_growing_value |= growth.has_growing_value();
+        self.growing.push((driver, growth.growing(scenario)));
+        true
     }
 
     /// Takes a step of the driver whenever one is enabled, and one of the other steps if not.

@@ -40,16 +40,17 @@ enum Engine {
 
 /// The shares of the shallow search and the short simulation with which every check begins.
 const OPENING: (u64, u64) = (4, 10);
-/// The turns after that. The last search is the largest, because it repeats the earlier ones.
-const TURNS: [(Engine, u64); 7] = [
+/// The turns after that.
+const TURNS: [(Engine, u64); 6] = [
     (Engine::Searches, 6),
     (Engine::Simulation, 50),
     (Engine::Searches, 24),
     (Engine::Simulation, 80),
     (Engine::Searches, 80),
     (Engine::Simulation, 150),
-    (Engine::Searches, 500),
 ];
+/// The share of the last turn. It is the largest, because a search repeats its earlier turns.
+const LAST_TURN: u64 = 500;
 /// The share of one trial of bounds.
 const TRIAL: u64 = 70;
 
@@ -61,7 +62,7 @@ const PROGRAM_COST: u64 = 100;
 
 impl<P: Saved> Scenario<P> {
     /// Checks the scenario with searches and simulations, which take turns. Start here: it needs no
-    /// bounds, and ends after about half a minute at most.
+    /// bounds, and its budget takes about half a minute.
     ///
     /// - It stops at the first **violation**. A simulated run may have more faults and timeouts than
     ///   the scenario's bounds allow a search, and the report then says so.
@@ -118,15 +119,26 @@ impl<'a> Check<'a> {
         if let Some(violated) = self.take_turns()? {
             return Ok(violated);
         }
-        if !self.main_search().is_too_large()
-            || self.has_costly_steps()
-            || self.observer.limits.reached().is_some()
-        {
+        let Check { scenario, .. } = self;
+        let mut diagnosis = Diagnosis::default();
+        if self.needs_advice() {
+            let interrupt = self.observer.interrupt(Duration::ZERO);
+            diagnosis = interrupt.run(|| diagnose(scenario)).unwrap_or_default();
+        }
+        // No search of an infinite state space ends, and a simulation gets much deeper into it.
+        let is_infinite = diagnosis.has_growing_value && scenario.depth.is_none();
+        let engine = if is_infinite && self.options.simulates {
+            Engine::Simulation
+        } else {
+            Engine::Searches
+        };
+        if let Some(violated) = self.take_turn(engine, LAST_TURN)? {
+            return Ok(violated);
+        }
+        if !self.needs_advice() {
             return Ok(self.summarize(&Diagnosis::default(), None));
         }
-        let Check { scenario, .. } = self;
-        let interrupt = self.observer.interrupt(Duration::ZERO);
-        let diagnosis = interrupt.run(|| diagnose(scenario)).unwrap_or_default();
+        self.observer.rename(&format!("{}, trying bounds", scenario.name));
         let work = self.work(TRIAL);
         let (limits, observer) = (&self.options.limits, &mut self.observer);
         Ok(match (Trials { scenario, timer_type, limits, observer, work }).best(&diagnosis) {
@@ -138,7 +150,7 @@ impl<'a> Check<'a> {
         })
     }
 
-    /// Runs the engines, and returns the result if one finds a violation.
+    /// Takes all turns but the last, and returns the result if one finds a violation.
     fn take_turns(&mut self) -> Result<Option<Checked>, String> {
         let work = self.work(OPENING.0);
         let main = self.searches.last_mut().expect("a search");
@@ -156,17 +168,29 @@ impl<'a> Check<'a> {
         // With Byzantine nodes, a reduced search takes seconds to start, so the simulation goes first.
         let first = usize::from(self.scenario.protocol.byzantine_nodes().is_some());
         for &(engine, share) in &TURNS[first..] {
-            let is_proved = self.main_search().result().evidence.omitted.is_empty()
-                && self.unsearchable().is_empty();
-            if violated.is_some() || is_proved || self.observer.limits.reached().is_some() {
-                break;
+            if violated.is_none() {
+                violated = self.take_turn(engine, share)?;
             }
-            violated = match engine {
-                Engine::Searches => self.search(self.work(share))?,
-                Engine::Simulation => self.simulate(self.work(share), MAX_SEEDS)?,
-            };
         }
         Ok(violated)
+    }
+
+    /// Runs an engine, unless every property is proved or the time is up.
+    fn take_turn(&mut self, engine: Engine, share: u64) -> Result<Option<Checked>, String> {
+        let is_proved = self.main_search().result().evidence.omitted.is_empty()
+            && self.unsearchable().is_empty();
+        match engine {
+            _ if is_proved || self.observer.limits.reached().is_some() => Ok(None),
+            Engine::Searches => self.search(self.work(share)),
+            Engine::Simulation => self.simulate(self.work(share), MAX_SEEDS),
+        }
+    }
+
+    /// Returns whether the search is too large, and there is time to find out why.
+    fn needs_advice(&self) -> bool {
+        self.main_search().is_too_large()
+            && !self.has_costly_steps()
+            && self.observer.limits.reached().is_none()
     }
 
     fn simulate(&mut self, work: u64, seeds: u64) -> Result<Option<Checked>, String> {

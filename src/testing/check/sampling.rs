@@ -1,6 +1,7 @@
 //! The simulation of a check, which continues from turn to turn.
 
 use crate::facts::Note;
+use crate::scenario::InvariantKind;
 use crate::simulate::campaign::simulate;
 use crate::simulate::{Campaign, Sampler, Simulation};
 use crate::system::replay::exceeded_bounds;
@@ -17,10 +18,21 @@ const MAX_STEPS: u64 = 200_000;
 /// The first runs of a seed have the most tail runs, which find most bugs of a small protocol.
 const RUNS_PER_SEED: u64 = 100;
 
-pub(super) struct Sampling {
+/// The distance between the first seeds of two series.
+const SERIES_SEEDS: u64 = 1_000_000;
+
+/// The runs that check one set of properties.
+struct Series {
     scenario: AnyScenario,
     seed: u64,
     next_run: u64,
+    has_runs: bool,
+}
+
+pub(super) struct Sampling {
+    /// The first checks every property. Recovery can cost far more than a run, so a second may check
+    /// the others alone.
+    series: Vec<Series>,
     /// The counts of all turns.
     pub(super) covered: CheckSize,
     /// The omissions of the first campaign that had any.
@@ -37,13 +49,32 @@ impl Sampling {
             config.repeats = Some(config.repeats == Some(true) && !config.named);
         }
         config.steps = config.steps.min(MAX_STEPS);
-        Sampling { scenario, seed, next_run: 0, covered: CheckSize::default(), omitted: Vec::new() }
+        let mut safety = scenario.clone();
+        safety.retain_invariants(|invariant| invariant.kind() != InvariantKind::Recovers);
+        let has_both = (1..scenario.invariants.len()).contains(&safety.invariants.len());
+        let new = |scenario, seed| Series { scenario, seed, next_run: 0, has_runs: false };
+        let mut series = vec![new(scenario, seed)];
+        series.extend(has_both.then(|| new(safety, seed.wrapping_add(SERIES_SEEDS))));
+        Sampling { series, covered: CheckSize::default(), omitted: Vec::new() }
+    }
+
+    fn scenario(&self) -> &AnyScenario {
+        &self.series[0].scenario
     }
 
     pub(super) fn sends_scripts_once(&self) -> bool {
-        !self.scenario.lanes.is_empty()
-            && !self.scenario.storm.generates_requests()
-            && !self.scenario.repeats()
+        let scenario = self.scenario();
+        !scenario.lanes.is_empty() && !scenario.storm.generates_requests() && !scenario.repeats()
+    }
+
+    /// Returns whether a run that checks this property has ended.
+    pub(super) fn has_sampled(&self, property: &str) -> bool {
+        let checks = |series: &Series| series.scenario.property_names().contains(&property);
+        self.series.iter().any(|series| series.has_runs && checks(series))
+    }
+
+    pub(super) fn has_sampled_all(&self) -> bool {
+        self.series[0].has_runs
     }
 
     /// Takes a turn with at most `seeds` seeds, and returns the result of the check if a run fails.
@@ -53,29 +84,31 @@ impl Sampling {
         work: u64,
         seeds: u64,
     ) -> Result<Option<Checked>, String> {
-        let mut turn = SimulationTurn::new(observer, work);
-        let first_run = self.next_run;
-        for _ in 0..seeds {
-            let seed = self.seed.wrapping_add(self.next_run / RUNS_PER_SEED);
-            let first = self.next_run % RUNS_PER_SEED;
-            let campaign = Campaign { first, ..Campaign::new(RUNS_PER_SEED - first, seed) };
-            let simulated =
-                simulate(&self.scenario, &campaign, Sampler::Both, &|_| false, &mut turn)?;
-            self.add(&simulated, turn.is_over());
-            if simulated.failure.is_some() {
-                return Ok(Some(self.violation(&campaign, simulated, observer)));
-            }
-            if simulated.runs < campaign.runs {
-                break;
+        for index in 0..self.series.len() {
+            let mut turn = SimulationTurn::new(observer, work / self.series.len() as u64);
+            for count in 0..seeds {
+                let series = &mut self.series[index];
+                let seed = series.seed.wrapping_add(series.next_run / RUNS_PER_SEED);
+                let first = series.next_run % RUNS_PER_SEED;
+                let campaign = Campaign { first, ..Campaign::new(RUNS_PER_SEED - first, seed) };
+                let simulated =
+                    simulate(&series.scenario, &campaign, Sampler::Both, &|_| false, &mut turn)?;
+                // The next turn repeats an interrupted run, unless that took all of this one.
+                series.next_run += simulated.runs.max(u64::from(count == 0));
+                series.has_runs |= simulated.runs > 0;
+                self.add(&simulated, turn.is_over());
+                if simulated.failure.is_some() {
+                    return Ok(Some(self.violation(&campaign, simulated, observer)));
+                }
+                if simulated.runs < campaign.runs {
+                    break;
+                }
             }
         }
-        // The next turn repeats the interrupted run, unless that took all of this one.
-        self.next_run = self.next_run.max(first_run + 1);
         Ok(None)
     }
 
     fn add(&mut self, simulated: &Simulation, is_turn_over: bool) {
-        self.next_run += simulated.runs;
         self.covered.runs += simulated.runs;
         self.covered.paced_runs += simulated.paced.runs;
         self.covered.tail_runs += simulated.tail.runs;
@@ -100,7 +133,7 @@ impl Sampling {
         observer: &mut TestObserver,
     ) -> Checked {
         let options = SimulationOptions::new(campaign.runs, campaign.seed);
-        let mut checked = from_simulation(&self.scenario, &options, campaign, simulated, observer);
+        let mut checked = from_simulation(self.scenario(), &options, campaign, simulated, observer);
         checked.covered = self.covered;
         checked.preempted = None;
         if let Some((scenario, file)) = &checked.counterexample
@@ -110,8 +143,8 @@ impl Sampling {
         }
         if !checked.facts.exceeded_bounds.is_empty() {
             checked.facts.notes.push(Note::Other(format!(
-                "this run is beyond the bounds of the search ({}); if the protocol may rely on \
-                 them, use CheckOptions::no_simulation",
+                "this trace is beyond the bounds of the search ({}), though another may be within \
+                 them; CheckOptions::no_simulation looks only there",
                 to_strings(&checked.facts.exceeded_bounds).join("; ")
             )));
         }

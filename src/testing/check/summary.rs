@@ -45,6 +45,12 @@ impl Check<'_> {
             }
         }
         evidence.omitted.extend(self.unsearchable());
+        if explored.completed.is_none()
+            && !explored.levels.is_empty()
+            && !evidence.omitted.is_empty()
+        {
+            evidence.covered.insert_str(0, "the rest was searched ");
+        }
         let sampled = self.sampling.covered;
         if self.options.simulates {
             let runs = pluralize(sampled.runs + sampled.paced_runs + sampled.tail_runs, "run");
@@ -67,6 +73,9 @@ impl Check<'_> {
         notes.extend(
             self.sampling.omitted.iter().map(|omission| format!("in simulation, {omission}")),
         );
+        if self.options.simulates && !self.sampling.has_sampled_all() {
+            notes.push("no simulated run with all its checks ended within the budget".to_string());
+        }
         for search in self
             .searches
             .iter()
@@ -82,7 +91,7 @@ impl Check<'_> {
         if let Some(Trial { calls, search, .. }) = trial {
             let explored = search.result();
             notes.push(format!(
-                "add these bounds to the scenario; with them, a trial search {} after {}:\n    {}",
+                "add these bounds, which leave longer runs to the simulation; a trial search with them {} after {}:\n    {}",
                 if explored.verdict.holds() { "passed" } else { "ended without a verdict" },
                 pluralize(explored.states, "state"),
                 calls.join("\n    ")
@@ -95,8 +104,9 @@ impl Check<'_> {
                 facts.growth_hint = main.growth_hint(&mut self.observer, work);
                 notes.extend(facts.growth_hint.clone());
             }
-            let advice = "no bound was found that lets a short search end and reach the goals: try \
-                          fewer nodes or inputs, or raise CheckOptions::budget";
+            let advice = "bounds on timeouts and faults did not let a short search end and reach the \
+                          goals: split the scenario into several, each with fewer nodes, requests or \
+                          kinds of fault, or raise CheckOptions::budget";
             notes.push(advice.to_string());
         }
         facts.notes.extend(notes.into_iter().map(Note::Other));
@@ -104,8 +114,13 @@ impl Check<'_> {
     }
 
     fn properties(&self) -> Vec<(&'static str, PropertyStatus)> {
-        let has_runs = self.sampling.covered.runs > 0;
-        let sampled = if has_runs { PropertyStatus::Sampled } else { PropertyStatus::Unproved };
+        let sampled = |name| {
+            if self.sampling.has_sampled(name) {
+                PropertyStatus::Sampled
+            } else {
+                PropertyStatus::Unproved
+            }
+        };
         let status = |invariant: &AnyInvariant| {
             if !self.lacks_scripts() && self.searches.iter().any(|search| search.proves(invariant))
             {
@@ -113,12 +128,12 @@ impl Check<'_> {
             } else if invariant.kind() == InvariantKind::Temporal {
                 PropertyStatus::Unproved
             } else {
-                sampled
+                sampled(invariant.name)
             }
         };
         let invariants = self.scenario.invariants.iter().map(|one| (one.name, status(one)));
         invariants
-            .chain(self.scenario.storm.progress.iter().map(|goal| (goal.name, sampled)))
+            .chain(self.scenario.storm.progress.iter().map(|goal| (goal.name, sampled(goal.name))))
             .collect()
     }
 }
