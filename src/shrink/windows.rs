@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, fails_from};
-use crate::shrink::search::within_budget_of;
+use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, fails_from, failure};
+use crate::shrink::search::{is_recovery, within_budget_of};
 use crate::shrink::{TraceShrinker, edits};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep, Value};
@@ -72,6 +72,7 @@ fn replace_one(
             if let Some((trace, violation)) =
                 fails_from(&scenario, current, taken, &rest, target, &mut replayer)
                 && trace.len() < shrinker.failing.len()
+                && may_fail(shrinker, &trace)
                 && shrinker.still_fails(&trace)
             {
                 shrinker.accept(trace, violation);
@@ -81,6 +82,14 @@ fn replace_one(
         state.take(&scenario, &shrinker.failing[start].clone(), &mut out);
     }
     false
+}
+
+/// Returns `false` if sampled schedules recover after `trace`. Its own budget may lack the restarts
+/// that the scenario has, and a strict replay takes long to prove that every schedule recovers.
+fn may_fail(shrinker: &TraceShrinker<'_>, trace: &[AnyStep]) -> bool {
+    let (scenario, target) = (&shrinker.scenario, &shrinker.violation);
+    !is_recovery(scenario, &target.invariant)
+        || failure(scenario, &SearchState::after_trace(scenario, trace).0, None, target).is_some()
 }
 
 /// Returns the states within `max_steps` steps of `state`, nearest first, each with a shortest path.

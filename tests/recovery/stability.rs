@@ -143,3 +143,40 @@ fn a_counter_that_grows_after_recovery_is_named() {
         assert_eq!(checked.facts().undecided_runs[0].growing, ["`heard` of n1"]);
     }
 }
+
+/// Counts with an event in each step, so that none is folded, and then alternates between two values.
+#[data(Saved)]
+struct Wanderer;
+
+impl Protocol for Wanderer {
+    type State = u32;
+    type Message = Nothing;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = u32;
+
+    fn start(&self, out: &mut Outbox<Self>) -> u32 {
+        out.set_timer((), 10.ms());
+        0
+    }
+
+    fn on_message(&self, _: &mut u32, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+
+    fn on_timeout(&self, count: &mut u32, (): (), out: &mut Outbox<Self>) {
+        *count = if *count == 90 { 89 } else { *count + 1 };
+        out.emit(*count);
+        out.set_timer((), 10.ms());
+    }
+}
+
+#[test]
+fn the_middle_of_a_long_way_to_the_loop_is_omitted() {
+    let config = RecoveryConfig { timeouts: 200, ..RecoveryConfig::default() };
+    let stable =
+        Invariant::<Wanderer>::stabilizes("top", "It stays at 90.", config, 2.s(), |_, nodes| {
+            if nodes[0].state == 90 { Ok(()) } else { violated("it is lower") }
+        });
+    let checked = Scenario::new("wanderer", Wanderer, 1).invariant(stable).explore();
+    let diagram = checked.diagram().expect("a violation").to_text();
+    assert!(diagram.contains("73 steps not shown") && diagram.lines().count() < 30, "{diagram}");
+}

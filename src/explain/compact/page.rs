@@ -10,12 +10,15 @@ use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::{Style, TextRow};
 use crate::lists::SharedSort;
 use crate::reason_format::escape_controls;
+use crate::scenario::InvariantKind;
 use crate::words::pluralize;
 
 /// The numbers of rows up to which a trace is short, and from which it is long. The shorter a trace,
 /// the more lines a step may take for its effects.
 pub(super) const SHORT_TRACE: usize = 16;
 const LONG_TRACE: usize = 64;
+/// The steps and folds that are kept at each end of a long stretch after faults stop.
+const STRETCH_ENDS: usize = 8;
 /// The room for text below which a page is narrow.
 const NARROW: usize = 55;
 /// The number of effects above which a step does much.
@@ -88,8 +91,10 @@ impl Page<'_> {
         self.remarks_after(0);
         let mut folds = folds.iter().peekable();
         let mut times = 1;
+        let mut stretch = Vec::new();
         for step in &trace.steps {
             self.lanes.up[step.node] = step.up;
+            let rows = self.rows.len();
             if let Some(fold) = folds.next_if(|fold| fold.last == step.number) {
                 self.fold(fold);
             } else if folds.peek().is_none_or(|fold| step.number < fold.first) {
@@ -100,7 +105,31 @@ impl Page<'_> {
                     self.step(step, std::mem::replace(&mut times, 1));
                 }
             }
+            if self.rows.len() > rows {
+                stretch.push((self.rows.len(), step.number));
+            }
+            if trace.remarks_after(step.number).next().is_some() {
+                self.shorten(&std::mem::take(&mut stretch));
+            }
             self.remarks_after(step.number);
+        }
+    }
+
+    /// Omits the middle of a long stretch between two remarks of a run that does not recover. A
+    /// sampled schedule may wander for a thousand steps before it loops. `stretch` has the numbers
+    /// of rows and of steps after each step or fold.
+    #[inline]
+    fn shorten(&mut self, stretch: &[(usize, usize)]) {
+        if self.diagram.kind != Some(InvariantKind::Recovers) || stretch.len() <= LONG_TRACE {
+            return;
+        }
+        let (first_row, first_step) = stretch[STRETCH_ENDS - 1];
+        let (last_row, last_step) = stretch[stretch.len() - STRETCH_ENDS - 1];
+        if self.diagram.trace.remarks.iter().any(|(after, _)| *after < first_step) {
+            let end = self.rows.split_off(last_row);
+            self.rows.truncate(first_row);
+            self.gap(last_step - first_step);
+            self.rows.extend(end);
         }
     }
 
