@@ -141,6 +141,7 @@ impl<P: Protocol> TimerRule<P> {
     }
 }
 
+/// # Describing the bounds
 impl<P: Protocol> Scenario<P> {
     /// Returns the bounds and assumptions of an exploration.
     pub fn exploration_bounds(&self) -> Vec<Assumption> {

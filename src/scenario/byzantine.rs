@@ -12,6 +12,7 @@ use crate::scenario::{
 };
 use crate::shape::simplified_debug;
 
+/// # Byzantine nodes
 impl<P: Protocol> Scenario<P> {
     /// Makes these nodes Byzantine, each with the list of messages that it may send.
     ///

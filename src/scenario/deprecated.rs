@@ -5,7 +5,7 @@ use splitbrain_invariants::InvariantResult;
 use crate::protocol::{InFlightRef, Node, NodeId, Nodes, Protocol, Span, World};
 use crate::scenario::{FaultKinds, Invariant, Scenario, SimulationConfig, To};
 
-/// Deprecated methods.
+/// # Deprecated methods
 impl<P: Protocol> Scenario<P> {
     /// Like [`constraint`](Scenario::constraint), but silently replaces an earlier constraint.
     #[deprecated(since = "0.1.1", note = "use `constraint`")]

@@ -265,6 +265,7 @@ impl<P: Protocol, S: Transitions> Debug for Mapping<P, S> {
     }
 }
 
+/// # Refinement
 impl<P: Protocol> Scenario<P> {
     /// Adds the invariant `refinement`: the scenario implements the specification `spec`.
     ///

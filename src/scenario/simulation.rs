@@ -312,6 +312,7 @@ impl FaultKinds {
     }
 }
 
+/// # Simulated faults
 impl<P: Protocol> Scenario<P> {
     /// Returns the kinds of fault that simulated runs may inject: those given to
     /// [`SimulationConfig::fault_kinds`], or else those that the scenario allows.

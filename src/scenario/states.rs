@@ -7,6 +7,7 @@ use crate::reason_format::DEADLOCK;
 use crate::scenario::invariant::Goal;
 use crate::scenario::{FaultKinds, Invariant, Scenario};
 
+/// # Transition systems
 impl<T: Transitions> Scenario<T> {
     /// Creates a scenario of a transition system. Its simulated runs have no faults: each step is a
     /// random enabled action.

@@ -23,6 +23,7 @@ use crate::scenario::{
     AbstractState, ClaimKind, Claims, FunctionId, Invariant, RefinementKind, Scenario, Scope,
 };
 
+/// # Properties of steps
 impl<T: Transitions> Scenario<T> {
     /// Adds the safety property `[][holds]_vars`: `holds` must return `true` for the states before
     /// and after every step that changes the state. If no step does, the verdict is vacuous.

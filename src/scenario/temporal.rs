@@ -68,6 +68,7 @@ impl<T: Transitions> fmt::Debug for Temporal<'_, T> {
     }
 }
 
+/// # Temporal properties
 impl<T: Transitions> Scenario<T> {
     /// Adds the liveness property `<>holds`: every fair behaviour reaches a state in which `holds`
     /// returns `true`. See [`temporal`](Scenario::temporal) for how it is checked.

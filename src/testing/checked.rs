@@ -107,6 +107,7 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     timed: OnceLock<Option<Box<Checked<P>>>>,
 }
 
+/// # Running one engine
 impl<P: Saved> Scenario<P> {
     /// Explores every reachable state within the scenario's bounds, breadth first, and stops at the
     /// first violation.

@@ -14,6 +14,7 @@ use crate::system::{SearchState, Start};
 /// The maximum length of a walk, for scenarios whose bounds do not end it.
 const MAX_STEPS: usize = 200;
 
+/// # Testing state keys
 impl<P: Saved> Scenario<P> {
     /// Asserts that equal states and messages behave the same, on `walks` random walks. Use it for
     /// types with a custom equality, such as [`Keyed::by`](crate::adapters::Keyed::by): whatever a

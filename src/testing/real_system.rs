@@ -5,6 +5,7 @@ use crate::protocol::Saved;
 use crate::scenario::Scenario;
 use crate::testing::progress::TestObserver;
 
+/// # Testing an implementation
 impl<P: Saved> Scenario<P> {
     /// Checks a log of a real system against the scenario, by searching for a run that explains it
     /// (trace validation): `scenario.check_log(&log).assert_conforms()`.

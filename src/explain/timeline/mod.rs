@@ -111,6 +111,7 @@ impl Row {
     }
 }
 
+/// # Timelines
 impl<P: Protocol> Scenario<P> {
     /// Executes one run of a simulation and returns what happened in it, whether or not it passes.
     /// Runs are numbered from 0, so `println!("{}", scenario.timeline_of_run(1, 0))` shows the first

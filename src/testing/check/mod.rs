@@ -60,6 +60,7 @@ const MAX_SEEDS: u64 = 1_000;
 /// How much more a step costs if it runs a program.
 const PROGRAM_COST: u64 = 100;
 
+/// # The default check
 impl<P: Saved> Scenario<P> {
     /// Checks the scenario with searches and simulations, which take turns. Start here: it needs no
     /// bounds, and its budget takes about half a minute.

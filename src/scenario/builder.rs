@@ -1,0 +1,314 @@
+//! The builder methods of a scenario, in the groups that its documentation shows.
+
+use std::collections::BTreeMap;
+
+use crate::protocol::{InFlightRef, Links, Node, NodeId, Nodes, Protocol, Step, World};
+use crate::scenario::invariant::Goal;
+use crate::scenario::text::intern;
+use crate::scenario::{
+    ClientScript, Clocks, ConstraintPredicate, Faults, InputGuard, Invariant, Scenario,
+    SimulationConfig, StateConstraint, TimerBound, TimerRule, TimingAssumption, To, Waypoint,
+};
+
+/// # The cluster
+impl<P: Protocol> Scenario<P> {
+    /// Creates a scenario of `nodes` nodes on unordered links, without inputs, faults or
+    /// invariants.
+    ///
+    /// # Panics
+    /// If `nodes` is 0 or above 255.
+    pub fn new(name: &str, protocol: P, nodes: usize) -> Scenario<P> {
+        assert!((1..=255).contains(&nodes), "a cluster has 1 to 255 nodes, not {nodes}");
+        Scenario {
+            model: name.to_string(),
+            name: name.to_string(),
+            bug: None,
+            parameters: BTreeMap::new(),
+            protocol,
+            nodes,
+            least_nodes: nodes,
+            names: Vec::new(),
+            links: Links::Unordered,
+            lengths_told: false,
+            timers: Vec::new(),
+            patience: Vec::new(),
+            lanes: Vec::new(),
+            asked_once: false,
+            offered: None,
+            faults: Faults::NONE,
+            may_crash: None,
+            lost_only_when_down: false,
+            clocks: Clocks::none(),
+            invariants: Vec::new(),
+            goals: Vec::new(),
+            depth: None,
+            boundary: None,
+            prefix: None,
+            waypoints: Vec::new(),
+            storm: SimulationConfig::default(),
+        }
+    }
+
+    /// Sets the delivery guarantees of the network. The default is [`Links::Unordered`].
+    pub fn links(mut self, links: Links) -> Self {
+        self.links = links;
+        self
+    }
+
+    /// Names the nodes in traces and diagrams.
+    pub fn names(mut self, names: &[&str]) -> Self {
+        self.names = names.iter().map(|name| intern(name)).collect();
+        self
+    }
+
+    /// Gives nodes clocks, which they read with [`Outbox::now`].
+    pub fn clocks(mut self, clocks: Clocks) -> Self {
+        self.clocks = clocks;
+        self
+    }
+
+    /// Allows the shrinker to reduce the cluster to `min` nodes. By default it keeps all nodes.
+    pub fn shrinks_to(mut self, min: usize) -> Self {
+        self.least_nodes = min.clamp(1, self.nodes);
+        self
+    }
+
+    /// Records a parameter that the scenario was built from, for reports and saved files.
+    pub fn parameter(mut self, name: &str, value: u64) -> Self {
+        self.parameters.insert(name.to_string(), value);
+        self
+    }
+}
+
+/// # Properties
+impl<P: Protocol> Scenario<P> {
+    /// Adds an invariant.
+    #[doc(alias = "property")]
+    pub fn invariant(mut self, invariant: Invariant<P>) -> Self {
+        self.invariants.push(invariant);
+        self
+    }
+
+    /// Adds a goal.
+    pub fn goal(mut self, goal: Goal<P>) -> Self {
+        self.goals.push(goal);
+        self
+    }
+
+    /// Makes exploration record the delay of each timer, for invariants, goals and constraints that
+    /// read it from [`Node::timers`].
+    ///
+    /// By default exploration stores [`Delay::ANY`](crate::settings::Delay::ANY), so states that
+    /// differ only in their delays are merged.
+    pub fn keep_timer_delays(mut self) -> Self {
+        self.lengths_told = true;
+        self
+    }
+}
+
+/// # Clients
+impl<P: Protocol> Scenario<P> {
+    /// Adds a client that sends these inputs in order, each to the given node or to any.
+    ///
+    /// In exploration the client sends each input once. In simulation it starts again after the
+    /// last one, unless [`SimulationConfig::repeats`] is set to `false`.
+    pub fn client(mut self, inputs: impl IntoIterator<Item = (To, P::Input)>) -> Self {
+        // A loop, for the reason that `lists::each` gives.
+        let mut script = ClientScript { inputs: Vec::new() };
+        for input in inputs {
+            script.inputs.push(input);
+        }
+        self.lanes.push(script);
+        self
+    }
+
+    /// Lets a client send an input to a node only while `guard` returns `true`. The guard sees all
+    /// nodes, but no messages. For a failure detector, use [`input_guard_about`](Self::input_guard_about).
+    ///
+    /// # Panics
+    /// If the scenario already has an input guard. Join the conditions with `&&`.
+    #[doc(alias("enabling condition", "precondition"))]
+    #[track_caller]
+    pub fn input_guard(self, guard: fn(&Nodes<P>, NodeId, &P::Input) -> bool) -> Self {
+        self.with_guard(InputGuard::Nodes(guard))
+    }
+
+    /// Like [`input_guard`](Scenario::input_guard), but `guard` sees only the node that the input
+    /// is about, which `subject` returns. This is cheaper to explore.
+    ///
+    /// Use it for a perfect failure detector, whose report on a node is possible only while that
+    /// node is down. Unlike other inputs, its reports continue after faults stop, so liveness may
+    /// depend on them.
+    ///
+    /// # Panics
+    /// If the scenario already has an input guard.
+    #[doc(alias = "failure detector")]
+    #[track_caller]
+    pub fn input_guard_about(
+        self,
+        subject: fn(&P::Input) -> NodeId,
+        guard: fn(&P::Input, &Node<P>) -> bool,
+    ) -> Self {
+        self.with_guard(InputGuard::About(subject, guard))
+    }
+
+    /// Like [`input_guard`](Scenario::input_guard), but `guard` sees the global state, including
+    /// the messages in flight. This is more expensive to explore.
+    ///
+    /// On [set links](Links::Set), every message that was ever sent is in flight.
+    ///
+    /// # Panics
+    /// If the scenario already has an input guard.
+    #[track_caller]
+    pub fn global_input_guard(self, guard: fn(&World<P>, NodeId, &P::Input) -> bool) -> Self {
+        self.with_guard(InputGuard::World(guard))
+    }
+
+    #[track_caller]
+    fn with_guard(mut self, guard: InputGuard<P>) -> Self {
+        assert!(
+            self.offered.is_none(),
+            "the scenario `{}` already has an input guard: join the conditions in one guard, or \
+             set `offered` to `None` to replace it",
+            self.name
+        );
+        self.offered = Some(guard);
+        self
+    }
+}
+
+/// # Faults and timing
+impl<P: Protocol> Scenario<P> {
+    /// Sets the fault budget of exploration. The default is [`Faults::NONE`].
+    ///
+    /// Simulation ignores the numbers. It injects each kind of fault that the budget allows, any
+    /// number of times, unless [`SimulationConfig::fault_kinds`] is set; see
+    /// [`simulated_faults`](Scenario::simulated_faults).
+    pub fn faults(mut self, faults: Faults) -> Self {
+        self.faults = faults;
+        self
+    }
+
+    /// Restricts crashes to these nodes.
+    pub fn may_crash(mut self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
+        self.may_crash = Some(nodes.into_iter().collect());
+        self
+    }
+
+    /// Assumes that only messages to nodes that are down can be lost, as in a network with bounded
+    /// delay. With a budget of drops, the messages to a crashed node can then disappear.
+    ///
+    /// The assumption also applies to simulation, so [`SimulationConfig::fault_kinds`] must not include loss
+    /// or partitions.
+    pub fn lost_only_when_down(mut self) -> Self {
+        self.lost_only_when_down = true;
+        self
+    }
+
+    /// Adds a timing assumption: the timers for which `of` returns `true` do not fire at a node
+    /// while `awaits` returns `true` for that node and some message in flight.
+    ///
+    /// `description` describes the assumption and is printed with every verdict.
+    pub fn timers_wait_for(
+        mut self,
+        description: &str,
+        of: fn(&P::Timer) -> bool,
+        awaits: fn(NodeId, &InFlightRef<'_, P>) -> bool,
+    ) -> Self {
+        self.patience.push(TimingAssumption { sentence: intern(description), of, awaits });
+        self
+    }
+
+    /// Sets the fault and workload settings of simulation.
+    pub fn simulation(mut self, simulation: SimulationConfig<P>) -> Self {
+        self.storm = simulation;
+        self
+    }
+}
+
+/// # Bounds of a search
+impl<P: Protocol> Scenario<P> {
+    /// Bounds how often the timers for which `of` returns `true` fire in exploration. Reports call
+    /// the bound `name`.
+    ///
+    /// Without a bound, a timer that starts a new term makes the state space infinite:
+    /// `.timer("elections", |timer| *timer == Timer::Election, TimerBound::Times(2))`.
+    pub fn timer(mut self, name: &str, of: fn(&P::Timer) -> bool, firing: TimerBound) -> Self {
+        self.timers.push(TimerRule {
+            name: name.to_string(),
+            of: self.countable_timers(of),
+            firing,
+        });
+        self
+    }
+
+    /// Limits exploration to paths of at most `depth` steps.
+    #[doc(alias = "target_max_depth")]
+    pub fn depth(mut self, depth: u32) -> Self {
+        self.depth = Some(depth);
+        self
+    }
+
+    /// Sets the state constraint, like TLC's `CONSTRAINT`. `description` describes it in reports.
+    ///
+    /// A global state for which `predicate` returns `false` is checked against the invariants, but is
+    /// neither counted nor expanded. A simulated run ends in such a state.
+    ///
+    /// # Panics
+    /// If the scenario already has a state constraint. Join the conditions with `&&`.
+    #[doc(alias("state constraint", "within_boundary"))]
+    #[track_caller]
+    pub fn constraint(self, description: &str, predicate: fn(&P, &World<P>) -> bool) -> Self {
+        self.with_constraint(StateConstraint {
+            sentence: intern(description),
+            within: ConstraintPredicate::World(predicate),
+        })
+    }
+
+    /// Like [`constraint`](Scenario::constraint), but `predicate` must hold for each node separately.
+    /// This is cheaper to explore.
+    ///
+    /// A transition system is a single node: `|_, _, node| node.state < 9`.
+    ///
+    /// # Panics
+    /// If the scenario already has a state constraint.
+    #[track_caller]
+    pub fn node_constraint(
+        self,
+        description: &str,
+        predicate: fn(&P, NodeId, &Node<P>) -> bool,
+    ) -> Self {
+        self.with_constraint(StateConstraint {
+            sentence: intern(description),
+            within: ConstraintPredicate::Nodes(predicate),
+        })
+    }
+
+    #[track_caller]
+    fn with_constraint(mut self, constraint: StateConstraint<P>) -> Self {
+        if let Some(StateConstraint { sentence: first, .. }) = self.boundary {
+            panic!(
+                "the scenario `{}` already has the state constraint \"{first}\": join it with \
+                 \"{}\" in one constraint, or set `boundary` to `None` to replace it",
+                self.name, constraint.sentence
+            );
+        }
+        self.boundary = Some(constraint);
+        self
+    }
+
+    /// Starts exploration in the state that `steps` lead to. `name` describes them in reports.
+    pub fn after(mut self, name: &str, steps: Vec<Step<P>>) -> Self {
+        self.prefix = Some((intern(name), steps));
+        self
+    }
+
+    /// Adds a waypoint. Exploration takes a shortest path to a state in which `reached` returns
+    /// `true`, and continues from there.
+    ///
+    /// This can find deep bugs. It skips all other paths, so finding none is inconclusive.
+    pub fn waypoint(mut self, description: &str, reached: fn(&P, &Nodes<P>) -> bool) -> Self {
+        self.waypoints.push(Waypoint { sentence: intern(description), reached });
+        self
+    }
+}
