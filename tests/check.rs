@@ -190,6 +190,23 @@ fn inputs_repeat_only_on_request() {
 }
 
 #[test]
+fn a_prefix_applies_to_the_whole_check() {
+    let asked = Invariant::nodes("asked", "The request comes first.", |_, nodes: &Nodes<Retry>| {
+        require(nodes[0].state.requests > 0 || !nodes[0].timers.is_empty(), "it timed out first")
+    });
+    let request = Step::new(NodeId(0), Act::Input { client: ClientId(0), input: () });
+    let check = |protocol| {
+        let scenario = draft(protocol).invariant(asked.clone());
+        scenario.after("a request", vec![request.clone()]).check_using(&brief())
+    };
+    draft(Retry::Plain).invariant(asked.clone()).check().assert_violates("asked");
+    let checked = check(Retry::Plain);
+    checked.assert_holds();
+    assert_eq!(checked.covered.runs, 0);
+    assert!(failure(&check(Retry::Counting)).contains("`attempts` of client"));
+}
+
+#[test]
 fn what_only_a_simulation_checks_is_no_pass() {
     let progress =
         Goal::<Retry>::nodes("idle", "Nobody waits.", |_, nodes| !nodes[0].state.is_waiting);

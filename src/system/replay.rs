@@ -245,13 +245,8 @@ pub(crate) fn exceeded_bounds(scenario: &AnyScenario, trace: &[AnyStep]) -> Vec<
         state.take(scenario, step, &mut out);
     }
     bounds.extend(scenario.depth.filter(|max| rest.len() > *max as usize).map(|_| Bound::Depth));
-    let follows_prefix = scenario.prefix.iter().all(|(_, steps)| trace.starts_with(steps));
     let mut exceeded = scenario.exploration_bounds();
-    exceeded.retain(|bound| match bound {
-        Assumption::Inputs { .. } => !follows_scripts,
-        Assumption::Prefix { .. } => !follows_prefix,
-        _ => false,
-    });
+    exceeded.retain(|bound| matches!(bound, Assumption::Inputs { .. }) && !follows_scripts);
     exceeded.extend(bounds.into_iter().map(|bound| scenario.assumption(bound)));
     exceeded
 }

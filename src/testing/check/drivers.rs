@@ -62,7 +62,9 @@ impl Driver {
             Driver::Forgeries => "as messages are forged".to_string(),
             Driver::Faults => "as faults repeat".to_string(),
             Driver::OtherSteps => {
-                "without any timeout; Scenario::node_constraint can bound a field".to_string()
+                "without any timeout; Scenario::node_constraint can bound a field, and \
+                 Scenario::constraint the messages"
+                    .to_string()
             }
         }
     }
@@ -81,7 +83,10 @@ pub(super) struct Diagnosis {
 
 pub(super) fn diagnose(scenario: &AnyScenario) -> Diagnosis {
     let scenario = &without_monitors(scenario);
-    let start = |run| SearchState::after_trace(scenario, &walk(scenario, (0, run), run as usize)).0;
+    let start = |run| match &scenario.prefix {
+        Some((_, steps)) => SearchState::after_trace(scenario, steps).0,
+        None => SearchState::after_trace(scenario, &walk(scenario, (0, run), run as usize)).0,
+    };
     let starts = Vec::from_iter((0..STARTS).map(start));
     let mut diagnosis = Diagnosis::default();
     // Every walk takes these steps, so what they cause would be blamed on each other kind.

@@ -20,7 +20,7 @@ use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
 use crate::system::untyped::AnyScenario;
 use crate::testing::Checked;
-use crate::testing::checked::{from_exploration, use_this_machine};
+use crate::testing::checked::use_this_machine;
 use crate::testing::progress::TestObserver;
 
 use advice::Trials;
@@ -71,8 +71,9 @@ impl<P: Saved> Scenario<P> {
     /// - Otherwise it is **inconclusive**. It then says what was proved and what was only sampled,
     ///   what keeps growing, and which bounds let a trial search end.
     ///
-    /// Clients send each scripted input once, unless
-    /// [`SimulationConfig::repeats`](crate::simulate::SimulationConfig::repeats()) asks for more.
+    /// Clients send each scripted input once, unless the [simulation settings](Scenario::simulation)
+    /// have retries, a progress goal, or `repeats(true)` without `fault_kinds`. A scenario with a
+    /// [prefix](Scenario::after) is only searched.
     ///
     /// # Panics
     /// If the scenario is [invalid](Scenario::validate).
@@ -107,6 +108,8 @@ struct Check<'a> {
 impl<'a> Check<'a> {
     fn new(scenario: &'a AnyScenario, mut options: CheckOptions) -> Check<'a> {
         use_this_machine(&mut options.limits);
+        // A simulated run starts in the initial state, which the properties need not allow for.
+        options.simulates &= scenario.prefix.is_none();
         Check {
             scenario,
             observer: TestObserver::with_time_limit(&scenario.name, options.time_limit()),
@@ -127,7 +130,10 @@ impl<'a> Check<'a> {
             diagnosis = interrupt.run(|| diagnose(scenario)).unwrap_or_default();
         }
         // No search of an infinite state space ends, and a simulation gets much deeper into it.
-        let is_infinite = diagnosis.has_growing_value && scenario.depth.is_none();
+        // The walks are too short to meet a wide bound.
+        let has_bounds =
+            scenario.depth.is_some() || scenario.boundary.is_some() || !scenario.timers.is_empty();
+        let is_infinite = diagnosis.has_growing_value && !has_bounds;
         let engine = if is_infinite && self.options.simulates {
             Engine::Simulation
         } else {
@@ -145,7 +151,7 @@ impl<'a> Check<'a> {
         Ok(match (Trials { scenario, timer_type, limits, observer, work }).best(&diagnosis) {
             // A run within narrower bounds is a run of the scenario.
             Some(trial) if trial.search.has_violation() => {
-                from_exploration(&trial.scenario, trial.search.result(), None, observer)
+                trial.search.violation(&trial.scenario, observer)
             }
             trial => self.summarize(&diagnosis, trial),
         })
@@ -157,12 +163,7 @@ impl<'a> Check<'a> {
         let main = self.searches.last_mut().expect("a search");
         main.run_shallow(&mut self.observer, work)?;
         if main.has_violation() {
-            return Ok(Some(from_exploration(
-                self.scenario,
-                main.result(),
-                None,
-                &mut self.observer,
-            )));
+            return Ok(Some(main.violation(self.scenario, &mut self.observer)));
         }
         // Even after a proof, this looks beyond the bounds.
         let mut violated = self.simulate(self.work(OPENING.1), 1)?;
@@ -212,13 +213,7 @@ impl<'a> Check<'a> {
             let search = open.remove(0);
             work -= share - search.run(&mut self.observer, share)?;
             if search.has_violation() {
-                let explored = search.result();
-                return Ok(Some(from_exploration(
-                    self.scenario,
-                    explored,
-                    None,
-                    &mut self.observer,
-                )));
+                return Ok(Some(search.violation(self.scenario, &mut self.observer)));
             }
         }
         Ok(None)

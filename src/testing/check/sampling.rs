@@ -64,7 +64,10 @@ impl Sampling {
 
     pub(super) fn sends_scripts_once(&self) -> bool {
         let scenario = self.scenario();
-        !scenario.lanes.is_empty() && !scenario.storm.generates_requests() && !scenario.repeats()
+        !scenario.lanes.is_empty()
+            && !scenario.storm.generates_requests()
+            && !scenario.repeats()
+            && !scenario.retries()
     }
 
     /// Returns whether a run that checks this property has ended.
@@ -136,10 +139,15 @@ impl Sampling {
         let mut checked = from_simulation(self.scenario(), &options, campaign, simulated, observer);
         checked.covered = self.covered;
         checked.preempted = None;
-        if let Some((scenario, file)) = &checked.counterexample
-            && file.run.is_none()
-        {
-            checked.facts.exceeded_bounds = exceeded_bounds(scenario, &file.steps);
+        match &checked.counterexample {
+            Some((_, file)) if file.run.is_some() => {
+                let note = "a simulated run may have more faults than the bounds allow a search";
+                checked.facts.notes.push(Note::Other(note.to_string()));
+            }
+            Some((scenario, file)) => {
+                checked.facts.exceeded_bounds = exceeded_bounds(scenario, &file.steps);
+            }
+            None => {}
         }
         if !checked.facts.exceeded_bounds.is_empty() {
             checked.facts.notes.push(Note::Other(format!(

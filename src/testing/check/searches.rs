@@ -1,10 +1,12 @@
 //! The searches that prove a scenario's properties.
 
 use crate::explore::{Exploration, ExploreOptions, Limits, reducible_part};
-use crate::facts::StopReason;
+use crate::facts::{Note, StopReason};
 use crate::scenario::InvariantKind;
-use crate::system::untyped::{AnyInvariant, AnyScenario};
+use crate::system::untyped::{AnyAct, AnyInvariant, AnyScenario};
+use crate::testing::Checked;
 use crate::testing::check::turn::SearchTurn;
+use crate::testing::checked::from_exploration;
 use crate::testing::progress::TestObserver;
 use crate::verdict::Omission;
 
@@ -62,7 +64,12 @@ impl Search {
         let is_cut_off = turn.work_left() == 0
             || matches!(explored.searched.facts.stop, Some(StopReason::StateLimit(_)));
         self.has_ended = !is_cut_off || explored.evidence.omitted.is_empty();
-        self.result = Some(explored);
+        // A reduced search may spend its whole turn on preparations.
+        let is_shallower = explored.completed.is_some()
+            && self.result.as_ref().is_some_and(|earlier| earlier.completed > explored.completed);
+        if self.has_ended || !explored.found.is_empty() || !is_shallower {
+            self.result = Some(explored);
+        }
         Ok(turn.work_left())
     }
 
@@ -79,13 +86,26 @@ impl Search {
             .growth_hint
     }
 
-    /// Returns the result of the last turn.
+    /// Returns the result of the turn that got furthest.
     pub(super) fn result(&self) -> &Exploration {
         self.result.as_ref().expect("a search that has had a turn")
     }
 
     pub(super) fn has_violation(&self) -> bool {
         !self.result().found.is_empty()
+    }
+
+    /// Returns the result of the check of `scenario`, in which this search has found a violation.
+    pub(super) fn violation(&self, scenario: &AnyScenario, observer: &mut TestObserver) -> Checked {
+        let mut checked = from_exploration(scenario, self.result(), None, observer);
+        let steps = checked.counterexample.iter().flat_map(|(_, file)| &file.steps);
+        let inputs = steps.filter(|step| matches!(step.act, AnyAct::Input { .. })).count();
+        if inputs > 1 && scenario.waits_without_retries() {
+            let note = "in a search, a client may send its next input before it has an answer; \
+                        Protocol::accepts or Scenario::input_guard makes it wait";
+            checked.facts.notes.push(Note::Other(note.to_string()));
+        }
+        checked
     }
 
     /// Returns whether the search has too many states for its work or its memory.

@@ -73,6 +73,9 @@ impl Check<'_> {
         notes.extend(
             self.sampling.omitted.iter().map(|omission| format!("in simulation, {omission}")),
         );
+        if self.scenario.prefix.is_some() {
+            notes.push("a scenario with a prefix is not simulated".to_string());
+        }
         if self.options.simulates && !self.sampling.has_sampled_all() {
             notes.push("no simulated run with all its checks ended within the budget".to_string());
         }
@@ -91,7 +94,12 @@ impl Check<'_> {
         if let Some(Trial { calls, search, .. }) = trial {
             let explored = search.result();
             notes.push(format!(
-                "add these bounds, which leave longer runs to the simulation; a trial search with them {} after {}:\n    {}",
+                "add these bounds{}; a trial search with them {} after {}:\n    {}",
+                if self.options.simulates {
+                    ", which leave longer runs to the simulation"
+                } else {
+                    ""
+                },
                 if explored.verdict.holds() { "passed" } else { "ended without a verdict" },
                 pluralize(explored.states, "state"),
                 calls.join("\n    ")
