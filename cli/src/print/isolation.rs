@@ -71,8 +71,9 @@ impl IsolationReport {
             row(page, "shown", SHOWN);
             row(page, "not_shown", &not_shown(*keys));
         }
+        let explains_reads = verdict.holds() && level != Isolation::ReadUncommitted;
         let end =
-            if verdict.holds() { ": one order of the commits explains every read" } else { "" };
+            if explains_reads { ": one order of the commits explains every read" } else { "" };
         page.row("covered", &format!("{}{end}", evidence.covered));
         if verdict.holds() {
             row(page, "scope", scope(level));

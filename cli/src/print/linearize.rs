@@ -136,7 +136,7 @@ fn explain(page: &mut Page, analysis: &HistoryReport) {
         page.line(&format!("Nothing{of_key} must be linearized before it."));
     } else {
         let all = if window.linearized.len() == linearized.len() {
-            format!("The longest linearization before it{of_key}:")
+            format!("The longest linearization{of_key} before it:")
         } else {
             format!(
                 "{} can be linearized before it{of_key}. The last of them, in this order:",
