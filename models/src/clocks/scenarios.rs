@@ -123,6 +123,9 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Clocks>, String> {
     if kind == Kind::Broadcast && request.get("crashes") > 0 {
         return Err("members of a broadcast do not fail: set `crashes` to 0".to_string());
     }
+    if kind == Kind::Broadcast && request.get("works") > 0 && !is_simulation(request) {
+        return Err("members of a broadcast have no local events: set `works` to 0".to_string());
+    }
     if kind != Kind::Broadcast && is_simulation(request) && request.get("nodes") != SIMULATED_NODES
     {
         return Err(format!(

@@ -120,7 +120,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
         .clocks(clocks(request, nodes))
         .faults(request.faults())
         .timer("retries", |timer| *timer == Timer::Retry, request.times("retries"))
-        .simulation(simulation(clients));
+        .simulation(simulation(clients).progress(progress(request)));
     for client in 1..=clients {
         let to = To::Node(NodeId(client));
         scenario = scenario.client(workload(request, true).into_iter().map(|input| (to, input)));
@@ -213,7 +213,16 @@ fn simulation(clients: u8) -> SimulationConfig<Lock> {
         .clients(clients, client_request)
         .counts("tokens issued", |event| matches!(event, Event::Issued { .. }))
         .counts("leases run out", |event| matches!(event, Event::Expired(_)))
-        .progress(store_invariants::acquired())
+}
+
+/// Returns the progress goal. A client loses `skew` to its margin, and as much if its clock is ahead.
+fn progress(request: &ScenarioRequest<'_>) -> Goal<Lock> {
+    let mut goal = store_invariants::acquired();
+    if is_simulation(request) && request.get("lease") <= 2 * request.get("skew") {
+        goal.sentence = "A client takes up the lock. These parameters break the assumption that a \
+                         lease is longer than twice the skew.";
+    }
+    goal
 }
 
 /// Returns a simulated client's k-th request, from a repeating cycle.
