@@ -315,6 +315,13 @@ pub(super) fn command_committed<S: StateMachine>() -> Goal<Raft<S>> {
     })
 }
 
+/// Followers learn what is committed. Clients are answered even if they never do.
+pub(super) fn committed_everywhere<S: StateMachine>() -> Goal<Raft<S>> {
+    Goal::<Raft<S>>::nodes("committed-everywhere", "Every server commits an entry.", |_, nodes| {
+        nodes.iter().all(|node| node.state.commit.0 > 0)
+    })
+}
+
 /// A new leader is elected before the old one learns of it.
 pub(super) fn second_leader<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::nodes("second-leader", "Two servers lead, in different terms.", |_, nodes| {

@@ -74,6 +74,8 @@ scenarios! {
         recovery: bool = false,
         /// Whether to check that a leader lasts after faults stop.
         stability: bool = false,
+        /// Whether it is a goal that followers commit.
+        followers_commit: bool = false,
         /// Builds the simulation settings.
         simulation: fn() -> SimulationConfig<Counter> = simulation,
         /// The steps that precede the scenario.
@@ -100,7 +102,7 @@ scenarios! {
     /// One client retries at n0 while another sends a command; no command is applied twice. Two
     /// servers are enough.
     explore "retry" { nodes: 2, turns: [1], commands: 2, retries: 1 }
-        => { goals: &[command_committed, command_twice_in_log] },
+        => { followers_commit: true, goals: &[command_committed, command_twice_in_log] },
     /// An election and a crash. After faults stop, heartbeats keep one leader in office.
     explore "stable" { elections: 1, crashes: 1 } => { stability: true, goals: &[] },
     /// Three elections at any servers and a command at any leader.
@@ -157,6 +159,8 @@ type Counter = Raft<Total>;
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let options = Options { check_quorum: request.get("check-quorum") == 1, ..Options::default() };
     let nodes = request.get("nodes") as usize;
+    // Without heartbeats, only a later command carries the commit index.
+    let followers_commit = Setup::new(request).followers_commit && request.get("commands") > 1;
     Ok(cluster(request, options)?
         .shrinks_to(nodes.min(3))
         .simulation((Setup::new(request).simulation)())
@@ -167,6 +171,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .invariant_if(request.get("check-quorum") == 1, no_unheard_leader())
         .with_prefix(Setup::new(request).prefix.map(prefix))
         .goal(leader_elected())
+        .with_goals(followers_commit.then(invariants::committed_everywhere))
         .with_goals(Setup::new(request).goals.iter().map(|goal| goal())))
 }
 

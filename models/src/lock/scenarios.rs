@@ -198,6 +198,7 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Lock>> {
         (contested && expires, invariants::lease_expired()),
         (passed_on, invariants::waiter_served()),
         (nonzero("writes") && passed_on || duplicated, store_invariants::write_fenced()),
+        (duplicated, store_invariants::write_acknowledged()),
         (nonzero("renews") && (expires || nonzero("ticks")), store_invariants::renewed()),
         (nonzero("reads") && nonzero("writes") && passed_on, store_invariants::handed_over()),
         (crashes(MayCrash::Clients) && contested && expires, invariants::passed_on_after_crash()),

@@ -267,6 +267,13 @@ pub(crate) fn write_fenced<P: UsesStore>() -> Goal<P> {
     })
 }
 
+/// A write completes.
+pub(crate) fn write_acknowledged<P: UsesStore>() -> Goal<P> {
+    Goal::event("write-acknowledged", "A client learns that its write was accepted.", |event| {
+        matches!(P::as_event(event), Some(Event::Wrote))
+    })
+}
+
 /// A renewal extends a lease.
 pub(crate) fn renewed<P: UsesStore>() -> Goal<P> {
     Goal::event("lease-renewed", "A client learns that its lease was renewed.", |event| {
