@@ -18,7 +18,7 @@ use crate::campaign_file::CampaignFile;
 use crate::print::metrics::format_virtual_time;
 use crate::print::{count, format_bytes, format_estimate, format_tries, quantity};
 use crate::session::{CliError, to_stderr};
-use crate::turn::Turn;
+use crate::turn::{Length, Turn};
 
 #[expect(clippy::disallowed_types, reason = "the one clock: limits and progress, never a verdict")]
 type Clock = std::time::Instant;
@@ -303,7 +303,8 @@ impl Watcher {
 
 impl Observer for Watcher {
     fn threads(&self) -> usize {
-        self.threads
+        let is_brief = self.turn.as_ref().is_some_and(|turn| turn.length == Length::Brief);
+        if is_brief { 1 } else { self.threads }
     }
 
     /// Shows a violation at once, because shrinking it may take a while.
@@ -353,9 +354,8 @@ impl Observer for Watcher {
     fn interrupt(&self, grace: Duration) -> Interrupt {
         let limits = self.limits.interrupt(grace);
         match &self.turn {
-            // Work with a grace period records a failure, and may outlast the turn.
-            Some(turn) if grace.is_zero() => Arc::clone(turn).interrupt(limits),
-            Some(_) | None => limits,
+            Some(turn) => Arc::clone(turn).interrupt(limits, grace),
+            None => limits,
         }
     }
 

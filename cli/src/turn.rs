@@ -3,12 +3,13 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
 
 use splitbrain::engine::Interrupt;
 use splitbrain::invariants::interrupt::poll_now;
 
 /// The work of a first look, in transitions of a search. It takes about a tenth of a second.
-const BRIEF_WORK: u64 = 1_500_000;
+const BRIEF_WORK: u64 = 2_000_000;
 /// The work after which a search lets the other checks go first. It takes several seconds.
 const LONG_WORK: u64 = 100_000_000;
 /// The work between two evaluations of an interrupt. Simulations, monitors and checks of recovery
@@ -72,14 +73,15 @@ impl Turn {
         self.was_cut_off.load(Relaxed)
     }
 
-    /// Returns an interrupt that fires with `limits`, and at the end of a brief turn.
-    pub(crate) fn interrupt(self: Arc<Turn>, limits: Interrupt) -> Interrupt {
+    /// Returns an interrupt that fires with `limits`, and counts the polls of a brief turn. Work with
+    /// a `grace` period is not abandoned: it records a failure, or stops at its next progress report.
+    pub(crate) fn interrupt(self: Arc<Turn>, limits: Interrupt, grace: Duration) -> Interrupt {
         if self.length != Length::Brief {
             return limits;
         }
         Interrupt::when(move || {
             self.count(POLLS_WORK);
-            limits.reason().or_else(|| self.stop())
+            limits.reason().or_else(|| if grace.is_zero() { self.stop() } else { None })
         })
     }
 }
