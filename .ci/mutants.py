@@ -52,7 +52,7 @@ def mutate(source: str, mutants: Mutants) -> str:
         insertions.append((end, -start, -number, f" }}{right}"))
     for at, *_, text in sorted(insertions, reverse=True):
         source = source[:at] + text + source[at:]
-    return source + SWITCH
+    return "#![allow(unused_parens)] " + source + SWITCH
 
 
 def build(table: str, program: str) -> None:
