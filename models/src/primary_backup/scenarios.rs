@@ -89,7 +89,8 @@ scenarios! {
     /// Like `storm`, with four servers and a primary that waits only for the first backup.
     simulate "storm-semi" { mode: 1, backups: 2, spares: 1, crashes: 1, restarts: 1 },
     /// Like `storm`, but the primary waits for no backup.
-    simulate "storm-async" { mode: 2, backups: 2, crashes: 1, restarts: 1 },
+    simulate "storm-async" { mode: 2, backups: 2, crashes: 1, restarts: 1 }
+        => { simulation: async_simulation },
     /// Three servers with varied clients: update-heavy, query-heavy, and some that do not wait for
     /// answers.
     simulate "storm-mixed" { backups: 1, spares: 1, crashes: 1, restarts: 1 }
@@ -170,6 +171,17 @@ fn mixed_simulation() -> SimulationConfig<PrimaryBackup> {
             "update" => Input::Update(request),
             _ => Input::Query(request),
         };
+        Some((To::Any, input))
+    })
+}
+
+/// Simulation settings in which busy clients mostly query. An asynchronous primary never slows them
+/// down, and the check of recovery runs out of memory if a backup lacks thousands of updates.
+fn async_simulation() -> SimulationConfig<PrimaryBackup> {
+    simulation().clients(3, |_, client, k| {
+        let request = Request { client, serial: Serial(k) };
+        let period = if k < 100 { 2 } else { 50 };
+        let input = if k % period == 0 { Input::Update(request) } else { Input::Query(request) };
         Some((To::Any, input))
     })
 }
