@@ -8,13 +8,15 @@ use std::time::Duration;
 use splitbrain::engine::Interrupt;
 use splitbrain::invariants::interrupt::poll_now;
 
-/// The work of a first look, in transitions of a search. It takes about a tenth of a second.
+/// The work of a first look, in transitions of a search. It takes a few tenths of a second.
 const BRIEF_WORK: u64 = 2_000_000;
 /// The work after which a search lets the other checks go first. It takes several seconds.
 const LONG_WORK: u64 = 100_000_000;
 /// The work between two evaluations of an interrupt. Simulations, monitors and checks of recovery
 /// report no work, but they all poll.
 const POLLS_WORK: u64 = 100;
+/// The same in a simulation, whose polls stand for all of its work.
+const SIMULATED_POLLS_WORK: u64 = 300;
 
 /// How much work an attempt may do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -80,7 +82,7 @@ impl Turn {
             return limits;
         }
         Interrupt::when(move || {
-            self.count(POLLS_WORK);
+            self.count(if grace.is_zero() { SIMULATED_POLLS_WORK } else { POLLS_WORK });
             limits.reason().or_else(|| if grace.is_zero() { self.stop() } else { None })
         })
     }
