@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use splitbrain::catalog::Model;
 use splitbrain::engine::{Embeds, SearchState};
 use splitbrain::{NodeId, Outbox, Protocol, Scenario, data};
+use splitbrain_models::election::{self, ElectionModel, Epoch, ring};
 use splitbrain_models::flexible_paxos::FlexiblePaxosModel;
 use splitbrain_models::multi_paxos;
 use splitbrain_models::raft::{
@@ -31,6 +32,7 @@ const ALSO_VIOLATED: &[(&str, &str, &str, &str, Settings<'_>)] = &[
     ("flexible_paxos", "prefix-order", "majority-recovery", "alone", &[]),
     ("flexible_paxos", "linearizability", "majority-recovery", "alone", &[]),
     ("lock", "store-linearizable", "no-fencing", "reads", &[]),
+    ("lock", "leases-agree", "clock-skew", "wide-retry", &[]),
     ("replicated_lock", "store-linearizable", "no-fencing", "reads", &[("servers", 1)]),
     ("crdt", "merge-laws", "merge-sum", "g-counter", &[]),
     ("crdt", "strong-list", "erase-orphans", "sequence", &[]),
@@ -43,6 +45,10 @@ const ALSO_VIOLATED: &[(&str, &str, &str, &str, Settings<'_>)] = &[
         &[("callers", 2), ("crashes", 0), ("restarts", 0)],
     ),
     ("chain", "whole-in-the-end", "no-resend", "return", &[]),
+    ("chain", "repaired-in-the-end", "no-resend", "wide-repair", &[]),
+    ("election", "highest-leads", "bully-false-timeout", "wide-bully", &[]),
+    ("primary_backup", "can-fail-over", "split-brain", "wide", &[]),
+    ("primary_backup", "all-answered", "split-brain", "wide", &[]),
 ];
 
 /// A model's name and one of its invariants.
@@ -110,8 +116,8 @@ fn by_borrowed_bugs() -> Vec<Name> {
     .concat()
 }
 
-/// Returns invariants that fail on behaviour that no bug has: a leader removes entries, or no
-/// server ever starts an election.
+/// Returns invariants that fail on behaviour that no bug has: a leader removes entries, no
+/// server ever starts an election, or a ring holds too many.
 fn by_frozen_nodes() -> Vec<Name> {
     let from = Index(1);
     let rafts = [
@@ -138,6 +144,14 @@ fn by_frozen_nodes() -> Vec<Name> {
     seen.extend(failing(&frozen(&RaftTextbookModel, "election"), &["leader-in-the-end"]));
     seen.extend(failing(&frozen(&RaftModel, "stable"), &["stable-leader"]));
     seen.extend(failing(&frozen(&multi_paxos::MultiPaxosModel, "stable"), &["stable-leader"]));
+    seen.extend(failing(&frozen(&RaftExtensionsModel, "wide-stable"), &["stable-leader"]));
+    let ballots = frozen(&multi_paxos::MultiPaxosModel, "wide-ballots");
+    seen.extend(failing(&ballots, &["can-take-over"]));
+
+    let mut ring = frozen(&ElectionModel, "wide-ring");
+    let member = ring::Member { epoch: Epoch(5), ..ring::Member::default() };
+    ring.protocol.state = election::State::Ring(member);
+    seen.extend(failing(&ring, &["only-called-elections"]));
     seen
 }
 

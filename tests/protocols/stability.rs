@@ -159,12 +159,12 @@ impl<P: Protocol, M: Mutation<P>> Embeds<P> for Mutant<P, M> {
     }
 }
 
-/// Returns a scenario with one election, and the nodes and invariants of the model's `stable`.
+/// Returns a scenario with three nodes, one election, and the invariants of the model's `stable`.
 fn mutant<B: Model, M: Mutation<B::Protocol>>(
     model: &B,
     mutation: M,
 ) -> Scenario<Mutant<B::Protocol, M>> {
-    let original = scenario(model, "stable", None, &[]);
+    let original = scenario(model, "stable", None, &[("nodes", 3)]);
     Scenario::new(&original.model, Mutant(original.protocol, mutation), original.nodes)
         .links(original.links)
         .timer("elections", |_| true, TimerBound::Times(1))

@@ -88,12 +88,31 @@ pub fn leader_after_recovery<S: StateMachine>() -> Invariant<Raft<S>> {
 pub(super) fn stable_leader<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::<Raft<S>>::stabilizes(
         "stable-leader",
-        "Without further faults, some server eventually leads a majority forever.",
+        "Without further faults, one server eventually leads forever, and all others catch up.",
         RecoveryConfig::default(),
         Span::seconds(10),
-        |_, nodes| can_commit(nodes),
+        |_, nodes| check_caught_up(nodes, leader_of_majority(nodes)?),
     )
     .despite_loss()
+}
+
+/// Checks that the leader has committed the entries of its term, and that every running server has
+/// its log and its commit index.
+fn check_caught_up<S: StateMachine>(nodes: &Nodes<Raft<S>>, leader: &State<S>) -> InvariantResult {
+    let (last, last_term) = (leader.log.last(), leader.log.last_term());
+    if last_term == leader.term && leader.commit < last {
+        return violated(format!("the leader has not committed entry {last}"));
+    }
+    for (index, node) in nodes.iter().enumerate().filter(|(_, node)| node.up) {
+        let id = NodeId::at(index);
+        if node.state.log.term_at(last) != Some(last_term) {
+            return violated(format!("{id} lacks entry {last} of the leader"));
+        }
+        if node.state.commit < leader.commit {
+            return violated(format!("{id} has not committed entry {}", leader.commit));
+        }
+    }
+    Ok(())
 }
 
 /// Checks that some server leads a majority.
@@ -320,6 +339,21 @@ pub(super) fn committed_everywhere<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::<Raft<S>>::nodes("committed-everywhere", "Every server commits an entry.", |_, nodes| {
         nodes.iter().all(|node| node.state.commit.0 > 0)
     })
+}
+
+/// A leader answers before it has committed anything in its term, so the answer is from a session.
+pub(super) fn retry_answered<S: StateMachine>() -> Goal<Raft<S>> {
+    Goal::<Raft<S>>::seen(
+        "retry-answered",
+        "A new leader answers the retry of a command that it applied earlier.",
+        |_, observed| {
+            matches!(
+                observed,
+                Observed::Event { event: Event::Replied { .. }, state, .. }
+                    if state.log.term_at(state.commit) != Some(state.term)
+            )
+        },
+    )
 }
 
 /// A new leader is elected before the old one learns of it.

@@ -202,8 +202,7 @@ impl<S: StateMachine> Raft<S> {
             self.advance_commit(state, out);
             self.complete_change(state, out);
         } else if lacks_entries && progress.asked && state.members.include(from) {
-            // This answers a heartbeat: the entries are lost or still in flight. Heartbeats multiply
-            // the states, so only the simulations and the deep `wide-crash` get here.
+            // This answers a heartbeat: the entries are lost or still in flight.
             progress.asked = false;
             send_entries(state, from, out);
         }

@@ -103,8 +103,10 @@ scenarios! {
     /// servers are enough.
     explore "retry" { nodes: 2, turns: [1], commands: 2, retries: 1 }
         => { followers_commit: true, goals: &[command_committed, command_twice_in_log] },
-    /// An election and a crash. After faults stop, heartbeats keep one leader in office.
-    explore "stable" { elections: 1, crashes: 1 } => { stability: true, goals: &[] },
+    /// An election, a command and a crash on two servers. After faults stop, heartbeats keep one
+    /// leader in office, and its follower catches up.
+    explore "stable" { nodes: 2, elections: 1, commands: 1, crashes: 1 }
+        => { stability: true, goals: &[] },
     /// Three elections at any servers and a command at any leader.
     wide "wide" { elections: 3, commands: 1 } => { goals: &[second_leader, command_committed] },
     /// Five servers: two elections, a command and a crash, at any of them.

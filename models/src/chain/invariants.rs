@@ -189,6 +189,26 @@ pub(super) fn whole_in_the_end() -> Invariant<Chain> {
     )
 }
 
+/// The chain recovers even if a crashed server stays down. The last member is never removed.
+pub(super) fn repaired() -> Invariant<Chain> {
+    Invariant::recovers_despite_loss(
+        "repaired-in-the-end",
+        "Without further faults, crashed servers eventually leave the chain and all updates are \
+         clean, unless no member is running.",
+        RecoveryConfig::default(),
+        |_, nodes| {
+            if layout(nodes).chain.iter().all(|member| !nodes[member.server.index()].up) {
+                return Ok(());
+            }
+            if !all_running(nodes) {
+                return violated("the chain waits for a server that has crashed");
+            }
+            check_same_history(nodes)?;
+            check_clean(nodes)
+        },
+    )
+}
+
 fn check_recovered(nodes: &Nodes<Chain>) -> InvariantResult {
     let is_out = |index: &usize| !layout(nodes).contains(NodeId::at(*index)) || !nodes[*index].up;
     if let Some(id) = (1..nodes.len()).find(is_out) {

@@ -56,6 +56,8 @@ scenarios! {
         recovery: bool = false,
         /// Whether to check that every server eventually rejoins the chain.
         rejoins: bool = false,
+        /// Whether to check that the chain recovers without the servers that stay down.
+        repairs: bool = false,
         /// Whether a simulation loses messages and partitions the network.
         lossy: bool = false,
     }
@@ -82,6 +84,8 @@ scenarios! {
         => { quiescence: false },
     /// Any one of three servers fails, restarts and rejoins, while a query goes to any server.
     explore "wide" { apportioned: 1, updates: 1, crashes: 1, restarts: 1 } => { quiescence: false },
+    /// A spare joins one server, and either may fail and stay down.
+    explore "wide-repair" { members: 1, spares: 1, updates: 1, crashes: 1 } => { repairs: true },
     /// Any one server fails, and queries go to any running server.
     deep "craq-crash" { apportioned: 1, queries: 2, crashes: 1 },
     /// A chain of four, of which any two fail, one after the other or at once.
@@ -172,6 +176,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Chain>> {
         (quiescence, invariants::all_clean()),
         (all_restart && (is_simulation(request) || setup.recovery), invariants::recovers()),
         (all_restart && setup.rejoins, invariants::whole_in_the_end()),
+        (setup.repairs, invariants::repaired()),
     ])
 }
 

@@ -33,7 +33,8 @@
 //!
 //! **How it is checked.** A monitor derives the happened-before relation from processes and
 //! messages alone, by keeping each event's set of causes; it reads no clock. Events are numbered
-//! per process for the monitor only.
+//! per process for the monitor only. The default scenarios advance a clock by 1, because a larger
+//! `increment` orders events just as well.
 //!
 //! Not modelled:
 //! - Processes that join and leave, which would add and remove vector entries.

@@ -250,6 +250,31 @@ pub(super) fn passes_once() -> Invariant<Election> {
     )
 }
 
+/// Elections do not cause each other. A search cannot report that as a loop, because epochs grow.
+pub(super) fn only_called_elections(calls: u64) -> Invariant<Election> {
+    Invariant::<Election>::node_capturing(
+        "only-called-elections",
+        "Without crashes, the ring holds no more elections than its clients call.",
+        move |_, id, node| match &node.state {
+            State::Ring(member) if u64::from(member.epoch.0) > calls => violated(format!(
+                "{id} is in epoch {}, but clients call at most {calls}",
+                member.epoch
+            )),
+            _ => Ok(()),
+        },
+    )
+}
+
+/// An election ends at its winner too.
+pub(super) fn leader_calls() -> Goal<Election> {
+    Goal::<Election>::nodes("leader-can-call", "The leader can call an election.", |_, nodes| {
+        nodes.iter().enumerate().any(|(index, node)| {
+            matches!(&node.state, State::Ring(member)
+                if member.leader == Some(NodeId::at(index)) && !member.participant)
+        })
+    })
+}
+
 /// A node is elected.
 pub(super) fn elected() -> Goal<Election> {
     Goal::event("leader-elected", "A node is elected.", |event| matches!(event, Event::Leads(_)))

@@ -40,6 +40,10 @@
 //! **After crashes stop, all live nodes in the bully algorithm agree on one leader**, on every
 //! schedule. This assumes that a timeout implies a crash.
 //!
+//! **One branch is outside the default explorations:** a ring node is asked to announce a leader that
+//! it skips. A node starts a new election when it begins to skip its successor, so the announcement
+//! is outdated by then.
+//!
 //! Not modelled:
 //! - The leader's task, because it does not affect the election.
 //! - The bully's third phase, Ready, which hands out the task.

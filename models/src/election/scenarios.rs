@@ -66,6 +66,8 @@ scenarios! {
         stability: bool = false,
         /// Whether to check which bully node leads, instead of the costlier check that one does.
         rank: bool = false,
+        /// Whether to check that the elections of a ring end.
+        termination: bool = false,
     }
 
     /// The leader crashes, and the next lower node takes over.
@@ -93,6 +95,8 @@ scenarios! {
     /// leader.
     explore "ring-stable" { callers: 3, crashes: 1, order: [3, 2, 1] }
         => { family: Family::Ring, stability: true },
+    /// Two nodes of a ring call two elections each, and no other election is held.
+    explore "wide-ring" { callers: 2, calls: 2 } => { family: Family::Ring, termination: true },
     /// All nodes call an election and choose one of two random ids.
     explore "randomized" { callers: 3 } => { family: Family::Randomized },
     /// Two nodes call two elections each, and choose one of three random ids.
@@ -158,6 +162,11 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
         }
         Algorithm::Randomized { .. } => randomized(scenario, request)?,
     };
+    if Setup::new(request).termination && request.get("crashes") == 0 {
+        scenario = scenario
+            .invariant(invariants::only_called_elections(callers * request.get("calls")))
+            .goal(invariants::leader_calls());
+    }
     Ok(scenario
         .invariant_if(Setup::new(request).stability, invariants::stable_leader())
         .assuming(

@@ -4,7 +4,7 @@ use splitbrain::invariants::Agreement;
 use splitbrain::{Goal, Invariant, NodeId, Observed, Units, violated};
 
 use super::store_invariants::lease_holders;
-use super::{Client, Event, Lock, Stance, State, Token};
+use super::{Client, Event, Lock, SERVICE, Stance, State, Token};
 
 /// A token is issued to one client only.
 pub(super) fn one_holder_per_token() -> Invariant<Lock> {
@@ -35,6 +35,30 @@ pub(super) fn eventually_served() -> Invariant<Lock> {
                 Some(index) => violated(format!("{} waits for the lock", NodeId::at(index))),
                 None => Ok(()),
             }
+        },
+    )
+}
+
+/// Grants and renewals take effect at both ends.
+pub(super) fn leases_agree() -> Invariant<Lock> {
+    Invariant::<Lock>::quiescent(
+        "leases-agree",
+        "When all messages have arrived, the holder's lease ends `skew` ticks before the service's.",
+        |lock, nodes| {
+            if let State::Service(service) = &nodes[SERVICE.index()].state
+                && let Some(lease) = service.lease
+                && nodes[lease.holder.index()].up
+                && let State::Client(client) = &nodes[lease.holder.index()].state
+                && let Stance::Holding { ends, .. } = client.stance
+                && client.token == lease.token
+                && ends + lock.skew != lease.until
+            {
+                return violated(format!(
+                    "the lease ends at tick {ends} for {}, and at tick {} for the service",
+                    lease.holder, lease.until
+                ));
+            }
+            Ok(())
         },
     )
 }

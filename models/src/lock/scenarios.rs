@@ -63,6 +63,8 @@ scenarios! {
     struct Setup {
         /// The nodes that may crash.
         may_crash: MayCrash = MayCrash::Any,
+        /// Whether to check quiescent states.
+        quiescence: bool = false,
     }
 
     /// Two clients with skewed clocks write under leases that expire.
@@ -85,8 +87,14 @@ scenarios! {
     explore "three" { clients: 3, lease: 3, skew: 2, ticks: 3 },
     /// Holders renew, write twice and release, while leases expire and a message arrives twice.
     explore "wide" { renews: 1, writes: 2, releases: 1, duplicates: 1 },
-    /// Holders release the lock and ask again, while a request is retried and a message arrives twice.
-    explore "wide-rounds" { acquires: 2, writes: 0, releases: 1, retries: 1, duplicates: 1, ticks: 0 },
+    /// Holders release the lock and ask again, while a message arrives twice and any node restarts.
+    explore "wide-rounds" {
+        acquires: 2, writes: 0, releases: 1, duplicates: 1, ticks: 0, crashes: 1, restarts: 1,
+    },
+    /// Holders read and write under leases that expire, while any node restarts, even the store.
+    explore "wide-crash" { reads: 1, crashes: 1, restarts: 1 },
+    /// Holders renew, read and write under leases that expire, and a request is retried.
+    explore "wide-retry" { renews: 1, reads: 1, retries: 1 } => { quiescence: true },
     /// Holders write, release and ask again, under leases that may expire.
     deep "rounds" { acquires: 2, releases: 1, ticks: 3 },
     /// Holders renew, write and release while a message arrives twice.
@@ -181,6 +189,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Lock>> {
     if request.get("reads") > 0 {
         all.extend([store_invariants::store_linearizable(), store_invariants::updates_add_up()]);
     }
+    all.extend(Setup::new(request).quiescence.then(invariants::leases_agree));
     all
 }
 

@@ -10,7 +10,7 @@ use splitbrain::{
 };
 
 use super::MultiPaxos;
-use super::state::{Event, Proposal, Slot, Value};
+use super::state::{Event, Proposal, Slot, Timer, Value};
 use crate::parts::ballot::Ballot;
 use crate::parts::machine::{Replies, StateMachine};
 use crate::parts::quorum::QuorumSystem;
@@ -325,6 +325,21 @@ pub(super) fn stable_leader<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
         },
     )
     .despite_loss()
+}
+
+/// Recovery hides a missing timer, as long as one other replica has its own.
+pub(super) fn can_take_over<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
+    Invariant::<MultiPaxos<S>>::node(
+        "can-take-over",
+        "Every running replica that does not lead has its election timer set.",
+        |_, id, node| {
+            let has_timer = node.timers.iter().any(|(timer, _)| *timer == Timer::Election);
+            if node.up && !node.state.leads() && !has_timer {
+                return violated(format!("{id} does not lead, and has no election timer"));
+            }
+            Ok(())
+        },
+    )
 }
 
 /// Some replica leads.

@@ -77,6 +77,8 @@ scenarios! {
         recovery: bool = false,
         /// Whether to check that a leader lasts after faults stop.
         stability: bool = false,
+        /// Whether to check that every replica could take over.
+        timers: bool = false,
         /// Whether the goal is the response to a forwarded command.
         forwards: bool = false,
         /// The steps that precede the scenario.
@@ -112,6 +114,9 @@ scenarios! {
         => { recovery: true, goals: &[answered, taken_over, restarted] },
     /// An election and a crash. After faults stop, heartbeats keep one leader in office.
     explore "stable" { elections: 1, crashes: 1 } => { stability: true, goals: &[] },
+    /// Like `rivals`, but a replica may crash, and n0 leads again with two values to choose from.
+    explore "wide-ballots" { turns: [1, 2, 1], commands: 2, at: [1, 2], crashes: 1 }
+        => { timers: true, prefix: Some(Prefix::Rivals) },
     /// Two candidates and two commands, at any replicas: `deep` with a reduced search.
     wide "wide" { elections: 2, commands: 2 } => { goals: &[answered, second_leader, taken_over] },
     /// Two candidates at any replicas and two commands.
@@ -151,6 +156,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .with_prefix(Setup::new(request).prefix.map(prefix))
         .invariant_if(Setup::new(request).recovery, invariants::eventually_executed())
         .invariant_if(Setup::new(request).stability, invariants::stable_leader())
+        .invariant_if(Setup::new(request).timers, invariants::can_take_over())
         .with_goals(goals(request)))
 }
 

@@ -3,7 +3,7 @@
 use splitbrain::invariants::{Agreement, Durability};
 use splitbrain::{Goal, Invariant, Node, NodeId, Nodes, Observed, RecoveryConfig, violated};
 
-use super::{Event, Input, PrimaryBackup, Request, Server, Service, State};
+use super::{Event, Input, PrimaryBackup, Request, Server, Service, State, Timer};
 use crate::parts::counted::{Counted, Seen, check_durable, check_prefix};
 use crate::parts::view::View;
 
@@ -125,6 +125,45 @@ pub(super) fn recovers() -> Invariant<PrimaryBackup> {
                 }
             }
             if *acknowledged { Ok(()) } else { violated(format!("view {} is open", view.number)) }
+        },
+    )
+}
+
+/// The view service could replace the primary: it would notice a crash, and any backup will do.
+pub(super) fn can_fail_over() -> Invariant<PrimaryBackup> {
+    Invariant::nodes(
+        "can-fail-over",
+        "The view service has a timeout for every server that it considers alive, and every \
+         backup of an acknowledged view has its history.",
+        |_, nodes| {
+            let Service { view, acknowledged, alive } = service(nodes);
+            for (me, server) in servers(nodes) {
+                let has_timer = nodes[0].timers.iter().any(|(timer, _)| *timer == Timer::Dead(me));
+                if alive.contains(&me) && !has_timer {
+                    return violated(format!("the view service would not notice a crash of {me}"));
+                }
+                let has_history = server.view == *view && server.ready;
+                if *acknowledged && view.backups.contains(&me) && !has_history {
+                    return violated(format!("{me} lacks the history of view {}", view.number));
+                }
+            }
+            Ok(())
+        },
+    )
+}
+
+/// No update is left waiting.
+pub(super) fn all_answered() -> Invariant<PrimaryBackup> {
+    Invariant::quiescent(
+        "all-answered",
+        "When no messages are in flight and no server has crashed, no update waits at the primary.",
+        |_, nodes| {
+            let id = service(nodes).view.primary;
+            let primary = server(&nodes[id.index()]);
+            match primary.history.after(primary.answered).first() {
+                Some(update) => violated(format!("{id} has not answered {update}")),
+                None => Ok(()),
+            }
         },
     )
 }

@@ -52,6 +52,8 @@ scenarios! {
         recovery: bool = false,
         /// Whether the first client sends its update twice.
         retry: bool = false,
+        /// Whether to check that updates are answered, and that a failover stays possible.
+        availability: bool = false,
         /// Builds the simulation settings.
         simulation: fn() -> SimulationConfig<PrimaryBackup> = simulation,
     }
@@ -77,7 +79,11 @@ scenarios! {
     /// A server crashes and restarts before it is suspected, and the system recovers.
     explore "reboot" { crashes: 1, restarts: 1 } => { recovery: true },
     /// A backup joins, a server is suspected, messages are resent, and the client retries.
-    explore "wide" { backups: 0, spares: 1, updates: 1, suspicions: 1, repeats: 1 } => { retry: true },
+    explore "wide" { backups: 0, spares: 1, updates: 1, suspicions: 1, repeats: 1 }
+        => { retry: true, availability: true },
+    /// Two backups join a lone primary during an update, and a server is suspected.
+    explore "wide-two" { backups: 0, spares: 2, updates: 1, queries: 0, suspicions: 1 }
+        => { availability: true },
     /// Two backups, two suspicions, and a server that rejoins as a backup.
     deep "deep" { backups: 2, suspicions: 2, repeats: 1 },
     /// Like `deep`, but the primary waits only for the first backup.
@@ -113,6 +119,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PrimaryBackup>, Strin
     let one_primary = invariants::one_primary(&protocol);
     let waits_for_backup = protocol.mode != Mode::Asynchronous;
     let recovery = is_simulation(request) || Setup::new(request).recovery;
+    let availability = Setup::new(request).availability;
     let mut scripts = counted::scripts(request, Input::Update, Input::Query);
     if Setup::new(request).retry && request.get("updates") > 0 {
         scripts[0].extend_from_within(..);
@@ -130,6 +137,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PrimaryBackup>, Strin
         .invariant_if(waits_for_backup, invariants::durability())
         .invariant_if(waits_for_backup, counted::linearizability())
         .invariant_if(recovery, invariants::recovers())
+        .invariant_if(availability, invariants::can_fail_over())
+        .invariant_if(availability && request.get("crashes") == 0, invariants::all_answered())
         .assuming(request.crashed_nodes_restart(), &["recovers"], "crashed servers restart")
         .with_goals(goals(request)))
 }

@@ -14,7 +14,8 @@
 //! the rules, so `splitbrain check-log` can check each line of its log. The tests from `splitbrain
 //! gen-tests` apply to it too, whatever its own leader would send.
 //!
-//! A command is any text. With `noop`, a new leader appends the empty one (§8).
+//! A command is any text. With `noop`, a new leader appends the empty one (§8). The default
+//! scenarios leave that out, because it is like any other command.
 //!
 //! In a log, a leader may also step down in its own term, as with CheckQuorum: on an election timeout
 //! it becomes a follower, or at once a candidate of the next term. Exploration and simulation do not

@@ -54,6 +54,10 @@
 //! a server that refuses votes, steps down or transfers leadership must not prevent that. This is
 //! not checked with leases, because the recovery check does not define how clocks advance.
 //!
+//! **Two branches are outside the default explorations.** A follower confirms a second round before
+//! the first has a majority only in a cluster of four or more. A membership change ends a lease, but
+//! no scenario has both, so only the tests of `raft_membership` reach that.
+//!
 //! Not modelled:
 //! - Membership changes: the cluster is fixed.
 //! - Reads at followers: they would ask the leader for its commit index.

@@ -13,7 +13,10 @@ use super::invariants::{
 };
 use super::reads::{Reads, Round};
 use crate::bugs::EXTENSIONS as BUGS;
-use crate::invariants::{command_committed, leader_after_recovery, leader_elected, second_leader};
+use crate::invariants::{
+    command_committed, leader_after_recovery, leader_elected, retry_answered, second_leader,
+    stable_leader,
+};
 use crate::log::{Entry, Index, Payload};
 use crate::parts::machine::{Add, Request, Serial, Total};
 use crate::scenarios::{
@@ -90,6 +93,8 @@ scenarios! {
     struct Setup {
         /// Whether to check recovery after faults stop.
         recovery: bool = false,
+        /// Whether to check that a leader lasts after faults stop.
+        stability: bool = false,
         /// Whether one more client reads from any server.
         reads_anywhere: bool = false,
         /// The steps that precede the scenario.
@@ -137,6 +142,23 @@ scenarios! {
     explore "wide-recovery" {
         nodes: 2, pre-vote: 1, elections: 3, noop: 0, commands: 1, crashes: 1,
     } => { recovery: true, goals: &[leader_elected, command_committed] },
+    /// With PreVote and CheckQuorum, one of three servers stays leader after faults stop.
+    explore "wide-stable" { pre-vote: 1, check-quorum: 1, elections: 1, noop: 0 }
+        => { stability: true, goals: &[leader_elected] },
+    /// A single server is a majority: it commits, confirms reads and passes CheckQuorum alone.
+    explore "wide-alone" { nodes: 1, check-quorum: 1, commands: 1, reads: [1] }
+        => { goals: &[command_committed, read_answered] },
+    /// Two reads overlap with a command, and a heartbeat repeats their round.
+    explore "wide-reads" { nodes: 2, turns: [1], commands: 1, reads: [1, 1], heartbeats: 1 }
+        => { goals: &[command_committed, read_answered] },
+    /// A heartbeat renews a lease, and a transfer ends it, so that a read goes through the log.
+    explore "wide-lease" {
+        nodes: 2, turns: [1], reads: [1], by: 2, ticks: 1, transfer: [2], heartbeats: 1,
+    } => { goals: &[read_answered, transfer_completed] },
+    /// A client retries at a new leader, whose session may be in a snapshot that survived a crash.
+    explore "wide-retry" {
+        nodes: 2, noop: 0, commands: 1, retries: 1, compact: 1, crashes: 1,
+    } => { goals: &[retry_answered] },
     /// Like `lease`, with a crash.
     deep "deep-lease" {
         turns: [1, 2], commands: 1, at: [2], reads: [1, 1], by: 2, ticks: 3, crashes: 1,
@@ -232,6 +254,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .invariant_if(silence_means_block(request), invariants::mutual_block())
         .invariant_if(request.get("check-quorum") == 1, invariants::no_unheard_leader())
         .invariant_if(Setup::new(request).recovery, leader_after_recovery())
+        .invariant_if(Setup::new(request).stability && !has_leases(request), stable_leader())
         .with_prefix(Setup::new(request).prefix.map(|kind| prefix(kind, request)))
         .with_goals(goals(request));
     with_readers_and_operator(scenario, request)
