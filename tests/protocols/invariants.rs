@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use splitbrain::catalog::Model;
 use splitbrain::engine::{Embeds, SearchState};
-use splitbrain::{NodeId, Outbox, Protocol, Scenario, data};
+use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, data};
 use splitbrain_models::election::{self, ElectionModel, Epoch, ring};
 use splitbrain_models::flexible_paxos::FlexiblePaxosModel;
 use splitbrain_models::multi_paxos;
@@ -13,6 +13,7 @@ use splitbrain_models::raft::{
 };
 use splitbrain_models::raft_textbook::RaftTextbookModel;
 use splitbrain_models::replicated_lock::{self, ReplicatedLockModel};
+use splitbrain_models::swim::{Standing, SwimModel};
 
 use super::common::{Settings, only, scenario};
 use crate::catalog;
@@ -117,7 +118,7 @@ fn by_borrowed_bugs() -> Vec<Name> {
 }
 
 /// Returns invariants that fail on behaviour that no bug has: a leader removes entries, no
-/// server ever starts an election, or a ring holds too many.
+/// server ever starts an election, a ring holds too many, or a member restarts as an outsider.
 fn by_frozen_nodes() -> Vec<Name> {
     let from = Index(1);
     let rafts = [
@@ -152,6 +153,12 @@ fn by_frozen_nodes() -> Vec<Name> {
     let member = ring::Member { epoch: Epoch(5), ..ring::Member::default() };
     ring.protocol.state = election::State::Ring(member);
     seen.extend(failing(&ring, &["only-called-elections"]));
+
+    let mut swim = frozen(&SwimModel, "wide-pair");
+    swim.faults = Faults { crashes: 1, restarts: 1, ..swim.faults };
+    assert!(failing(&swim, &["membership-survives"]).is_empty(), "it restarts as a member");
+    swim.protocol.restarted.standing = Standing::Outside;
+    seen.extend(failing(&swim, &["membership-survives"]));
     seen
 }
 
@@ -171,8 +178,9 @@ fn failing<P: Protocol>(scenario: &Scenario<P>, invariants: &[&str]) -> Vec<Name
 fn frozen<M: Model>(model: &M, name: &str) -> Scenario<Frozen<M::Protocol>> {
     let original = scenario(model, name, None, &[]);
     let state = SearchState::first(&original).world.nodes[0].state.clone();
-    let mut frozen =
-        Scenario::new(name, Frozen { inner: original.protocol, state, event: None }, 1);
+    let protocol =
+        Frozen { inner: original.protocol, restarted: state.clone(), state, event: None };
+    let mut frozen = Scenario::new(name, protocol, 1);
     frozen.model = original.model;
     frozen.with_invariants(original.invariants.into_iter().map(|inner| inner.seen_through()))
 }
@@ -182,6 +190,8 @@ fn frozen<M: Model>(model: &M, name: &str) -> Scenario<Frozen<M::Protocol>> {
 struct Frozen<P: Protocol> {
     inner: P,
     state: P::State,
+    /// The state after a crash.
+    restarted: P::State,
     event: Option<P::Event>,
 }
 
@@ -197,6 +207,10 @@ impl<P: Protocol> Protocol for Frozen<P> {
             out.emit(event.clone());
         }
         self.state.clone()
+    }
+
+    fn restart(&self, _: &P::State, _: &mut Outbox<Self>) -> P::State {
+        self.restarted.clone()
     }
 
     fn on_message(&self, _: &mut P::State, _: NodeId, (): (), _: &mut Outbox<Self>) {}

@@ -1,5 +1,7 @@
 //! The invariants and goals of the group.
 
+use std::collections::BTreeSet;
+
 use splitbrain::invariants::Monotonic;
 use splitbrain::{
     Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig, Span, Units,
@@ -137,6 +139,29 @@ pub(super) fn own_incarnation() -> Invariant<Swim> {
                 || known_too_high(&node.state, changed, mine)
         })
     })
+}
+
+/// Convergence takes each node's word for whether it is a member, so that needs its own check.
+pub(super) fn membership_survives() -> Invariant<Swim> {
+    Invariant::<Swim>::history(
+        "membership-survives",
+        "A node is a member after a restart exactly if it was one when it crashed.",
+        BTreeSet::<NodeId>::new(),
+        |crashed_members, observed| match *observed {
+            Observed::Crash { node, state } if state.is_member() => {
+                crashed_members.insert(node);
+                Ok(())
+            }
+            Observed::Restart { node, state, .. } => {
+                match (crashed_members.remove(&node), state.is_member()) {
+                    (true, false) => violated(format!("{node} has left the group by restarting")),
+                    (false, true) => violated(format!("{node} has joined the group by restarting")),
+                    _ => Ok(()),
+                }
+            }
+            _ => Ok(()),
+        },
+    )
 }
 
 /// Accuracy, under the timing assumption.

@@ -71,6 +71,8 @@ scenarios! {
         faults: FaultKinds = FaultKinds::ALL,
         /// Whether n3 keeps leaving and joining in a simulation.
         churn: bool = false,
+        /// Whether to check that a restart keeps a node inside or outside the group.
+        membership: bool = false,
         /// The goals.
         goals: &'static [fn() -> Goal<Swim>] = &[all_alive_again],
     }
@@ -100,6 +102,9 @@ scenarios! {
     } => { goals: &[acked_through_relay] },
     /// n2 joins late, no probe times out early, and nobody is declared dead.
     explore "wide" { patience: 1, outside: 1, inputs: 1, turns: [1, 1, 1, 1, 1, 1] },
+    /// In a group of two, n1 leaves, rejoins and restarts in any order, and n0 has no relay.
+    explore "wide-pair" { nodes: 2, inputs: 2, crashes: 1, restarts: 1, turns: [1, 1] }
+        => { membership: true },
     /// n1 is declared dead twice, though it refutes the first time.
     deep "buried" { turns: [1, 1, 1, 1, 1, 1, 1, 1, 1], suspicion: 0 }
         => { goals: &[refutation_received] },
@@ -181,6 +186,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
     };
     Ok(scenario
         .with_invariants(invariants::with_convergence(assumes_timing, convergence))
+        .invariant_if(Setup::new(request).membership, invariants::membership_survives())
         .assuming(
             request.get("cut") == 0 || relays_suffice,
             &["views-converge", "no-false-death"],

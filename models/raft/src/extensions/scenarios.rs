@@ -97,6 +97,8 @@ scenarios! {
         stability: bool = false,
         /// Whether one more client reads from any server.
         reads_anywhere: bool = false,
+        /// Whether it is a goal that a later leader answers a retry.
+        late_retry: bool = false,
         /// The steps that precede the scenario.
         prefix: Option<Prefix> = None,
         /// The goals. If there are none, they depend on how reads are served.
@@ -154,11 +156,11 @@ scenarios! {
     /// A heartbeat renews a lease, and a transfer ends it, so that a read goes through the log.
     explore "wide-lease" {
         nodes: 2, turns: [1], reads: [1], by: 2, ticks: 1, transfer: [2], heartbeats: 1,
-    } => { goals: &[read_answered, transfer_completed] },
+    } => { goals: &[read_answered, command_committed] },
     /// A client retries at a new leader, whose session may be in a snapshot that survived a crash.
     explore "wide-retry" {
         nodes: 2, noop: 0, commands: 1, retries: 1, compact: 1, crashes: 1,
-    } => { goals: &[retry_answered] },
+    } => { late_retry: true, goals: &[command_committed] },
     /// Like `lease`, with a crash.
     deep "deep-lease" {
         turns: [1, 2], commands: 1, at: [2], reads: [1, 1], by: 2, ticks: 3, crashes: 1,
@@ -242,6 +244,16 @@ fn silence_means_block(request: &ScenarioRequest<'_>) -> bool {
     request.get("pre-vote") == 1 && request.get("set-links") == 0 && (has_few_faults || is_sought)
 }
 
+/// Returns whether a leader must be able to restart from a snapshot, lead again and get a retry.
+fn expects_late_retry(request: &ScenarioRequest<'_>) -> bool {
+    Setup::new(request).late_retry
+        && ["commands", "retries", "crashes"].iter().all(|name| request.get(name) > 0)
+        && ["nodes", "elections"].iter().all(|name| request.get(name) > 1)
+        && request.get("compact") == 1
+        && request.list("turns").is_empty()
+        && !has_leases(request)
+}
+
 /// Builds the requested scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = request.get("nodes") as usize;
@@ -256,6 +268,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .invariant_if(Setup::new(request).recovery, leader_after_recovery())
         .invariant_if(Setup::new(request).stability && !has_leases(request), stable_leader())
         .with_prefix(Setup::new(request).prefix.map(|kind| prefix(kind, request)))
+        .with_goals(expects_late_retry(request).then(retry_answered))
         .with_goals(goals(request));
     with_readers_and_operator(scenario, request)
 }
