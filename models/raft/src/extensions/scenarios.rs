@@ -149,7 +149,7 @@ scenarios! {
         => { stability: true, goals: &[leader_elected] },
     /// A single server is a majority: it commits, confirms reads and passes CheckQuorum alone.
     explore "wide-alone" { nodes: 1, check-quorum: 1, commands: 1, reads: [1] }
-        => { goals: &[command_committed, read_answered] },
+        => { stability: true, goals: &[command_committed, read_answered] },
     /// Two reads overlap with a command, and a heartbeat repeats their round.
     explore "wide-reads" { nodes: 2, turns: [1], commands: 1, reads: [1, 1], heartbeats: 1 }
         => { goals: &[command_committed, read_answered] },
@@ -257,6 +257,10 @@ fn expects_late_retry(request: &ScenarioRequest<'_>) -> bool {
 /// Builds the requested scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = request.get("nodes") as usize;
+    // The check of stability does not advance clocks, and replication makes it slow.
+    let stability = Setup::new(request).stability
+        && !has_leases(request)
+        && (nodes == 1 || request.get("commands") == 0);
     let scenario = cluster(request, options(request)?)?
         .clocks(clocks(request, nodes))
         .shrinks_to(nodes.min(3))
@@ -266,7 +270,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .invariant_if(silence_means_block(request), invariants::mutual_block())
         .invariant_if(request.get("check-quorum") == 1, invariants::no_unheard_leader())
         .invariant_if(Setup::new(request).recovery, leader_after_recovery())
-        .invariant_if(Setup::new(request).stability && !has_leases(request), stable_leader())
+        .invariant_if(stability, stable_leader())
         .with_prefix(Setup::new(request).prefix.map(|kind| prefix(kind, request)))
         .with_goals(expects_late_retry(request).then(retry_answered))
         .with_goals(goals(request));
