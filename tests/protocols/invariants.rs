@@ -45,6 +45,13 @@ const ALSO_VIOLATED: &[(&str, &str, &str, &str, Settings<'_>)] = &[
         "bully-stable",
         &[("callers", 2), ("crashes", 0), ("restarts", 0)],
     ),
+    (
+        "two_phase_commit",
+        "blocked-only-together",
+        "waits-for-lost-votes",
+        "wide",
+        &[("restarts", 1)],
+    ),
     ("chain", "whole-in-the-end", "no-resend", "return", &[]),
     ("chain", "repaired-in-the-end", "no-resend", "wide-repair", &[]),
     ("election", "highest-leads", "bully-false-timeout", "wide-bully", &[]),
@@ -154,7 +161,7 @@ fn by_frozen_nodes() -> Vec<Name> {
     ring.protocol.state = election::State::Ring(member);
     seen.extend(failing(&ring, &["only-called-elections"]));
 
-    let mut swim = frozen(&SwimModel, "wide-pair");
+    let mut swim = frozen(&SwimModel, "wide-churn");
     swim.faults = Faults { crashes: 1, restarts: 1, ..swim.faults };
     assert!(failing(&swim, &["membership-survives"]).is_empty(), "it restarts as a member");
     swim.protocol.restarted.standing = Standing::Outside;

@@ -139,6 +139,10 @@ scenarios! {
     /// Four elections and two commands, at any servers. This includes Figure 8.
     deep_wide "wide-terms" { elections: 4, commands: 2 }
         => { goals: &[second_leader, command_committed, suffix_replaced] },
+    /// n0 leads again, as in `figure-8`. After faults stop, some leader replaces the conflicting
+    /// entry of a follower.
+    deep "wide-repair" { turns: [1, 2, 1], commands: 2, at: [1, 2] }
+        => { stability: true, prefix: Some(Prefix::Figure8), goals: &[suffix_replaced] },
     /// Three servers and up to three clients under every kind of fault.
     simulate "storm" => { recovery: true },
     /// Five servers and up to three clients under every kind of fault.

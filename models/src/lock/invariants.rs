@@ -4,7 +4,7 @@ use splitbrain::invariants::Agreement;
 use splitbrain::{Goal, Invariant, NodeId, Observed, Units, violated};
 
 use super::store_invariants::lease_holders;
-use super::{Client, Event, Lock, SERVICE, Stance, State, Token};
+use super::{Client, Event, Lease, Lock, SERVICE, Stance, State, Token};
 
 /// A token is issued to one client only.
 pub(super) fn one_holder_per_token() -> Invariant<Lock> {
@@ -43,20 +43,21 @@ pub(super) fn eventually_served() -> Invariant<Lock> {
 pub(super) fn leases_agree() -> Invariant<Lock> {
     Invariant::<Lock>::quiescent(
         "leases-agree",
-        "When all messages have arrived, the holder's lease ends `skew` ticks before the service's.",
+        "When all messages have arrived, the service and its clients agree on who holds the lease, \
+         and on its end up to the skew.",
         |lock, nodes| {
-            if let State::Service(service) = &nodes[SERVICE.index()].state
-                && let Some(lease) = service.lease
-                && nodes[lease.holder.index()].up
-                && let State::Client(client) = &nodes[lease.holder.index()].state
-                && let Stance::Holding { ends, .. } = client.stance
-                && client.token == lease.token
-                && ends + lock.skew != lease.until
-            {
-                return violated(format!(
-                    "the lease ends at tick {ends} for {}, and at tick {} for the service",
-                    lease.holder, lease.until
-                ));
+            let State::Service(service) = &nodes[SERVICE.index()].state else { return Ok(()) };
+            let Some(Lease { holder, token, until }) = service.lease else { return Ok(()) };
+            for (id, client) in lease_holders(nodes) {
+                if let Stance::Holding { ends, .. } = client.stance
+                    && client.token == token
+                    && (id, ends + lock.skew) != (holder, until)
+                {
+                    return violated(format!(
+                        "{id} relies on token {token} until tick {ends}, but the service granted \
+                         it to {holder} until tick {until}"
+                    ));
+                }
             }
             Ok(())
         },

@@ -109,9 +109,9 @@ scenarios! {
     /// the length of `turns` matters.
     wide "wide-lease" { servers: 2, turns: [1], from: 0, lease: 5, renews: 1, ticks: 5 }
         => { any_leader: true, renews_in_time: true },
-    /// Holders read, write and retry at the store, while a lease expires. One server is enough.
+    /// A holder reads, writes and retries at the store, while its lease expires.
     explore "wide-store" {
-        servers: 1, turns: [1], from: 2, reads: 1, writes: 1, retries: 1, ticks: 3,
+        servers: 2, clients: 1, turns: [1], from: 2, reads: 1, writes: 1, retries: 1, ticks: 3,
     },
     /// n0 grants the lock and crashes; n1 restarts the lease's full duration, lets it expire, and
     /// grants the lock to another client.

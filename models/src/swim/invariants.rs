@@ -8,7 +8,7 @@ use splitbrain::{
     violated,
 };
 
-use super::{Event, State, Swim};
+use super::{Event, Standing, State, Swim};
 use crate::parts::membership::{Incarnation, Record, Status};
 
 /// An observer and the member that it has a record of.
@@ -271,6 +271,13 @@ pub(super) fn all_alive_again() -> Goal<Swim> {
             refuted && members(nodes).count() == nodes.len() && check_views(nodes).is_ok()
         },
     )
+}
+
+/// A join completes, in a scenario in which nobody is suspected.
+pub(super) fn welcomed() -> Goal<Swim> {
+    Goal::<Swim>::node("welcomed", "A node is a full member in a later incarnation.", |node| {
+        node.state.standing == Standing::Inside && node.state.incarnation > Incarnation(1)
+    })
 }
 
 /// All members learn of a departure.

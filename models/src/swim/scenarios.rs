@@ -102,9 +102,14 @@ scenarios! {
     } => { goals: &[acked_through_relay] },
     /// n2 joins late, no probe times out early, and nobody is declared dead.
     explore "wide" { patience: 1, outside: 1, inputs: 1, turns: [1, 1, 1, 1, 1, 1] },
-    /// In a group of two, n1 leaves, rejoins and restarts in any order, and n0 has no relay.
-    explore "wide-pair" { nodes: 2, inputs: 2, crashes: 1, restarts: 1, turns: [1, 1] }
-        => { membership: true },
+    /// n2 leaves, rejoins and restarts in any order.
+    explore "wide-churn" { inputs: 2, crashes: 1, restarts: 1, mortal: [3], turns: [1] }
+        => { membership: true, goals: &[invariants::welcomed] },
+    /// In a group of two, n1 may crash, and n0 must detect that without a relay.
+    explore "wide-pair" { outside: 1, crashes: 1 } => { goals: &[refutation_received] },
+    /// Like `crash`, in the basic protocol without suspicion.
+    explore "wide-basic" { crashes: 1, suspicion: 0, turns: [1, 1, 1, 3, 1] }
+        => { goals: &[crash_confirmed] },
     /// n1 is declared dead twice, though it refutes the first time.
     deep "buried" { turns: [1, 1, 1, 1, 1, 1, 1, 1, 1], suspicion: 0 }
         => { goals: &[refutation_received] },
@@ -184,6 +189,10 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
         true => (nodes - 1) * request.get("drops").div_ceil(2),
         false => 0,
     };
+    // A joining node probes nobody, so it needs a member that welcomes it.
+    let has_contact = request.get("inputs") == 0
+        || request.crashed_nodes_restart()
+        || request.get("crashes") + outside.max(1) < nodes;
     Ok(scenario
         .with_invariants(invariants::with_convergence(assumes_timing, convergence))
         .invariant_if(Setup::new(request).membership, invariants::membership_survives())
@@ -197,6 +206,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
             &["no-false-death"],
             "a suspicion outlasts the loss of messages",
         )
+        .assuming(has_contact, &["views-converge"], "a member stays up to welcome a joining node")
         .with_goals(Setup::new(request).goals.iter().map(|goal| goal())))
 }
 

@@ -70,6 +70,25 @@ pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
     )
 }
 
+/// Cooperative termination: a participant in doubt asks its peers too.
+pub(super) fn blocked_only_together() -> Invariant<TwoPhaseCommit> {
+    Invariant::<TwoPhaseCommit>::recovers_despite_loss(
+        "blocked-only-together",
+        "A participant stays in doubt only if every node that is up is in doubt.",
+        RecoveryConfig::default(),
+        |_, nodes| {
+            let first = |in_doubt: bool| {
+                let mut all = nodes.iter();
+                all.position(|node| node.up && (node.state.phase == Phase::InDoubt) == in_doubt)
+            };
+            match (first(true).map(NodeId::at), first(false).map(NodeId::at)) {
+                (Some(one), Some(other)) => violated(format!("{one} is in doubt, unlike {other}")),
+                _ => Ok(()),
+            }
+        },
+    )
+}
+
 /// The yes vote of a participant, which holds its locks until a decision answers it.
 #[data]
 struct YesVote(NodeId);

@@ -37,6 +37,8 @@ scenarios! {
     struct Setup {
         /// Whether to check recovery after faults stop.
         recovery: bool = true,
+        /// Whether to check that participants learn the outcome from each other.
+        cooperation: bool = false,
     }
 
     /// Two participants vote yes or no, in time or too late.
@@ -46,6 +48,8 @@ scenarios! {
     // A blocked participant never learns the outcome.
     /// A node stays down. If it is the coordinator, the others may have to wait forever.
     explore "blocking" { crashes: 1 } => { recovery: false },
+    /// A node stays down, and the others finish unless they are all in doubt.
+    explore "wide" { crashes: 1 } => { recovery: false, cooperation: true },
     /// Three participants, and two crashes.
     deep "deep" { participants: 3, crashes: 2, restarts: 2 },
     /// Three nodes lose messages, are partitioned, pause, crash and restart.
@@ -70,6 +74,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TwoPhaseCommit>, Stri
             Setup::new(request).recovery && request.get("restarts") > 0,
             invariants::transaction_decided(),
         )
+        .invariant_if(Setup::new(request).cooperation, invariants::blocked_only_together())
         .assuming(request.crashed_nodes_restart(), &["outcome-known"], "crashed nodes restart")
         .with_goals(goals(request)))
 }

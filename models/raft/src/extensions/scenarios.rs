@@ -95,6 +95,8 @@ scenarios! {
         recovery: bool = false,
         /// Whether to check that a leader lasts after faults stop.
         stability: bool = false,
+        /// Whether the cluster grows to include every server that a parameter names.
+        grows: bool = false,
         /// Whether one more client reads from any server.
         reads_anywhere: bool = false,
         /// Whether it is a goal that a later leader answers a retry.
@@ -149,7 +151,7 @@ scenarios! {
         => { stability: true, goals: &[leader_elected] },
     /// A single server is a majority: it commits, confirms reads and passes CheckQuorum alone.
     explore "wide-alone" { nodes: 1, check-quorum: 1, commands: 1, reads: [1] }
-        => { stability: true, goals: &[command_committed, read_answered] },
+        => { grows: true, stability: true, goals: &[command_committed, read_answered] },
     /// Two reads overlap with a command, and a heartbeat repeats their round.
     explore "wide-reads" { nodes: 2, turns: [1], commands: 1, reads: [1, 1], heartbeats: 1 }
         => { goals: &[command_committed, read_answered] },
@@ -254,8 +256,21 @@ fn expects_late_retry(request: &ScenarioRequest<'_>) -> bool {
         && !has_leases(request)
 }
 
+/// Returns the request with enough servers. `check` gives its parameters to every scenario, and a
+/// single server must not make it refuse `--turns 12`.
+fn with_named_servers<'a>(request: &ScenarioRequest<'a>) -> ScenarioRequest<'a> {
+    let mut grown = request.clone();
+    if Setup::new(request).grows {
+        let named = ["turns", "at", "reads", "transfer"].map(|name| request.list(name)).concat();
+        let nodes = named.into_iter().map(u64::from).fold(request.get("nodes"), u64::max);
+        grown.settings.insert("nodes".to_string(), nodes);
+    }
+    grown
+}
+
 /// Builds the requested scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
+    let request = &with_named_servers(request);
     let nodes = request.get("nodes") as usize;
     // The check of stability does not advance clocks, and replication makes it slow.
     let stability = Setup::new(request).stability
