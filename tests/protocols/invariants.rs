@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use splitbrain::catalog::Model;
 use splitbrain::engine::{Embeds, SearchState};
-use splitbrain::{NodeId, Outbox, Protocol, Scenario, data};
+use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, data};
+use splitbrain_models::election::{self, ElectionModel, Epoch, ring};
 use splitbrain_models::flexible_paxos::FlexiblePaxosModel;
 use splitbrain_models::multi_paxos;
 use splitbrain_models::raft::{
@@ -12,6 +13,7 @@ use splitbrain_models::raft::{
 };
 use splitbrain_models::raft_textbook::RaftTextbookModel;
 use splitbrain_models::replicated_lock::{self, ReplicatedLockModel};
+use splitbrain_models::swim::{Standing, SwimModel};
 
 use super::common::{Settings, only, scenario};
 use crate::catalog;
@@ -31,6 +33,7 @@ const ALSO_VIOLATED: &[(&str, &str, &str, &str, Settings<'_>)] = &[
     ("flexible_paxos", "prefix-order", "majority-recovery", "alone", &[]),
     ("flexible_paxos", "linearizability", "majority-recovery", "alone", &[]),
     ("lock", "store-linearizable", "no-fencing", "reads", &[]),
+    ("lock", "leases-agree", "clock-skew", "wide-retry", &[]),
     ("replicated_lock", "store-linearizable", "no-fencing", "reads", &[("servers", 1)]),
     ("crdt", "merge-laws", "merge-sum", "g-counter", &[]),
     ("crdt", "strong-list", "erase-orphans", "sequence", &[]),
@@ -42,7 +45,18 @@ const ALSO_VIOLATED: &[(&str, &str, &str, &str, Settings<'_>)] = &[
         "bully-stable",
         &[("callers", 2), ("crashes", 0), ("restarts", 0)],
     ),
+    (
+        "two_phase_commit",
+        "blocked-only-together",
+        "waits-for-lost-votes",
+        "wide",
+        &[("restarts", 1)],
+    ),
     ("chain", "whole-in-the-end", "no-resend", "return", &[]),
+    ("chain", "repaired-in-the-end", "no-resend", "wide-repair", &[]),
+    ("election", "highest-leads", "bully-false-timeout", "wide-bully", &[]),
+    ("primary_backup", "can-fail-over", "split-brain", "wide", &[]),
+    ("primary_backup", "all-answered", "split-brain", "wide", &[]),
 ];
 
 /// A model's name and one of its invariants.
@@ -110,8 +124,8 @@ fn by_borrowed_bugs() -> Vec<Name> {
     .concat()
 }
 
-/// Returns invariants that fail on behaviour that no bug has: a leader removes entries, or no
-/// server ever starts an election.
+/// Returns invariants that fail on behaviour that no bug has: a leader removes entries, no
+/// server ever starts an election, a ring holds too many, or a member restarts as an outsider.
 fn by_frozen_nodes() -> Vec<Name> {
     let from = Index(1);
     let rafts = [
@@ -138,6 +152,20 @@ fn by_frozen_nodes() -> Vec<Name> {
     seen.extend(failing(&frozen(&RaftTextbookModel, "election"), &["leader-in-the-end"]));
     seen.extend(failing(&frozen(&RaftModel, "stable"), &["stable-leader"]));
     seen.extend(failing(&frozen(&multi_paxos::MultiPaxosModel, "stable"), &["stable-leader"]));
+    seen.extend(failing(&frozen(&RaftExtensionsModel, "wide-stable"), &["stable-leader"]));
+    let ballots = frozen(&multi_paxos::MultiPaxosModel, "wide-ballots");
+    seen.extend(failing(&ballots, &["can-take-over"]));
+
+    let mut ring = frozen(&ElectionModel, "wide-ring");
+    let member = ring::Member { epoch: Epoch(5), ..ring::Member::default() };
+    ring.protocol.state = election::State::Ring(member);
+    seen.extend(failing(&ring, &["only-called-elections"]));
+
+    let mut swim = frozen(&SwimModel, "wide-churn");
+    swim.faults = Faults { crashes: 1, restarts: 1, ..swim.faults };
+    assert!(failing(&swim, &["membership-survives"]).is_empty(), "it restarts as a member");
+    swim.protocol.restarted.standing = Standing::Outside;
+    seen.extend(failing(&swim, &["membership-survives"]));
     seen
 }
 
@@ -157,8 +185,9 @@ fn failing<P: Protocol>(scenario: &Scenario<P>, invariants: &[&str]) -> Vec<Name
 fn frozen<M: Model>(model: &M, name: &str) -> Scenario<Frozen<M::Protocol>> {
     let original = scenario(model, name, None, &[]);
     let state = SearchState::first(&original).world.nodes[0].state.clone();
-    let mut frozen =
-        Scenario::new(name, Frozen { inner: original.protocol, state, event: None }, 1);
+    let protocol =
+        Frozen { inner: original.protocol, restarted: state.clone(), state, event: None };
+    let mut frozen = Scenario::new(name, protocol, 1);
     frozen.model = original.model;
     frozen.with_invariants(original.invariants.into_iter().map(|inner| inner.seen_through()))
 }
@@ -168,6 +197,8 @@ fn frozen<M: Model>(model: &M, name: &str) -> Scenario<Frozen<M::Protocol>> {
 struct Frozen<P: Protocol> {
     inner: P,
     state: P::State,
+    /// The state after a crash.
+    restarted: P::State,
     event: Option<P::Event>,
 }
 
@@ -183,6 +214,10 @@ impl<P: Protocol> Protocol for Frozen<P> {
             out.emit(event.clone());
         }
         self.state.clone()
+    }
+
+    fn restart(&self, _: &P::State, _: &mut Outbox<Self>) -> P::State {
+        self.restarted.clone()
     }
 
     fn on_message(&self, _: &mut P::State, _: NodeId, (): (), _: &mut Outbox<Self>) {}

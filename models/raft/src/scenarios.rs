@@ -103,8 +103,10 @@ scenarios! {
     /// servers are enough.
     explore "retry" { nodes: 2, turns: [1], commands: 2, retries: 1 }
         => { followers_commit: true, goals: &[command_committed, command_twice_in_log] },
-    /// An election and a crash. After faults stop, heartbeats keep one leader in office.
-    explore "stable" { elections: 1, crashes: 1 } => { stability: true, goals: &[] },
+    /// An election, a command and a crash on two servers. After faults stop, heartbeats keep one
+    /// leader in office, and its follower catches up.
+    explore "stable" { nodes: 2, elections: 1, commands: 1, crashes: 1 }
+        => { stability: true, goals: &[] },
     /// Three elections at any servers and a command at any leader.
     wide "wide" { elections: 3, commands: 1 } => { goals: &[second_leader, command_committed] },
     /// Five servers: two elections, a command and a crash, at any of them.
@@ -137,6 +139,10 @@ scenarios! {
     /// Four elections and two commands, at any servers. This includes Figure 8.
     deep_wide "wide-terms" { elections: 4, commands: 2 }
         => { goals: &[second_leader, command_committed, suffix_replaced] },
+    /// n0 leads again, as in `figure-8`. After faults stop, some leader replaces the conflicting
+    /// entry of a follower.
+    deep "wide-repair" { turns: [1, 2, 1], commands: 2, at: [1, 2] }
+        => { stability: true, prefix: Some(Prefix::Figure8), goals: &[suffix_replaced] },
     /// Three servers and up to three clients under every kind of fault.
     simulate "storm" => { recovery: true },
     /// Five servers and up to three clients under every kind of fault.

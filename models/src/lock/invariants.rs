@@ -4,7 +4,7 @@ use splitbrain::invariants::Agreement;
 use splitbrain::{Goal, Invariant, NodeId, Observed, Units, violated};
 
 use super::store_invariants::lease_holders;
-use super::{Client, Event, Lock, Stance, State, Token};
+use super::{Client, Event, Lease, Lock, SERVICE, Stance, State, Token};
 
 /// A token is issued to one client only.
 pub(super) fn one_holder_per_token() -> Invariant<Lock> {
@@ -35,6 +35,31 @@ pub(super) fn eventually_served() -> Invariant<Lock> {
                 Some(index) => violated(format!("{} waits for the lock", NodeId::at(index))),
                 None => Ok(()),
             }
+        },
+    )
+}
+
+/// Grants and renewals take effect at both ends.
+pub(super) fn leases_agree() -> Invariant<Lock> {
+    Invariant::<Lock>::quiescent(
+        "leases-agree",
+        "When all messages have arrived, the service and its clients agree on who holds the lease, \
+         and on its end up to the skew.",
+        |lock, nodes| {
+            let State::Service(service) = &nodes[SERVICE.index()].state else { return Ok(()) };
+            let Some(Lease { holder, token, until }) = service.lease else { return Ok(()) };
+            for (id, client) in lease_holders(nodes) {
+                if let Stance::Holding { ends, .. } = client.stance
+                    && client.token == token
+                    && (id, ends + lock.skew) != (holder, until)
+                {
+                    return violated(format!(
+                        "{id} relies on token {token} until tick {ends}, but the service granted \
+                         it to {holder} until tick {until}"
+                    ));
+                }
+            }
+            Ok(())
         },
     )
 }

@@ -1,12 +1,14 @@
 //! The invariants and goals of the group.
 
+use std::collections::BTreeSet;
+
 use splitbrain::invariants::Monotonic;
 use splitbrain::{
     Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig, Span, Units,
     violated,
 };
 
-use super::{Event, State, Swim};
+use super::{Event, Standing, State, Swim};
 use crate::parts::membership::{Incarnation, Record, Status};
 
 /// An observer and the member that it has a record of.
@@ -139,6 +141,29 @@ pub(super) fn own_incarnation() -> Invariant<Swim> {
     })
 }
 
+/// Convergence takes each node's word for whether it is a member, so that needs its own check.
+pub(super) fn membership_survives() -> Invariant<Swim> {
+    Invariant::<Swim>::history(
+        "membership-survives",
+        "A node is a member after a restart exactly if it was one when it crashed.",
+        BTreeSet::<NodeId>::new(),
+        |crashed_members, observed| match *observed {
+            Observed::Crash { node, state } if state.is_member() => {
+                crashed_members.insert(node);
+                Ok(())
+            }
+            Observed::Restart { node, state, .. } => {
+                match (crashed_members.remove(&node), state.is_member()) {
+                    (true, false) => violated(format!("{node} has left the group by restarting")),
+                    (false, true) => violated(format!("{node} has joined the group by restarting")),
+                    _ => Ok(()),
+                }
+            }
+            _ => Ok(()),
+        },
+    )
+}
+
 /// Accuracy, under the timing assumption.
 pub(super) fn no_false_death() -> Invariant<Swim> {
     Invariant::nodes("no-false-death", "No member that is up is declared dead.", |_, nodes| {
@@ -246,6 +271,13 @@ pub(super) fn all_alive_again() -> Goal<Swim> {
             refuted && members(nodes).count() == nodes.len() && check_views(nodes).is_ok()
         },
     )
+}
+
+/// A join completes, in a scenario in which nobody is suspected.
+pub(super) fn welcomed() -> Goal<Swim> {
+    Goal::<Swim>::node("welcomed", "A node is a full member in a later incarnation.", |node| {
+        node.state.standing == Standing::Inside && node.state.incarnation > Incarnation(1)
+    })
 }
 
 /// All members learn of a departure.

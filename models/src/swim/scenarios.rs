@@ -71,6 +71,8 @@ scenarios! {
         faults: FaultKinds = FaultKinds::ALL,
         /// Whether n3 keeps leaving and joining in a simulation.
         churn: bool = false,
+        /// Whether to check that a restart keeps a node inside or outside the group.
+        membership: bool = false,
         /// The goals.
         goals: &'static [fn() -> Goal<Swim>] = &[all_alive_again],
     }
@@ -100,6 +102,14 @@ scenarios! {
     } => { goals: &[acked_through_relay] },
     /// n2 joins late, no probe times out early, and nobody is declared dead.
     explore "wide" { patience: 1, outside: 1, inputs: 1, turns: [1, 1, 1, 1, 1, 1] },
+    /// n2 leaves, rejoins and restarts in any order.
+    explore "wide-churn" { inputs: 2, crashes: 1, restarts: 1, mortal: [3], turns: [1] }
+        => { membership: true, goals: &[invariants::welcomed] },
+    /// In a group of two, n1 may crash, and n0 must detect that without a relay.
+    explore "wide-pair" { outside: 1, crashes: 1 } => { goals: &[refutation_received] },
+    /// Like `crash`, in the basic protocol without suspicion.
+    explore "wide-basic" { crashes: 1, suspicion: 0, turns: [1, 1, 1, 3, 1] }
+        => { goals: &[crash_confirmed] },
     /// n1 is declared dead twice, though it refutes the first time.
     deep "buried" { turns: [1, 1, 1, 1, 1, 1, 1, 1, 1], suspicion: 0 }
         => { goals: &[refutation_received] },
@@ -179,8 +189,13 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
         true => (nodes - 1) * request.get("drops").div_ceil(2),
         false => 0,
     };
+    // A joining node probes nobody, so it needs a member that welcomes it.
+    let has_contact = request.get("inputs") == 0
+        || request.crashed_nodes_restart()
+        || request.get("crashes") + outside.max(1) < nodes;
     Ok(scenario
         .with_invariants(invariants::with_convergence(assumes_timing, convergence))
+        .invariant_if(Setup::new(request).membership, invariants::membership_survives())
         .assuming(
             request.get("cut") == 0 || relays_suffice,
             &["views-converge", "no-false-death"],
@@ -191,6 +206,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
             &["no-false-death"],
             "a suspicion outlasts the loss of messages",
         )
+        .assuming(has_contact, &["views-converge"], "a member stays up to welcome a joining node")
         .with_goals(Setup::new(request).goals.iter().map(|goal| goal())))
 }
 

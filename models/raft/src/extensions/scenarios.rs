@@ -13,7 +13,10 @@ use super::invariants::{
 };
 use super::reads::{Reads, Round};
 use crate::bugs::EXTENSIONS as BUGS;
-use crate::invariants::{command_committed, leader_after_recovery, leader_elected, second_leader};
+use crate::invariants::{
+    command_committed, leader_after_recovery, leader_elected, retry_answered, second_leader,
+    stable_leader,
+};
 use crate::log::{Entry, Index, Payload};
 use crate::parts::machine::{Add, Request, Serial, Total};
 use crate::scenarios::{
@@ -90,8 +93,14 @@ scenarios! {
     struct Setup {
         /// Whether to check recovery after faults stop.
         recovery: bool = false,
+        /// Whether to check that a leader lasts after faults stop.
+        stability: bool = false,
+        /// Whether the cluster grows to include every server that a parameter names.
+        grows: bool = false,
         /// Whether one more client reads from any server.
         reads_anywhere: bool = false,
+        /// Whether it is a goal that a later leader answers a retry.
+        late_retry: bool = false,
         /// The steps that precede the scenario.
         prefix: Option<Prefix> = None,
         /// The goals. If there are none, they depend on how reads are served.
@@ -137,6 +146,23 @@ scenarios! {
     explore "wide-recovery" {
         nodes: 2, pre-vote: 1, elections: 3, noop: 0, commands: 1, crashes: 1,
     } => { recovery: true, goals: &[leader_elected, command_committed] },
+    /// With PreVote and CheckQuorum, one of three servers stays leader after faults stop.
+    explore "wide-stable" { pre-vote: 1, check-quorum: 1, elections: 1, noop: 0 }
+        => { stability: true, goals: &[leader_elected] },
+    /// A single server is a majority: it commits, confirms reads and passes CheckQuorum alone.
+    explore "wide-alone" { nodes: 1, check-quorum: 1, commands: 1, reads: [1] }
+        => { grows: true, stability: true, goals: &[command_committed, read_answered] },
+    /// Two reads overlap with a command, and a heartbeat repeats their round.
+    explore "wide-reads" { nodes: 2, turns: [1], commands: 1, reads: [1, 1], heartbeats: 1 }
+        => { goals: &[command_committed, read_answered] },
+    /// A heartbeat renews a lease, and a transfer ends it, so that a read goes through the log.
+    explore "wide-lease" {
+        nodes: 2, turns: [1], reads: [1], by: 2, ticks: 1, transfer: [2], heartbeats: 1,
+    } => { goals: &[read_answered, command_committed] },
+    /// A client retries at a new leader, whose session may be in a snapshot that survived a crash.
+    explore "wide-retry" {
+        nodes: 2, noop: 0, commands: 1, retries: 1, compact: 1, crashes: 1,
+    } => { late_retry: true, goals: &[command_committed] },
     /// Like `lease`, with a crash.
     deep "deep-lease" {
         turns: [1, 2], commands: 1, at: [2], reads: [1, 1], by: 2, ticks: 3, crashes: 1,
@@ -220,9 +246,36 @@ fn silence_means_block(request: &ScenarioRequest<'_>) -> bool {
     request.get("pre-vote") == 1 && request.get("set-links") == 0 && (has_few_faults || is_sought)
 }
 
+/// Returns whether a leader must be able to restart from a snapshot, lead again and get a retry.
+fn expects_late_retry(request: &ScenarioRequest<'_>) -> bool {
+    Setup::new(request).late_retry
+        && ["commands", "retries", "crashes"].iter().all(|name| request.get(name) > 0)
+        && ["nodes", "elections"].iter().all(|name| request.get(name) > 1)
+        && request.get("compact") == 1
+        && request.list("turns").is_empty()
+        && !has_leases(request)
+}
+
+/// Returns the request with enough servers. `check` gives its parameters to every scenario, and a
+/// single server must not make it refuse `--turns 12`.
+fn with_named_servers<'a>(request: &ScenarioRequest<'a>) -> ScenarioRequest<'a> {
+    let mut grown = request.clone();
+    if Setup::new(request).grows {
+        let named = ["turns", "at", "reads", "transfer"].map(|name| request.list(name)).concat();
+        let nodes = named.into_iter().map(u64::from).fold(request.get("nodes"), u64::max);
+        grown.settings.insert("nodes".to_string(), nodes);
+    }
+    grown
+}
+
 /// Builds the requested scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
+    let request = &with_named_servers(request);
     let nodes = request.get("nodes") as usize;
+    // The check of stability does not advance clocks, and replication makes it slow.
+    let stability = Setup::new(request).stability
+        && !has_leases(request)
+        && (nodes == 1 || request.get("commands") == 0);
     let scenario = cluster(request, options(request)?)?
         .clocks(clocks(request, nodes))
         .shrinks_to(nodes.min(3))
@@ -232,7 +285,9 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .invariant_if(silence_means_block(request), invariants::mutual_block())
         .invariant_if(request.get("check-quorum") == 1, invariants::no_unheard_leader())
         .invariant_if(Setup::new(request).recovery, leader_after_recovery())
+        .invariant_if(stability, stable_leader())
         .with_prefix(Setup::new(request).prefix.map(|kind| prefix(kind, request)))
+        .with_goals(expects_late_retry(request).then(retry_answered))
         .with_goals(goals(request));
     with_readers_and_operator(scenario, request)
 }
