@@ -128,6 +128,7 @@ pub fn run_with_args(
         Err(error) => return error.print(out, err),
     };
     let mut session = Session::new(name, version, catalog, &invocation.common, out, err);
+    invocation.warnings.iter().for_each(|warning| session.eprintln(warning));
     session.run(invocation.common.verbose, |session| commands::dispatch(session, &invocation))
 }
 

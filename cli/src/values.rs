@@ -29,6 +29,16 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     }
 }
 
+/// Returns a warning if `text` is a duration with the unit `M`, which is easily meant as minutes.
+pub(crate) fn month_warning(text: &str) -> Option<String> {
+    (text.contains('M') && text.parse::<Span>().is_ok()).then(|| {
+        format!(
+            "warning: the `M` in `{text}` means months; write `{}` for minutes",
+            text.replace('M', "m")
+        )
+    })
+}
+
 /// Parses a size: `512M`, `8G`. A bare number means bytes, and K is 1,024.
 pub(crate) fn bytes(text: &str) -> Result<u64, String> {
     const UNITS: &[(&str, u64)] =

@@ -11,7 +11,7 @@ pub trait RunAudit<P: Protocol> {
     fn observe(&mut self, step: &AuditedStep<'_, P>) -> bool;
     /// Returns why the run misses its progress goal when its time is up, if it does.
     fn stall(&self) -> Option<String>;
-    /// Returns whether it has reported progress only because the run [may end early](RunStatus).
+    /// Returns whether it has reported progress without giving it the full time.
     fn has_ended_early(&self) -> bool;
     /// Returns whether the run has reached an audited goal.
     fn has_reached(&self, goal: &str) -> bool;
@@ -85,6 +85,8 @@ pub struct RunStatus {
     pub faults: u64,
     /// Whether the run may end as soon as operations succeed after its faults.
     pub may_end_early: bool,
+    /// Whether this is one of every second run. It depends only on the number of the run.
+    pub is_odd: bool,
 }
 
 /// When a simulation has to reach an audited goal.

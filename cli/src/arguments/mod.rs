@@ -543,6 +543,8 @@ pub(crate) struct Invocation {
     pub(crate) raw_args: Vec<OsString>,
     /// The model parameters that were given.
     pub(crate) parameters: BTreeMap<String, u64>,
+    /// Remarks on values that are valid, but may not be what was meant.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl Invocation {

@@ -254,7 +254,19 @@ pub(crate) fn parse(
         Some(_) | None => BTreeMap::new(),
     };
     let raw_args = arguments.iter().skip(1).cloned().collect();
-    Ok(Invocation { common: line.common, command: line.command, raw_args, parameters })
+    let warnings = duration_warnings(&matches);
+    Ok(Invocation { common: line.common, command: line.command, raw_args, parameters, warnings })
+}
+
+fn duration_warnings(matches: &ArgMatches) -> Vec<String> {
+    let ids = matches.ids().map(clap::Id::as_str);
+    let durations = ids.filter(|id| {
+        matches!(matches.try_get_one::<std::time::Duration>(id), Ok(Some(_)))
+            || matches!(matches.try_get_one::<splitbrain::Span>(id), Ok(Some(_)))
+    });
+    let texts = durations.filter_map(|id| matches.get_raw(id)).flatten();
+    let inner = matches.subcommand().map_or(Vec::new(), |(_, inner)| duration_warnings(inner));
+    texts.filter_map(|text| crate::values::month_warning(text.to_str()?)).chain(inner).collect()
 }
 
 /// Returns the given parameters. A list may also be given as the number that encodes it.

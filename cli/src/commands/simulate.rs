@@ -28,7 +28,7 @@ use crate::programs::{Programs, plan_path};
 use crate::progress::Watcher;
 use crate::session::{CliError, Session, exit, verdict_code};
 use crate::turn::Length;
-use crate::values::run_argument;
+use crate::values::{month_warning, run_argument};
 
 /// Simulates a scenario.
 pub(super) fn simulate(
@@ -69,7 +69,7 @@ pub(super) fn simulate_scenario(
         )));
     }
     shards::check_flags(simulate)?;
-    let plans = plans(model, &request, simulate)?;
+    let plans = plans(session, model, &request, simulate)?;
     check_sampler(simulate, &plans)?;
     if simulate.print_plan {
         return print_plan(session, model, &request, &plans, simulate);
@@ -132,6 +132,7 @@ fn check_sampler(simulate: &SimulationFlags, plans: &Plans) -> Result<(), CliErr
 
 /// Returns the source of the fault plans.
 fn plans(
+    session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
     simulate: &SimulationFlags,
@@ -140,6 +141,10 @@ fn plans(
         return Ok(simulate.preset.map_or(Plans::Drawn, Plans::Preset));
     };
     let (source, text) = read_input(Path::new(path))?;
+    let values = text.lines().filter_map(|line| line.split('#').next());
+    for warning in values.flat_map(|line| line.split(['"', '\''])).filter_map(month_warning) {
+        session.eprintln(&warning);
+    }
     let plan = model.read_plan(request, &text);
     plan.map(|plan| Plans::Given(Box::new(plan))).map_err(|error| match error {
         Error::Plan(error) => CliError(format!("{source}: {error}")),

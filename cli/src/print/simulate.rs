@@ -210,7 +210,7 @@ fn progress(report: &SimulateReport, context: &Context<'_>) -> String {
     let goal = format!("{goal}; it had its full time in {}", quantity(counts.full_runs, "run"));
     match counts.shortened_runs {
         0 => goal,
-        runs => format!("{goal}, and {} ended once operations succeeded again", count(runs)),
+        runs => format!("{goal}, and {} were shortened", count(runs)),
     }
 }
 

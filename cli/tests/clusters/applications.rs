@@ -115,3 +115,30 @@ fn each_kind_of_operation_must_work_again() {
     project.edit("cluster.toml", "READ_ONLY", "SOLD_OUT");
     assert_eq!(project.run(exit::VACUOUS)["missing"], json!(["work-remains"]));
 }
+
+#[test]
+fn only_an_explicit_choice_lets_a_final_check_replace_progress() {
+    let project = with_final(FINAL, &[("SERVER_BUG", "READ_ONLY")]);
+    assert_eq!(project.run(exit::VIOLATED)["invariant"], "progress");
+    project.edit("cluster.toml", "[checks]", "[checks]\nprogress = 'final'");
+    project.run(exit::HOLDS);
+}
+
+#[test]
+fn a_buffered_assertion_arrives_or_is_missed() {
+    let line =
+        json!({"antithesis_assert": {"assert_type": "always", "message": "m", "condition": false}});
+    let project = Project::new(&[("[[nodes]]", &format!("[[nodes]]\nenv.UNFLUSHED = '{line}'"))]);
+    assert_eq!(project.run(exit::VIOLATED)["invariant"], "assertions");
+    project.edit("cluster.toml", "SERVER_BUG", "OWN_BUFFER");
+    assert_eq!(project.run(exit::VACUOUS)["missing"], json!(["flushed assertions of n1"]));
+}
+
+#[test]
+fn a_known_crash_violates_nothing_else() {
+    let known = "known_violations = [{ invariant = 'no-crash', text = 'code 3' }]";
+    let script = "check always fine true; echo x >> /starts; test $(wc -l < /starts) = 3 && exit 3";
+    assert!(asserting(script, known).run(exit::HOLDS)["untested"].to_string().contains("ended"));
+    let clean = asserting(&script.replace("exit 3", "exit 0"), known);
+    assert_eq!(clean.run(exit::VIOLATED)["invariant"], "servers-run");
+}

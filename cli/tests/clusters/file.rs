@@ -7,7 +7,7 @@ use super::{Project, exit};
 fn a_node_gets_its_files_and_environment() {
     let settings = r#"command = "sh start.sh"
         env.WHO = "{name}-{number}-{env.CARGO_PKG_NAME}"
-        files."start.sh" = 'test "${WHO}" = n1-1-splitbrain-cli && exec ./register serve {address.n1}'"#;
+        files."start.sh" = 'name=${WHO}; test "${name}" = n1-1-splitbrain-cli && exec ./register serve {address.n1}'"#;
     let project = Project::new(&[(r#"command = "./register serve {address}""#, settings)]);
     project.run(exit::HOLDS);
     project.edit("cluster.toml", "{number}", "2");
@@ -44,5 +44,16 @@ fn an_invalid_file_is_an_error() {
     ] {
         let report = Project::new(&[edit]).run(exit::ERROR);
         pin_case(&format!("{edit:?}"), report["error"].as_str().unwrap());
+    }
+}
+
+#[test]
+fn a_duration_in_months_gets_a_warning() {
+    let project = Project::new(&[]);
+    for (duration, flags, warnings) in [("1m", "--memory 900M", 0), ("1M", "--time 1M", 2)] {
+        std::fs::write(project.path("plan.toml"), format!("duration = '{duration}'")).unwrap();
+        let line = format!("run cluster.toml --plan plan.toml --print-plan {flags}");
+        let stderr = String::from_utf8(project.command(&line).output().unwrap().stderr).unwrap();
+        assert_eq!(stderr.matches("means months").count(), warnings, "{stderr}");
     }
 }

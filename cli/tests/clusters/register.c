@@ -26,6 +26,11 @@ static void die(const char *format, unsigned number) {
 
 static void serve(int udp) {
     if (getenv("SLOW_START")) usleep(1100000);
+    if (getenv("UNFLUSHED")) {
+        FILE *file = fopen(getenv("ANTITHESIS_SDK_LOCAL_OUTPUT"), "w");
+        if (getenv("OWN_BUFFER")) setvbuf(file, malloc(BUFSIZ), _IOFBF, BUFSIZ);
+        fprintf(file, "%s\n", getenv("UNFLUSHED"));
+    }
     if (getenv("RANDOM_DEVICE")) die("%u\n", hardware_random());
     if (getenv("ALLOCATE")) memset(malloc(200 << 20), 1, 200 << 20);
     while (getenv("SPIN")) {}

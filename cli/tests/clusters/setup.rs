@@ -180,3 +180,39 @@ fn a_crash_loop_is_no_progress() {
     .run(exit::VIOLATED);
     assert!(report["reason"].as_str().unwrap().starts_with("worker is in a crash loop"));
 }
+
+#[test]
+fn a_healthcheck_runs_in_its_node_and_again_after_the_faults() {
+    let admin = r#"[[nodes]]
+        names = ["admin"]
+        command = "./register serve 127.0.0.1"
+        healthcheck = "test $(uname -n) = admin && ./register call 127.0.0.1 1"
+        env.ADMIN_BUG = "1"
+        [[clients]]"#;
+    let project = Project::new(&[("[[clients]]", admin)]);
+    project.expect(exit::HOLDS, "run cluster.toml --runs 2 --check-determinism");
+    project.edit("cluster.toml", "ADMIN_BUG", "NO_REJOIN");
+    let report = project.run(exit::VIOLATED);
+    assert!(report["reason"].as_str().unwrap().starts_with("admin does not become healthy"));
+    let saved = report["saved"].as_str().unwrap();
+    project.expect(exit::VIOLATED, &format!("replay {saved} --cluster cluster.toml"));
+}
+
+#[test]
+fn a_host_can_wait_for_a_job_to_complete() {
+    let completed = "depends_on.job.condition = 'service_completed_successfully'";
+    for (keys, dependency, code) in [
+        ("", completed, exit::HOLDS),
+        ("may_exit = true\nmay_crash = false", "depends_on = ['job']", exit::HOLDS),
+        ("may_exit = true\nhealthcheck = 'test -s /done'", "depends_on = ['job']", exit::HOLDS),
+        ("may_exit = true", "depends_on.job.condition = 'service_started'", exit::INCONCLUSIVE),
+    ] {
+        let hosts = format!(
+            "[[nodes]]\nnames = ['job']\n{keys}
+            command = ['sh', '-c', 'sleep 2; ./register call n1 77 > /done']
+            [[clients]]\n{dependency}
+            prepare = ['sh', '-c', 'test $(./register call n1 0) = 77']"
+        );
+        Project::new(&[("[[clients]]", &hosts), INITIAL, (r#""kill""#, "")]).run(code);
+    }
+}

@@ -26,7 +26,7 @@ const EXAMPLE: &str =
 /// The number of characters of the details that are kept.
 const MAX_DETAILS: usize = 600;
 
-#[derive(Deserialize)]
+#[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum AssertType {
     Always,
@@ -39,6 +39,7 @@ enum AssertType {
 struct Line {
     assert_type: AssertType,
     message: String,
+    id: Option<Value>,
     #[serde(default, deserialize_with = "present")]
     condition: Option<Box<RawValue>>,
     /// False in a declaration, whose condition means nothing.
@@ -80,6 +81,9 @@ pub struct Assertion {
     location: Option<String>,
     /// In JSON.
     details: Option<String>,
+    /// Its type and id, which distinguish it from others with the same message.
+    #[serde(default)]
+    pub(crate) variant: String,
 }
 
 impl Assertion {
@@ -102,7 +106,14 @@ impl Assertion {
             Some(format!("{}{line}", file.trim_start_matches("/app/")))
         });
         let details = line.details.filter(|it| it.get() != "{}");
+        let kind = match line.assert_type {
+            AssertType::Always => "always",
+            AssertType::Sometimes => "sometimes",
+            AssertType::Reachability => "reachability",
+        };
+        let id = line.id.filter(|id| *id != line.message).map(|id| format!(", id {id}"));
         Ok(Assertion {
+            variant: format!("{kind}{}", id.unwrap_or_default()),
             name: line.message,
             outcome,
             is_required: is_required || outcome == Outcome::NotYet,
@@ -136,6 +147,21 @@ fn truth(condition: &RawValue) -> Option<bool> {
     }
 }
 
+/// Turns the `NaN` and `Infinity` that Python writes into strings, because JSON lacks them.
+fn quote_non_finite(mut rest: &[u8]) -> Vec<u8> {
+    let (mut json, mut is_in_string) = (Vec::new(), false);
+    while let Some(&first) = rest.first() {
+        let mut words = [&b"NaN"[..], b"Infinity", b"-Infinity"].into_iter();
+        let word = words.find(|word| !is_in_string && rest.starts_with(word));
+        let length = word.map_or(if first == b'\\' { rest.len().min(2) } else { 1 }, <[u8]>::len);
+        let quote = word.map(|_| b'"');
+        json.extend(quote.iter().chain(&rest[..length]).chain(&quote));
+        is_in_string ^= first == b'"';
+        rest = &rest[length..];
+    }
+    json
+}
+
 impl fmt::Debug for Assertion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let outcome = match self.outcome {
@@ -155,7 +181,7 @@ pub(crate) struct Reader {
     /// The start of a value that a later write completes.
     pending: Vec<u8>,
     /// Like the SDKs, it reports each outcome of an assertion only once.
-    seen: BTreeSet<(String, Outcome)>,
+    seen: BTreeSet<(String, String, Outcome)>,
 }
 
 impl Reader {
@@ -165,17 +191,19 @@ impl Reader {
 
     /// A value counts as soon as it is complete, because a kill may come before its newline.
     pub fn read(&mut self, bytes: &[u8]) -> Vec<Event> {
-        let input = [&std::mem::take(&mut self.pending), bytes].concat();
+        let input = quote_non_finite(&[&std::mem::take(&mut self.pending), bytes].concat());
         let mut values = serde_json::Deserializer::from_slice(&input).into_iter();
         let mut events = Vec::new();
         loop {
             let rest = input[values.byte_offset()..].trim_ascii_start();
             // The parser reports a number that is cut off as invalid.
             let ends_in_number = matches!(rest, [b'{', .., b'-' | b'+' | b'.' | b'e' | b'E']);
+            // Indented JSON arrives line by line.
+            let may_continue = !input.ends_with(b"\n") || rest.starts_with(b"{\n");
             let parsed = match values.next() {
                 None => return events,
                 Some(Ok(object)) => self.parse(object),
-                Some(Err(error)) if error.is_eof() && !input.ends_with(b"\n") || ends_in_number => {
+                Some(Err(error)) if error.is_eof() && may_continue || ends_in_number => {
                     self.pending = rest.to_vec();
                     return events;
                 }
@@ -207,7 +235,8 @@ impl Reader {
         };
         let line = serde_json::from_str(fields.get()).map_err(|error| what_is_wrong(&error))?;
         let assertion = Assertion::new(&self.source, line)?;
-        Ok(self.seen.insert((assertion.name.clone(), assertion.outcome)).then_some(assertion))
+        let identity = (assertion.name.clone(), assertion.variant.clone(), assertion.outcome);
+        Ok(self.seen.insert(identity).then_some(assertion))
     }
 }
 
@@ -231,7 +260,7 @@ mod tests {
         ] {
             let line = json!({KEY: {"assert_type": kind, "message": "é", "hit": hit,
                 "must_hit": must_hit, "condition": condition, "details": [-1.5, null]}});
-            let text = format!("{{\"antithesis_sdk\": {{}}}}\n{line}\n{line}");
+            let text = format!("{{\"antithesis_sdk\": {{}}}}\n{line:#}\n{line}");
             for size in [1, 7, text.len()] {
                 let mut reader = Reader::new("web".to_string());
                 let events =
@@ -246,7 +275,7 @@ mod tests {
     fn python_may_pass_any_condition_and_details() {
         for (condition, is_violated) in [("1", false), ("[0]", false), ("0", true), ("null", true)]
         {
-            let fields = r#""assert_type": "always", "message": "m", "details": ["\udcff", 1e999]"#;
+            let fields = r#""assert_type": "always", "message": "m", "details": ["\udcff", 1e999, NaN, "\"NaN", -Infinity]"#;
             let line = format!(r#"{{"{KEY}": {{{fields}, "condition": {condition}}}}}"#);
             let events = Reader::new("web".to_string()).read(line.as_bytes());
             assert!(

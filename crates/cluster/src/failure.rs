@@ -153,6 +153,15 @@ pub(crate) fn check_server(cluster: &Cluster, id: NodeId, node: &Node<Cluster>) 
     violated(signed_reason(&text, &()))
 }
 
+/// Like [`check_server`], but leaves a failure to `no-crash`, where it may be known.
+pub(crate) fn check_clean_exit(
+    cluster: &Cluster,
+    id: NodeId,
+    node: &Node<Cluster>,
+) -> InvariantResult {
+    if node.state.has_succeeded() { check_server(cluster, id, node) } else { Ok(()) }
+}
+
 pub(crate) fn check_log(
     hosts: &[&str],
     patterns: &[String],

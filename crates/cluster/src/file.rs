@@ -10,6 +10,8 @@ use splitbrain_histories::objects::Object;
 use splitbrain_process::FileSystem;
 use splitbrain_process::supervision::Restart;
 
+use crate::command::CommandLine;
+use crate::compose::{self, Condition, Dependencies};
 use crate::history::Check;
 
 /// The number of addresses in the simulated network.
@@ -42,7 +44,7 @@ pub(crate) struct ClusterFile {
 pub(crate) struct Group {
     pub names: Vec<String>,
     pub command: CommandLine,
-    #[serde(default)]
+    #[serde(default, alias = "environment", deserialize_with = "compose::environment")]
     pub env: BTreeMap<String, String>,
     #[serde(default)]
     pub files: BTreeMap<String, String>,
@@ -54,10 +56,11 @@ pub(crate) struct Group {
     #[serde(default)]
     pub may_be_silent: bool,
     pub prepare: Option<CommandLine>,
-    #[serde(default)]
-    pub depends_on: Vec<String>,
+    #[serde(default, deserialize_with = "compose::dependencies")]
+    pub depends_on: Dependencies,
+    #[serde(default, deserialize_with = "compose::healthcheck")]
     pub healthcheck: Option<CommandLine>,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "compose::restart")]
     pub restart: Restart,
 }
 
@@ -66,17 +69,10 @@ pub(crate) struct Group {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Script {
     pub command: CommandLine,
-    #[serde(default)]
+    #[serde(default, alias = "environment", deserialize_with = "compose::environment")]
     pub env: BTreeMap<String, String>,
     #[serde(default)]
     pub readable: Vec<String>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(untagged, expecting = "expected a string or a list of strings")]
-pub(crate) enum CommandLine {
-    Text(String),
-    Words(Vec<String>),
 }
 
 /// The aliases are the names in plans.
@@ -165,7 +161,7 @@ pub(crate) struct Checks {
     pub isolation: Option<String>,
     pub initial: Option<String>,
     pub forbidden_logs: Vec<String>,
-    /// `None` if the final check takes its place.
+    /// `None` is the default with a final check: operations are awaited in every second run.
     pub progress: Option<Progress>,
     pub settle: Duration,
     pub recovery: Duration,
@@ -192,6 +188,10 @@ impl Checks {
 
     pub fn is_queue(&self) -> bool {
         matches!(self.object(), Some(Object::Queue | Object::UnorderedQueue))
+    }
+
+    pub fn awaits_operations(&self) -> bool {
+        matches!(self.progress, Some(Progress::Operations) | None)
     }
 
     pub fn checks_answers(&self) -> bool {
@@ -224,6 +224,8 @@ pub(crate) enum Progress {
     Operations,
     /// All clients exit.
     Exit,
+    /// Only the healthchecks and the final check must succeed.
+    Final,
 }
 
 #[derive(Debug, Deserialize)]
@@ -269,12 +271,17 @@ impl From<Duration> for String {
 impl ClusterFile {
     pub fn parse(text: &str) -> Result<ClusterFile, String> {
         // Multi-line strings become commands and configuration files.
-        let mut file: ClusterFile = toml::from_str(&text.replace("\r\n", "\n"))
-            .map_err(|error| error.to_string().trim_end().to_string())?;
+        let mut file: ClusterFile =
+            toml::from_str(&text.replace("\r\n", "\n")).map_err(|error| {
+                compose::advice(text).unwrap_or_else(|| error.to_string().trim_end().into())
+            })?;
         file.validate_hosts()?;
         file.validate_services()?;
-        if file.final_check.is_none() {
-            file.checks.progress.get_or_insert(Progress::Operations);
+        file.apply_conditions()?;
+        if file.final_check.is_none()
+            && *file.checks.progress.get_or_insert(Progress::Operations) == Progress::Final
+        {
+            return Err(r#"progress = "final" needs a [final] command"#.into());
         }
         file.validate_faults()?;
         Check::new(&file.checks)?;
@@ -291,6 +298,53 @@ impl ClusterFile {
         let has_setup =
             self.setup.is_some() || self.nodes.iter().any(|it| it.healthcheck.is_some());
         if self.final_check.is_some() { Some("final") } else { has_setup.then_some("setup") }
+    }
+
+    fn dependencies(&self) -> impl Iterator<Item = &(String, Option<Condition>)> {
+        self.nodes.iter().chain(&self.clients).flat_map(|group| &group.depends_on)
+    }
+
+    /// Returns the nodes whose completion others wait for. Without a condition, those are the ones
+    /// that are set to run once, and have no other sign of being ready.
+    pub fn jobs(&self) -> Vec<&str> {
+        let runs_once = |it: &&Group| {
+            it.may_exit
+                && it.may_crash == Some(false)
+                && it.healthcheck.is_none()
+                && it.restart != Restart::Always
+        };
+        let is_job = |(name, condition): &&(String, _)| match condition {
+            None => self.nodes.iter().filter(runs_once).any(|group| group.names.contains(name)),
+            Some(condition) => *condition == Condition::Completed,
+        };
+        self.dependencies().filter(is_job).map(|(name, _)| name.as_str()).collect()
+    }
+
+    /// Lets each job exit, and checks that each condition is the one on which its node is ready.
+    fn apply_conditions(&mut self) -> Result<(), String> {
+        for (name, condition) in Vec::from_iter(self.dependencies().cloned()) {
+            let is_job = self.jobs().contains(&name.as_str());
+            let group = self.nodes.iter_mut().find(|group| group.names.contains(&name));
+            let Some((group, condition)) = group.zip(condition) else { continue };
+            let problem = match (condition, group.healthcheck.is_some()) {
+                (Condition::Completed, _) if group.restart == Restart::Always => {
+                    r#"always restarts; give it restart = "on-failure""#
+                }
+                (Condition::Completed, _) => {
+                    group.may_exit = true;
+                    group.may_crash.get_or_insert(false);
+                    continue;
+                }
+                _ if is_job => r#"is a job; write "service_completed_successfully""#,
+                (Condition::Started, true) => r#"has a healthcheck; write "service_healthy""#,
+                (Condition::Healthy, false) => "has no `healthcheck`; give it one",
+                (Condition::Started, false) | (Condition::Healthy, true) => continue,
+            };
+            return Err(format!(
+                "a `condition` in `depends_on` does not suit {name}, which {problem}"
+            ));
+        }
+        Ok(())
     }
 
     fn validate_hosts(&self) -> Result<(), String> {
@@ -345,7 +399,7 @@ impl ClusterFile {
         path: &[&str],
         checked: &mut BTreeSet<&'a str>,
     ) -> Result<(), String> {
-        for name in &group.depends_on {
+        for (name, _) in &group.depends_on {
             let longer = [path, &[name]].concat();
             if let Some(start) = path.iter().position(|host| host == name) {
                 return Err(format!("`depends_on` has a cycle: {}", longer[start..].join(" → ")));

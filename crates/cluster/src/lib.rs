@@ -11,6 +11,8 @@
 
 mod assertion;
 mod audit;
+mod command;
+mod compose;
 mod failure;
 mod file;
 mod history;
@@ -89,7 +91,7 @@ impl Cluster {
         let folder = Path::new(".").join(path.parent().unwrap_or(path));
         let nodes = resolve::resolve(&file, &folder).map_err(invalid)?;
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let mut scenario = scenario::build(&name, nodes, &file.simulation);
+        let mut scenario = scenario::build(&name, nodes, &file);
         scenario.model = MODEL.to_string();
         let names = scenario.property_names();
         let mut known = file.checks.known_violations.iter().map(|known| known.invariant.as_str());
@@ -112,7 +114,7 @@ impl Cluster {
     #[must_use]
     pub fn for_retry(mut self) -> Cluster {
         let goals = &mut self.scenario.goals;
-        goals.retain(|goal| !audit::FAULT_TIMING.contains(&goal.name));
+        goals.retain(|goal| !audit::FAULT_TIMING.as_flattened().contains(&goal.name));
         let note = |_: &[u64]| {
             Some("this pass is a sample: it tried only the saved failure's faults, whose timing may \
             miss the changed code, so also run it without --retry".to_string())

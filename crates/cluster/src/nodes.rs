@@ -63,7 +63,7 @@ pub(crate) enum Role {
         may_crash: bool,
     },
     Client,
-    /// Runs healthchecks, the setup command and the final check.
+    /// Runs the setup command and the final check.
     Tester,
 }
 
@@ -103,6 +103,10 @@ impl Nodes {
         let Faults { kinds, grace_period, .. } = &self.faults;
         let grace = if kinds.contains(&FaultKind::Sigterm) { grace_period.0 } else { Span::ZERO };
         grace + self.checks.settle.0
+    }
+
+    pub(crate) fn is_client(&self, host: usize) -> bool {
+        self.nodes[host].role == Role::Client
     }
 
     /// Returns the host of the final check, if there is one.
@@ -162,10 +166,12 @@ impl Program for Nodes {
         };
         let mut assertions = assertion::Reader::new(task.label(host.id(), host.names()));
         let mut streams = Streams::new()
+            .healthcheck(node.lifecycle.healthcheck.clone().filter(|_| task == Task::Main))
             .failure(|failure| Event::Failed(failure.to_string()))
             .file(assertion::PATH, &assertion::ENVIRONMENT, move |bytes| assertions.read(bytes));
         if node.role == Role::Client && task == Task::Main {
-            let mut client = Client { name: node.name.clone(), pending: BTreeMap::new() };
+            let may_log = !self.checks.checks_answers();
+            let mut client = Client { name: node.name.clone(), may_log, pending: BTreeMap::new() };
             streams = streams.stdout(move |line: &[u8]| client.read(line));
         }
         host.exec_with(executable.as_ref().expect("a task has a command"), streams)
@@ -204,13 +210,16 @@ impl Program for Nodes {
 /// Pairs the lines of one client.
 struct Client {
     name: String,
+    /// Whether stdout may have other lines than operations.
+    may_log: bool,
     /// The open invocation of each process.
     pending: BTreeMap<String, Operation>,
 }
 
 impl Client {
     fn read(&mut self, line: &[u8]) -> Option<Event> {
-        if line.trim_ascii().is_empty() || line.starts_with(assertion::BANNER) {
+        let is_log = self.may_log && !Operation::is_intended(line);
+        if is_log || line.trim_ascii().is_empty() || line.starts_with(assertion::BANNER) {
             return None;
         }
         let parsed = Operation::parse(&self.name, line);

@@ -1,5 +1,6 @@
 //! A line of a client: the start or the end of an operation.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::de::IgnoredAny;
@@ -173,13 +174,21 @@ impl Operation {
         self.f == "drain" || self.value.as_deref() == Some("null")
     }
 
-    /// Returns the end of this invocation if its client is stopped.
-    pub(crate) fn interrupted(&self) -> Operation {
-        Operation { kind: Type::Info, ..self.clone() }
+    /// Returns whether this ends an operation that both reads and updates, such as a cas, with a
+    /// refusal. That can be its correct result.
+    pub(crate) fn is_refused_condition(&self) -> bool {
+        self.kind == Type::Fail && self.accesses() == [Access::Read, Access::Update]
+    }
+
+    /// Returns whether a line was meant as an operation, even if it is not a valid one.
+    pub(crate) fn is_intended(line: &[u8]) -> bool {
+        let text = String::from_utf8_lossy(line);
+        let mut words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+        text.contains('{') && words.any(|word| ["type", "invoke"].contains(&&*word.to_lowercase()))
     }
 
     /// Returns the line for the final check, which also names the node that was asked.
-    pub(crate) fn to_history_line(&self) -> String {
+    fn to_history_line(&self) -> String {
         let mut json = self.to_json();
         if let Some(server) = &self.server {
             json.insert_str(json.len() - 1, &format!(r#","node":{}"#, Value::from(&**server)));
@@ -215,6 +224,14 @@ impl Operation {
     pub(crate) fn has_answer(&self) -> bool {
         self.parts().iter().any(Part::has_answer)
     }
+}
+
+/// Returns the history for the final check, in which the operations that are still open end as `info`.
+pub(crate) fn history_file(operations: &[Operation]) -> String {
+    let latest = BTreeMap::from_iter(operations.iter().map(|it| (&it.process, it)));
+    let open = latest.into_values().filter(|it| it.kind == Type::Invoke);
+    let ends = open.map(|it| Operation { kind: Type::Info, ..it.clone() }.to_history_line());
+    operations.iter().map(Operation::to_history_line).chain(ends).collect()
 }
 
 impl fmt::Debug for Operation {

@@ -7,13 +7,12 @@ use splitbrain::NodeId;
 use splitbrain_process::Executable;
 use splitbrain_process::executable::{Command, FOLDER};
 
-use crate::file::{ClusterFile, CommandLine, Group, Script};
+use crate::command::CommandLine;
+use crate::file::{ClusterFile, Group, Script};
 use crate::nodes::{Lifecycle, Node, Nodes, Role};
 
 /// The first three bytes of each address, as `Host::address` documents them.
 const NETWORK: &str = "192.0.2";
-/// What only a shell understands as a word of its own.
-const SHELL_OPERATORS: [&str; 9] = ["&&", "||", "|", ";", "&", "<", ">", ">>", "2>&1"];
 
 pub(crate) fn resolve(file: &ClusterFile, folder: &Path) -> Result<Nodes, String> {
     let servers = file
@@ -92,7 +91,7 @@ fn resolve_node(
         executable: Some(resolve(&group.command, &group.env)?),
         files: files(group, placeholders)?,
         lifecycle: Lifecycle {
-            depends_on: group.depends_on.iter().filter_map(id).collect(),
+            depends_on: group.depends_on.iter().filter_map(|(name, _)| id(name)).collect(),
             prepare: optional("prepare", group.prepare.as_ref())?,
             healthcheck: optional("healthcheck", group.healthcheck.as_ref())?,
             restart: group.restart,
@@ -107,7 +106,7 @@ fn resolve_command(
     placeholders: &Placeholders<'_>,
     folder: &Path,
 ) -> Result<Executable, String> {
-    let words = split(line)?;
+    let words = line.words()?;
     let (program, arguments) = words.split_first().ok_or("the command is empty")?;
     let mut command = Command::new(placeholders.expand(program)?)
         .folder(folder)
@@ -126,34 +125,6 @@ fn resolve_command(
         command = command.readable(placeholders.expand(path)?);
     }
     command.resolve().map_err(|error| error.to_string())
-}
-
-fn split(command: &CommandLine) -> Result<Vec<String>, String> {
-    let words = match command {
-        // Docker Compose writes healthchecks like this.
-        CommandLine::Words(words) => {
-            return Ok(match &words[..] {
-                [first, rest @ ..] if first == "CMD" => rest.to_vec(),
-                [first, script] if first == "CMD-SHELL" => {
-                    vec!["sh".into(), "-c".into(), script.clone()]
-                }
-                _ => words.clone(),
-            });
-        }
-        CommandLine::Text(text) => shlex::split(text).ok_or("the command has an unclosed quote")?,
-    };
-    if let Some((name, _)) = words.first().and_then(|word| word.split_once('='))
-        && !name.contains('/')
-    {
-        return Err(format!("no shell interprets the `{name}=` in the command; set `env.{name}`"));
-    }
-    match words.iter().find(|word| SHELL_OPERATORS.contains(&word.as_str())) {
-        Some(operator) => Err(format!(
-            "no shell interprets the `{operator}` in the command; write \"sh -c '...'\", or a list \
-             of arguments"
-        )),
-        None => Ok(words),
-    }
 }
 
 /// Returns the contents of a host's files by their absolute paths.
@@ -196,6 +167,11 @@ impl Placeholders<'_> {
         let mut expanded = parts.next().unwrap_or_default().to_string();
         for part in parts {
             let (placeholder, rest) = part.split_once('}').unwrap_or_default();
+            // `${name}` is a variable of a shell.
+            if expanded.ends_with('$') && !placeholder.contains('.') {
+                expanded.extend(["{", part]);
+                continue;
+            }
             match self
                 .value(placeholder)
                 .map_err(|reason| format!("{{{placeholder}}}: {reason}"))?

@@ -13,8 +13,10 @@ use splitbrain_process::{Machine, Output, Process};
 
 use crate::assertion::{Assertion, Outcome};
 use crate::audit;
-use crate::failure::{Crashes, FinalExit, check_assertion, check_log, check_server};
-use crate::file::{Checks, Duration, FaultKind, Known, Progress, Simulation};
+use crate::failure::{
+    Crashes, FinalExit, check_assertion, check_clean_exit, check_log, check_server,
+};
+use crate::file::{Checks, ClusterFile, Duration, FaultKind, Known, Progress};
 use crate::history::History;
 use crate::nodes::{Event, Node, Nodes, Role};
 use crate::operation::{Access, Operation, Type};
@@ -24,13 +26,15 @@ pub(crate) type Cluster = Process<Nodes>;
 pub(crate) const PROGRESS: &str = "progress";
 pub(crate) const CLIENTS_RUN: &str = "clients-run";
 pub(crate) const SUCCESSFUL_OPERATION: &str = "successful-operation";
+const NO_CRASH: &str = "no-crash";
 const ASSERTIONS: &str = "assertions";
 const OTHER_ASSERTIONS: &str = "other-assertions";
 
 /// How often each wall clock may jump in a run.
 const CLOCK_JUMPS: u8 = 2;
 
-pub(crate) fn build(name: &str, mut nodes: Nodes, simulation: &Simulation) -> Scenario<Cluster> {
+pub(crate) fn build(name: &str, mut nodes: Nodes, file: &ClusterFile) -> Scenario<Cluster> {
+    let simulation = &file.simulation;
     let known = std::mem::take(&mut nodes.checks.known_violations);
     let policy = failure_policy(&nodes, known);
     let checks = nodes.checks.clone();
@@ -43,10 +47,11 @@ pub(crate) fn build(name: &str, mut nodes: Nodes, simulation: &Simulation) -> Sc
         scenario.protocol.cpu_seconds(seconds.get());
     }
     if let Some(supervision) = scenario.protocol.program.supervision(simulation.setup_timeout.0) {
-        scenario.protocol.supervise(supervision);
+        scenario.protocol.supervise(supervision).await_jobs(&file.jobs());
     }
     let scenario = with_assertions(scenario, &policy.known);
-    with_checks(with_fault_goals(with_faults(scenario, policy)), checks)
+    let knows_crashes = policy.known.iter().any(|known| known.invariant == NO_CRASH);
+    with_checks(with_fault_goals(with_faults(scenario, policy)), checks, knows_crashes)
 }
 
 fn failure_policy(cluster: &Nodes, known: Vec<Known>) -> FailurePolicy {
@@ -172,8 +177,8 @@ fn with_fault_goals(mut scenario: Scenario<Cluster>) -> Scenario<Cluster> {
 fn progress(progress: Option<Progress>) -> Goal<Cluster> {
     match progress {
         // Only the audit can start it.
-        None => Goal::event(PROGRESS, "The final check finishes.", |_| false),
-        Some(Progress::Operations) => {
+        Some(Progress::Final) => Goal::event(PROGRESS, "The final check finishes.", |_| false),
+        Some(Progress::Operations) | None => {
             let description = "Reads and updates succeed, no client hangs, and each server that is asked answers.";
             Goal::event(PROGRESS, description, |event| successful(event).is_some())
         }
@@ -200,6 +205,12 @@ fn successful_operation(cluster: &Nodes) -> Goal<Cluster> {
         let [.., failures @ 1..=u64::MAX] = *counts else { return None };
         Some(format!("processes that exited with an error: {failures}"))
     });
+    if cluster.final_host().is_some() {
+        goal = goal.with_note(|counts| {
+            let [_, 0, ..] = *counts else { return None };
+            Some("no client printed and flushed an operation, so /history.jsonl was empty".into())
+        });
+    }
     if checks.is_queue() {
         goal = goal.with_note(|_| {
             Some("elements that are still queued when a run's time is up are not checked".into())
@@ -234,13 +245,18 @@ fn with_assertions(mut scenario: Scenario<Cluster>, known: &[KnownViolation]) ->
     scenario
 }
 
-fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Cluster> {
+/// A crash that may be known must not violate other invariants too.
+fn with_checks(
+    mut scenario: Scenario<Cluster>,
+    checks: Checks,
+    knows_crashes: bool,
+) -> Scenario<Cluster> {
     let hosts = scenario.names.clone();
     let description = "No process exits with an error or dies of a signal that was not injected.";
     let cluster = scenario.protocol.program.clone();
     scenario = scenario
         .invariant(Invariant::history(
-            "no-crash",
+            NO_CRASH,
             description,
             Crashes::new(&hosts, &cluster),
             Crashes::observe,
@@ -257,7 +273,12 @@ fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Clus
             FinalExit::observe,
         ));
     }
-    scenario = scenario.invariant(Invariant::node("servers-run", "No server exits.", check_server));
+    let (name, description) = ("servers-run", "No server exits.");
+    scenario = scenario.invariant(if knows_crashes {
+        Invariant::node(name, description, check_clean_exit)
+    } else {
+        Invariant::node(name, description, check_server)
+    });
     if !checks.forbidden_logs.is_empty() {
         let description = "No log line matches a pattern of `forbidden_logs`.";
         let patterns = checks.forbidden_logs.clone();
@@ -270,19 +291,15 @@ fn with_checks(mut scenario: Scenario<Cluster>, checks: Checks) -> Scenario<Clus
     }
     if checks.progress == Some(Progress::Operations) {
         let description = "A client is left to observe progress.";
-        scenario =
-            scenario.invariant(Invariant::nodes(CLIENTS_RUN, description, |cluster, nodes| {
-                let mut hosts = cluster.program.nodes.iter().zip(nodes.iter());
-                let were_stopped =
-                    hosts.any(|(host, node)| host.role == Role::Client && node.state.is_stopped());
-                if clients_have_exited(cluster, nodes) && !were_stopped {
-                    let remedy = r#"let them loop forever, or set progress = "exit" in [checks]"#;
-                    return violated(format!(
-                        "all clients have exited, so none can observe progress; {remedy}"
-                    ));
-                }
-                Ok(())
-            }));
+        scenario = scenario.invariant(if knows_crashes {
+            Invariant::nodes(CLIENTS_RUN, description, |cluster, nodes| {
+                check_clients(cluster, nodes, true)
+            })
+        } else {
+            Invariant::nodes(CLIENTS_RUN, description, |cluster, nodes| {
+                check_clients(cluster, nodes, false)
+            })
+        });
     }
     let (name, description) = match (&checks.linearizable, &checks.isolation) {
         (Some(object), _) => {
@@ -319,6 +336,22 @@ pub(crate) fn assertion(event: &Output<Event>) -> Option<&Assertion> {
 
 pub(crate) fn successful(event: &Output<Event>) -> Option<&Operation> {
     operation(event).filter(|operation| operation.kind == Type::Ok)
+}
+
+fn check_clients(
+    cluster: &Cluster,
+    nodes: &splitbrain::Nodes<Cluster>,
+    knows_crashes: bool,
+) -> InvariantResult {
+    let mut hosts = cluster.program.nodes.iter().zip(nodes.iter());
+    let is_excused = |it: &Machine| it.is_stopped() || knows_crashes && it.failure().is_some();
+    if !clients_have_exited(cluster, nodes)
+        || hosts.any(|(host, node)| host.role == Role::Client && is_excused(&node.state))
+    {
+        return Ok(());
+    }
+    let remedy = r#"let them loop forever, or set progress = "exit" in [checks]"#;
+    violated(format!("all clients have exited, so none can observe progress; {remedy}"))
 }
 
 fn clients_have_exited(cluster: &Cluster, nodes: &splitbrain::Nodes<Cluster>) -> bool {

@@ -15,7 +15,7 @@ use crate::sys;
 use crate::wire::{Effect, ExitReason, GuestExit, Stack};
 
 /// The exit codes with which shells and the dynamic linker report that a program cannot start.
-const CANNOT_START: [Failure; 2] = [Failure::Code(126), Failure::Code(127)];
+pub(crate) const CANNOT_START: [Failure; 2] = [Failure::Code(126), Failure::Code(127)];
 const NAMED_CAUSES: usize = 3;
 
 /// Returns only if the process exited normally. A bug is a panic of the handler, and anything that

@@ -59,6 +59,9 @@ pub(crate) struct Settings {
     pub snapshots: u8,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub supervision: Option<Supervision>,
+    /// The hosts that are ready only when their process has exited with 0.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub jobs: Vec<NodeId>,
     #[serde(skip_serializing_if = "Uncompared::is_none")]
     pub real_files: Uncompared<Option<RealFiles>>,
 }
@@ -67,7 +70,7 @@ impl Settings {
     pub fn new(hosts: Vec<String>) -> Settings {
         Settings {
             hosts,
-            model: Model::V3,
+            model: Model::V4,
             sector_size: 512,
             lost_sectors: 1,
             crash_points: 8,
@@ -102,6 +105,7 @@ impl Settings {
             grace_period: Span::ZERO,
             snapshots: 0,
             supervision: None,
+            jobs: Vec::new(),
         }
     }
 
@@ -132,6 +136,7 @@ impl Settings {
             sector_size,
             reliable_disks,
             fail_stop_nodes,
+            jobs: if model.awaits_jobs() { self.jobs.clone() } else { Vec::new() },
             ..self.clone()
         }
     }

@@ -5,6 +5,13 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use splitbrain::{NodeId, Span, data};
 
+use crate::executable::{Failure, LogTail};
+
+/// The least time between two attempts of a healthcheck. It grows to a quarter of the time so far.
+pub(crate) const PROBE_INTERVAL: Span = Span::millis(100);
+/// The time after which an attempt is killed.
+pub(crate) const PROBE_TIMEOUT: Span = Span::millis(10_000);
+
 /// The services of a cluster, and its setup.
 #[data(Saved)]
 pub struct Supervision {
@@ -25,7 +32,7 @@ pub struct Service {
     pub depends_on: Vec<NodeId>,
     /// Whether [`Task::Prepare`] runs.
     pub prepares: bool,
-    /// Whether it is ready only when a [`Task::Healthcheck`] has succeeded.
+    /// Whether it is ready only when its healthcheck has succeeded.
     pub has_healthcheck: bool,
     /// What happens when its main process exits.
     pub restart: Restart,
@@ -64,7 +71,8 @@ pub enum Task {
     Main,
     /// Fills the host's disk before its first start.
     Prepare,
-    /// Probes this host. It has a copy of that host's disk, and `localhost` leads there.
+    /// Probes this host from outside, as is needed once its process has exited. It has a copy of
+    /// that host's disk, and `localhost` leads there.
     Healthcheck(NodeId),
     /// Runs once all servers are ready.
     Setup,
@@ -87,12 +95,44 @@ pub enum Control {
         /// Its contents.
         text: String,
     },
+    /// Ends the faults too, and repeats the healthcheck until it succeeds, also after each restart.
+    CheckHealth,
+}
+
+/// What a host's healthcheck has shown about its latest process.
+#[data]
+#[derive(Default)]
+#[non_exhaustive]
+pub enum Health {
+    /// It has not been requested.
+    #[default]
+    Unchecked,
+    /// It has yet to succeed. Holds its last attempt.
+    Pending(Option<Box<FailedProbe>>),
+    /// It has succeeded.
+    Healthy,
+}
+
+/// An attempt of a healthcheck that has not succeeded.
+#[data]
+pub struct FailedProbe {
+    /// `None` if it has timed out.
+    pub(crate) failure: Option<Failure>,
+    pub(crate) log: LogTail,
+}
+
+impl fmt::Display for FailedProbe {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let end = self.failure.map_or(format!("hung for {PROBE_TIMEOUT}"), |it| it.to_string());
+        write!(f, "{end}, and logged {}", self.log.quote().as_deref().unwrap_or("nothing"))
+    }
 }
 
 impl fmt::Debug for Control {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Control::EndFaults => f.write_str("`end faults`"),
+            Control::CheckHealth => f.write_str("`check health`"),
             Control::Stop => f.write_str("`stop`"),
             Control::Start { delay, file, .. } => write!(f, "`start in {delay} with /{file}`"),
         }

@@ -13,7 +13,9 @@ pub(crate) enum Model {
     /// Files have neither modes nor times, connections never time out, a small write to a pipe can
     /// be split, and the crash of a child process is not reported.
     V2,
+    /// Healthchecks run on another host and only in setup, and the file for events is no terminal.
     V3,
+    V4,
 }
 
 /// Disks.
@@ -90,6 +92,16 @@ impl Model {
     /// Returns whether each process has its own `F_SETLK` locks.
     pub fn has_lock_owners(self) -> bool {
         self >= Model::V3
+    }
+
+    /// Returns whether the file for events looks like a terminal, so that libraries flush each line.
+    pub fn has_event_terminal(self) -> bool {
+        self >= Model::V4
+    }
+
+    /// Returns whether a folder exists if a readable path leads through it and back, as `bin/../lib`.
+    pub fn shows_passages(self) -> bool {
+        self >= Model::V4
     }
 
     /// Returns whether an executable can emit events through a file.
@@ -279,5 +291,18 @@ impl Model {
     /// Returns whether any refusal can explain a failure, and not only a recently missed path.
     pub fn records_refusals(self) -> bool {
         self >= Model::V3
+    }
+}
+
+/// Supervision.
+impl Model {
+    /// Returns whether a healthcheck is a process of its node, which a run can start again.
+    pub fn has_local_healthchecks(self) -> bool {
+        self >= Model::V4
+    }
+
+    /// Returns whether setup waits for jobs to complete.
+    pub fn awaits_jobs(self) -> bool {
+        self >= Model::V4
     }
 }

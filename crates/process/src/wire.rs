@@ -44,6 +44,8 @@ pub(crate) struct Boot {
     pub task: Task,
     /// Whether other simulated runs start the same process.
     pub is_shared: bool,
+    /// Whether it starts as if after [`Stimulus::CheckHealth`].
+    pub checks_health: bool,
 }
 
 #[derive(Serialize, Deserialize, Debug)]
@@ -67,6 +69,8 @@ pub(crate) enum Stimulus {
     TimersUntil(u64),
     /// `SIGTERM` arrives.
     Terminate,
+    /// The healthcheck is to be repeated until it succeeds.
+    CheckHealth,
 }
 
 #[derive(Serialize, Deserialize, Debug)]
@@ -192,6 +196,15 @@ pub(crate) enum GuestExit {
     Unsupported(Vec<String>),
 }
 
+/// An attempt of a healthcheck that has ended.
+#[derive(Serialize, Deserialize, Debug)]
+pub(crate) struct Probe {
+    pub failure: Option<Failure>,
+    pub has_timed_out: bool,
+    /// The end of what it has printed.
+    pub output: String,
+}
+
 #[derive(Serialize, Deserialize, Debug, Default)]
 pub(crate) struct Reply {
     pub effects: Vec<Effect>,
@@ -210,8 +223,11 @@ pub(crate) struct Reply {
     pub failed_write: Option<String>,
     /// The call before which a thread has stalled, and for how many microseconds.
     pub stalled: Option<(String, u64)>,
-    /// The command that has opened real files in this step, and their paths.
-    pub reads: Option<(registry::Id, Vec<String>)>,
+    /// The commands of the node, and the paths of the real files that they have opened in this step.
+    pub reads: Option<(Vec<registry::Id>, Vec<String>)>,
+    pub probe: Option<Probe>,
+    /// Whether the program is known to flush its file for events, if it uses that.
+    pub flushes_events: Option<bool>,
     pub end: Option<ExitReason>,
 }
 

@@ -22,6 +22,8 @@ pub(super) struct Programs<'a> {
     held: u64,
     /// Whether the run may end as soon as operations succeed after its faults.
     pub(super) may_end_early: bool,
+    /// Alternates between timed runs, and between the paced runs that follow one.
+    pub(super) is_odd: bool,
 }
 
 struct Hold {
@@ -41,7 +43,9 @@ impl Programs<'_> {
             client_starts: starts(run.timed() / RUNS_PER_CLIENT_START),
             ..Pacing::default()
         };
-        Programs { nemesis: None, holds: Vec::new(), held: 0, may_end_early: false }
+        let index = if let RunId::Paced(_, index) = run { index } else { 0 };
+        let is_odd = (run.timed() ^ index) % 2 == 1;
+        Programs { nemesis: None, holds: Vec::new(), held: 0, may_end_early: false, is_odd }
     }
 }
 

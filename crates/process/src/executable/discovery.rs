@@ -187,6 +187,11 @@ impl Discovery {
 
     fn allow_links(&mut self, path: &Path) {
         for link in path.ancestors() {
+            if link.ends_with("..")
+                && let Ok(folder) = parent(link).canonicalize()
+            {
+                self.mounts.passages.extend(to_text(&folder));
+            }
             if let Ok(target) = link.read_link() {
                 let link = with_canonical_parent(link);
                 self.mount(&link);
@@ -327,7 +332,8 @@ impl Discovery {
         std::mem::take(&mut self.editable).iter().for_each(|path| self.allow(path));
         let added = self.mounts.readable.difference(&before.readable);
         surroundings.mounts.extend(added.map(|path| (path.clone(), path.clone())));
-        self.mounts = Mounts { surroundings, ..before };
+        let passages = std::mem::take(&mut self.mounts.passages);
+        self.mounts = Mounts { surroundings, passages, ..before };
     }
 }
 

@@ -35,11 +35,21 @@ pub(crate) struct Mounts {
     pub hidden: Vec<String>,
     /// The files, folders and links that appear at their own paths.
     pub readable: BTreeSet<String>,
+    /// The folders that a path to those enters and leaves with `..`. They exist, but may be empty.
+    pub passages: BTreeSet<String>,
     /// What the kernel models before V3 do not show.
     pub surroundings: Surroundings,
 }
 
 impl Mounts {
+    /// Adds what another command of the same folder sees.
+    pub fn include(&mut self, other: &Mounts) {
+        self.readable.extend(other.readable.iter().cloned());
+        self.passages.extend(other.passages.iter().cloned());
+        self.surroundings.mounts.extend(other.surroundings.mounts.clone());
+        self.surroundings.links.extend(other.surroundings.links.clone());
+    }
+
     /// Returns the real path for a path in the node, which must have no `..` and no link before
     /// its last name.
     pub fn real_path(&self, path: &str) -> Option<String> {

@@ -42,6 +42,7 @@ pub(crate) struct Converters {
     pub stdout: Option<Converter<Option<Vec<u8>>>>,
     pub failure: Option<Box<dyn FnOnce(Failure) -> Vec<u8>>>,
     pub file: Option<EventFile>,
+    pub healthcheck: Option<super::Executable>,
 }
 
 /// A file whose writes become events, and never reach the disk.

@@ -103,6 +103,13 @@ impl Table {
         insert(&mut self.descriptions, 0, Description { object, flags })
     }
 
+    /// Gives descriptors to a process that inherits none.
+    pub fn open_standard_streams(&mut self, process: usize) {
+        let streams = [(Object::Null, O_RDONLY), (Object::Log, O_WRONLY), (Object::Log, O_WRONLY)];
+        let ids = streams.map(|(object, flags)| Some(self.add_description(object, flags)));
+        self.parked.insert(process, ids.into());
+    }
+
     pub fn copy_descriptors(&mut self, child: usize) {
         self.parked.insert(child, self.descriptors.clone());
     }
@@ -303,7 +310,9 @@ impl Kernel {
 
     pub fn write(&mut self, fd: i32, bytes: &[u8]) -> Result {
         let id = self.accessible(fd, O_RDONLY)?;
+        let is_healthcheck = self.process().is_healthcheck;
         match (&mut self.table.get_mut(id).object, bytes.first_chunk()) {
+            (Object::Log, _) if is_healthcheck => self.healthcheck.print(bytes),
             (Object::Log, _) => self.log(bytes),
             (Object::Stdout, _) => self.write_stdout(bytes),
             (Object::Stdin | Object::Inotify(_), _) => return errno(EBADF),

@@ -6,6 +6,7 @@ mod devices;
 mod directories;
 pub(crate) mod encoding;
 mod errors;
+pub(super) mod events;
 mod extended;
 mod generated;
 pub(super) mod inotify;
@@ -166,10 +167,6 @@ impl Kernel {
 
     fn is_directory(&self, inode: u32) -> bool {
         self.fs.image.entries(inode).is_some()
-    }
-
-    fn is_event_file(&self, inode: u32) -> bool {
-        self.event_file().is_some_and(|path| self.fs.image.find(path) == Some(inode))
     }
 
     fn is_removed(&self, directory: u32) -> bool {

@@ -20,8 +20,9 @@ const KEPT_LOG_LINES: usize = 32;
 const PIDS_PER_RESTART: usize = 256;
 
 pub(crate) struct Guest {
-    id: registry::Id,
-    converters: Converters,
+    /// Its command, and that of its healthcheck.
+    ids: Vec<registry::Id>,
+    pub(super) converters: Converters,
     pub(super) overlay: Overlay,
     pub(super) stdin: VecDeque<u8>,
     /// The unfinished line of stdout.
@@ -63,8 +64,9 @@ impl Kernel {
         self.processes.all[0].group = pid;
         self.process().started = self.now;
         self.process().directory.clone_from(&launch.directory);
+        let healthcheck = self.healthcheck.command.iter().map(|(launch, _)| launch.id);
         self.guest = Some(Box::new(Guest {
-            id: launch.id,
+            ids: healthcheck.chain([launch.id]).collect(),
             converters,
             overlay: Overlay::new(launch, self.generated_files(), self.model),
             stdin: VecDeque::new(),
@@ -138,12 +140,6 @@ impl Kernel {
         Some(self.guest.as_ref()?.converters.file.as_ref()?.path)
     }
 
-    pub(super) fn write_events(&mut self, bytes: &[u8]) {
-        self.output_bytes += bytes.len();
-        let events = self.guest().converters.file.as_mut().map(|file| (file.decode)(bytes));
-        events.into_iter().flatten().for_each(|event| self.report(Effect::Event(event)));
-    }
-
     /// Returns the result of `FIONREAD`.
     pub fn unread(&mut self, fd: i32) -> Result {
         match &self.table.get(self.table.id(fd)?).object {
@@ -169,7 +165,8 @@ impl Kernel {
         }
         self.finish_log_line();
         let Some(failure) = failure.filter(|failure| !self.is_shutdown(*failure)) else {
-            let is_daemon = self.processes.all.len() > 1 && !self.processes.was_terminated;
+            let has_others = self.processes.all[1..].iter().any(|it| !it.is_healthcheck);
+            let is_daemon = has_others && !self.processes.was_terminated;
             return if is_daemon {
                 ExitReason::Guest(GuestExit::Daemon)
             } else {
@@ -197,7 +194,7 @@ impl Guest {
         &mut self,
         effects: &[Effect],
         end: &mut Option<ExitReason>,
-    ) -> Option<(registry::Id, Vec<String>)> {
+    ) -> Option<(Vec<registry::Id>, Vec<String>)> {
         if let Some(error) = self.stream_error.take() {
             *end = Some(ExitReason::Guest(GuestExit::Stream(error)));
         } else if let Some(ExitReason::Unsupported { what, .. }) = end {
@@ -206,6 +203,6 @@ impl Guest {
         self.log.extend(effects.iter().filter_map(Effect::log_line).map(String::from));
         self.log.drain(..self.log.len().saturating_sub(KEPT_LOG_LINES));
         let reads = self.overlay.finish_step();
-        (!reads.is_empty()).then_some((self.id, reads))
+        (!reads.is_empty()).then(|| (self.ids.clone(), reads))
     }
 }

@@ -12,6 +12,7 @@ pub(crate) mod descriptors;
 pub(crate) mod fs;
 mod groups;
 mod guest;
+mod healthcheck;
 mod http2;
 pub(crate) mod interfaces;
 pub(crate) mod ipc;
@@ -105,6 +106,8 @@ pub(crate) struct Kernel {
     /// The executables that the linked program may run.
     pub launches: Vec<Launch>,
     guest: Option<Box<guest::Guest>>,
+    pub healthcheck: healthcheck::Healthcheck,
+    event_writes: Option<fs::events::Writes>,
     pub model: Model,
     pub restarts: u32,
     pub task: Task,
@@ -153,6 +156,8 @@ impl Kernel {
             processes: processes::Processes::new(),
             launches: boot.launches,
             guest: None,
+            healthcheck: Default::default(),
+            event_writes: None,
             model: boot.model,
             restarts: boot.restarts,
             task: boot.task,
@@ -226,6 +231,7 @@ impl Kernel {
             }
             Stimulus::Timer => return,
             Stimulus::Terminate => return self.terminate(),
+            Stimulus::CheckHealth => return self.check_health(),
         }
         self.threads.notify();
     }
@@ -279,6 +285,8 @@ impl Kernel {
             failed_write,
             stalled: self.stalls.begun.take(),
             reads,
+            probe: self.healthcheck.ended.take(),
+            flushes_events: self.flushes_events(end.is_some()),
             end,
         }
     }

@@ -35,6 +35,8 @@ pub(crate) struct Process {
     /// The path that was passed to `execve`, its arguments, and its environment, with NULs.
     pub invocation: std::rc::Rc<[String; 3]>,
     pub is_go: bool,
+    /// Whether it belongs to the healthcheck, and not to the node's command.
+    pub is_healthcheck: bool,
     /// The end of the stack of a guest's first thread.
     pub stack_end: usize,
     /// The limit on the stack, if a guest has set one.
@@ -68,6 +70,11 @@ pub(crate) struct Ties {
 }
 
 impl Process {
+    /// Creates a child of [`INIT`]. Like a job of a shell, it leads a group but no session.
+    pub(super) fn new(id: usize) -> Process {
+        Process { id, group: id, session: INIT, parent: INIT, umask: 0o022, ..Process::default() }
+    }
+
     /// Returns the limit that the program has set on a resource, or else infinity.
     pub fn soft_limit(&self, resource: u32) -> usize {
         self.limits.get(&resource).map_or(usize::MAX, |[soft, _]| *soft)
@@ -89,17 +96,8 @@ pub(crate) struct Processes {
 
 impl Processes {
     pub(super) fn new() -> Processes {
-        // Like a job of a shell, it leads a group but no session.
-        let all = vec![Process {
-            id: PID,
-            group: PID,
-            session: INIT,
-            parent: INIT,
-            umask: 0o022,
-            ..Process::default()
-        }];
         Processes {
-            all,
+            all: vec![Process::new(PID)],
             zombies: Vec::new(),
             cpu_times: BTreeMap::new(),
             last_space: 0,
@@ -153,7 +151,7 @@ impl Kernel {
 
     /// Adds a copy of the current process with one thread, and returns its id.
     pub fn fork(&mut self, registers: Registers, space: usize) -> Result {
-        if self.processes.all.len() == MAX_PROCESSES {
+        if self.processes.all.len() >= MAX_PROCESSES {
             return unsupported(format!("a node with more than {MAX_PROCESSES} processes"));
         }
         let stack = self.threads.current().signals.stack.clone();
@@ -230,7 +228,9 @@ impl Kernel {
         for fd in self.open_descriptors() {
             let _ = self.close(fd);
         }
+        let id = self.process().id;
         self.retire_process(failure);
+        self.end_probe(id, failure);
     }
 
     /// Checks that no other process uses `F_SETLK`, since those locks have one owner in a node.

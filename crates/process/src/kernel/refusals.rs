@@ -87,6 +87,10 @@ impl Kernel {
     }
 
     pub fn note_refusal(&mut self, what: Refused) {
+        // What a healthcheck is refused does not explain a failure of the node.
+        if self.process().is_healthcheck {
+            return;
+        }
         let runtime = self.runtime();
         let Refusals { records, counters, is_crashing: false, .. } = &mut self.refusals else {
             return;

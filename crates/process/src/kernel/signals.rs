@@ -144,7 +144,8 @@ impl Kernel {
     /// Returns the failure of the node, if the current process is a child and this end is a crash.
     pub fn child_crash(&mut self, end: Failure) -> Option<Failure> {
         let Failure::Signal(signal) = end else { return None };
-        let is_crash = bit(signal) & CRASHES & !self.process().received != 0;
+        let is_crash =
+            bit(signal) & CRASHES & !self.process().received != 0 && !self.process().is_healthcheck;
         (is_crash && self.model.reports_child_crashes() && !self.is_first_process())
             .then_some(Failure::ChildSignal(signal))
     }

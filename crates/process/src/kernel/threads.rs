@@ -128,6 +128,8 @@ pub(crate) struct Threads {
     tickets: u64,
     /// When the next `timerfd`, alarm or timeout of a connection expires.
     pub next_timer: Option<u64>,
+    /// When the next attempt of the healthcheck starts, or the running one times out.
+    pub(super) next_probe: Option<u64>,
 }
 
 pub(crate) fn thread_name(text: &[u8]) -> ThreadName {
@@ -145,7 +147,15 @@ impl Threads {
     pub(super) fn new(model: Model) -> Threads {
         let all = vec![Thread { id: PID, process: PID, ..Thread::default() }];
         let last_id = if model.has_distinct_thread_ids() { MAX_REAL_PID } else { PID };
-        Threads { all, current: 0, last_id, polls: 0, tickets: 0, next_timer: None }
+        Threads {
+            all,
+            current: 0,
+            last_id,
+            polls: 0,
+            tickets: 0,
+            next_timer: None,
+            next_probe: None,
+        }
     }
 
     pub(super) fn begin_step(&mut self) {
@@ -176,6 +186,14 @@ impl Threads {
             ..Thread::default()
         });
         self.last_id
+    }
+
+    /// Adds the first thread of a process that inherits nothing, and returns its id.
+    pub(super) fn spawn_first(&mut self, registers: Registers) -> usize {
+        self.last_id += 1;
+        let id = self.last_id;
+        self.all.push(Thread { id, process: id, registers, ..Thread::default() });
+        id
     }
 
     pub(super) fn of_process(&self, id: usize) -> impl Iterator<Item = &Thread> {
@@ -241,7 +259,11 @@ impl Threads {
 
     pub(super) fn deadline(&self) -> Option<u64> {
         let running = self.all.iter().filter(|thread| !thread.is_stopped);
-        running.filter_map(|thread| thread.call.deadline).chain(self.next_timer).min()
+        running
+            .filter_map(|thread| thread.call.deadline)
+            .chain(self.next_timer)
+            .chain(self.next_probe)
+            .min()
     }
 
     /// Lets the other spinning threads try again if the thread `id` has blocked or ended.
@@ -344,6 +366,7 @@ impl Kernel {
     /// Makes a runnable thread the current one. Returns `false` if all threads wait.
     pub fn pick_thread(&mut self) -> bool {
         self.expire_timers();
+        self.advance_healthcheck();
         let Threads { all, current, .. } = &mut self.threads;
         let count = all.len();
         let offset = if self.seed == 0 || count == 1 { 1 } else { self.decisions.below(count) };

@@ -1,15 +1,18 @@
-//! Applies [`Control`] inputs and restart policies.
+//! Applies [`Control`] inputs and restart policies, and records what a supervisor observes.
 
 use std::sync::Arc;
 
 use splitbrain::engine::Activity;
+use splitbrain::invariants::interrupt::abandon;
 
 use super::shutdown::Signal;
 use super::{Action, Context, Machine};
 use crate::disk::Files;
-use crate::supervision::{Control, Restart, Task};
+use crate::executable::LogTail;
+use crate::exit::CANNOT_START;
+use crate::supervision::{Control, FailedProbe, Health, Restart, Task};
 use crate::timer::Timer;
-use crate::wire::Stimulus;
+use crate::wire::{Effect, Probe, Reply, Stimulus};
 
 impl Machine {
     /// Returns whether the node has been stopped, or waits to be started.
@@ -24,6 +27,50 @@ impl Machine {
         !self.is_running() && !self.has_failed
     }
 
+    /// Returns what the healthcheck has shown. A process that is shutting down is not healthy.
+    #[doc(hidden)]
+    pub fn health(&self) -> &Health {
+        match (&self.health, self.signal) {
+            (Health::Healthy, Some(Signal::Kill(_))) => &Health::Pending(None),
+            (health, _) => health,
+        }
+    }
+
+    /// Returns whether the latest process of a supervised node has changed a file.
+    #[doc(hidden)]
+    pub fn has_written(&self) -> bool {
+        self.has_written
+    }
+
+    /// Returns whether the latest process that has used its file for events is known to flush it.
+    #[doc(hidden)]
+    pub fn flushes_events(&self) -> Option<bool> {
+        self.flushes_events
+    }
+
+    pub(super) fn supervise(&mut self, reply: &Reply, context: &mut Context<'_>) {
+        let is_write = |effect: &Effect| matches!(effect, Effect::Changes(_) | Effect::Stores(_));
+        self.has_written |=
+            context.settings.supervision.is_some() && reply.effects.iter().any(is_write);
+        self.flushes_events = reply.flushes_events.or(self.flushes_events);
+        let Some(Probe { failure, has_timed_out, output }) = &reply.probe else { return };
+        let Some(failure) = *failure else {
+            context.choices.record(|| Activity::Detail("the healthcheck succeeds".to_string()));
+            return self.health = Health::Healthy;
+        };
+        let mut log = LogTail::default();
+        output.lines().for_each(|line| log.push(self.clock(), line));
+        let probe = FailedProbe { failure: (!has_timed_out).then_some(failure), log };
+        if CANNOT_START.contains(&failure) {
+            let host = self.label(context);
+            abandon(format!(
+                "a program or a library is missing: the healthcheck of {host} {probe}"
+            ));
+        }
+        context.choices.record(|| Activity::Detail(format!("the healthcheck {probe}")));
+        self.health = Health::Pending(Some(Box::new(probe)));
+    }
+
     pub(crate) fn control(&mut self, control: Control, context: &mut Context<'_>) {
         self.have_faults_ended = true;
         match control {
@@ -32,6 +79,11 @@ impl Machine {
                     // The timer was shared with the signal, so the process has to set it again.
                     self.deliver(Stimulus::TimersUntil(self.clock.to_local(self.now)), context);
                 }
+            }
+            Control::CheckHealth => {
+                self.control(Control::EndFaults, context);
+                self.health = Health::Pending(None);
+                self.deliver(Stimulus::CheckHealth, context);
             }
             Control::Stop => self.stop(context),
             Control::Start { delay, file, text } => {

@@ -5,7 +5,8 @@ use std::cell::RefCell;
 use splitbrain::Span;
 
 use super::{Context, Machine};
-use crate::wire::Effect;
+use crate::supervision::Task;
+use crate::wire::{Effect, Reply};
 
 /// A log line or an event.
 #[derive(Clone, Debug, serde::Serialize)]
@@ -31,15 +32,20 @@ pub fn collect_logs(work: impl FnOnce()) -> Vec<LogLine> {
 }
 
 impl Machine {
-    pub(super) fn collect_lines(&self, effects: &[Effect], context: &Context<'_>) {
+    pub(super) fn collect_lines(&self, reply: &Reply, context: &Context<'_>) {
         LINES.with_borrow_mut(|lines| {
             let Some(lines) = lines else { return };
-            let texts = effects.iter().filter_map(|effect| match effect {
+            let texts = reply.effects.iter().filter_map(|effect| match effect {
                 Effect::Event(json) => Some(format!("● {}", (context.decoders.event)(json))),
                 _ => effect.log_line().map(String::from),
             });
             let time = (!context.is_setup).then(|| self.clock());
             lines.extend(texts.map(|text| LogLine { source: self.label(context), time, text }));
+            for line in reply.probe.iter().flat_map(|probe| probe.output.lines()) {
+                let source =
+                    Task::Healthcheck(context.me).label(context.me, &context.settings.hosts);
+                lines.push(LogLine { source, time, text: line.to_string() });
+            }
         });
     }
 }

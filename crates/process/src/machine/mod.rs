@@ -31,7 +31,7 @@ use crate::packet::{Body, Connection, Segment};
 use crate::power_failure::{PowerFailure, Recovery};
 use crate::refusal::Refused;
 use crate::settings::Settings;
-use crate::supervision::Task;
+use crate::supervision::{Health, Task};
 use crate::timer::Timer;
 use crate::transport::Transport;
 use crate::wire::{Boot, Entry, ExitReason, GuestExit, Reply, Request, Stimulus};
@@ -96,6 +96,10 @@ pub struct Machine {
     pub(crate) is_stopped: bool,
     /// Whether the machine injects no faults of its own.
     have_faults_ended: bool,
+    health: Health,
+    /// Whether the latest process has changed a file. Only a supervised node records it.
+    has_written: bool,
+    flushes_events: Option<bool>,
 }
 
 #[data(Copy)]
@@ -233,6 +237,9 @@ impl Machine {
             has_failed: false,
             is_stopped: false,
             have_faults_ended: false,
+            health: Health::Unchecked,
+            has_written: false,
+            flushes_events: None,
         };
         machine.read_time(choices);
         // A wiped disk cannot count incarnations.
@@ -284,8 +291,9 @@ impl Machine {
             has_tcp_timeouts: self.is_timed && model.has_tcp_timeouts(),
             task: self.task,
             is_shared: shared_seed.is_some(),
+            checks_health: self.health != Health::Unchecked,
         };
-        (self.may_stop, self.has_failed) = (false, false);
+        (self.may_stop, self.has_failed, self.has_written) = (false, false, false);
         self.sample_fault_rate(context);
         self.sample_sigterm(context);
         self.run(Stimulus::Boot(Box::new(boot)), 0, context);
@@ -340,6 +348,9 @@ impl Machine {
 
     fn end_process(&mut self) {
         self.history = None;
+        if self.health == Health::Healthy {
+            self.health = Health::Pending(None);
+        }
         self.transport.close_all(&std::mem::take(&mut self.resets));
         Arc::make_mut(&mut self.files).cancel_syncs();
     }
@@ -501,7 +512,8 @@ impl Machine {
         self.now = self.now.max(self.clock.to_global(reply.now));
         context.summarize(&reply);
         self.record_failure(&reply, context);
-        self.collect_lines(&reply.effects, context);
+        self.collect_lines(&reply, context);
+        self.supervise(&reply, context);
         if let Some(ExitReason::Guest(GuestExit::Failed { failure, .. })) = reply.end {
             (self.failure, self.has_failed) = (Some(failure), true);
         }
@@ -510,8 +522,8 @@ impl Machine {
         if !reply.survived.is_empty() {
             Arc::make_mut(&mut self.survived).extend(reply.survived);
         }
-        if let Some((command, paths)) = reply.reads {
-            registry::note_reads(command, paths);
+        if let Some((commands, paths)) = reply.reads {
+            commands.into_iter().for_each(|command| registry::note_reads(command, paths.clone()));
         }
         let is_probe = matches!(self.task, Task::Healthcheck(_));
         if let Some(end) =

@@ -3,6 +3,7 @@
 use std::marker::PhantomData;
 
 use super::{Program, from_json, to_json};
+use crate::executable::Executable;
 use crate::executable::streams::{Converters, EventFile, Failure, Streams};
 
 impl<P: Program> Streams<P> {
@@ -38,6 +39,13 @@ impl<P: Program> Streams<P> {
     ) -> Self {
         let decode = Box::new(move |bytes: &[u8]| decode(bytes).iter().map(to_json).collect());
         self.converters.file = Some(EventFile { path, environment, decode });
+        self
+    }
+
+    /// Sets the command that runs beside the executable when its health is checked.
+    #[doc(hidden)]
+    pub fn healthcheck(mut self, command: Option<Executable>) -> Self {
+        self.converters.healthcheck = command;
         self
     }
 

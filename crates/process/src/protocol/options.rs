@@ -209,4 +209,17 @@ impl<P: Program> Process<P> {
         self.settings.supervision = Some(supervision);
         self
     }
+
+    /// Makes setup wait until the processes of these hosts have exited with 0.
+    #[doc(hidden)]
+    pub fn await_jobs(&mut self, hosts: &[&str]) -> &mut Self {
+        self.settings.jobs = hosts.iter().map(|host| self.settings.node(host)).collect();
+        self
+    }
+
+    /// Returns whether a run can repeat healthchecks. Those that earlier releases saved cannot.
+    #[doc(hidden)]
+    pub fn can_check_health(&self) -> bool {
+        self.settings.model.has_local_healthchecks()
+    }
 }

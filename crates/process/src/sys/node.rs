@@ -189,7 +189,11 @@ pub(super) fn run(entry: Entry, descriptors: Descriptors) -> ! {
     IGNORES_NULL.store(!boot.model.checks_arguments(), Relaxed);
     POWERED_ON.store(boot.powered_on, Relaxed);
     NOW.store(at, Relaxed);
+    let checks_health = boot.checks_health;
     let mut kernel = Kernel::new(*boot, at);
+    if checks_health {
+        kernel.check_health();
+    }
     kernel.plan_write_error(write_error);
     kernel.clock_offset = clock_offset();
     // SAFETY: on x86-64, the first word of the thread control block is its own address.

@@ -92,7 +92,9 @@ impl Overlay {
         let mut generated = BTreeMap::new();
         let leaves = mounts.readable.iter().chain(&mounts.folder).map(String::as_str);
         let leaves = leaves.chain(mounts.surroundings.mounts.keys().map(String::as_str));
+        let passages = mounts.passages.iter().filter(|_| model.shows_passages());
         let leaves = leaves
+            .chain(passages.map(String::as_str))
             .chain(files.keys().map(String::as_str))
             .chain(KERNEL_FOLDERS)
             .chain(["/dev/shm"]);

@@ -37,6 +37,9 @@ impl Kernel {
     /// Returns the status as the program sees it: a real file keeps its number when it is copied.
     pub fn visible_status(&mut self, path: Path<'_>, flags: i32) -> Result<Status> {
         let status = self.status(path, flags)?;
+        if matches!(path, (fd, "") if self.is_terminal(fd)) {
+            return Ok(Status { kind: S_IFCHR, device: super::events::TERMINAL, ..status });
+        }
         Ok(Status {
             inode: *self.fs.originals.get(&status.inode).unwrap_or(&status.inode),
             ..status

@@ -10,11 +10,10 @@ use super::Snapshot;
 use super::simulator::{Host, Simulator};
 use crate::disk::Files;
 use crate::executable::{Failure, LogTail};
-use crate::supervision::{Start, Supervision, Task};
+use crate::supervision::{
+    FailedProbe, Health, PROBE_INTERVAL, PROBE_TIMEOUT, Start, Supervision, Task,
+};
 
-/// The least time between two probes of a host. It grows to a quarter of the time so far.
-const PROBE_INTERVAL: Span = Span::millis(100);
-const PROBE_TIMEOUT: Span = Span::millis(10_000);
 /// Setup lasts for a multiple of this, so that most snapshots can share the starts of clients.
 const GRANULARITY: Span = Span::millis(1_000);
 
@@ -22,15 +21,16 @@ const GRANULARITY: Span = Span::millis(1_000);
 enum Stage {
     Waiting,
     Preparing,
-    Starting { next_probe: Span, last_probe: Option<FailedProbe> },
+    /// The host is a job that has yet to exit.
+    Completing,
+    /// The host repeats its healthcheck.
+    Starting,
+    /// Another host does, because this one has no process, or has the kernel of an earlier release.
+    Probed {
+        next_probe: Span,
+        last_probe: Option<FailedProbe>,
+    },
     Ready,
-}
-
-#[derive(PartialEq)]
-struct FailedProbe {
-    /// `None` if it has timed out.
-    failure: Option<Failure>,
-    log: LogTail,
 }
 
 struct Sequence<'a> {
@@ -58,7 +58,7 @@ impl Sequence<'_> {
         while self.stages.iter().any(|stage| *stage != Stage::Ready) {
             let (now, timeout) = (self.simulator.now, self.supervision.setup_timeout);
             let probes = self.ids().filter_map(|id| match self.stages[id.index()] {
-                Stage::Starting { next_probe, .. } => Some((next_probe, id)),
+                Stage::Probed { next_probe, .. } => Some((next_probe, id)),
                 _ => None,
             });
             match probes.min() {
@@ -80,7 +80,7 @@ impl Sequence<'_> {
             let last_probe = Some(FailedProbe { failure: self.failure(tester), log: log.clone() });
             // Only the assertions of the successful probe count.
             self.simulator.hosts[tester.index()].output.truncate(earlier_output);
-            Stage::Starting { next_probe: now + PROBE_INTERVAL.max(now / 4), last_probe }
+            Stage::Probed { next_probe: now + PROBE_INTERVAL.max(now / 4), last_probe }
         } else {
             Stage::Ready
         };
@@ -135,7 +135,16 @@ impl Sequence<'_> {
                 host.prepared = host.machine.files.current.clone();
                 self.start(id)
             }
-            Stage::Starting { .. } | Stage::Ready => {
+            Stage::Starting if self.host(id).machine.health == Health::Healthy => {
+                self.simulator.hosts[id.index()].machine.health = Health::Unchecked;
+                Stage::Ready
+            }
+            Stage::Starting | Stage::Completing
+                if self.host(id).machine.has_succeeded() && !self.simulator.will_restart(id) =>
+            {
+                self.probe_from_outside(id)
+            }
+            Stage::Starting | Stage::Completing | Stage::Probed { .. } | Stage::Ready => {
                 let is_exit = matches!(self.failure(id), Some(Failure::Code(_)));
                 if service.start == Start::InSetup && !(is_exit && self.simulator.will_restart(id))
                 {
@@ -149,11 +158,27 @@ impl Sequence<'_> {
 
     fn start(&mut self, id: NodeId) -> Stage {
         let service = &self.supervision.services[id.index()];
+        let settings = &self.simulator.key.settings;
+        let is_job = settings.jobs.contains(&id);
+        let is_local =
+            service.has_healthcheck && !is_job && settings.model.has_local_healthchecks();
+        if is_local {
+            self.simulator.hosts[id.index()].machine.health = Health::Pending(None);
+        }
         if service.start == Start::InSetup {
             self.simulator.launch(id, Task::Main);
         }
-        if service.has_healthcheck {
-            Stage::Starting { next_probe: self.simulator.now + PROBE_INTERVAL, last_probe: None }
+        match (is_job, is_local) {
+            (true, _) => Stage::Completing,
+            (false, true) => Stage::Starting,
+            (false, false) => self.probe_from_outside(id),
+        }
+    }
+
+    fn probe_from_outside(&mut self, id: NodeId) -> Stage {
+        self.simulator.hosts[id.index()].machine.health = Health::Unchecked;
+        if self.supervision.services[id.index()].has_healthcheck {
+            Stage::Probed { next_probe: self.simulator.now + PROBE_INTERVAL, last_probe: None }
         } else {
             Stage::Ready
         }
@@ -168,18 +193,20 @@ impl Sequence<'_> {
     /// Describes the first host that holds the others up.
     fn describe_timeout(&self) -> String {
         let limit = self.time_limit();
+        let unready = |id, probe: Option<&FailedProbe>| {
+            let probe = probe.map(|probe| format!("; its last healthcheck {probe}"));
+            self.describe(id, &format!("is not ready {limit}")) + &probe.unwrap_or_default()
+        };
         let describe = |id: NodeId| match &self.stages[id.index()] {
             Stage::Waiting | Stage::Ready => None,
-            Stage::Preparing => Some(self.describe(id, &format!("has not finished {limit}"))),
-            Stage::Starting { last_probe, .. } => {
-                let mut text = self.describe(id, &format!("is not ready {limit}"));
-                if let Some(FailedProbe { failure, log }) = last_probe {
-                    let end =
-                        failure.map_or(format!("hung for {PROBE_TIMEOUT}"), |it| it.to_string());
-                    text += &format!("; its last healthcheck {end}, and {}", quote(log));
-                }
-                Some(text)
+            Stage::Preparing | Stage::Completing => {
+                Some(self.describe(id, &format!("has not finished {limit}")))
             }
+            Stage::Starting => Some(match &self.host(id).machine.health {
+                Health::Pending(last_probe) => unready(id, last_probe.as_deref()),
+                Health::Unchecked | Health::Healthy => unready(id, None),
+            }),
+            Stage::Probed { last_probe, .. } => Some(unready(id, last_probe.as_ref())),
         };
         self.ids().find_map(describe).expect("dependencies form no cycle")
     }

@@ -167,7 +167,10 @@ pub(super) fn ioctl(kernel: &mut Kernel, fd: i32, request: u32, argument: Pointe
         FIOCLEX => set_close_on_exec(kernel, fd, true),
         FIONCLEX if kernel.has_guest() => set_close_on_exec(kernel, fd, false),
         TIOCGPGRP if !kernel.model.checks_arguments() => errno(ENOTTY),
-        // No descriptor is a terminal.
+        // These are the sizes of the kernel's structures, with which libraries detect a terminal.
+        TCGETS if kernel.is_terminal(fd) => argument.write([0u8; 36]).map(|()| 0),
+        TCGETS2 if kernel.is_terminal(fd) => argument.write([0u8; 44]).map(|()| 0),
+        TIOCGWINSZ if kernel.is_terminal(fd) => argument.write([0u8; 8]).map(|()| 0),
         TCGETS..=TIOCSPGRP
         | TCGETS2
         | TIOCGWINSZ

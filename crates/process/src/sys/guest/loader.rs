@@ -35,17 +35,20 @@ struct Binary {
     elf: Elf,
 }
 
-/// Loads the program of the node's command.
+/// Loads the program of the node's command, or of its healthcheck.
 pub(in crate::sys) fn start(context: &mut Context<'_>) -> Outcome {
     node::call(|kernel| load_command(kernel, context))
 }
 
 fn load_command(kernel: &mut Kernel, context: &mut Context<'_>) -> Result {
-    let mut variables = launch().environment.clone();
+    let is_healthcheck = kernel.process().is_healthcheck;
+    let healthcheck = kernel.healthcheck.command.as_ref().filter(|_| is_healthcheck);
+    let launch = healthcheck.map_or(launch(), |(launch, _)| launch);
+    let (mut variables, words) = (launch.environment.clone(), launch.arguments.clone());
     variables.entry("HOSTNAME".into()).or_insert_with(|| kernel.names[kernel.me.index()].clone());
     let environment = variables.iter().map(|(name, value)| format!("{name}={value}").into());
-    let path = &launch().arguments[0];
-    let arguments = launch().arguments.iter().cloned().map(String::into_bytes);
+    let path = &words[0];
+    let arguments = words.iter().cloned().map(String::into_bytes);
     match execute(kernel, context, path, arguments.collect(), environment.collect()) {
         Err(Stop::Errno(error)) => {
             let kind = std::io::Error::from_raw_os_error(error).kind();

@@ -77,14 +77,26 @@ fn launch() -> &'static Launch {
 pub(crate) fn exec(executable: &Executable, mut converters: Converters) -> ! {
     let _ = std::io::stdout().flush();
     let launches = node::with_kernel(|kernel| std::mem::take(&mut kernel.launches));
-    let Some(mut launch) = launches.into_iter().find(|launch| launch.line == executable.line)
-    else {
-        refuse("an `Executable` that is not a field of its `Program`")
+    let model = node::with_kernel(|kernel| kernel.model);
+    converters.file.take_if(|_| !model.has_event_files());
+    let find = |executable: &Executable| {
+        let Some(mut launch) = launches.iter().find(|it| it.line == executable.line).cloned()
+        else {
+            refuse("an `Executable` that is not a field of its `Program`")
+        };
+        for (name, value) in converters.file.iter().flat_map(|file| file.environment) {
+            launch.environment.insert(name.to_string(), value.to_string());
+        }
+        launch
     };
-    converters.file.take_if(|_| !node::with_kernel(|kernel| kernel.model.has_event_files()));
-    for (name, value) in converters.file.iter().flat_map(|file| file.environment) {
-        launch.environment.insert(name.to_string(), value.to_string());
+    let mut launch = find(executable);
+    if model.has_local_healthchecks()
+        && let Some(check) = converters.healthcheck.as_ref().map(find)
+    {
+        launch.mounts.include(&check.mounts);
+        node::with_kernel(|kernel| kernel.healthcheck.command = Some((check, traps::new_command)));
     }
+    drop(launches);
     // Some allocators, such as mimalloc, ask for low addresses.
     let own = [anchor(), launch.arguments.as_ptr() as usize];
     if own.iter().any(|address| *address < END || pages::PARKING.contains(address)) {

@@ -242,3 +242,22 @@ extern "C" fn begin_thread(frame: &mut Frame, tls: usize, top: usize, set_tid: u
         .write(node::with_kernel(|kernel| kernel.threads.current().id) as i32);
     resume(frame, tls, top)
 }
+
+/// Prepares the next thread, which makes the call that loads the command of its process.
+pub(super) fn new_command(kernel: &mut Kernel) -> Result<Registers> {
+    let top = allocate_stack(kernel, kernel.threads.next_id())?;
+    let (current, entry) = (TRAP_STACK.as_ptr() as usize, enter_command as *const () as usize);
+    // The layout is that of `new_thread`.
+    let saved = [FLOAT_CONTROL, top, current, vdso::SYSCALL, 0, 0, 0, entry];
+    let stack = top - size_of_val(&saved);
+    // SAFETY: the stack is unused, or the scheduler still runs on it after its thread has exited.
+    // Its top then has the frame of that thread, which is larger than this and is never read again.
+    unsafe { std::ptr::write(stack as *mut _, saved) };
+    Ok(Registers { stack, tls: OWN_TLS.load(Relaxed), clear_tid: 0 })
+}
+
+/// Selects the trap stack and makes the first system call, as [`enter`] does.
+#[unsafe(naked)]
+unsafe extern "C" fn enter_command() {
+    naked_asm!("mov [r14], r15; mov eax, {}; jmp r13", const calls::SYS_START)
+}

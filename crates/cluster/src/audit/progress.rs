@@ -5,17 +5,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::Span;
-use splitbrain::engine::{AuditedStep, signed_reason};
-use splitbrain::invariants::interrupt::abandon;
-use splitbrain_process::Packet;
 
 use super::keys::Keys;
 use super::refusals::Refusals;
+use super::step::{Process, Step};
+use super::{Cause, Stall};
 use crate::file::Progress;
-use crate::nodes::{Nodes, Role};
+use crate::nodes::Nodes;
 use crate::operation::{Access, Operation, Type};
-use crate::scenario::{Cluster, operation};
+use crate::scenario::operation;
 
+const STOPPED: &str = "although faults have stopped";
+const REMEDY: &str = "if that is intended, set may_be_silent = true";
 const ACCESSES: [Access; 2] = [Access::Read, Access::Update];
 
 #[derive(Default)]
@@ -36,27 +37,6 @@ struct Host {
     recovered: BTreeSet<Access>,
 }
 
-/// What a client and a server have exchanged since the cluster settled.
-enum Exchange {
-    /// The client has sent data or tried to connect, first and last at these times.
-    Asked {
-        first: Span,
-        last: Span,
-    },
-    Answered,
-}
-
-/// Why a run has not shown progress. Hosts are indices.
-enum Stall<'a> {
-    StillRuns(usize),
-    NoSuccess,
-    Hangs { client: usize, since: Span, operation: &'a Operation },
-    Silent(usize),
-    Failing { name: &'a str, failures: i32 },
-    Unavailable { key: &'a str, access: Access, failures: i32 },
-    Unanswered { client: usize, server: usize, since: Span },
-}
-
 /// From when operations count as progress.
 #[derive(Clone, Copy)]
 pub(super) enum Settling {
@@ -75,15 +55,15 @@ pub(super) struct Recovery {
     /// The same for the names of operations.
     names: Keys,
     refusals: Refusals,
-    /// By client and server.
-    exchanges: BTreeMap<(usize, usize), Exchange>,
+    /// When each client first and last asked each server once settled, or `None` after an answer.
+    requests: BTreeMap<(usize, usize), Option<(Span, Span)>>,
     /// The time from which operations count, once faults have stopped.
     settled: Option<Span>,
     /// When a read and an update had both succeeded.
     recovered: Option<Span>,
     /// The time, once faults have stopped.
     pub now: Span,
-    pub has_ever_succeeded: bool,
+    has_ever_succeeded: bool,
     last_failure: Option<Operation>,
     pub was_server_reached: bool,
 }
@@ -97,7 +77,7 @@ impl Recovery {
             keys: Keys::default(),
             names: Keys::default(),
             refusals: Refusals::default(),
-            exchanges: BTreeMap::new(),
+            requests: BTreeMap::new(),
             settled: None,
             recovered: None,
             now: Span::ZERO,
@@ -107,17 +87,16 @@ impl Recovery {
         }
     }
 
-    pub fn was_heard(&self, client: usize) -> bool {
+    /// Returns whether a client has printed an operation, or has got a reply that may stand for one.
+    pub fn was_heard(&self, client: usize, accepts_replies: bool) -> bool {
         self.hosts[client].heard.is_some()
+            || accepts_replies && self.hosts[client].answered.is_some()
     }
 
-    pub fn was_answered(&self, client: usize) -> bool {
-        self.hosts[client].answered.is_some()
-    }
-
-    /// Returns whether a client has got an answer, and none prints operations.
-    pub fn serves_without_operations(&self) -> bool {
-        !self.has_operations() && self.hosts.iter().any(|host| host.answered.is_some())
+    /// Returns whether an operation has succeeded, or a reply stands for one because there are none.
+    pub fn has_served(&self, accepts_replies: bool) -> bool {
+        let has_reply = self.hosts.iter().any(|host| host.answered.is_some());
+        self.has_ever_succeeded || accepts_replies && has_reply && !self.has_operations()
     }
 
     fn has_operations(&self) -> bool {
@@ -132,22 +111,19 @@ impl Recovery {
         self.hosts.iter().all(|host| host.is_running)
     }
 
-    fn is_client(&self, host: usize) -> bool {
-        self.cluster.nodes[host].role == Role::Client
-    }
-
     fn running_clients(&self) -> impl Iterator<Item = usize> {
-        (0..self.hosts.len()).filter(|host| self.is_client(*host) && self.hosts[*host].is_running)
+        (0..self.hosts.len())
+            .filter(|host| self.cluster.is_client(*host) && self.hosts[*host].is_running)
     }
 
     fn is_settled(&self, time: Span) -> bool {
         self.settled.is_some_and(|settled| time >= settled)
     }
 
-    /// Observes a step, and returns whether the service has recovered.
-    pub fn observe(&mut self, step: &AuditedStep<'_, Cluster>) -> bool {
-        let (me, now) = (step.me.index(), step.run.now);
-        if let (None, Some(healed)) = (self.settled, step.run.healed) {
+    /// Records a step, and returns whether the service has recovered.
+    pub fn record(&mut self, step: &Step<'_>) -> bool {
+        let (me, now) = (step.host, step.now);
+        if let (None, Some(healed)) = (self.settled, step.healed) {
             let after_faults = healed + self.cluster.checks.settle.0;
             self.settled = Some(match self.settling {
                 Settling::None => healed,
@@ -155,12 +131,12 @@ impl Recovery {
                 Settling::Full => after_faults.max(self.cluster.settled()),
             });
         }
-        self.hosts[me].is_running = step.node.state.is_running();
+        self.hosts[me].is_running = step.status.process == Process::Running;
         for operation in step.events.iter().filter_map(operation) {
-            self.observe_operation(me, operation, now);
+            self.record_operation(me, operation, now);
         }
-        for (to, packet) in step.sends {
-            self.observe_packet(me, to.index(), packet, now);
+        for (to, data) in &step.sends {
+            self.record_packet(me, *to, !data.is_empty(), now);
         }
         // What starts after the recovery does not delay the end of the run, once each client has
         // shown that it can still complete an operation.
@@ -171,14 +147,14 @@ impl Recovery {
                 || self.cluster.nodes[client].may_be_silent)
         };
         self.settled.is_some()
-            && self.find_stall(self.recovered, Span::ZERO).is_none()
             && !self.running_clients().any(is_untried)
             && !self.recovered.is_some_and(|recovered| self.keys.is_in_doubt(recovered))
             // Unlike keys, the kinds of operation are few enough to wait for each.
             && self.names.have_all_recovered()
+            && self.find_stall(self.recovered, None).is_none()
     }
 
-    fn observe_operation(&mut self, client: usize, operation: &Operation, now: Span) {
+    fn record_operation(&mut self, client: usize, operation: &Operation, now: Span) {
         let settled = self.settled;
         let counts = |start| settled.is_some_and(|settled| start >= settled);
         let host = &mut self.hosts[client];
@@ -187,7 +163,7 @@ impl Recovery {
         host.has_completed |= invocation.as_ref().is_some_and(|(start, _)| counts(*start));
         if let Some((start, invocation)) = &invocation
             && !self.cluster.nodes[client].may_be_silent
-            && self.cluster.checks.progress == Some(Progress::Operations)
+            && self.cluster.checks.awaits_operations()
         {
             self.record_outcome(invocation, Some(*start).filter(|start| counts(*start)), operation);
         }
@@ -253,147 +229,95 @@ impl Recovery {
         self.hosts.iter().flat_map(accesses).copied().collect()
     }
 
-    fn observe_packet(&mut self, from: usize, to: usize, packet: &Packet<Nodes>, now: Span) {
-        if self.is_client(from) == self.is_client(to) {
-            return;
-        }
-        let is_data = !packet.payload().is_empty();
-        self.was_server_reached |= self.is_client(to) && (is_data || packet.is_accept());
-        if is_data && self.is_client(to) {
-            self.hosts[to].answered = Some(now);
-        }
-        if !self.is_settled(now) {
-            return;
-        }
-        if self.is_client(from) {
-            let new = Exchange::Asked { first: now, last: now };
-            if (is_data || packet.is_connect())
-                && let Exchange::Asked { last, .. } =
-                    self.exchanges.entry((from, to)).or_insert(new)
-            {
-                *last = now;
+    fn record_packet(&mut self, from: usize, to: usize, is_data: bool, now: Span) {
+        let is_settled = self.is_settled(now);
+        match [from, to].map(|host| self.cluster.is_client(host)) {
+            [true, false] if is_settled => {
+                let asked = self.requests.entry((from, to)).or_insert(Some((now, now)));
+                *asked = asked.map(|(first, _)| (first, now));
             }
-        } else if is_data {
-            self.exchanges.insert((to, from), Exchange::Answered);
-            if !self.cluster.checks.checks_answers() && !self.has_operations() {
-                self.recovered.get_or_insert(now);
+            [false, true] if is_data => {
+                (self.was_server_reached, self.hosts[to].answered) = (true, Some(now));
+                self.requests.extend(is_settled.then_some(((to, from), None)));
+                if is_settled && !self.cluster.checks.checks_answers() && !self.has_operations() {
+                    self.recovered.get_or_insert(now);
+                }
             }
+            [is_request, is_reply] => self.was_server_reached |= is_reply && !is_request,
         }
     }
 
-    /// Returns what keeps the run from having shown progress. It considers only operations and
-    /// requests that began by the time `begun`, and servers that were last asked from `asked` on.
-    fn find_stall(&self, begun: Option<Span>, asked: Span) -> Option<Stall<'_>> {
+    /// Returns what keeps the run from having shown progress. It considers only what began by the
+    /// time `begun`. When time is up, it considers only servers that were still asked from `late` on.
+    fn find_stall(&self, begun: Option<Span>, late: Option<Span>) -> Option<Stall> {
+        let name = |host: usize| &self.cluster.nodes[host].name;
         if self.cluster.checks.progress == Some(Progress::Exit) {
-            return self.running_clients().next().map(Stall::StillRuns);
+            let client = name(self.running_clients().next()?);
+            return Some((Cause::StillRuns, format!("{client} does not exit after faults stop")));
         }
         let is_due = |start: Span| begun.is_none_or(|begun| start <= begun);
         let must_speak = |host: &usize| !self.cluster.nodes[*host].may_be_silent;
         for client in self.running_clients().filter(must_speak) {
-            let host = &self.hosts[client];
-            if let Some((since, operation)) = host.open.values().find(|(start, _)| is_due(*start)) {
-                return Some(Stall::Hangs { client, since: *since, operation });
-            } else if !host.heard.or(host.answered).is_some_and(|time| self.is_settled(time)) {
-                return Some(Stall::Silent(client));
-            }
+            let Host { open, heard, answered, .. } = &self.hosts[client];
+            let what = match (open.values().find(|(start, _)| is_due(*start)), heard, answered) {
+                (Some((at, open)), ..) => format!("its `{open:?}` at {at} never ends, {STOPPED}"),
+                _ if heard.or(*answered).is_some_and(|time| self.is_settled(time)) => continue,
+                (_, Some(time), _) => format!("it prints no operation after {time}; {REMEDY}"),
+                (_, _, Some(time)) => format!("it gets no answer after {time}; {REMEDY}"),
+                _ => format!("it prints no operation and gets no answer; {REMEDY}"),
+            };
+            return Some((Cause::Hangs, format!("{} hangs: {what}", name(client))));
         }
         // Refusals are judged only when time is up, because a later cas may match.
-        let is_time_up = asked > Span::ZERO;
-        if self.recovered.is_none() && !(is_time_up && self.refusals.are_justified()) {
-            return Some(Stall::NoSuccess);
+        if self.recovered.is_none() && !(late.is_some() && self.refusals.are_justified()) {
+            return Some(self.lack_of_success());
         }
-        self.exchanges.iter().find_map(|(&(client, server), exchange)| {
-            let Exchange::Asked { first, last } = *exchange else { return None };
+        self.requests.iter().find_map(|(&(client, server), asked)| {
+            let (first, _) = asked.filter(|(first, last)| is_due(*first) && Some(*last) >= late)?;
             let has_left = self.cluster.nodes[server].may_exit && !self.hosts[server].is_running;
-            let is_owed = is_due(first) && last >= asked && !has_left;
-            (is_owed && must_speak(&server) && must_speak(&client)).then_some(Stall::Unanswered {
-                client,
-                server,
-                since: first,
-            })
+            let is_owed = !has_left && must_speak(&server) && must_speak(&client);
+            let (client, server) = is_owed.then(|| (name(client), name(server)))?;
+            let text =
+                format!("{server} never answers {client}, which keeps asking from {first} on");
+            Some((Cause::Unanswered, format!("{text}, {STOPPED}; {REMEDY}")))
         })
     }
 
+    fn lack_of_success(&self) -> Stall {
+        let settled = self.settled.unwrap_or(self.cluster.settled());
+        let succeeded = self.union(|host| &host.recovered);
+        let missing = match Vec::from_iter(&succeeded)[..] {
+            _ if !self.has_ever_succeeded => "no operation ever succeeds".to_string(),
+            [] => format!("no operation succeeds after {settled}"),
+            [only] if succeeded == self.union(|host| &host.attempted) => {
+                let advice = "to check progress, they must keep both reading and updating";
+                let text = format!("clients try only {} after {settled}; {advice}", only.plural());
+                return (Cause::Undecided, text);
+            }
+            [Access::Read] => format!("no update succeeds after {settled}"),
+            [Access::Update] => format!("no read succeeds after {settled}"),
+            _ => format!("no client can both read and update after {settled}"),
+        };
+        let last = self.last_failure.as_ref().map(|it| format!("; the last failure is `{it:?}`"));
+        (Cause::NoSuccess, format!("{missing}, {STOPPED}{}", last.unwrap_or_default()))
+    }
+
     /// Returns why the service has not recovered when the run's time is up, if it has not.
-    pub fn stall(&self) -> Option<String> {
+    pub fn stall(&self) -> Option<Stall> {
         // Only what has had half of `recovery` is overdue. A server that nobody has asked in the
         // second half may have recovered unnoticed.
         let settled = self.settled.unwrap_or(self.cluster.settled());
         let half = self.cluster.checks.recovery.0 / 2;
         let overdue = Span::micros(self.now.as_micros().saturating_sub(half.as_micros()));
-        let stall =
-            self.find_stall(Some(overdue.max(settled + half)), settled + half).or_else(|| {
-                if let Some((name, _, attempts)) = self.names.find_unavailable(settled + half) {
-                    return Some(Stall::Failing { name, failures: attempts.failures });
-                }
-                let (key, access, attempts) = self.keys.find_unavailable(settled + half)?;
-                Some(Stall::Unavailable { key, access, failures: attempts.failures })
-            })?;
-        let succeeded = self.union(|host| &host.recovered);
-        if matches!(stall, Stall::NoSuccess)
-            && succeeded.len() == 1
-            && succeeded == self.union(|host| &host.attempted)
-        {
-            let kind = succeeded.first()?.plural();
-            abandon(format!(
-                "clients try only {kind} after {settled}; to check progress, they must keep both reading and updating"
-            ));
-        }
-        let signature = match stall {
-            Stall::StillRuns(_) => "still runs",
-            Stall::NoSuccess => "no success",
-            Stall::Hangs { .. } | Stall::Silent(_) => "hangs",
-            Stall::Unanswered { .. } => "unanswered",
-            Stall::Failing { .. } | Stall::Unavailable { .. } => "unavailable",
-        };
-        Some(signed_reason(&self.describe(&stall, settled), &signature))
-    }
-
-    fn describe(&self, stall: &Stall<'_>, settled: Span) -> String {
-        let name = |host: usize| &self.cluster.nodes[host].name;
-        let remedy = "if that is intended, set may_be_silent = true";
-        match *stall {
-            Stall::StillRuns(client) => format!("{} does not exit after faults stop", name(client)),
-            Stall::NoSuccess => {
-                let succeeded = self.union(|host| &host.recovered);
-                let missing = match ACCESSES.map(|access| succeeded.contains(&access)) {
-                    _ if !self.has_ever_succeeded => "no operation ever succeeds".to_string(),
-                    [false, false] => format!("no operation succeeds after {settled}"),
-                    [true, false] => format!("no update succeeds after {settled}"),
-                    [false, true] => format!("no read succeeds after {settled}"),
-                    [true, true] => format!("no client can both read and update after {settled}"),
-                };
-                let last = self
-                    .last_failure
-                    .as_ref()
-                    .map(|last| format!("; the last failure is `{last:?}`"));
-                format!("{missing}, although faults have stopped{}", last.unwrap_or_default())
-            }
-            Stall::Hangs { client, since, operation } => format!(
-                "{} hangs: its `{operation:?}` at {since} never ends, although faults have stopped",
-                name(client)
-            ),
-            Stall::Failing { name, failures } => format!(
-                "`{name}` fails all {failures} times after {settled}, although faults have stopped and it worked before"
-            ),
-            Stall::Unavailable { key, access, failures } => format!(
-                "all {failures} {} of the key {key} fail after {settled}, although faults have stopped and it worked before",
-                access.plural()
-            ),
-            Stall::Silent(client) => {
-                let what = match self.hosts[client] {
-                    Host { heard: Some(time), .. } => format!("prints no operation after {time}"),
-                    Host { answered: Some(time), .. } => format!("gets no answer after {time}"),
-                    _ => "prints no operation and gets no answer".to_string(),
-                };
-                format!("{} hangs: it {what}; {remedy}", name(client))
-            }
-            Stall::Unanswered { client, server, since } => format!(
-                "{} never answers {}, which keeps asking from {since} on, although faults have \
-                 stopped; {remedy}",
-                name(server),
-                name(client)
-            ),
-        }
+        self.find_stall(Some(overdue.max(settled + half)), Some(settled + half)).or_else(|| {
+            let what = if let Some((name, _, it)) = self.names.find_unavailable(settled + half) {
+                format!("`{name}` fails all {} times", it.failures)
+            } else {
+                let (key, access, it) = self.keys.find_unavailable(settled + half)?;
+                format!("all {} {} of the key {key} fail", it.failures, access.plural())
+            };
+            let text = format!("{what} after {settled}, {STOPPED} and it worked before");
+            Some((Cause::Unavailable, text))
+        })
     }
 }

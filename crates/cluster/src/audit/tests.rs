@@ -1,0 +1,277 @@
+//! A table of good and bad runs for each rule. A run is a script of plain steps, without a process.
+//! The table for commands is in `command.rs`.
+
+use splitbrain_process::Output;
+use splitbrain_process::supervision::Health;
+
+use self::Outcome::{Holds, Loops, Misses, Stalls};
+use super::step::Status;
+use super::*;
+use crate::assertion::Reader;
+use crate::file::ClusterFile;
+use crate::nodes::Event;
+use crate::resolve::resolve;
+
+const FILE: &str = "
+    nodes = [
+        { names = ['web'], command = 'true', healthcheck = 'true' },
+        { names = ['worker'], command = 'true', restart = 'always' },
+    ]
+    clients = [{ names = ['client'], command = 'true' }]
+    faults = { kinds = ['kill'], duration = '3s' }
+    checks.settle = '1s'
+    checks.recovery = '6s'
+";
+const HISTORY: &str = "checks.linearizable = 'counter'";
+const ASSERTIONS: &str = "checks.required_assertions = ['fine']";
+const FINAL: &str = "final.command = 'true'";
+const FINE: &str = r#""assert_type": "always", "message": "fine", "condition": true"#;
+
+const WEB: usize = 0;
+const WORKER: usize = 1;
+const CLIENT: usize = 2;
+const TESTER: usize = 3;
+/// Times are in tenths of a second.
+const HEALED: u64 = 30;
+const TIME_LIMIT: u64 = 100;
+const NEVER: u64 = u64::MAX;
+
+#[derive(Clone, Copy, Debug)]
+struct Script {
+    is_odd_run: bool,
+    /// When both nodes are killed.
+    crash: u64,
+    /// Whether `web` serves an operation at a time.
+    serves: fn(&str, u64) -> bool,
+    healthy_from: u64,
+    /// The uptime and the exit code of each of the worker's processes after the kill.
+    worker_exits: (u64, u8),
+    /// To whom the worker sends what at a time.
+    worker_sends: fn(u64) -> Option<(usize, u64)>,
+    flushes: bool,
+    other_assertion: &'static str,
+}
+
+const GOOD: Script = Script {
+    is_odd_run: false,
+    crash: 20,
+    serves: |_, _| true,
+    healthy_from: 0,
+    worker_exits: (NEVER, 0),
+    worker_sends: |_| None,
+    flushes: true,
+    other_assertion: FINE,
+};
+
+#[derive(Debug)]
+enum Outcome {
+    Holds,
+    /// The name of a missing goal ends with this.
+    Misses(&'static str),
+    Stalls(Cause),
+    Loops,
+}
+
+struct Run {
+    audit: Audit,
+    script: Script,
+    time: u64,
+    hosts: [Status; 4],
+    has_passed: bool,
+    /// When the client was stopped, and when the final check was started.
+    stopped: Option<u64>,
+    checked: Option<u64>,
+}
+
+impl Run {
+    /// Plays a script as the simulator would.
+    fn new(check: &str, script: Script) -> Run {
+        let file = ClusterFile::parse(&format!("{FILE}{check}")).unwrap();
+        let audit = Audit::new(resolve(&file, ".".as_ref()).unwrap(), true);
+        let hosts = [(); 4].map(|()| Status { process: Process::Running, ..Status::default() });
+        let mut run =
+            Run { audit, script, time: 0, hosts, has_passed: false, stopped: None, checked: None };
+        let mut deadline = HEALED + TIME_LIMIT;
+        while !run.has_passed && run.time < deadline {
+            run.time += 1;
+            run.step_nodes();
+            run.step_client();
+            if run.time >= HEALED && run.give_inputs(run.time == deadline) {
+                deadline = run.time + TIME_LIMIT;
+            }
+        }
+        run
+    }
+
+    fn step(&mut self, host: usize, events: Vec<Event>, send: Option<(usize, u64)>) {
+        let data = send.map(|(to, number)| (to, number.to_le_bytes()));
+        let has_passed = self.audit.record(&Step {
+            now: Span::millis(100 * self.time),
+            healed: (self.time >= HEALED).then_some(Span::millis(100 * HEALED)),
+            faults: (self.time >= self.script.crash).into(),
+            may_end_early: false,
+            is_odd_run: self.script.is_odd_run,
+            host,
+            status: self.hosts[host].clone(),
+            events: &Vec::from_iter(events.into_iter().map(Output::Event)),
+            sends: data.iter().map(|(to, data)| (*to, &data[..])).collect(),
+        });
+        self.has_passed |= has_passed && self.time >= HEALED;
+    }
+
+    fn change(&mut self, host: usize, process: Process) {
+        self.hosts[host].restarts += u32::from(process == Process::Waiting);
+        self.hosts[host].process = process;
+        self.step(host, Vec::new(), None);
+    }
+
+    fn step_nodes(&mut self) {
+        let Script { crash, worker_exits: (uptime, code), .. } = self.script;
+        if self.time == crash {
+            for process in [Process::Crashed, Process::Waiting, Process::Running] {
+                self.change(WEB, process);
+                self.change(WORKER, process);
+            }
+        } else if self.time > crash && (self.time - crash).is_multiple_of(uptime) {
+            self.hosts[WORKER].failure = (code != 0).then_some(Failure::Code(code));
+            self.change(WORKER, Process::Waiting);
+            self.change(WORKER, Process::Running);
+        }
+        self.step(WORKER, Vec::new(), (self.script.worker_sends)(self.time));
+        if self.hosts[WEB].health != Health::Unchecked && self.time >= self.script.healthy_from {
+            self.hosts[WEB].health = Health::Healthy;
+        }
+        self.hosts[WEB].flushes_assertions = Some(self.script.flushes);
+        let lines = [FINE, self.script.other_assertion]
+            .map(|it| format!(r#"{{"antithesis_assert": {{{it}}}}}"#));
+        self.step(WEB, Reader::new("web".into()).read(lines.concat().as_bytes()), None);
+        if self.checked.is_some() {
+            self.change(TESTER, Process::Ended);
+        }
+    }
+
+    fn step_client(&mut self) {
+        let f = if self.time.is_multiple_of(2) { "add" } else { "read" };
+        let line = |kind| {
+            let line = format!(r#"{{"type": "{kind}", "f": "{f}", "value": 0}}"#);
+            vec![Event::Operation(Operation::parse("client", line.as_bytes()).unwrap())]
+        };
+        if self.stopped.is_none() {
+            let is_served = (self.script.serves)(f, self.time);
+            self.step(CLIENT, line("invoke"), Some((WEB, 0)));
+            self.step(WEB, Vec::new(), is_served.then_some((CLIENT, 0)));
+            self.step(CLIENT, line(if is_served { "ok" } else { "info" }), None);
+        }
+    }
+
+    fn give_inputs(&mut self, is_time_up: bool) -> bool {
+        let inputs = self.audit.advance(Span::millis(100 * self.time), is_time_up);
+        for (host, input) in &inputs {
+            match input {
+                Control::CheckHealth => self.hosts[host.index()].health = Health::Pending(None),
+                Control::Stop => self.stopped = Some(self.time),
+                Control::Start { .. } => self.checked = Some(self.time),
+                _ => {}
+            }
+        }
+        !inputs.is_empty()
+    }
+
+    fn stall(&self) -> Option<Cause> {
+        self.audit.violation().filter(|_| !self.has_passed).map(|(cause, _)| cause)
+    }
+
+    fn missing(&self) -> Vec<String> {
+        let fixed = goals(&self.audit.cluster).into_iter();
+        let fixed = fixed.map(|goal| (goal.name.to_string(), self.audit.reaches(goal.name)));
+        let all = fixed.chain(self.audit.declared_goals());
+        all.filter(|(_, is_reached)| !is_reached).map(|(name, _)| name).collect()
+    }
+}
+
+#[track_caller]
+fn expect(checks: &[&str], table: &[(Script, Outcome)]) {
+    for check in checks {
+        for (row, (script, expected)) in table.iter().enumerate() {
+            let run = Run::new(check, *script);
+            let (stall, missing) = (run.stall(), run.missing());
+            let is_expected = match expected {
+                Holds => stall.is_none() && missing.is_empty(),
+                Misses(goal) => stall.is_none() && missing.iter().any(|it| it.ends_with(goal)),
+                Stalls(cause) => stall.as_ref() == Some(cause),
+                Loops => matches!(stall, Some(Cause::CrashLoop(_))),
+            };
+            assert!(is_expected, "{check}, row {row}: {stall:?} and {missing:?}, not {expected:?}");
+        }
+    }
+}
+
+#[test]
+fn a_fault_must_come_between_work_and_a_check() {
+    let table = [
+        (GOOD, Holds),
+        (Script { serves: |_, time| time > 10, ..GOOD }, Holds),
+        (Script { crash: NEVER, ..GOOD }, Misses("after-fault")),
+        (Script { crash: 1, ..GOOD }, Misses("after-crash")),
+        (Script { serves: |_, time| time > 35, ..GOOD }, Misses("after-fault")),
+        (Script { serves: |f, time| f == "read" || time > 25, ..GOOD }, Misses("after-crash")),
+    ];
+    expect(&[HISTORY, ASSERTIONS, FINAL], &table);
+    let only_reads = Script { serves: |f, _| f == "read", is_odd_run: true, ..GOOD };
+    expect(&[FINAL], &[(only_reads, Misses("successful `add`"))]);
+}
+
+#[test]
+fn each_node_must_become_healthy_before_the_final_check() {
+    let slow = Script { healthy_from: 90, is_odd_run: true, ..GOOD };
+    let table = [(slow, Holds), (Script { healthy_from: NEVER, ..GOOD }, Stalls(Cause::Unhealthy))];
+    expect(&[HISTORY, ASSERTIONS, FINAL], &table);
+    assert_eq!(Run::new(FINAL, slow).checked, Some(90));
+}
+
+#[test]
+fn restarts_without_work_are_a_crash_loop() {
+    let worker = |worker_exits, worker_sends| Script { worker_exits, worker_sends, ..GOOD };
+    let table = [
+        (worker((2, 1), |_| None), Loops),
+        (worker((2, 0), |_| None), Loops),
+        (worker((30, 1), |_| None), Loops),
+        (worker((90, 0), |_| None), Loops),
+        // It retries one request, or logs in with a new nonce.
+        (worker((30, 1), |_| Some((WEB, 0))), Loops),
+        (worker((5, 1), |time| Some((WEB, time))), Loops),
+        // It recycles itself.
+        (worker((5, 0), |_| Some((WEB, 0))), Holds),
+        (worker((30, 1), |time| Some((WEB, time))), Holds),
+        (worker((5, 1), |_| Some((CLIENT, 0))), Holds),
+        // It fails only until another node is back.
+        (worker((5, 1), |time| (time > 80).then_some((CLIENT, 0))), Holds),
+    ];
+    expect(&[HISTORY, ASSERTIONS, FINAL], &table);
+    let [one, two] = [1, 2].map(|code| Run::new(FINAL, worker((2, code), |_| None)).stall());
+    assert_ne!(one, two);
+}
+
+#[test]
+fn adding_a_check_removes_none() {
+    let wedged = Script { serves: |_, time| time < 20, ..GOOD };
+    let read_only = Script { serves: |f, time| f == "read" || time < 20, ..GOOD };
+    let table =
+        [(GOOD, Holds), (wedged, Stalls(Cause::NoSuccess)), (read_only, Stalls(Cause::NoSuccess))];
+    expect(&["", HISTORY, ASSERTIONS, FINAL, &[HISTORY, ASSERTIONS, FINAL].join("\n")], &table);
+    expect(&[&format!("{FINAL}\nchecks.progress = 'final'")], &[(wedged, Holds)]);
+    // Nor may progress hide from the final check what the faults have left.
+    assert_eq!(Run::new(FINAL, Script { is_odd_run: true, ..GOOD }).stopped, Some(HEALED));
+}
+
+#[test]
+fn evidence_that_may_be_lost_is_no_pass() {
+    let never = r#""assert_type": "sometimes", "message": "fine", "condition": false"#;
+    let once = r#""assert_type": "sometimes", "message": "fine", "condition": true"#;
+    let table = [
+        (Script { flushes: false, ..GOOD }, Misses("flushed assertions of web")),
+        (Script { other_assertion: never, ..GOOD }, Misses("`fine` (sometimes)")),
+        (Script { other_assertion: once, ..GOOD }, Holds),
+    ];
+    expect(&[HISTORY, ASSERTIONS, FINAL], &table);
+}
