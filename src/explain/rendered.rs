@@ -20,8 +20,8 @@ pub(crate) const CHOOSING: &str = "choosing";
 pub(crate) const TIMERS: &str = "timers";
 /// The path of a change to a node's clock.
 pub(crate) const CLOCK: &str = "clock";
-/// The position of an empty remark that marks a trace of real programs. No step has this number.
-const PROGRAMS: usize = usize::MAX;
+/// The first remark on a trace of real programs, which precedes its steps.
+const PROGRAMS: &str = "the nodes are real programs, whose text is shown as written";
 
 /// A rendered trace: what each step did, and how the trace ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -49,19 +49,26 @@ pub struct RenderedTrace {
     /// Annotations on a run that does not recover: where faults stop, which steps repeat forever,
     /// and how it ends. Each follows the step with the given number; 0 means before the first step.
     /// Those of a stalled run mark its last progress and its faults.
-    /// A trace of real programs has a last, empty one that follows no step and is not serialized.
+    /// A trace of real programs says so in a first one, which is neither drawn nor serialized.
     #[serde(skip_serializing_if = "has_no_remarks", serialize_with = "serialize_remarks")]
     pub remarks: Vec<(usize, String)>,
     /// How the trace ended.
     pub ending: Ending,
 }
 
+fn shown(remarks: &[(usize, String)]) -> &[(usize, String)] {
+    match remarks {
+        [(0, first), rest @ ..] if first == PROGRAMS => rest,
+        all => all,
+    }
+}
+
 fn has_no_remarks(remarks: &[(usize, String)]) -> bool {
-    remarks.iter().all(|(after, _)| *after == PROGRAMS)
+    shown(remarks).is_empty()
 }
 
 fn serialize_remarks<S: Serializer>(remarks: &[(usize, String)], to: S) -> Result<S::Ok, S::Error> {
-    to.collect_seq(remarks.iter().filter(|(after, _)| *after != PROGRAMS))
+    to.collect_seq(shown(remarks))
 }
 
 /// One step of a [`RenderedTrace`].
@@ -222,7 +229,7 @@ impl RenderedTrace {
             down: Vec::new(),
             greetings: vec![Vec::new(); scenario.nodes],
             steps: Vec::new(),
-            remarks: Vec::from_iter(runs_programs.then(|| (PROGRAMS, String::new()))),
+            remarks: Vec::from_iter(runs_programs.then(|| (0, PROGRAMS.to_string()))),
             ending,
         }
     }
@@ -263,7 +270,7 @@ impl RenderedTrace {
 
     /// Returns whether the values are the text of real programs, in which `n1` is not a node id.
     pub(super) fn runs_programs(&self) -> bool {
-        self.remarks.last().is_some_and(|(after, _)| *after == PROGRAMS)
+        self.shown_remarks().len() < self.remarks.len()
     }
 
     /// Replaces the node ids in a printed value with the nodes' names. Inside a string, `n1` is kept
@@ -320,12 +327,12 @@ impl RenderedTrace {
 
     /// Returns the remarks without the mark of real programs.
     pub(super) fn shown_remarks(&self) -> &[(usize, String)] {
-        &self.remarks[..self.remarks.len() - usize::from(self.runs_programs())]
+        shown(&self.remarks)
     }
 
     /// Returns the remarks that follow step `number`.
     pub(super) fn remarks_after(&self, number: usize) -> impl Iterator<Item = &str> {
-        let matching = self.remarks.iter().filter(move |(after, _)| *after == number);
+        let matching = self.shown_remarks().iter().filter(move |(after, _)| *after == number);
         matching.map(|(_, remark)| remark.as_str())
     }
 

@@ -338,7 +338,7 @@ impl<'a> Renderer<'a> {
     fn finish(self, ending: Ending) -> RenderedTrace {
         let Renderer { scenario, down, initial_sends: greetings, steps, remarks, .. } = self;
         let mut trace = RenderedTrace::empty(scenario, ending);
-        trace.remarks.splice(..0, remarks);
+        trace.remarks.extend(remarks);
         RenderedTrace { down, greetings, steps, ..trace }
     }
 

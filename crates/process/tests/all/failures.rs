@@ -227,6 +227,9 @@ fn a_panic_is_quoted_as_written() {
         }
     }
 
-    let verdict = Process::scenario("panics", Panics, &["alice"]).explore().verdict.to_string();
+    let checked = Process::scenario("panics", Panics, &["alice"]).explore();
+    let verdict = checked.verdict.to_string();
     assert!(verdict.contains("alice's handler panicked: peer n0 is"), "{verdict}");
+    let trace = checked.render().unwrap();
+    assert!(trace.remarks.iter().all(|(after, _)| *after <= trace.steps.len()));
 }
