@@ -153,6 +153,15 @@ impl Kernel {
         node.or(ip.is_loopback().then_some(self.me)).ok_or(Stop::Errno(ENETUNREACH))
     }
 
+    /// Returns whether the port of `to` is bound only on the node's own address. A healthcheck
+    /// reaches such a port on `localhost` too.
+    fn is_only_public(&self, to: SocketAddr) -> bool {
+        let bound = self.sockets().filter_map(|(_, socket)| socket.local);
+        let ips = Vec::from_iter(bound.filter(|it| it.port() == to.port()).map(|it| it.ip()));
+        ips.contains(&node_ip(self.me, to.is_ipv6()))
+            && !ips.iter().any(|ip| ip.is_unspecified() || *ip == to.ip())
+    }
+
     /// Finds the route to `to`, and binds an ephemeral port if the socket has none. `source`
     /// overrides the address that the socket is bound to.
     pub(super) fn route(
@@ -162,6 +171,7 @@ impl Kernel {
         mut to: SocketAddr,
     ) -> Result<Route> {
         let is_ipv6 = to.is_ipv6();
+        let is_healthcheck = self.process().is_healthcheck;
         let socket = self.socket_ref(id);
         let is_broadcast = to.ip() == Ipv4Addr::BROADCAST
             || to.ip() == ETHERNET.broadcast() && self.model.has_interfaces();
@@ -178,6 +188,9 @@ impl Kernel {
             && to.ip().is_loopback()
         {
             to.set_ip(node_ip(target, is_ipv6));
+        }
+        if is_healthcheck && to.ip().is_loopback() && self.is_only_public(to) {
+            to.set_ip(node_ip(self.me, is_ipv6));
         }
         let bound = socket.local.unwrap_or(socket.unbound_address()).ip();
         if is_ipv6 && bound.is_ipv4() {
