@@ -290,6 +290,8 @@ pub mod engine {
     #[doc(hidden)]
     pub use crate::protocol::pacing::{Flow, Pacing, Shape, StepSummary, ThreadStall};
     #[doc(hidden)]
+    pub use crate::protocol::profile::{RuntimeProfile, TimedShrinking};
+    #[doc(hidden)]
     pub use crate::protocol::runtime::{RuntimeFault, RuntimeHooks};
     pub use crate::protocol::shared::Shared;
     pub use crate::protocol::{Choice, Choices, Data, Embeds, Saved};

@@ -97,7 +97,7 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns the faults, events, messages and log lines of a counterexample of real programs.
     /// Returns `None` for a state machine or an endless run, which [`render`](Self::render) shows.
     pub fn timeline(&self, scenario: &Scenario<P>) -> Option<Timeline> {
-        scenario.protocol.runtime().timeline_rows().filter(|_| self.kind().is_none())?;
+        scenario.profile().rows.filter(|_| self.kind().is_none())?;
         let scenario = &scenario.erased();
         Some(match &self.run {
             Some(run) => Timeline::from_stall(scenario, run, &self.invariant),

@@ -4,7 +4,7 @@ use serde::{Serialize, Serializer};
 
 use crate::changes::split_change;
 use crate::explain::notation::add;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::NodeId;
 use crate::reason_format::escape_controls;
 use crate::shape::split_at_quotes;
 use crate::simulate::StallKind;
@@ -218,7 +218,7 @@ pub enum Ending {
 impl RenderedTrace {
     /// Returns a trace of `scenario` without steps.
     pub(crate) fn empty(scenario: &AnyScenario, ending: Ending) -> RenderedTrace {
-        let runs_programs = scenario.protocol.runtime().timeline_rows().is_some();
+        let runs_programs = scenario.profile().has_timeline();
         RenderedTrace {
             model: scenario.model.clone(),
             scenario: scenario.name.clone(),

@@ -155,7 +155,7 @@ pub(crate) fn describe_refusal(scenario: &AnyScenario, step: &AnyStep, why: &str
 
 /// Replaces the node ids in a printed value, unless it is the text of a real program.
 pub(super) fn value_with_names(scenario: &AnyScenario, value: &str) -> String {
-    match scenario.protocol.runtime().timeline_rows() {
+    match scenario.profile().rows {
         Some(_) => escape_controls(value),
         None => scenario.with_node_names(value),
     }
@@ -510,7 +510,7 @@ pub(super) fn node_changes(
     let set: Vec<String> = names(scenario, after, |timer| {
         !before.has_set(timer) && action(scenario, Some(after), timer).is_none()
     });
-    let is_killed = !after.up && scenario.protocol.runtime().timeline_rows().is_some();
+    let is_killed = !after.up && scenario.profile().has_timeline();
     let cancelled = names(scenario, before, |timer| {
         let unset = !is_killed && !after.has_set(timer) && fired != Some(timer);
         unset && action(scenario, Some(before), timer).is_none()

@@ -9,7 +9,7 @@ use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{START, render_from, value_with_names};
 use crate::explain::stall_cause::{Landmark, landmarks};
 use crate::lists::SharedSort;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::NodeId;
 use crate::scenario::Violation;
 use crate::shape::{Shape, simplified_debug};
 use crate::simulate::{Plan, Rerun};
@@ -92,7 +92,7 @@ fn render_end(
 
 /// Describes a plan. That of real programs has their host names, and omits an unused workload.
 pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
-    if scenario.protocol.runtime().timeline_rows().is_none() {
+    if !scenario.profile().has_timeline() {
         return plan.to_string();
     }
     scenario.with_node_names(&format!("{plan:#}"))

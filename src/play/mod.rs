@@ -140,14 +140,9 @@ impl Play {
         self.walk(self.decode(path), PlayPosition::initial(self), &mut |_, _| {}).0
     }
 
-    /// Returns whether the nodes are real programs, whose steps are slow and mostly move packets.
-    fn runs_programs(&self) -> bool {
-        self.scenario.protocol.runtime().timeline_rows().is_some()
-    }
-
     /// Returns whether the recorded steps have the code `r`.
     fn has_short_codes(&self) -> bool {
-        self.recorded.len() > LONG_RUN || self.runs_programs()
+        self.recorded.len() > LONG_RUN || self.scenario.profile().has_timeline()
     }
 
     /// Takes the steps of `path` that follow `position`, calling `visit` before each. The view numbers
@@ -164,10 +159,10 @@ impl Play {
         let view = self.view(path, &position, replayed);
         let annotations = Annotations {
             state_views,
-            folds: if self.runs_programs() { Vec::new() } else { folds(&view) },
+            folds: if self.scenario.profile().has_timeline() { Vec::new() } else { folds(&view) },
             cycle: loop_start.map(|start| (start - self.start_steps.len(), self.recorded.len())),
             is_saved: self.is_saved,
-            runs_programs: self.runs_programs(),
+            runs_programs: self.scenario.profile().has_timeline(),
             has_files: self.scenario.protocol.has_codec(),
         };
         (view, annotations)

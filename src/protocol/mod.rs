@@ -25,6 +25,7 @@ pub(crate) mod mailbox;
 pub(crate) mod node;
 mod outbox;
 pub(crate) mod pacing;
+pub(crate) mod profile;
 pub(crate) mod raw;
 pub(crate) mod runtime;
 pub(crate) mod shared;

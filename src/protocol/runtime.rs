@@ -2,6 +2,7 @@
 
 use crate::lists::map_vec;
 use crate::protocol::pacing::Flow;
+use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Span};
 
 /// A fault that a runtime injects by itself.
@@ -15,6 +16,11 @@ pub enum RuntimeFault {
 
 /// What the engines need to know about the runtime of a protocol; see [`Protocol::runtime`].
 pub trait RuntimeHooks<P: Protocol> {
+    /// Returns how the runtime is sampled, shrunk and shown.
+    fn profile(&self) -> RuntimeProfile {
+        RuntimeProfile::of::<P>(self)
+    }
+
     /// Returns whether a crash calls [`on_crash`](Self::on_crash).
     fn handles_crashes(&self) -> bool {
         false
@@ -147,6 +153,10 @@ pub trait Wrapper {
 
 #[warn(clippy::missing_trait_methods, reason = "a wrapper must forward every method")]
 impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
+    fn profile(&self) -> RuntimeProfile {
+        self.wrapped().runtime().profile()
+    }
+
     fn handles_crashes(&self) -> bool {
         self.wrapped().runtime().handles_crashes()
     }

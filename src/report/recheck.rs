@@ -380,7 +380,7 @@ impl<'a> Rechecker<'a> {
 
     /// Explores a scenario for the file's invariant, up to the limit on states.
     fn explore(&mut self, scenario: &AnyScenario) -> Result<Exploration, String> {
-        let states = self.effort.states.or(scenario.protocol.runtime().affordable_states());
+        let states = self.effort.states.or(scenario.profile().search_states);
         let states = Some(states.unwrap_or(DEFAULT_STATES));
         let only = Some(self.file.invariant.clone());
         let limits = Limits { states, only, threads: self.observer.threads(), ..Limits::default() };

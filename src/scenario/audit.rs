@@ -1,6 +1,7 @@
 //! Goals that only a whole simulated run can decide, such as "a crash comes between an update and a
 //! read". Checks of real programs use them to show that a pass has tested something.
 
+use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
 use crate::scenario::{Goal, Scenario, Violation};
@@ -124,9 +125,13 @@ impl<P: Protocol> Goal<P> {
 }
 
 impl<P: Protocol> Scenario<P> {
+    pub(crate) fn profile(&self) -> RuntimeProfile {
+        self.protocol.runtime().profile()
+    }
+
     /// Returns whether the nodes are real programs, which run on a simulated kernel.
     pub(crate) fn runs_programs(&self) -> bool {
-        self.protocol.runtime().affordable_states().is_some()
+        self.profile().search_states.is_some()
     }
 
     /// Returns the policy of the audit, if runs have one.

@@ -442,7 +442,7 @@ impl<P: Protocol> Scenario<P> {
         }
         // A process knows only host names, so its panic has no ids.
         let panic = crate::reason_format::split_handler_panic(text)
-            .filter(|_| self.protocol.runtime().timeline_rows().is_some());
+            .filter(|_| self.profile().has_timeline());
         let (ours, as_written) = panic.unwrap_or((text, ""));
         self.with_client_names(NodeId::replace_ids(ours, &|node| self.node_name(node))) + as_written
     }

@@ -5,7 +5,6 @@
 
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::Origin;
-use crate::shrink::costly::has_costly_steps;
 use crate::shrink::requests::Requests;
 use crate::shrink::search::is_recovery;
 use crate::system::replay::{is_within_bounds, replay_all, step_in_place};
@@ -36,7 +35,7 @@ impl Allowed {
         origin: Option<&Origin>,
     ) -> Allowed {
         // Programs have the rules of `costly`, and a nondeterministic handler does not repeat.
-        if has_costly_steps(scenario) || violation.invariant == DETERMINISTIC {
+        if scenario.runs_programs() || violation.invariant == DETERMINISTIC {
             return Allowed::default();
         }
         let constrained = is_constrained(scenario, trace, violation);

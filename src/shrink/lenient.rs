@@ -10,7 +10,6 @@ use std::rc::Rc;
 use crate::protocol::{Data, Envelope, NodeId};
 use crate::reason_format::{split_signature, without_possible_answers};
 use crate::scenario::{DETERMINISTIC, Violation};
-use crate::shrink::costly::has_costly_steps;
 use crate::simulate::campaign::kinds::kind_of;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
@@ -198,7 +197,7 @@ pub(super) fn same_kind(scenario: &AnyScenario, one: &Violation, other: &Violati
         // Otherwise a trace has to keep the unanswered writes that make several answers possible.
         let reason = violation.reason.as_str();
         kind_of(
-            if has_costly_steps(scenario) && split_signature(reason).is_none() {
+            if scenario.runs_programs() && split_signature(reason).is_none() {
                 without_possible_answers(reason)
             } else {
                 reason

@@ -284,7 +284,7 @@ pub(crate) fn shrink_trace(
         shrinker.remove_nodes();
         shrinker.stage("scenario");
         let origin = origin.filter(|_| shrinker.scenario.nodes == scenario.nodes);
-        if costly::has_costly_steps(scenario) {
+        if scenario.runs_programs() {
             return costly::shrink(shrinker, origin);
         }
         if let Some(origin) = origin {

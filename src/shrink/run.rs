@@ -9,7 +9,7 @@ use proptest::strategy::ValueTree;
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Protocol, Span};
 use crate::scenario::{Scenario, Violation};
-use crate::shrink::costly::{self, has_costly_steps};
+use crate::shrink::costly;
 use crate::shrink::step_budget::StepBudget;
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, Shrinkable, Shrinker, Stage};
 use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, StallKind, TimedFault};
@@ -49,7 +49,7 @@ pub(super) fn shrink(
     else {
         return Err(format!("{} of seed {seed} does not break `{invariant}`", RunId::of(*run)));
     };
-    let is_costly = has_costly_steps(scenario);
+    let is_costly = scenario.runs_programs();
     let max_runs = if is_costly { effort.tries } else { effort.tries / 100 };
     let before = run.steps as usize;
     let step_budget = StepBudget::new(scenario, effort);

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use crate::explore::{Limits, explore};
 use crate::observer::Observer;
-use crate::protocol::Protocol;
 use crate::scenario::{ClientScript, Faults, InvariantKind, TimerBound, Violation};
 use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::targets::Targets;
@@ -104,7 +103,7 @@ pub(crate) fn proves_shortest(
 ) -> bool {
     let Some(depth) = (trace.len() - initial_step_count(trace)).checked_sub(1) else { return true };
     let shallow = AnyScenario { depth: Some(depth as u32), ..scenario.clone() };
-    let affordable = scenario.protocol.runtime().affordable_states();
+    let affordable = scenario.profile().search_states;
     let limits = Limits {
         states: Some(affordable.unwrap_or(PROOF_STATES)),
         only: Some(invariant.to_string()),

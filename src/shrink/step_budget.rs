@@ -4,7 +4,6 @@
 //! steps, and a run that floods the network has far more.
 
 use crate::shrink::Effort;
-use crate::shrink::costly::has_costly_steps;
 use crate::system::untyped::AnyScenario;
 
 /// The budget, in simulated steps.
@@ -25,7 +24,7 @@ pub(super) struct StepBudget {
 impl StepBudget {
     /// There is no limit if the user has set the number of attempts. Costly steps have their own.
     pub(super) fn new(scenario: &AnyScenario, effort: Effort) -> StepBudget {
-        let applies = effort.has_default_tries() && !has_costly_steps(scenario);
+        let applies = effort.has_default_tries() && !scenario.runs_programs();
         StepBudget { applies, spent: 0, length: usize::MAX }
     }
 

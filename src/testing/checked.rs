@@ -16,7 +16,6 @@ use crate::report::limitations::{
 };
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::{Scenario, Violation};
-use crate::shrink::costly::has_costly_steps;
 use crate::shrink::{EarlyStop, Effort};
 use crate::simulate::campaign::simulate;
 use crate::simulate::{Campaign, Plans, RunId, Sampler, Simulation, Tally};
@@ -263,7 +262,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     let mut observer = TestObserver::with_time_limit(&scenario.name, time_limit);
     if shrink_tries.is_some() {
         observer.shrink_limit = Duration::MAX;
-    } else if has_costly_steps(scenario) {
+    } else if scenario.runs_programs() {
         observer.shrink_limit = COSTLY_SHRINK_LIMIT;
     }
     let simulated = simulate(scenario, &campaign, sampler, &is_known, &mut observer)
@@ -280,7 +279,7 @@ pub(super) fn from_simulation(
     observer: &mut TestObserver,
 ) -> Checked {
     let SimulationOptions { sampler, shrink_tries, ref known, .. } = *options;
-    let states = scenario.protocol.runtime().affordable_states().unwrap_or(SHRINK_STATES);
+    let states = scenario.profile().search_states.unwrap_or(SHRINK_STATES);
     let tries = shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });
     let failure = simulated.failure.as_ref();

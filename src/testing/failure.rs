@@ -7,7 +7,6 @@ use std::time::Duration;
 use crate::counterexample::{Counterexample, FileError, write_to_first_free, write_whole};
 use crate::explain::{RenderedTrace, Timeline};
 use crate::play::Play;
-use crate::protocol::Protocol;
 use crate::shell;
 use crate::shrink::Minimality;
 use crate::simulate::RunId;
@@ -137,7 +136,7 @@ const LIST_WIDTH: usize = 140;
 
 /// Joins bounds and assumptions. Real programs have too many for one line.
 pub(super) fn list_bounds(scenario: &AnyScenario, items: &[String]) -> String {
-    let wraps = scenario.protocol.runtime().timeline_rows().is_some();
+    let wraps = scenario.profile().has_timeline();
     let mut lines: Vec<String> = Vec::new();
     for item in items {
         match lines.last_mut() {
@@ -183,7 +182,7 @@ fn play_page(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
         return None;
     }
     let play = Play::new(scenario, &file.steps).with_continuation(file.unrecovered(scenario));
-    let time = scenario.protocol.runtime().affordable_states().map(|_| MAX_PLAY_TIME);
+    let time = scenario.profile().search_states.map(|_| MAX_PLAY_TIME);
     let watcher = LimitWatcher::new(time, None, || false, |_| String::new());
     watcher.interrupt(Duration::ZERO).run(|| play.page(&play.look("").recorded.join("."))).ok()
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use splitbrain::engine::RuntimeProfile;
 use splitbrain::{NodeId, Span, data};
 use splitbrain_process::executable::Streams;
 use splitbrain_process::supervision::{Control, Restart, Service, Start, Supervision, Task};
@@ -175,6 +176,24 @@ impl Program for Nodes {
             streams = streams.stdout(move |line: &[u8]| client.read(line));
         }
         host.exec_with(executable.as_ref().expect("a task has a command"), streams)
+    }
+
+    fn tune(profile: &mut RuntimeProfile) {
+        // All that `run` prints of a failure then fits in 40 lines.
+        profile.rows = Some(21);
+        // The inputs come from the audit, and not from a client.
+        profile.shows_inputs = false;
+        // A timed run mostly waits for the nodes to settle, so its length is no measure.
+        profile.paced_runs = Some(6);
+        // Runs with dense faults serve few clients.
+        profile.dense_period = 8;
+        let shrinking = profile.timed_shrinking.get_or_insert_default();
+        // The steps of executables are slow, and a timeline shows only the relevant ones.
+        (shrinking.steps, shrinking.length) = (32_000, 3_000);
+        // A restart loads an executable.
+        shrinking.steps_per_restart = 150;
+        // A rare failure seldom recurs in another run, and a short run costs least and gains most.
+        (shrinking.rerun_percent, shrinking.patience, shrinking.samples) = (30, 30, 6);
     }
 
     fn control(input: &Control) -> Option<&Control> {

@@ -13,7 +13,7 @@ use std::task::{Poll, Waker};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use splitbrain::NodeId;
-use splitbrain::engine::Data;
+use splitbrain::engine::{Data, RuntimeProfile};
 
 use crate::executable::{Executable, Streams};
 use crate::packet::{Packet, address, fmt_body};
@@ -66,6 +66,10 @@ pub trait Program: Data + Serialize + DeserializeOwned {
         let _ = (port, payload);
         None
     }
+
+    /// Adjusts how the program is sampled, shrunk and shown.
+    #[doc(hidden)]
+    fn tune(_: &mut RuntimeProfile) {}
 
     /// Returns what an input asks of the machine, unless it is for the process.
     #[doc(hidden)]

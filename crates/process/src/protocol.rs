@@ -5,7 +5,9 @@ mod recorded_files;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::{Activity, Choices, Data, Flow, RuntimeFault, RuntimeHooks, Written};
+use splitbrain::engine::{
+    Activity, Choices, Data, Flow, RuntimeFault, RuntimeHooks, RuntimeProfile, Written,
+};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, Span};
 
@@ -309,6 +311,12 @@ impl<P: Program> Protocol for Process<P> {
 }
 
 impl<P: Program> RuntimeHooks<Self> for Process<P> {
+    fn profile(&self) -> RuntimeProfile {
+        let mut profile = RuntimeProfile::of(self);
+        P::tune(&mut profile);
+        profile
+    }
+
     fn handles_crashes(&self) -> bool {
         true
     }

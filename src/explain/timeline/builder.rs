@@ -59,7 +59,7 @@ impl Builder<'_> {
     /// Adds the step that has filled `out`. The first start of a node has no `act`.
     fn add_step(&mut self, step: usize, node: NodeId, act: Option<&AnyAct>, out: &mut AnyOutbox) {
         let mut activities = out.choices.activities.replace(Vec::new()).unwrap_or_default();
-        if self.scenario.protocol.runtime().timeline_rows().is_none() {
+        if !self.scenario.profile().has_timeline() {
             activities = self.plain_activities(act, out);
         }
         let time = activities.iter().rev().find_map(|activity| match activity {
@@ -72,8 +72,7 @@ impl Builder<'_> {
             Some(act @ (AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped)) => {
                 self.add_crash_or_restart(now, act, &mut activities);
             }
-            // The inputs of an audit come from no client, and their handlers describe them.
-            Some(AnyAct::Input { .. }) if self.scenario.failure_policy().is_some() => {}
+            Some(AnyAct::Input { .. }) if !self.scenario.profile().shows_inputs => {}
             Some(AnyAct::Input { client, input }) => {
                 let text = format!("input {} of {client}", simplified_debug(input));
                 self.rows.push(now.row(RowKind::Event, text));

@@ -25,9 +25,6 @@ use crate::system::replay::replay;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
-/// With this many rows, all that `run` prints of a failure fits in 40 lines.
-const AUDITED_ROWS: usize = 21;
-
 /// The faults, events, whole messages and log lines of a trace, one per row.
 ///
 /// `{}` prints them as a list. Rows have the step numbers of the [`RenderedTrace`].
@@ -188,14 +185,13 @@ impl Timeline {
         if let Ending::WentAnotherWay { at, why, .. } = &ending {
             notes.push(format!("the replay diverges at step {at}: {why}"));
         }
-        let max_rows = scenario.failure_policy().map_or(usize::MAX, |_| AUDITED_ROWS);
         Timeline {
             frame: RenderedTrace::empty(scenario, ending),
             steps: trace.len() - initial_step_count(trace),
             rows,
             omitted: Vec::new(),
             notes,
-            budget: scenario.protocol.runtime().timeline_rows().map(|rows| rows.min(max_rows)),
+            budget: scenario.profile().rows,
         }
     }
 

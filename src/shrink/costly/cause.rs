@@ -9,8 +9,8 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::{NodeId, Span};
 use crate::random::{Purpose, below, between, stream};
 use crate::scenario::Violation;
+use crate::shrink::costly::delays;
 use crate::shrink::costly::workers::Attempt;
-use crate::shrink::costly::{delays, is_audited};
 use crate::shrink::lenient::same_kind;
 use crate::shrink::{Origin, TraceShrinker};
 use crate::simulate::campaign::sampler::PACED_PER_TIMED;
@@ -23,11 +23,8 @@ use crate::system::untyped::{AnyScenario, AnyStep};
 const SHORT_ENOUGH: usize = 100;
 /// A phase ends after this many attempts in a row without a shorter run.
 const PATIENCE: u64 = 100;
-const AUDITED_PATIENCE: u64 = 30;
 /// A sampled part of a run is at most the whole, a half, a quarter and so on, in this many scales.
 const SCALES: u64 = 5;
-/// An audited run tries the shortest of this many variations, which costs least and gains most.
-const AUDITED_SAMPLES: u64 = 6;
 
 #[derive(Clone, Copy)]
 enum Variation {
@@ -66,7 +63,7 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
     let violation = shrinker.violation.clone();
     let mut random = stream(origin.seed, origin.run, Purpose::Plan);
     let [first, second] = PHASES;
-    if is_audited(&shrinker.scenario) {
+    if shrinker.scenario.profile().timed_shrinking.is_some() {
         let Some(end) = trace.iter().filter_map(delays::time).max() else { return };
         let mut best = Candidate::new(origin.clone(), Span::micros(end));
         // Pruning does the work of the second phase for less.
@@ -90,11 +87,8 @@ fn improve(
     variations: &[Variation],
     random: &mut ChaCha8Rng,
 ) {
-    let (samples, patience) = if is_audited(&shrinker.scenario) {
-        (AUDITED_SAMPLES, AUDITED_PATIENCE)
-    } else {
-        (1, PATIENCE)
-    };
+    let budget = shrinker.scenario.profile().timed_shrinking;
+    let (samples, patience) = budget.map_or((1, PATIENCE), |it| (it.samples, it.patience));
     let mut give_up_at = shrinker.tries + patience;
     while shrinker.failing.len() > SHORT_ENOUGH {
         let simulator = Simulator::of(shrinker);
@@ -128,10 +122,10 @@ fn improve(
     }
 }
 
-/// Returns a run with other random streams. The programs of an audited run are slow to start, so it
+/// Returns a run with other random streams. If the programs are slow to start, it
 /// stays among the runs that share their first starts.
 fn other_run(scenario: &AnyScenario, run: u64, number: u64) -> u64 {
-    match scenario.failure_policy() {
+    match scenario.profile().timed_shrinking {
         Some(_) => {
             let index = 1 + number % (PACED_PER_TIMED - 1);
             RunId::Paced(RunId::of(run).timed(), index).number()

@@ -23,7 +23,7 @@ mod workers;
 
 pub(super) use workers::Workers;
 
-use crate::protocol::Protocol;
+use crate::protocol::profile::TimedShrinking;
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, TraceShrinker, steps};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
@@ -32,29 +32,17 @@ use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 const STEPS_PER_STATE: [u64; 2] = [12, 60];
 /// Within these limits, the budget pays for this many attempts of the original length.
 const FULL_ATTEMPTS: u64 = 60;
-/// The budget for an audited run of up to the given length. Each further step adds its full attempts.
-/// The steps of executables are slower, and a timeline shows only the relevant ones.
-const AUDITED_STEPS: u64 = 32_000;
-const AUDITED_LEN: usize = 3_000;
-/// The percentage of that budget for simulating again. A rare failure seldom recurs in another run.
-const AUDITED_RERUN_PERCENT: u64 = 30;
 /// Starting or restoring a node counts as this many steps.
 const STEPS_PER_NODE: u64 = 10;
-/// Likewise for a restart in an audited run, which loads an executable.
-const STEPS_PER_RESTART: u64 = 150;
 /// The longest trace from which all pairs of steps are removed in turn.
 const MAX_LEN_FOR_PAIRS: usize = 28;
 /// The longest trace for which a search has a chance to finish.
 const MAX_LEN_FOR_SEARCH: usize = 20;
 
-pub(crate) fn has_costly_steps(scenario: &AnyScenario) -> bool {
-    scenario.runs_programs()
-}
-
 /// Returns the number of steps that all attempts may take, for a failure of `length` steps. There
 /// is no such limit if steps are cheap, or if the user has set the number of attempts.
 pub(super) fn step_budget(scenario: &AnyScenario, effort: Effort, length: usize) -> u64 {
-    match scenario.protocol.runtime().affordable_states() {
+    match scenario.profile().search_states {
         Some(states) if effort.has_default_tries() => {
             let [min, max] = STEPS_PER_STATE.map(|steps| steps.saturating_mul(states as u64));
             (FULL_ATTEMPTS * length as u64).clamp(min, max)
@@ -71,7 +59,10 @@ pub(super) fn cost(scenario: &AnyScenario, steps: u64) -> u64 {
 /// Returns the number of steps that the restarts among `steps` count as.
 fn restart_cost<'a>(scenario: &AnyScenario, steps: impl IntoIterator<Item = &'a AnyStep>) -> u64 {
     let restarts = steps.into_iter().filter(|it| matches!(it.act, AnyAct::Restart | AnyAct::Wiped));
-    scenario.failure_policy().map_or(0, |_| STEPS_PER_RESTART * restarts.count() as u64)
+    scenario
+        .profile()
+        .timed_shrinking
+        .map_or(0, |it| it.steps_per_restart * restarts.count() as u64)
 }
 
 pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) -> Minimality {
@@ -81,9 +72,9 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) 
             None => shrinker.stop(EarlyStop::Unsupported),
         };
     }
-    // The last stages ignore times, on which the nodes of an audited run depend.
-    if is_audited(&shrinker.scenario) {
-        return shrink_audited(shrinker, origin);
+    // The last stages ignore times.
+    if let Some(budget) = shrinker.scenario.profile().timed_shrinking {
+        return shrink_timed(shrinker, origin, budget);
     }
     if let Some(origin) = origin {
         shrinker.with_optional_budget(|shrinker| cause::shrink(shrinker, origin));
@@ -106,7 +97,7 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) 
     if length(shrinker) > MAX_LEN_FOR_SEARCH || shrinker.is_exhausted() {
         return Minimality::LocallyMinimal;
     }
-    if let Some(states) = shrinker.scenario.protocol.runtime().affordable_states()
+    if let Some(states) = shrinker.scenario.profile().search_states
         && shrinker.effort.states == Effort::default().states
     {
         shrinker.effort.states = states;
@@ -114,24 +105,23 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) 
     shrinker.minimize()
 }
 
-fn shrink_audited(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) -> Minimality {
+fn shrink_timed(
+    shrinker: &mut TraceShrinker<'_>,
+    origin: Option<&Origin>,
+    budget: TimedShrinking,
+) -> Minimality {
     if shrinker.effort.has_default_tries() {
-        let further = length(shrinker).saturating_sub(AUDITED_LEN) as u64;
-        let steps = AUDITED_STEPS + FULL_ATTEMPTS * further;
+        let further = length(shrinker).saturating_sub(budget.length) as u64;
+        let steps = budget.steps + FULL_ATTEMPTS * further;
         shrinker.steps_left = shrinker.steps_left.min(steps);
     }
     if let Some(origin) = origin {
-        shrinker.with_optional_share(AUDITED_RERUN_PERCENT, |it| cause::shrink(it, origin));
+        shrinker.with_optional_share(budget.rerun_percent, |it| cause::shrink(it, origin));
         shrinker.stage("fault plan");
     }
-    prune::shrink_audited(shrinker);
+    prune::shrink_timed(shrinker);
     shrinker.stage("groups");
     Minimality::LocallyMinimal
-}
-
-/// Returns whether the scenario is that of a cluster file.
-fn is_audited(scenario: &AnyScenario) -> bool {
-    scenario.failure_policy().is_some()
 }
 
 fn length(shrinker: &TraceShrinker<'_>) -> usize {

@@ -89,7 +89,7 @@ const PASSES: &[Pass] = &[
     remove(chunks, FULLY),
 ];
 
-/// The passes for an audited run, whose attempts cost more. The first stage hardly changes what the
+/// The passes of timed shrinking, whose attempts cost more. The first stage hardly changes what the
 /// programs see, so their steps are cached. The second removes only whole exchanges.
 const TRANSPORT: &[Pass] = &[
     POSTPONED,
@@ -194,7 +194,7 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>) {
     Pruner::new(shrinker).repeat(PASSES);
 }
 
-pub(super) fn shrink_audited(shrinker: &mut TraceShrinker<'_>) {
+pub(super) fn shrink_timed(shrinker: &mut TraceShrinker<'_>) {
     if shrinker.is_exhausted() {
         return;
     }

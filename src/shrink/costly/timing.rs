@@ -8,7 +8,6 @@ use crate::protocol::activity::Activity;
 use crate::scenario::Violation;
 use crate::shrink::TraceShrinker;
 use crate::shrink::costly::crashes::adds_power_failure;
-use crate::shrink::costly::has_costly_steps;
 use crate::shrink::lenient::{self, DebugCache, Replayer, RewriteStrategy};
 use crate::system::Start;
 use crate::system::sent_messages::SentMessages;
@@ -27,7 +26,7 @@ impl TraceShrinker<'_> {
         trace: &[AnyStep],
         violation: &Violation,
     ) -> bool {
-        if !has_costly_steps(scenario) {
+        if !scenario.runs_programs() {
             return true;
         }
         if adds_power_failure(&self.scenario, &self.failing, trace) {

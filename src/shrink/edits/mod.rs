@@ -11,11 +11,9 @@ use std::collections::BTreeMap;
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::protocol::Protocol;
 use crate::random::{Purpose, below, stream};
 use crate::scenario::{DETERMINISTIC, InvariantKind, Violation};
 use crate::shrink::TraceShrinker;
-use crate::shrink::costly::has_costly_steps;
 use crate::shrink::edits::linked::{EditedReplay, LinkedTrace, Orphans, Slot};
 use crate::shrink::edits::mutations::Mutator;
 use crate::shrink::targets::Targets;
@@ -37,8 +35,7 @@ const RECOVERY_COST: u64 = 50;
 
 /// Returns whether steps are cheap and repeatable enough for the walk.
 pub(super) fn are_affordable(shrinker: &TraceShrinker<'_>) -> bool {
-    !has_costly_steps(&shrinker.scenario)
-        && shrinker.scenario.protocol.runtime().affordable_states().is_none()
+    !shrinker.scenario.runs_programs()
         && shrinker.violation.invariant != DETERMINISTIC
         && shrinker.failing.len() <= MAX_LEN
 }

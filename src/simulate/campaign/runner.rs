@@ -16,7 +16,6 @@ use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
 use crate::simulate::plan::Plan;
-use crate::simulate::plan::nemesis::AUDITED_PACED_RUNS;
 use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::run::PreparedScenario;
@@ -241,11 +240,11 @@ impl<'a> Runner<'a> {
         Some(found)
     }
 
-    /// Adds paced runs, at least one, until they have about as many steps as the timed run. An
-    /// audited one, which mostly waits for the nodes to settle, gets a fixed number instead.
+    /// Adds paced runs, at least one, until they have about as many steps as the timed run, unless
+    /// the runtime has a fixed number.
     fn add_paced(&self, round: &mut Round, timed: u64) {
-        let (runs, budget) = match self.prepared.scenario.failure_policy() {
-            Some(_) => (AUDITED_PACED_RUNS, u64::MAX),
+        let (runs, budget) = match self.prepared.scenario.profile().paced_runs {
+            Some(runs) => (runs, u64::MAX),
             None => (PACED_PER_TIMED, round.outcome.tally.steps),
         };
         let mut spent = 0;

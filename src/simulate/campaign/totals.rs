@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::facts::{Note, TailRuns};
-use crate::protocol::{Links, Protocol, Span};
+use crate::protocol::{Links, Span};
 use crate::scenario::capturing::Capture;
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::corpus::Entry;
@@ -178,7 +178,7 @@ pub(super) enum Resumed {
 
 /// Returns how releases up to 0.1.1 simulated a campaign differently, if they did.
 fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
-    if scenario.protocol.runtime().paced_servers().is_some() {
+    if scenario.profile().servers.is_some() {
         return Some("sampled other faults and start seeds for programs");
     }
     let kinds = scenario.simulated_faults();

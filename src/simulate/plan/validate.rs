@@ -199,7 +199,7 @@ impl Fault {
 
     fn conflict<P: Protocol>(&self, scenario: &Scenario<P>) -> Option<String> {
         if let Some(widened) = self.widened() {
-            return match scenario.protocol.runtime().paced_servers() {
+            return match scenario.profile().servers {
                 Some(_) => widened.conflict(scenario),
                 None => Some("only unmodified programs have holds and stalls".to_string()),
             };

@@ -20,11 +20,6 @@ use crate::system::untyped::numbered_cluster::RecordLevel;
 const PILOT_RUNS: u64 = 8;
 const PILOT_STEPS: u64 = 200;
 
-/// After one in this many timed runs of programs, faults come every few steps. Such runs serve few
-/// clients, so a cluster file gets fewer of them.
-const DENSE_PERIOD: u64 = 2;
-const AUDITED_DENSE_PERIOD: u64 = 8;
-
 /// Samples faults, and rejects those that the scenario forbids.
 pub(super) struct Pacer<'a> {
     pace: Pace<'a>,
@@ -58,10 +53,9 @@ impl PreparedScenario<'_> {
     /// Returns the servers if a nemesis paces this run. Some runs of programs are paced like those
     /// of models, because only faults every few steps interrupt a start or a recovery again and again.
     fn servers_for_nemesis(&self, run: u64) -> Option<Vec<NodeId>> {
-        let servers = self.scenario.protocol.runtime().paced_servers()?;
-        let is_audited = self.scenario.failure_policy().is_some();
-        let period = if is_audited { AUDITED_DENSE_PERIOD } else { DENSE_PERIOD };
-        (RunId::of(run).timed() % period != period - 1).then_some(servers)
+        let profile = self.scenario.profile();
+        let period = profile.dense_period;
+        profile.servers.filter(|_| RunId::of(run).timed() % period != period - 1)
     }
 
     /// Executes a paced run, and returns the plan that reproduces it. If the run ends early, it is a

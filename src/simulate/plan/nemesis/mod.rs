@@ -24,8 +24,8 @@ use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 
-/// The number of paced runs after each timed run of a cluster file.
-pub(in crate::simulate) const AUDITED_PACED_RUNS: u64 = 6;
+/// The number of places by which each timed run advances the rotation of tactics.
+const ROTATION_STRIDE: u64 = 6;
 /// The usual time scale, unless the fault phase is shorter.
 const TIME_SCALE: Span = Span::seconds(10);
 /// The most crashes in a run, because restarts are costly, and the most faults of all kinds.
@@ -93,7 +93,7 @@ impl Nemesis<'_> {
         };
         // Each rotation starts one list further, so that the first paced runs alone reach all.
         // Without client hosts, the number of paced runs varies, so the list is sampled.
-        let position = timed * AUDITED_PACED_RUNS + index;
+        let position = timed * ROTATION_STRIDE + index;
         let turn = (seed % count + position + position / count) % count;
         let list = if self.clients().is_empty() {
             pick(&mut self.stream, &lists)

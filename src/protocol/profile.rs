@@ -1,0 +1,62 @@
+//! How the engines sample, shrink and show a runtime. The runtime's own crate chooses the values.
+
+use crate::protocol::runtime::RuntimeHooks;
+use crate::protocol::{NodeId, Protocol};
+
+/// What [`RuntimeHooks::profile`] returns. It is never saved.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RuntimeProfile {
+    /// The number of states that a search covers in reasonable time, if the nodes are real programs.
+    pub search_states: Option<usize>,
+    /// The number of rows in which a failure is shown, if it is shown as a timeline of the text that
+    /// programs have written.
+    pub rows: Option<usize>,
+    /// Whether a timeline has a row for each input. Otherwise the handlers describe their inputs.
+    pub shows_inputs: bool,
+    /// The nodes that are not clients, if the handlers take part in [`Pacing`](crate::engine::Pacing).
+    pub servers: Option<Vec<NodeId>>,
+    /// The number of paced runs after each timed run. By default, they get as many steps as it took.
+    pub paced_runs: Option<u64>,
+    /// With `servers`, faults come every few steps after one in this many timed runs. It is not 0.
+    pub dense_period: u64,
+    /// Set if the nodes depend on the times of steps and are slow to start.
+    pub timed_shrinking: Option<TimedShrinking>,
+}
+
+/// The budget for shrinking a trace with only the passes that respect its times.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct TimedShrinking {
+    /// The number of steps that all attempts may take.
+    pub steps: u64,
+    /// The length of a trace beyond which that number grows.
+    pub length: usize,
+    /// The percentage of the steps that is for simulating other plans.
+    pub rerun_percent: u64,
+    /// The number of steps that a restart counts as.
+    pub steps_per_restart: u64,
+    /// The shortest of this many variations of a plan is tried.
+    pub samples: u64,
+    /// Simulating ends after this many attempts in a row without a shorter run.
+    pub patience: u64,
+}
+
+impl RuntimeProfile {
+    /// Returns the profile that the single hooks of a runtime describe.
+    pub fn of<P: Protocol>(runtime: &(impl RuntimeHooks<P> + ?Sized)) -> RuntimeProfile {
+        RuntimeProfile {
+            search_states: runtime.affordable_states(),
+            rows: runtime.timeline_rows(),
+            shows_inputs: true,
+            servers: runtime.paced_servers(),
+            paced_runs: None,
+            dense_period: 2,
+            timed_shrinking: None,
+        }
+    }
+
+    pub(crate) fn has_timeline(&self) -> bool {
+        self.rows.is_some()
+    }
+}
