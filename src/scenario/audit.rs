@@ -1,6 +1,7 @@
 //! Goals that only a whole simulated run can decide, such as "a crash comes between an update and a
 //! read". Checks of real programs use them to show that a pass has tested something.
 
+use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
 use crate::scenario::{Goal, Scenario, Violation};
@@ -11,7 +12,7 @@ pub trait RunAudit<P: Protocol> {
     fn observe(&mut self, step: &AuditedStep<'_, P>) -> bool;
     /// Returns why the run misses its progress goal when its time is up, if it does.
     fn stall(&self) -> Option<String>;
-    /// Returns whether it has reported progress only because the run [may end early](RunStatus).
+    /// Returns whether it has reported progress without giving it the full time.
     fn has_ended_early(&self) -> bool;
     /// Returns whether the run has reached an audited goal.
     fn has_reached(&self, goal: &str) -> bool;
@@ -85,6 +86,8 @@ pub struct RunStatus {
     pub faults: u64,
     /// Whether the run may end as soon as operations succeed after its faults.
     pub may_end_early: bool,
+    /// Whether this is one of every second run. It depends only on the number of the run.
+    pub is_odd: bool,
 }
 
 /// When a simulation has to reach an audited goal.
@@ -122,9 +125,13 @@ impl<P: Protocol> Goal<P> {
 }
 
 impl<P: Protocol> Scenario<P> {
+    pub(crate) fn profile(&self) -> RuntimeProfile {
+        self.protocol.runtime().profile()
+    }
+
     /// Returns whether the nodes are real programs, which run on a simulated kernel.
     pub(crate) fn runs_programs(&self) -> bool {
-        self.protocol.runtime().affordable_states().is_some()
+        self.profile().search_states.is_some()
     }
 
     /// Returns the policy of the audit, if runs have one.

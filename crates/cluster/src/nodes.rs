@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use splitbrain::engine::RuntimeProfile;
 use splitbrain::{NodeId, Span, data};
 use splitbrain_process::executable::Streams;
 use splitbrain_process::supervision::{Control, Restart, Service, Start, Supervision, Task};
@@ -63,7 +64,7 @@ pub(crate) enum Role {
         may_crash: bool,
     },
     Client,
-    /// Runs healthchecks, the setup command and the final check.
+    /// Runs the setup command and the final check.
     Tester,
 }
 
@@ -103,6 +104,10 @@ impl Nodes {
         let Faults { kinds, grace_period, .. } = &self.faults;
         let grace = if kinds.contains(&FaultKind::Sigterm) { grace_period.0 } else { Span::ZERO };
         grace + self.checks.settle.0
+    }
+
+    pub(crate) fn is_client(&self, host: usize) -> bool {
+        self.nodes[host].role == Role::Client
     }
 
     /// Returns the host of the final check, if there is one.
@@ -162,13 +167,33 @@ impl Program for Nodes {
         };
         let mut assertions = assertion::Reader::new(task.label(host.id(), host.names()));
         let mut streams = Streams::new()
+            .healthcheck(node.lifecycle.healthcheck.clone().filter(|_| task == Task::Main))
             .failure(|failure| Event::Failed(failure.to_string()))
             .file(assertion::PATH, &assertion::ENVIRONMENT, move |bytes| assertions.read(bytes));
         if node.role == Role::Client && task == Task::Main {
-            let mut client = Client { name: node.name.clone(), pending: BTreeMap::new() };
+            let may_log = !self.checks.checks_answers();
+            let mut client = Client { name: node.name.clone(), may_log, pending: BTreeMap::new() };
             streams = streams.stdout(move |line: &[u8]| client.read(line));
         }
         host.exec_with(executable.as_ref().expect("a task has a command"), streams)
+    }
+
+    fn tune(profile: &mut RuntimeProfile) {
+        // All that `run` prints of a failure then fits in 40 lines.
+        profile.rows = Some(21);
+        // The inputs come from the audit, and not from a client.
+        profile.shows_inputs = false;
+        // A timed run mostly waits for the nodes to settle, so its length is no measure.
+        profile.paced_runs = Some(6);
+        // Runs with dense faults serve few clients.
+        profile.dense_period = 8;
+        let shrinking = profile.timed_shrinking.get_or_insert_default();
+        // The steps of executables are slow, and a timeline shows only the relevant ones.
+        (shrinking.steps, shrinking.length) = (32_000, 3_000);
+        // A restart loads an executable.
+        shrinking.steps_per_restart = 150;
+        // A rare failure seldom recurs in another run, and a short run costs least and gains most.
+        (shrinking.rerun_percent, shrinking.patience, shrinking.samples) = (30, 30, 6);
     }
 
     fn control(input: &Control) -> Option<&Control> {
@@ -204,13 +229,16 @@ impl Program for Nodes {
 /// Pairs the lines of one client.
 struct Client {
     name: String,
+    /// Whether stdout may have other lines than operations.
+    may_log: bool,
     /// The open invocation of each process.
     pending: BTreeMap<String, Operation>,
 }
 
 impl Client {
     fn read(&mut self, line: &[u8]) -> Option<Event> {
-        if line.trim_ascii().is_empty() || line.starts_with(assertion::BANNER) {
+        let is_log = self.may_log && !Operation::is_intended(line);
+        if is_log || line.trim_ascii().is_empty() || line.starts_with(assertion::BANNER) {
             return None;
         }
         let parsed = Operation::parse(&self.name, line);
