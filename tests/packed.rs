@@ -367,16 +367,17 @@ fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
             let request = Request { scenario: info.name.to_string(), ..Request::default() };
             let name = format!("{} {}", model.name(), info.name);
             let narrow = Limits { states: Some(max_states()), ..Limits::default() };
-            let exact = report(model, &request, &narrow);
+            let exact = explore_model(model, &request, &narrow);
+            let checks_stability = exact.facts().recovery.iter().any(|(_, bound)| {
+                matches!(bound, splitbrain::report::RecoveryBound::Stable { .. })
+            });
+            let exact = ExploreReport { searched: SearchStats::default(), ..exact };
             let wide = Limits { at_least_bits: 256, ..narrow };
             assert_eq!(report(model, &request, &wide), exact, "{name}");
             let hashed = Limits { fingerprint: Some(Fingerprint::BITS_64), ..wide };
             let hashed = report(model, &request, &hashed);
             // Recovery can only be checked with exact states.
-            let is_stability = |(_, bound): &(_, _)| {
-                matches!(bound, splitbrain::report::RecoveryBound::Stable { .. })
-            };
-            if !exact.recovers.is_empty() || exact.facts().recovery.iter().any(is_stability) {
+            if !exact.recovers.is_empty() || checks_stability {
                 assert_eq!((hashed.verdict.exit_code(), &hashed.goals), (3, &exact.goals));
             } else {
                 assert_eq!(summary(&hashed), summary(&exact), "{name}");

@@ -170,10 +170,10 @@ fn a_note_about_runs_has_a_command_that_repeats_one() {
 #[test]
 fn limits_end_with_what_was_covered() {
     let limits = [
-        ("--time 300ms", "--time 300ms"),
-        ("--memory 20M --no-spill", "--memory 20M"),
+        ("--time 2s", "--time 2s"),
+        ("--memory 40M --no-spill", "--memory 40M"),
         // Spilling does not help, because the tables stay in memory.
-        ("--memory 20M", "--memory"),
+        ("--memory 40M", "--memory"),
     ];
     for (flags, limit) in limits.into_iter().take(if super::thorough() { 3 } else { 2 }) {
         let (code, out, _) =
