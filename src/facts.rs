@@ -96,6 +96,10 @@ pub struct ProgramCounts {
     pub full_runs: u64,
     /// The runs that ended as soon as operations succeeded again, without time to settle.
     pub shortened_runs: u64,
+    /// The duration of the longest crash or pause of a server, in microseconds.
+    pub longest_outage_micros: u64,
+    /// The duration of the longest partition, in microseconds.
+    pub longest_partition_micros: u64,
 }
 
 impl Facts {

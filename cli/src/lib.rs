@@ -21,6 +21,7 @@
 // `println!` panics if the reader has closed the pipe.
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
+mod announced;
 mod arguments;
 #[cfg(feature = "dev-tools")]
 #[doc(hidden)]

@@ -13,6 +13,7 @@ use splitbrain::simulate::CampaignState;
 use splitbrain::testing::memory::{allowed, cores, resident};
 use splitbrain::testing::{LimitReached, LimitWatcher};
 
+use crate::announced::AnnouncedPlan;
 use crate::arguments::ResourceLimits;
 use crate::campaign_file::CampaignFile;
 use crate::print::metrics::format_virtual_time;
@@ -123,6 +124,7 @@ pub(crate) struct Watcher {
     pub(crate) threads: usize,
     /// The title of announcements, if they are printed even without progress.
     pub(crate) announces_as: Option<String>,
+    pub(crate) announced_plan: Option<AnnouncedPlan>,
     /// Whether the command has `--reduce`, and whether to suggest it once the search is slow.
     has_reduce_flag: bool,
     suggests_reduce: bool,
@@ -224,6 +226,7 @@ impl Watcher {
             resumed: 0,
             threads: cores(),
             announces_as: None,
+            announced_plan: None,
             has_reduce_flag: false,
             suggests_reduce: false,
         })
@@ -322,6 +325,13 @@ impl Observer for Watcher {
                 line.set_message("shrinking");
             }
             Display::Lines { title, .. } => *title = format!("{title}: {violation}"),
+        }
+    }
+
+    fn keep_plan(&mut self, plan: &splitbrain::simulate::Plan, streams: (u64, u64)) {
+        if let Some(file) = &mut self.announced_plan {
+            let message = file.save(plan, streams);
+            self.announce(&message);
         }
     }
 

@@ -95,6 +95,11 @@ pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
     if !scenario.profile().has_timeline() {
         return plan.to_string();
     }
+    let mut plan = plan.clone();
+    // A written plan has a default workload, which client programs ignore.
+    if !scenario.profile().shows_inputs {
+        plan.workload.clients = 0;
+    }
     scenario.with_node_names(&format!("{plan:#}"))
 }
 

@@ -36,6 +36,8 @@ pub struct StepSummary {
     pub has_written: bool,
     /// Whether an operation has succeeded.
     pub has_succeeded: bool,
+    /// Whether that operation is known to be an update.
+    pub has_updated: bool,
 }
 
 /// Suspends the thread that makes a certain system call.

@@ -1,7 +1,7 @@
 //! How the engines sample, shrink and show a runtime. The runtime's own crate chooses the values.
 
 use crate::protocol::runtime::RuntimeHooks;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::{NodeId, Protocol, Span};
 
 /// What [`RuntimeHooks::profile`] returns. It is never saved.
 #[derive(Clone, Debug)]
@@ -20,6 +20,9 @@ pub struct RuntimeProfile {
     pub paced_runs: Option<u64>,
     /// With `servers`, faults come every few steps after one in this many timed runs. It is not 0.
     pub dense_period: u64,
+    /// Set if the nodes may have long timeouts. Faults then grow with the fault phase up to this
+    /// length, a failover run follows some `paced_runs`, and long faults leave more time to recover.
+    pub longest_fault: Option<Span>,
     /// Set if the nodes depend on the times of steps and are slow to start.
     pub timed_shrinking: Option<TimedShrinking>,
 }
@@ -52,6 +55,7 @@ impl RuntimeProfile {
             servers: runtime.paced_servers(),
             paced_runs: None,
             dense_period: 2,
+            longest_fault: None,
             timed_shrinking: None,
         }
     }

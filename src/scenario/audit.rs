@@ -88,6 +88,8 @@ pub struct RunStatus {
     pub may_end_early: bool,
     /// Whether this is one of every second run. It depends only on the number of the run.
     pub is_odd: bool,
+    /// How long a node may take to retry after the longest fault. The progress timeout includes it.
+    pub backoff: Span,
 }
 
 /// When a simulation has to reach an audited goal.

@@ -119,6 +119,10 @@ pub trait Observer {
         let _ = message;
     }
 
+    /// Called with the plan, the seed and the number of a failed run that has just been announced.
+    #[doc(hidden)]
+    fn keep_plan(&mut self, _: &crate::simulate::Plan, _: (u64, u64)) {}
+
     /// Returns whether an open-ended campaign has done enough runs. Called periodically. The
     /// default ends it at once.
     fn enough(&mut self) -> bool {

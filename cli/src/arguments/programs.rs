@@ -14,7 +14,7 @@ pub(crate) struct ProgramFlags {
 
 #[cfg(feature = "programs")]
 #[derive(Args, Debug)]
-#[command(mut_arg("runs", |runs| runs.default_value("100").default_value_if("retry", clap::builder::ArgPredicate::IsPresent, "20").default_value_if("logs", "true", "1")))]
+#[command(mut_arg("runs", |runs| runs.default_value("100").default_value_if("logs", "true", "1").default_value_if("retry", clap::builder::ArgPredicate::IsPresent, "20")))]
 #[command(mut_arg("check_determinism", |flag| {
     flag.help("Execute every run twice; the verdict is inconclusive if the two executions differ")
 }))]
@@ -25,8 +25,8 @@ pub(crate) struct Run {
     #[arg(long, value_name = "FILE")]
     #[arg(conflicts_with_all = ["plan", "seed", "first_run", "sampler", "campaign", "merge"])]
     pub(crate) retry: Option<PathBuf>,
-    /// Run the cluster once without faults, and print each host's log
-    #[arg(long, conflicts_with_all = ["retry", "plan", "sampler", "campaign", "merge", "for_time", "json"])]
+    /// Run the cluster once, and print each host's log; only --plan and --retry add faults
+    #[arg(long, conflicts_with_all = ["sampler", "campaign", "merge", "for_time", "json"])]
     pub(crate) logs: bool,
     #[command(flatten)]
     pub(crate) flags: super::SimulationFlags,

@@ -12,7 +12,7 @@ use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::{Plans, Preset, record};
 use splitbrain_cluster::{Cluster, LogLine, collect_logs};
 
-use super::simulate::simulate_scenario;
+use super::simulate::{plans, simulate_scenario};
 use crate::arguments::{Run, SimulationFlags};
 use crate::files::read_input;
 use crate::print::command::Command;
@@ -22,8 +22,9 @@ use crate::session::{CliError, Session};
 
 /// Simulates a cluster.
 pub(super) fn run(session: &mut Session<'_>, run: &Run) -> Result<u8, CliError> {
+    let is_calm = run.logs && run.retry.is_none() && run.flags.plan.is_none();
     let cluster =
-        if run.logs { Cluster::load_without_faults(&run.file) } else { Cluster::load(&run.file) }?;
+        if is_calm { Cluster::load_without_faults(&run.file) } else { Cluster::load(&run.file) }?;
     let cluster =
         register(session, if run.retry.is_some() { cluster.for_retry() } else { cluster });
     let request = Request { scenario: cluster.scenario().name.clone(), ..Request::default() };
@@ -32,23 +33,28 @@ pub(super) fn run(session: &mut Session<'_>, run: &Run) -> Result<u8, CliError> 
     if let Some(path) = &run.retry {
         select_saved_run(session, cluster, path, &mut flags)?;
     }
-    if run.logs {
-        // A saved failure would not belong to the file, which has faults.
-        (flags.preset, flags.no_shrink, flags.saving.no_save) = (Some(Preset::Calm), true, true);
-        print_logs(session, cluster, &request, &flags)?;
+    if is_calm {
+        flags.preset = Some(Preset::Calm);
     }
-    simulate_scenario(session, &*cluster.model(), request, &flags)
+    let plans = plans(session, &*cluster.model(), &request, &flags)?;
+    if run.logs {
+        // The trace must match the logs, and a failure without faults would not belong to the file.
+        (flags.no_shrink, flags.saving.no_save) = (true, true);
+        print_logs(session, cluster, &request, &plans, &flags)?;
+    }
+    simulate_scenario(session, &*cluster.model(), request, plans, &flags)
 }
 
-/// Executes the first run without faults, and prints the lines of each host.
+/// Executes the first run, and prints the lines of each host.
 fn print_logs(
     session: &mut Session<'_>,
     cluster: &Cluster,
     request: &Request,
+    plans: &Plans,
     flags: &SimulationFlags,
 ) -> Result<(), CliError> {
     let (seed, run) = (flags.seed, flags.first_run);
-    let plan = cluster.model().plan(request, &Plans::Preset(Preset::Calm), seed, run)?;
+    let plan = cluster.model().plan(request, plans, seed, run)?;
     let watcher = Watcher::new(&cluster.label(), &flags.resources, false)?;
     let execute = || record(cluster.scenario(), &plan, (seed, run), flags.only.as_deref());
     // The simulation that follows reports how the run ends.

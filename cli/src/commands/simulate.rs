@@ -15,6 +15,7 @@ use splitbrain::{Faults, Verdict};
 use splitbrain_summary::{RunCounts, Summary};
 
 use super::{CheckOutput, corpus, file_name, shards};
+use crate::announced::AnnouncedPlan;
 use crate::arguments::{
     CampaignFlags, Invocation, ResourceLimits, SaveFlags, Simulate, SimulationFlags,
 };
@@ -47,7 +48,8 @@ pub(super) fn simulate(
         }
     };
     let request = invocation.request(scenario, simulate.bug.as_deref());
-    simulate_scenario(session, model, request, &simulate.flags)
+    let plans = plans(session, model, &request, &simulate.flags)?;
+    simulate_scenario(session, model, request, plans, &simulate.flags)
 }
 
 /// Simulates the requested scenario of `model`, which need not be in the catalog.
@@ -55,6 +57,7 @@ pub(super) fn simulate_scenario(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: Request,
+    plans: Plans,
     simulate: &SimulationFlags,
 ) -> Result<u8, CliError> {
     session.details = simulate.details;
@@ -69,7 +72,6 @@ pub(super) fn simulate_scenario(
         )));
     }
     shards::check_flags(simulate)?;
-    let plans = plans(session, model, &request, simulate)?;
     check_sampler(simulate, &plans)?;
     if simulate.print_plan {
         return print_plan(session, model, &request, &plans, simulate);
@@ -131,7 +133,7 @@ fn check_sampler(simulate: &SimulationFlags, plans: &Plans) -> Result<(), CliErr
 }
 
 /// Returns the source of the fault plans.
-fn plans(
+pub(super) fn plans(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
@@ -278,6 +280,10 @@ pub(super) fn run_and_report(
     let mut watcher = Watcher::new(&title, resources, session.progress)?;
     watcher.threads = campaign.threads;
     watcher.announces_as = Some(title);
+    watcher.announced_plan = session.programs.filter(|_| !save_flags.no_save).map(|programs| {
+        let name = file_name(model.name(), &request.scenario, "announced");
+        AnnouncedPlan::new(save_flags.save.as_ref(), name, programs.command(session.program))
+    });
     let ((mut report, paced, mut facts), mut save_error) =
         run_campaign(session, model, request, campaign, effort, flags, &mut watcher)?;
     // The assumptions of the kernel qualify a pass, and would bury any other result.
@@ -287,6 +293,7 @@ pub(super) fn run_and_report(
     if let Verdict::Inconclusive { why, .. } = &mut report.verdict {
         why.push_str(watcher.remedy());
     }
+    let announced_plan = watcher.announced_plan.take();
     drop(watcher);
     if has_saved_runs && report.verdict.holds() && session.programs.is_none() {
         session.eprintln("note: the saved runs are assumed to be of the same code");
@@ -323,6 +330,10 @@ pub(super) fn run_and_report(
         save_error.get_or_insert(cause);
         vec![None; failures(&report).count()]
     });
+    // A counterexample replaces it, and an unconfirmed failure does not need it.
+    if let Some(file) = announced_plan.filter(|_| saved.iter().all(Option::is_some)) {
+        file.remove();
+    }
     let program = session.program;
     let rerun = |seed: u64, run: u64, plan: Option<&str>| {
         let command =

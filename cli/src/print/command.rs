@@ -21,6 +21,7 @@ impl Opener {
 }
 
 /// A command of this program.
+#[derive(Clone)]
 pub(crate) struct Command(String);
 
 impl Command {

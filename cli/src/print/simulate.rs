@@ -232,7 +232,17 @@ fn faults(report: &SimulateReport, facts: &Facts) -> String {
         },
     );
     let parts: Vec<String> = parts.chain(own).collect();
-    if parts.is_empty() { "none".to_string() } else { parts.join(", ") }
+    let mut text = if parts.is_empty() { "none".to_string() } else { parts.join(", ") };
+    if let Some(counts) = facts.programs.filter(|_| report.verdict.holds()) {
+        let lengths = [
+            ("outage", counts.longest_outage_micros),
+            ("partition", counts.longest_partition_micros),
+        ];
+        for (name, micros) in lengths.into_iter().filter(|(_, micros)| *micros > 0) {
+            text += &format!("; longest {name} {:.1?}", std::time::Duration::from_micros(micros));
+        }
+    }
+    text
 }
 
 fn goals(goals: &[(String, u64)], runs: u64) -> Vec<String> {

@@ -5,6 +5,7 @@
 mod applications;
 mod checks;
 mod evidence;
+mod failover;
 mod failures;
 mod file;
 #[path = "../../../tests/golden.rs"]

@@ -17,6 +17,9 @@ use crate::history::Check;
 /// The number of addresses in the simulated network.
 const MAX_HOSTS: usize = 254;
 const MAX_DRIFT_PPM: u32 = 500_000;
+const DEFAULT_DURATION: Span = Span::seconds(10);
+/// Real leases and failure detectors take up to about 45 seconds.
+const DEFAULT_LONGEST_FAULT: Span = Span::seconds(60);
 const MIN_DURATION: Span = Span::millis(1);
 const MAX_DURATION: Span = Span::millis(7 * 24 * 3_600 * 1_000);
 
@@ -106,6 +109,9 @@ pub(crate) enum FaultKind {
 pub(crate) struct Faults {
     pub kinds: BTreeSet<FaultKind>,
     pub duration: Duration,
+    /// It is moved to the settings of the process, where its default depends on the saved version.
+    #[serde(skip_serializing)]
+    pub longest_fault: Option<Duration>,
     pub network_latency: Duration,
     pub disk_latency: Duration,
     pub disk_errors: u8,
@@ -141,7 +147,8 @@ impl Default for Faults {
     fn default() -> Faults {
         Faults {
             kinds: [FaultKind::Partition, FaultKind::Pause, FaultKind::Kill].into(),
-            duration: Duration(Span::millis(10_000)),
+            duration: Duration(DEFAULT_DURATION),
+            longest_fault: None,
             network_latency: Duration(Span::millis(10)),
             disk_latency: Duration(Span::millis(10)),
             disk_errors: 0,
@@ -284,6 +291,16 @@ impl ClusterFile {
             return Err(r#"progress = "final" needs a [final] command"#.into());
         }
         file.validate_faults()?;
+        let has_duration = toml::from_str::<toml::Table>(text)
+            .is_ok_and(|table| table.get("faults").is_some_and(|it| it.get("duration").is_some()));
+        let Faults { duration: Duration(duration), longest_fault, .. } = &mut file.faults;
+        // Within a short `duration`, the other runs have faults of every length.
+        let default = if has_duration {
+            (*duration > DEFAULT_DURATION).then_some(*duration / 3)
+        } else {
+            Some(DEFAULT_LONGEST_FAULT)
+        };
+        *longest_fault = longest_fault.or(default.map(Duration));
         Check::new(&file.checks)?;
         for pattern in &file.checks.forbidden_logs {
             regex_lite::Regex::new(pattern).map_err(|error| {

@@ -12,7 +12,7 @@ use splitbrain_process::{Executable, Host, Output, Program};
 
 use crate::assertion::{self, Assertion};
 use crate::file::{Checks, FaultKind, Faults};
-use crate::operation::{Operation, Type};
+use crate::operation::{Access, Operation, Type};
 
 /// The number of characters of a malformed line that an error quotes.
 pub(crate) const MAX_QUOTED: usize = 200;
@@ -145,7 +145,7 @@ impl Nodes {
             None if self.setup != saved.setup => "[setup]".to_string(),
             None if self.faults != saved.faults => "[faults]".to_string(),
             None if self.checks != saved.checks => "[checks]".to_string(),
-            None => "[simulation]".to_string(),
+            None => "[simulation] or the length of faults".to_string(),
         }
     }
 }
@@ -218,6 +218,11 @@ impl Program for Nodes {
             Event::Assertion(assertion) => assertion.outcome == assertion::Outcome::Holds,
             Event::Failed(_) | Event::Malformed(_) => false,
         }
+    }
+
+    fn is_update(event: &Event) -> bool {
+        matches!(event, Event::Operation(operation)
+            if operation.kind == Type::Ok && operation.accesses().contains(&Access::Update))
     }
 
     fn files(&self, host: &str) -> Vec<(String, Vec<u8>)> {

@@ -38,11 +38,12 @@ pub(crate) fn build(name: &str, mut nodes: Nodes, file: &ClusterFile) -> Scenari
     let known = std::mem::take(&mut nodes.checks.known_violations);
     let policy = failure_policy(&nodes, known);
     let checks = nodes.checks.clone();
+    let longest_fault = nodes.faults.longest_fault.take().map(|Duration(length)| length);
     // A scenario's names are static.
     let hosts: Vec<&'static str> =
         nodes.nodes.iter().map(|node| &*node.name.clone().leak()).collect();
     let mut scenario = Process::scenario(name, nodes, &hosts);
-    scenario.protocol.snapshots(simulation.snapshots);
+    scenario.protocol.snapshots(simulation.snapshots).longest_fault(longest_fault);
     if let Some(seconds) = simulation.cpu_seconds {
         scenario.protocol.cpu_seconds(seconds.get());
     }

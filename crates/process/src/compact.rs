@@ -18,8 +18,22 @@ const MIN_WORD: usize = 4;
 /// The number of words at the start of a log line that may belong to its timestamp.
 const TIMESTAMP_WORDS: usize = 5;
 /// Parts of words that mark a log line as a problem or as a change of role.
-const NOTABLE: [&str; 10] =
-    ["warn", "error", "fatal", "panic", "fail", "corrupt", "leader", "elect", "master", "primary"];
+const NOTABLE: [&str; 14] = [
+    "warn",
+    "error",
+    "fatal",
+    "panic",
+    "fail",
+    "corrupt",
+    "leader",
+    "elect",
+    "master",
+    "primary",
+    "promot",
+    "demot",
+    "takeover",
+    "taking over",
+];
 
 pub(crate) const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 pub(crate) const HTTP2_FRAME_HEADER: usize = 9;

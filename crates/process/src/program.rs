@@ -89,6 +89,12 @@ pub trait Program: Data + Serialize + DeserializeOwned {
         true
     }
 
+    /// Returns whether an event shows that a server has acknowledged an update.
+    #[doc(hidden)]
+    fn is_update(_: &Self::Event) -> bool {
+        false
+    }
+
     /// Returns whether an event shows that the service works. The sampler waits for one.
     #[doc(hidden)]
     fn is_success(_: &Self::Event) -> bool {

@@ -107,6 +107,7 @@ impl<P: Program> Process<P> {
                     let event = from_json(&json);
                     if let Some(pacing) = out.choices().pacing() {
                         pacing.step.has_succeeded |= P::is_success(&event);
+                        pacing.step.has_updated |= P::is_update(&event);
                     }
                     out.emit(Output::Event(event));
                 }
@@ -313,6 +314,7 @@ impl<P: Program> Protocol for Process<P> {
 impl<P: Program> RuntimeHooks<Self> for Process<P> {
     fn profile(&self) -> RuntimeProfile {
         let mut profile = RuntimeProfile::of(self);
+        profile.longest_fault = self.settings.longest_fault;
         P::tune(&mut profile);
         profile
     }

@@ -301,6 +301,11 @@ impl Model {
         self >= Model::V4
     }
 
+    /// Returns whether a simulation has failover runs, and more time to recover after long faults.
+    pub fn has_long_faults(self) -> bool {
+        self >= Model::V4
+    }
+
     /// Returns whether setup waits for jobs to complete.
     pub fn awaits_jobs(self) -> bool {
         self >= Model::V4

@@ -218,6 +218,12 @@ impl Links {
             }
         }
         rows.shared_sort_by_key(|row| row.step);
+        // A node's own clock can be behind, as after a pause or in a shrunk trace.
+        let mut latest = None;
+        for row in rows.iter_mut().filter(|row| row.time.is_some()) {
+            latest = latest.max(row.time);
+            row.time = latest;
+        }
         rows
     }
 }

@@ -48,7 +48,7 @@ pub struct Timeline {
 pub struct Row {
     /// The number of the step, or 0 for the first start of a node.
     pub step: usize,
-    /// The node's time, if it is known.
+    /// The time, if it is known. It is never before that of an earlier row.
     pub time: Option<Span>,
     /// The node, or the receiver of a message. A fault of the plan has none.
     pub node: Option<NodeId>,

@@ -22,6 +22,10 @@ const MAX_SHARE: usize = 4;
 /// The bonus for a late or duplicated message, if there are only a few, as in a shrunk trace.
 const LATE: i32 = 50;
 const MAX_LATE: usize = 4;
+/// The bonus for a rare notice after a fault, the number of rows that get it, and what counts as rare.
+const REACTION: i32 = 70;
+const REACTIONS: usize = 3;
+const MAX_RARE: usize = 2;
 /// The bonus of the last row. It falls to 0 at the first.
 const RECENCY: usize = 20;
 /// The penalty for each doubling of the rows with the same pattern, or of the log lines in a step.
@@ -174,6 +178,7 @@ fn scores(
         }
     }
     last_words(rows).into_iter().for_each(|index| scores[index] += CLUE);
+    reactions(rows, patterns).into_iter().for_each(|index| scores[index] += REACTION);
     scores.iter_mut().zip(bonuses).for_each(|(score, bonus)| *score += bonus);
     let focus = (0..bonuses.len()).max_by_key(|&index| bonuses[index]);
     let Some(last) = focus.or_else(|| last_effect(rows)) else { return scores };
@@ -195,6 +200,24 @@ fn is_late(row: &Row) -> bool {
 
 fn is_log(row: &Row) -> bool {
     matches!(row.kind, RowKind::Log | RowKind::Notice)
+}
+
+/// Returns the last rare notices that nodes have logged after a fault elsewhere, such as a promotion.
+fn reactions(rows: &[Row], patterns: &[usize]) -> Vec<usize> {
+    let frequencies = count(patterns.iter().copied());
+    let (mut has_fault, mut starting, mut found) = (false, BTreeSet::new(), Vec::new());
+    for (index, row) in rows.iter().enumerate() {
+        match row.kind {
+            RowKind::Crash => (has_fault, starting) = (true, BTreeSet::new()),
+            RowKind::Fault | RowKind::Silence => has_fault = true,
+            // All that a node logs at its start is rare.
+            RowKind::Restart => starting.extend([row.node]),
+            RowKind::Notice if has_fault && !starting.contains(&row.node) => found.push(index),
+            _ => {}
+        }
+    }
+    let rare = found.into_iter().filter(|&index| frequencies[&patterns[index]] <= MAX_RARE);
+    rare.rev().take(REACTIONS).collect()
 }
 
 /// Returns the last log lines of the nodes that have sent nothing since their restart.

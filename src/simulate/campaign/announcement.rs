@@ -4,6 +4,7 @@ use crate::observer::Observer;
 use crate::reason_format::{escape_controls, without_signature};
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::Simulation;
+use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::sampler::RunId;
 use crate::system::untyped::AnyScenario;
 
@@ -16,16 +17,17 @@ impl Announcement {
     pub(super) fn make(
         &mut self,
         scenario: &AnyScenario,
-        run: u64,
+        entry: &Entry,
         Violation { invariant, reason }: &Violation,
         observer: &mut dyn Observer,
     ) {
         if self.0.is_none() && scenario.runs_programs() && invariant != DETERMINISTIC {
-            self.0 = Some(run);
+            self.0 = Some(entry.run);
             let reason = scenario.with_node_names(without_signature(reason));
             let reason = escape_controls(reason.lines().next().unwrap_or_default());
-            let run = RunId::of(run);
+            let run = RunId::of(entry.run);
             observer.announce(&format!("{run} violates `{invariant}` (to be confirmed): {reason}"));
+            observer.keep_plan(&entry.plan, (entry.seed, entry.run));
         }
     }
 

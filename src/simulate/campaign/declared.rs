@@ -16,7 +16,15 @@ use crate::words::pluralize;
 const DECLARED: &str = "(declared goal) ";
 const REACHED: &str = "(reached goal) ";
 const KNOWN: &str = "(known) ";
-const COUNTS: [&str; 4] = ["(holds)", "(stalls)", "(full runs)", "(shortened runs)"];
+const OUTAGE: &str = "(longest outage)";
+const PARTITION: &str = "(longest partition)";
+const COUNTS: [&str; 6] =
+    ["(holds)", "(stalls)", "(full runs)", "(shortened runs)", OUTAGE, PARTITION];
+
+/// Adds the value of a mark in further runs to its total.
+pub(super) fn accumulate(mark: &str, total: &mut u64, value: u64) {
+    *total = if matches!(mark, OUTAGE | PARTITION) { value.max(*total) } else { *total + value };
+}
 
 impl ProgramCounts {
     /// Returns the omission if no run had its full time, or if a written plan has holds or stalls
@@ -41,8 +49,22 @@ impl ProgramCounts {
 
 impl Outcome {
     pub(in crate::simulate) fn mark_counts(&mut self, counts: ProgramCounts) {
-        let ProgramCounts { holds, stalls, full_runs, shortened_runs } = counts;
-        let counts = COUNTS.into_iter().zip([holds, stalls, full_runs, shortened_runs]);
+        let ProgramCounts {
+            holds,
+            stalls,
+            full_runs,
+            shortened_runs,
+            longest_outage_micros,
+            longest_partition_micros,
+        } = counts;
+        let counts = COUNTS.into_iter().zip([
+            holds,
+            stalls,
+            full_runs,
+            shortened_runs,
+            longest_outage_micros,
+            longest_partition_micros,
+        ]);
         self.marks.extend(counts.filter(|(_, count)| *count > 0));
     }
 
@@ -62,9 +84,22 @@ impl Outcome {
 
 impl CampaignState {
     pub(super) fn program_counts(&self) -> ProgramCounts {
-        let [holds, stalls, full_runs, shortened_runs] =
-            COUNTS.map(|key| self.marks.get(key).map_or(0, |(_, total)| *total));
-        ProgramCounts { holds, stalls, full_runs, shortened_runs }
+        let [
+            holds,
+            stalls,
+            full_runs,
+            shortened_runs,
+            longest_outage_micros,
+            longest_partition_micros,
+        ] = COUNTS.map(|key| self.marks.get(key).map_or(0, |(_, total)| *total));
+        ProgramCounts {
+            holds,
+            stalls,
+            full_runs,
+            shortened_runs,
+            longest_outage_micros,
+            longest_partition_micros,
+        }
     }
 
     /// Returns the entries with `prefix`, each with its number of runs of all kinds.

@@ -396,7 +396,7 @@ impl CampaignTotals {
         for (mark, times) in &outcome.marks {
             let (runs, all) = results.marks.entry((*mark).to_string()).or_default();
             *runs += 1;
-            *all += times;
+            declared::accumulate(mark, all, *times);
         }
         results.measures.add(&outcome.measures);
         results.virtual_micros = (results.elapsed() + outcome.lasted).as_micros();

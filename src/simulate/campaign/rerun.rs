@@ -51,7 +51,7 @@ impl StallKind {
             StallKind::Stuck => "stuck: no progress, even with ten times the timeout",
             StallKind::Slow => "slow: it makes progress with ten times the timeout",
             StallKind::Unknown => {
-                "unknown: with ten times the timeout, the run ends for another reason"
+                "unknown: with ten times the timeout, the run was interrupted or hit a limit or a panic"
             }
         }
     }

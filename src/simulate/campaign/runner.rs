@@ -12,12 +12,13 @@ use crate::protocol::Span;
 use crate::scenario::{NO_PANIC, Violation};
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::corpus::Entry;
+use crate::simulate::campaign::declared::accumulate;
 use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
-use crate::simulate::plan::Plan;
 use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::PlanStrategy;
+use crate::simulate::plan::{Plan, failover};
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::AnyScenario;
@@ -243,8 +244,10 @@ impl<'a> Runner<'a> {
     /// Adds paced runs, at least one, until they have about as many steps as the timed run, unless
     /// the runtime has a fixed number.
     fn add_paced(&self, round: &mut Round, timed: u64) {
+        let has_failover =
+            self.strategy.has_failover_runs() && timed.is_multiple_of(failover::PERIOD);
         let (runs, budget) = match self.prepared.scenario.profile().paced_runs {
-            Some(runs) => (runs, u64::MAX),
+            Some(runs) => (runs + u64::from(has_failover), u64::MAX),
             None => (PACED_PER_TIMED, round.outcome.tally.steps),
         };
         let mut spent = 0;
@@ -301,13 +304,13 @@ impl<'a> Runner<'a> {
         count: u64,
         interrupt: &Interrupt,
         last_start: &Interrupt,
-        on_failure: &mut dyn FnMut(u64, Violation),
+        on_failure: &mut dyn FnMut(Entry, Violation),
     ) -> Vec<Result<Round, String>> {
         let Campaign { threads, keep_going, .. } = *self.campaign;
         let next = AtomicU64::new(first);
         let end = Arc::new(AtomicU64::new(first + count));
         let cancels = threads > 1 && self.prepared.scenario.runs_programs();
-        let work = |on_failure: &mut dyn FnMut(u64, Violation)| {
+        let work = |on_failure: &mut dyn FnMut(Entry, Violation)| {
             let mut done = Vec::new();
             loop {
                 if next.load(Ordering::Relaxed) > first && last_start.reason().is_some() {
@@ -322,7 +325,7 @@ impl<'a> Runner<'a> {
                 if let Ok(Round { entry, outcome, .. }) = &round
                     && let Some(violation) = &outcome.violation
                 {
-                    on_failure(entry.run, violation.clone());
+                    on_failure(entry.clone(), violation.clone());
                 }
                 let ends = |round: &Round| round.outcome.violation.is_some() && !keep_going;
                 if round.as_ref().map_or(true, ends) {
@@ -393,7 +396,9 @@ impl Outcome {
         } = added;
         self.violation = violation;
         self.goals.iter_mut().zip(goals).for_each(|(reached, also)| *reached |= also);
-        marks.into_iter().for_each(|(mark, times)| *self.marks.entry(mark).or_default() += times);
+        for (mark, times) in marks {
+            accumulate(mark, self.marks.entry(mark).or_default(), times);
+        }
         self.quiet += quiet;
         self.came_to_rest |= was_quiescent;
         self.unmoved.retain(|monitor| idle_monitors.contains(monitor));

@@ -148,7 +148,8 @@ impl CampaignState {
         }
         for (mark, (runs, times)) in marks {
             let sum = self.marks.entry(mark.clone()).or_default();
-            *sum = (sum.0 + runs, sum.1 + times);
+            sum.0 += runs;
+            super::declared::accumulate(mark, &mut sum.1, *times);
         }
         self.virtual_micros = (self.elapsed() + next.elapsed()).as_micros();
         self.measures.add(measures);

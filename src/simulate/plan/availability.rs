@@ -18,6 +18,8 @@ pub(in crate::simulate) struct FaultFilter {
     /// How many nodes may crash, if they never restart, and those that were chosen.
     permanent_crashes: Option<u16>,
     crashed: Vec<NodeId>,
+    /// The duration to which longer faults are shortened.
+    pub(super) longest: Option<Span>,
 }
 
 impl FaultFilter {
@@ -32,11 +34,20 @@ impl FaultFilter {
         let crashed = Vec::new();
         let network = plan.network.as_ref().filter(|_| min_alive > 0);
         let next_hops = network.map(|network| network.next_hops(usize::from(nodes)));
-        FaultFilter { nodes, min_alive, next_hops, ongoing, permanent_crashes, crashed }
+        FaultFilter {
+            nodes,
+            min_alive,
+            next_hops,
+            ongoing,
+            permanent_crashes,
+            crashed,
+            longest: None,
+        }
     }
 
     /// Returns whether a sampled fault may occur. Makes a crash permanent if nodes never restart.
     pub(in crate::simulate) fn admits(&mut self, timed: &mut TimedFault) -> bool {
+        timed.lasts = timed.lasts.min(self.longest.unwrap_or(timed.lasts));
         if let (Some(max), Fault::Crash(node)) = (self.permanent_crashes, &timed.fault) {
             if self.crashed.len() >= usize::from(max) || self.crashed.contains(node) {
                 return false;

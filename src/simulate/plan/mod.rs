@@ -13,6 +13,7 @@
 
 pub(crate) mod availability;
 pub(crate) mod compose;
+pub(crate) mod failover;
 #[cfg(test)]
 mod figures;
 pub(crate) mod fixed_point;

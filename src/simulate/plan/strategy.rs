@@ -11,6 +11,7 @@ use crate::scenario::simulation::MinAvailable;
 use crate::scenario::{FaultKinds, Scenario};
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::latency::Latency;
+use crate::simulate::plan::nemesis::TIME_SCALE;
 use crate::simulate::plan::operations::WorkloadSpace;
 use crate::simulate::plan::preset::{Plans, Preset};
 use crate::simulate::plan::workload::{Keys, Workload};
@@ -46,6 +47,7 @@ pub struct PlanStrategy {
     pub(in crate::simulate) clock_error: u64,
     pub(super) fault_phase: Span,
     max_latency: Option<Span>,
+    pub(super) longest_fault: Option<Span>,
     pub(in crate::simulate) kinds: FaultKinds,
     pub(in crate::simulate) min_available: MinAvailable,
     /// How many nodes may crash, if they never restart.
@@ -75,6 +77,7 @@ impl PlanStrategy {
             clock_error: scenario.clocks.tick.as_micros() * scenario.clocks.apart.div_ceil(2),
             fault_phase: config.stormy,
             max_latency: scenario.protocol.runtime().max_latency(),
+            longest_fault: scenario.profile().longest_fault,
             kinds: scenario.simulated_faults(),
             min_available: config.keeps,
             permanent_crashes: scenario.permanent_crashes(),
@@ -208,7 +211,29 @@ impl PlanStrategy {
 
     /// Returns the filter for the sampled faults of `plan`.
     pub(in crate::simulate) fn fault_filter(&self, plan: &Plan) -> FaultFilter {
-        FaultFilter::new(plan, self.min_available, self.nodes, self.permanent_crashes)
+        let mut filter =
+            FaultFilter::new(plan, self.min_available, self.nodes, self.permanent_crashes);
+        filter.longest = self.longest_fault;
+        filter
+    }
+
+    /// Stretches the duration of a fault along with a long fault phase, if the runtime asks for that.
+    fn scaled(&self, duration: Span) -> Span {
+        let phase = self.longest_fault.map_or(TIME_SCALE, |_| self.fault_phase.max(TIME_SCALE));
+        duration * (phase.as_micros() * 100 / TIME_SCALE.as_micros()) / 100
+    }
+
+    /// Returns the allowed crashes that keep the disk.
+    pub(super) fn crash_choices(&self) -> Vec<FaultChoice> {
+        let mut kinds = self.fault_choices(self.kinds);
+        kinds.retain(|kind| matches!(kind, FaultChoice::Crash | FaultChoice::PowerCut));
+        kinds
+    }
+
+    /// Samples one of the [`crash_choices`](Self::crash_choices).
+    pub(super) fn sample_crash(&self, stream: &mut impl Rng) -> fn(NodeId) -> Fault {
+        let is_kill = pick(stream, &self.crash_choices()) == FaultChoice::Crash;
+        if is_kill { Fault::Crash } else { Fault::PowerCut }
     }
 
     fn sample_clocks(&self, stream: &mut impl Rng) -> Vec<ClockError> {
@@ -228,7 +253,7 @@ impl PlanStrategy {
         kinds: FaultKinds,
         fault_phase: Span,
     ) -> Vec<TimedFault> {
-        let duration = pick(stream, &[100, 500, 2_000, 5_000]).ms();
+        let duration = self.scaled(pick(stream, &[100, 500, 2_000, 5_000]).ms());
         let interval = if chance(stream, 500_000) {
             duration.as_micros()
         } else {
@@ -284,14 +309,14 @@ impl PlanStrategy {
     }
 
     /// Alternates faults and equally long breaks, each a quarter of the fault phase and at most
-    /// five seconds.
+    /// five [scaled](Self::scaled) seconds.
     fn one_at_a_time(
         &self,
         stream: &mut impl Rng,
         kinds: &[FaultChoice],
         fault_phase: Span,
     ) -> Vec<TimedFault> {
-        let duration = whole_millis((fault_phase / 4).min(5.s()).as_micros());
+        let duration = whole_millis((fault_phase / 4).min(self.scaled(5.s())).as_micros());
         let mut plan = Plan::fault_free(fault_phase);
         let mut at = duration;
         while !kinds.is_empty() && at < fault_phase {

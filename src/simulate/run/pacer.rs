@@ -4,6 +4,7 @@
 //! the queue that a planned fault would have. The recorded plan therefore gives exactly the same
 //! run, so saving, replay and shrinking need to know nothing about pacing.
 
+use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::{NodeId, Protocol, Span};
 use crate::random::{Purpose, stream};
 use crate::scenario::NO_PANIC;
@@ -13,6 +14,7 @@ use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::pace::{Pace, Profile};
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::run::outcome::Outcome;
+use crate::simulate::run::programs::FaultSource;
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 
@@ -50,14 +52,6 @@ impl PreparedScenario<'_> {
         Profile { scales, steps: steps / PILOT_RUNS }
     }
 
-    /// Returns the servers if a nemesis paces this run. Some runs of programs are paced like those
-    /// of models, because only faults every few steps interrupt a start or a recovery again and again.
-    fn servers_for_nemesis(&self, run: u64) -> Option<Vec<NodeId>> {
-        let profile = self.scenario.profile();
-        let period = profile.dense_period;
-        profile.servers.filter(|_| RunId::of(run).timed() % period != period - 1)
-    }
-
     /// Executes a paced run, and returns the plan that reproduces it. If the run ends early, it is a
     /// prefix of the run of that plan.
     pub(in crate::simulate) fn paced(
@@ -68,12 +62,23 @@ impl PreparedScenario<'_> {
         only: Option<&str>,
         may_end_early: bool,
     ) -> (Plan, Outcome) {
-        let (mut plan, pace, nemesis) = match self.servers_for_nemesis(streams.1) {
-            Some(servers) => {
-                let (plan, nemesis) = strategy.sample_nemesis(servers, streams);
-                (plan, None, Some(nemesis))
+        let RuntimeProfile { servers, paced_runs, dense_period, .. } = self.scenario.profile();
+        let id = RunId::of(streams.1);
+        let is_failover = strategy.has_failover_runs()
+            && paced_runs.is_some_and(|index| id == RunId::Paced(id.timed(), index));
+        // Some runs of programs are paced like those of models, because only faults every few steps
+        // interrupt a start or a recovery again and again.
+        let is_dense = id.timed() % dense_period == dense_period - 1;
+        let (mut plan, pace, source) = match servers {
+            Some(servers) if is_failover => {
+                let (plan, failover) = strategy.sample_failover(servers, streams);
+                (plan, None, Some(FaultSource::Failover(Box::new(failover))))
             }
-            None => {
+            Some(servers) if !is_dense => {
+                let (plan, nemesis) = strategy.sample_nemesis(servers, streams);
+                (plan, None, Some(FaultSource::Nemesis(Box::new(nemesis))))
+            }
+            Some(_) | None => {
                 let stream = stream(streams.0, streams.1, Purpose::Plan);
                 let (plan, pace) = strategy.sample_paced(stream, profile());
                 (plan, Some(pace), None)
@@ -83,11 +88,11 @@ impl PreparedScenario<'_> {
         let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
         run.pacer = pace.map(|pace| Box::new(Pacer { filter: strategy.fault_filter(&plan), pace }));
         if let Some(programs) = &mut run.programs {
-            programs.nemesis = nemesis;
-            programs.may_end_early = may_end_early;
+            programs.source = source;
+            programs.may_end_early = may_end_early && !is_failover;
         }
         run.execute();
-        let faults = std::mem::take(&mut run.faults).into_owned();
+        let faults = run.faults.to_vec();
         let fault_phase = run.fault_phase;
         let (mut outcome, recovery) = run.finish();
         plan.faults = faults;
@@ -129,7 +134,7 @@ impl Run<'_> {
     }
 
     /// Moves the end of the fault phase forward. The events at the old times will have no effect.
-    fn end_fault_phase(&mut self, at: Span) {
+    pub(super) fn end_fault_phase(&mut self, at: Span) {
         self.fault_phase = at;
         for index in 0..self.faults.len() {
             if self.faults[index].at + self.faults[index].lasts > at {

@@ -1,10 +1,12 @@
-//! The part of a run that only programs have: holds, stalls, and the faults of a [`Nemesis`].
+//! The part of a run that only programs have: holds, stalls, and their paced faults.
 
 use rand::rand_core::Rng;
 
 use crate::protocol::pacing::{Pacing, ThreadStall};
 use crate::protocol::{Links, NodeId, Span};
 use crate::random::{Purpose, stream};
+use crate::simulate::plan::Fault;
+use crate::simulate::plan::failover::Failover;
 use crate::simulate::plan::nemesis::Nemesis;
 use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::run::Run;
@@ -16,7 +18,9 @@ const RUNS_PER_CLIENT_START: u64 = 4;
 
 pub(super) struct Programs<'a> {
     /// Set while a paced run samples its faults.
-    pub(super) nemesis: Option<Nemesis<'a>>,
+    pub(super) source: Option<FaultSource<'a>>,
+    /// The extra time that the nodes get after their faults.
+    pub(super) backoff: Span,
     holds: Vec<Hold>,
     /// The number of holds that have delayed data.
     held: u64,
@@ -24,6 +28,11 @@ pub(super) struct Programs<'a> {
     pub(super) may_end_early: bool,
     /// Alternates between timed runs, and between the paced runs that follow one.
     pub(super) is_odd: bool,
+}
+
+pub(super) enum FaultSource<'a> {
+    Nemesis(Box<Nemesis<'a>>),
+    Failover(Box<Failover<'a>>),
 }
 
 struct Hold {
@@ -45,7 +54,14 @@ impl Programs<'_> {
         };
         let index = if let RunId::Paced(_, index) = run { index } else { 0 };
         let is_odd = (run.timed() ^ index) % 2 == 1;
-        Programs { nemesis: None, holds: Vec::new(), held: 0, may_end_early: false, is_odd }
+        Programs {
+            source: None,
+            backoff: Span::ZERO,
+            holds: Vec::new(),
+            held: 0,
+            may_end_early: false,
+            is_odd,
+        }
     }
 }
 
@@ -85,11 +101,42 @@ impl Run<'_> {
         self.programs.as_ref().map_or(0, |programs| programs.held + self.cluster.pacing().stalled)
     }
 
+    /// Returns the longest time for which one of the selected faults has lasted so far.
+    fn longest_fault(&self, selects: impl Fn(&Fault) -> bool) -> Span {
+        let end = self.fault_phase.as_micros().min(self.now);
+        let faults = self.faults.iter().filter(|timed| selects(&timed.fault));
+        let lengths =
+            faults.map(|it| it.lasts.as_micros().min(end.saturating_sub(it.at.as_micros())));
+        Span::micros(lengths.max().unwrap_or(0))
+    }
+
+    /// Extends the recovery phase when faults stop. A program that has tripled its delay after each
+    /// failed attempt may now wait twice as long as its fault has lasted.
+    #[cold]
+    pub(super) fn allow_for_backoff(&mut self) {
+        let backoff = self.longest_fault(|_| true) * 2;
+        if let (Some(programs), Some(_)) =
+            (&mut self.programs, self.scenario.profile().longest_fault)
+        {
+            programs.backoff = backoff;
+            self.recovery_phase = self.recovery_phase + backoff;
+        }
+    }
+
     pub(super) fn count_for_programs(&mut self) {
         let Some(programs) = &self.programs else { return };
         let has_passed = self.scenario.storm.progress.is_some() && !self.is_over();
         let is_short = self.progressed() && self.cluster.has_ended_early();
+        let servers = self.scenario.profile().servers.unwrap_or_default();
+        let outage = self.longest_fault(|fault| {
+            fault.is_crash() || matches!(fault, Fault::Pause(node) if servers.contains(node))
+        });
+        let partition = self.longest_fault(|fault| {
+            fault.is_partition() && !fault.is_empty_partition(self.scenario.nodes)
+        });
         self.outcome.mark_counts(ProgramCounts {
+            longest_outage_micros: outage.as_micros(),
+            longest_partition_micros: partition.as_micros(),
             holds: programs.held,
             stalls: self.cluster.pacing().stalled,
             full_runs: (has_passed && !is_short).into(),
@@ -103,10 +150,20 @@ impl Run<'_> {
     pub(super) fn consult_nemesis(&mut self, me: NodeId) {
         let step = std::mem::take(&mut self.cluster.pacing().step);
         let at = Span::micros(self.now + 1);
-        let nemesis = self.programs.as_mut().and_then(|programs| programs.nemesis.as_mut());
-        let Some(nemesis) = nemesis.filter(|_| at < self.fault_phase) else { return };
+        let source = self.programs.as_mut().and_then(|programs| programs.source.as_mut());
+        let Some(source) = source.filter(|_| at < self.fault_phase) else { return };
         let known = self.faults.len();
-        let shortened = nemesis.after_step(me, at, &step, self.faults.to_mut());
+        let faults = self.faults.to_mut();
+        let shortened = match source {
+            FaultSource::Nemesis(nemesis) => nemesis.after_step(me, at, &step, faults),
+            // Most steps must be left for the recovery phase, which may be twice as long.
+            FaultSource::Failover(failover)
+                if failover.is_over(at) || self.outcome.tally.steps > self.step_limit / 4 =>
+            {
+                return self.end_fault_phase(at);
+            }
+            FaultSource::Failover(failover) => failover.after_step(me, at, &step, faults),
+        };
         self.active.resize(self.faults.len(), false);
         shortened.into_iter().for_each(|index| self.schedule_end(index));
         (known..self.faults.len()).for_each(|index| self.schedule_fault(index));

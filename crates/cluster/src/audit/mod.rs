@@ -149,7 +149,7 @@ impl Audit {
     }
 
     /// Starts the phases that are due after the faults. Any input restarts the time limit.
-    fn advance(&mut self, now: Span, is_time_up: bool) -> Vec<(NodeId, Control)> {
+    fn advance(&mut self, now: Span, backoff: Span, is_time_up: bool) -> Vec<(NodeId, Control)> {
         self.recovery.now = now;
         // A phase also ends if nothing is wrong when its time is up.
         let is_over = is_time_up && now > self.last_inputs && self.violation().is_none();
@@ -172,7 +172,7 @@ impl Audit {
         if let (Phase::Health, Some(host), Some(history)) = (self.phase, final_host, &self.history)
             && (is_over && inputs.is_empty() || self.hosts.are_healthy(&self.cluster))
         {
-            let (delay, text) = (self.cluster.time_to_settle(), history_file(history));
+            let (delay, text) = (self.cluster.time_to_settle().max(backoff), history_file(history));
             inputs.push((host, Control::Start { delay, file: "history.jsonl".into(), text }));
             inputs.sort_by_key(|(id, _)| *id);
             self.phase = Phase::FinalCheck;

@@ -88,7 +88,7 @@ impl RunAudit<Cluster> for Audit {
     }
 
     fn inputs(&mut self, run: RunStatus, is_time_up: bool) -> Vec<(NodeId, Control)> {
-        self.advance(run.now, is_time_up)
+        self.advance(run.now, run.backoff, is_time_up)
     }
 
     fn stall(&self) -> Option<String> {

@@ -165,7 +165,7 @@ impl Run {
     }
 
     fn give_inputs(&mut self, is_time_up: bool) -> bool {
-        let inputs = self.audit.advance(Span::millis(100 * self.time), is_time_up);
+        let inputs = self.audit.advance(Span::millis(100 * self.time), Span::ZERO, is_time_up);
         for (host, input) in &inputs {
             match input {
                 Control::CheckHealth => self.hosts[host.index()].health = Health::Pending(None),

@@ -210,6 +210,13 @@ impl<P: Program> Process<P> {
         self
     }
 
+    /// Sets the `longest_fault` of the runtime's profile.
+    #[doc(hidden)]
+    pub fn longest_fault(&mut self, length: Option<Span>) -> &mut Self {
+        self.settings.longest_fault = length;
+        self
+    }
+
     /// Makes setup wait until the processes of these hosts have exited with 0.
     #[doc(hidden)]
     pub fn await_jobs(&mut self, hosts: &[&str]) -> &mut Self {

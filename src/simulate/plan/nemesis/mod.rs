@@ -21,13 +21,13 @@ use crate::random::{Purpose, below, between, stream};
 use crate::simulate::RunId;
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::program_fault::ProgramFault;
-use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
+use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 
 /// The number of places by which each timed run advances the rotation of tactics.
 const ROTATION_STRIDE: u64 = 6;
 /// The usual time scale, unless the fault phase is shorter.
-const TIME_SCALE: Span = Span::seconds(10);
+pub(super) const TIME_SCALE: Span = Span::seconds(10);
 /// The most crashes in a run, because restarts are costly, and the most faults of all kinds.
 const MAX_CRASHES: usize = 9;
 const MAX_FAULTS: usize = 1_000;
@@ -112,7 +112,7 @@ impl Nemesis<'_> {
             Action::Stall => kinds.pauses,
             Action::PauseClient | Action::AlignClients => kinds.pauses && self.clients().len() > 1,
             Action::Crash | Action::CrashAll | Action::CrashDuringPause => {
-                !self.crash_kinds().is_empty()
+                !self.strategy.crash_choices().is_empty()
             }
             Action::Any => self.strategy.has_paced_faults(),
         }
@@ -120,12 +120,6 @@ impl Nemesis<'_> {
 
     fn clients(&self) -> Vec<NodeId> {
         (0..self.strategy.nodes).map(NodeId).filter(|node| !self.traffic.is_server(*node)).collect()
-    }
-
-    fn crash_kinds(&self) -> Vec<FaultChoice> {
-        let mut kinds = self.strategy.fault_choices(self.strategy.kinds);
-        kinds.retain(|kind| matches!(kind, FaultChoice::Crash | FaultChoice::PowerCut));
-        kinds
     }
 
     /// Appends the faults, usually none, that begin at `at` after a step of `node`. Returns the
@@ -225,7 +219,7 @@ impl Nemesis<'_> {
         at: Span,
     ) -> Vec<TimedFault> {
         let lasts = self.sample_duration(tactic.durations);
-        let (strategy, clients, crash_kinds) = (self.strategy, self.clients(), self.crash_kinds());
+        let (strategy, clients) = (self.strategy, self.clients());
         let stream = &mut self.stream;
         let timed = |fault| TimedFault { at, lasts, fault };
         match tactic.action {
@@ -238,8 +232,7 @@ impl Nemesis<'_> {
             Action::PauseClient => vec![timed(Fault::Pause(target))],
             Action::AlignClients => clients.into_iter().map(Fault::Pause).map(timed).collect(),
             Action::Crash | Action::CrashDuringPause | Action::CrashAll => {
-                let is_kill = pick(stream, &crash_kinds) == FaultChoice::Crash;
-                let crash = if is_kill { Fault::Crash } else { Fault::PowerCut };
+                let crash = strategy.sample_crash(stream);
                 let nodes = strategy.may_crash.iter().copied();
                 let nodes = nodes.filter(|it| *it == target || tactic.action == Action::CrashAll);
                 nodes.map(crash).map(timed).collect()
