@@ -26,7 +26,7 @@ impl CommandLine {
             [first, rest @ ..] if first == "CMD" => rest,
             all => all,
         };
-        match words.iter().find(|word| ["&&", "||"].contains(&word.as_str())) {
+        match words.iter().find(|word| ["&&", "||", "|", ">>", "2>&1"].contains(&word.as_str())) {
             Some(operator) => Err(needs_shell(&format!("`{operator}`"), &words.join(" "))),
             None => Ok(words.to_vec()),
         }
@@ -119,6 +119,10 @@ mod tests {
         ] {
             assert_eq!(split(text).ok().map(|words| words.len()), words, "{text}");
         }
-        assert!(CommandLine::Words(["a", "&&", "b"].map(String::from).into()).words().is_err());
+        for operator in ["&&", "|"] {
+            assert!(
+                CommandLine::Words(["a", operator, "b"].map(String::from).into()).words().is_err()
+            );
+        }
     }
 }

@@ -127,7 +127,7 @@ fn parse_healthcheck(mut value: Value) -> Result<Option<CommandLine>, String> {
     Ok(match line {
         CommandLine::Words(words) if words == ["NONE"] => None,
         CommandLine::Text(text) if needs_shell => {
-            Some(CommandLine::Words(vec!["sh".into(), "-c".into(), text]))
+            Some(CommandLine::Words(vec!["sh".into(), "-ec".into(), text]))
         }
         line => Some(line),
     })
@@ -157,7 +157,7 @@ mod tests {
             ["healthcheck = ['NONE']", ""],
             ["healthcheck.disable = true", ""],
             ["healthcheck.test = 'a b'", "healthcheck = 'a b'"],
-            ["healthcheck = 'a $B >/dev/null'", "healthcheck = ['sh', '-c', 'a $B >/dev/null']"],
+            ["healthcheck = 'a $B >/dev/null'", "healthcheck = ['sh', '-ec', 'a $B >/dev/null']"],
         ] {
             let [compose, own] = spellings.map(|keys| format!("{:?}", parse(keys).unwrap()));
             assert_eq!(compose, own);

@@ -3,6 +3,7 @@
 //! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `availability` keeps enough
 //!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run,
 //!   and `nemesis` those of a paced run of programs, which can also have a `program_fault`.
+//!   `failover` samples the long faults of programs.
 //!   `tail` samples the plan of a tail run.
 //! - `compose` builds plans by hand, and `validate` checks them. `injectable` finds the requested
 //!   faults that cannot occur.

@@ -1,7 +1,7 @@
 //! Decides whether a run has had a fault after successful work, and a check after that fault. With a
 //! history check, the work is an update and the check is a read that could have shown its loss.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use splitbrain_histories::objects::Object;
@@ -34,6 +34,8 @@ struct Host {
     /// Whether a client has asked it before faults stopped, and whether it has ever sent data.
     was_asked: bool,
     has_sent: bool,
+    /// The kinds of operation whose last attempt by this client has failed.
+    failing: BTreeSet<String>,
 }
 
 #[derive(Default)]
@@ -58,8 +60,11 @@ pub(super) struct Coverage {
     open: BTreeMap<String, (Moment, Vec<Part>)>,
     /// The number of elements that a queue may have taken before faults stopped, and still holds.
     backlog: usize,
-    /// Whether a server that was asked has started to work only after the faults.
-    has_late_server: bool,
+    /// Whether a server has started to work only after the faults, or a client has given up.
+    has_gap: bool,
+    /// Without a history check, whether each kind of update that was tried during the faults has
+    /// succeeded during them.
+    tried: BTreeMap<String, bool>,
     tested: Tested,
     pub has_read_update: bool,
 }
@@ -76,7 +81,13 @@ impl Coverage {
     }
 
     pub fn tested(&self) -> Tested {
-        if self.is_drained() && !self.has_late_server { self.tested } else { Tested::default() }
+        let counts = self.is_drained() && !self.has_gap && self.tried.values().all(|works| *works);
+        if counts { self.tested } else { Tested::default() }
+    }
+
+    /// Returns whether each server that clients ask has answered since its last crash.
+    pub fn are_servers_back(&self) -> bool {
+        self.hosts.iter().all(|host| !host.was_asked || host.crash.is_none())
     }
 
     pub fn record(&mut self, cluster: &Nodes, step: &Step<'_>) {
@@ -84,11 +95,13 @@ impl Coverage {
             step.sends.iter().any(|(to, data)| cluster.is_client(*to) && !data.is_empty());
         self.count_faults(step, answers, cluster.faults.has_crashes());
         let is_client = cluster.is_client(step.host);
+        let must_speak = !cluster.nodes[step.host].may_be_silent;
         for (to, data) in &step.sends {
             self.hosts[*to].was_asked |= is_client && step.healed.is_none();
             let host = &mut self.hosts[step.host];
             let is_first = !data.is_empty() && !std::mem::replace(&mut host.has_sent, true);
-            self.has_late_server |= is_first && host.was_asked && step.healed.is_some();
+            let is_needed = host.was_asked || host.crash.is_some() && must_speak;
+            self.has_gap |= is_first && is_needed && step.healed.is_some();
         }
         if answers && self.work.is_none() && !self.has_history_check {
             self.updates.entry(None).or_insert(self.now);
@@ -98,6 +111,9 @@ impl Coverage {
             self.record_check();
         }
         for operation in step.events.iter().filter_map(operation) {
+            if operation.kind != Type::Invoke && must_speak {
+                self.record_outcome(step, operation);
+            }
             if self.has_history_check {
                 self.record_history(operation, step.healed.is_none());
                 continue;
@@ -113,6 +129,23 @@ impl Coverage {
                     self.updates.entry(None).or_insert(self.now);
                 }
             }
+        }
+        // Unless the file expects clients to exit, nothing else notices one that gives up.
+        self.has_gap |= cluster.checks.progress.is_none()
+            && step.status.process == Process::Ended
+            && !self.hosts[step.host].failing.is_empty();
+    }
+
+    fn record_outcome(&mut self, step: &Step<'_>, end: &Operation) {
+        let works = end.kind == Type::Ok || end.is_refused_condition();
+        let failing = &mut self.hosts[step.host].failing;
+        failing.remove(&end.f);
+        failing.extend((!works).then(|| end.f.clone()));
+        if !self.has_history_check
+            && step.healed.is_none()
+            && end.accesses().contains(&Access::Update)
+        {
+            *self.tried.entry(end.f.clone()).or_default() |= works;
         }
     }
 

@@ -13,6 +13,8 @@ use super::step::{Process, Status, Step};
 use super::{Cause, Stall};
 use crate::assertion::Outcome;
 use crate::nodes::{Event, Node, Nodes};
+use crate::operation::Type;
+use crate::scenario::operation;
 
 /// The number of exits in a row without work that make a crash loop.
 pub(super) const LOOP_LENGTH: u32 = 3;
@@ -25,7 +27,7 @@ struct Life {
     started: Option<Span>,
     first_message: Option<Span>,
     has_asserted: bool,
-    /// Whether it has answered a client, or sent something new after its handshake.
+    /// Whether it has served a client, or sent something new after its handshake.
     has_worked: bool,
     log: LogTail,
 }
@@ -42,6 +44,8 @@ struct Host {
     /// The uptimes of the processes in a row that have exited without work since faults stopped.
     uptimes: Vec<Span>,
     crash_loop: Option<Stall>,
+    /// For a client that prints operations, the hosts that have answered since the last one ended.
+    responders: Option<BTreeSet<usize>>,
 }
 
 impl Host {
@@ -51,14 +55,12 @@ impl Host {
         self.life.started.is_none_or(|start| now < start + HANDSHAKE.max(*longest) * 2)
     }
 
-    fn record_activity(&mut self, cluster: &Nodes, step: &Step<'_>) {
+    fn record_activity(&mut self, step: &Step<'_>) {
         let life = &mut self.life;
-        for (to, data) in step.sends.iter().filter(|(_, data)| !data.is_empty()) {
+        for (_, data) in step.sends.iter().filter(|(_, data)| !data.is_empty()) {
             let is_late = step.now >= *life.first_message.get_or_insert(step.now) + HANDSHAKE;
             let hash = || BuildHasherDefault::<DefaultHasher>::new().hash_one(data);
-            life.has_worked = life.has_worked
-                || cluster.is_client(*to)
-                || self.messages.insert(hash()) && is_late;
+            life.has_worked = life.has_worked || self.messages.insert(hash()) && is_late;
         }
         for event in step.events {
             match event {
@@ -78,7 +80,7 @@ impl Host {
         let (Step { now, status, .. }, life) = (step, &self.life);
         let Node { name, may_exit, .. } = &cluster.nodes[step.host];
         let uptime = Span::micros(now.as_micros() - life.started.unwrap_or(*now).as_micros());
-        let was_active = life.first_message.is_some() || life.has_asserted || status.has_written;
+        let was_active = life.first_message.is_some() || life.has_asserted;
         let is_recycled = status.failure.is_none() && (was_active || *may_exit);
         // Once the clients are stopped, a node may have nothing to do.
         self.owes_work =
@@ -87,10 +89,15 @@ impl Host {
             return self.uptimes.clear();
         }
         self.uptimes.push(uptime);
-        let end = if status.failure.is_some() { "fail" } else { "exit without any work" };
+        let (end, key) = if status.failure.is_some() {
+            ("fail", "may_be_silent")
+        } else {
+            ("exit without any work", "may_exit")
+        };
         let cause = life.log.cause(*now).map(|line| format!(" ({line})")).unwrap_or_default();
         let text = format!(
-            "{name} is in a crash loop: {} starts in a row {end}{cause}, although faults have stopped",
+            "{name} is in a crash loop: {} starts in a row {end}{cause}, although faults have stopped; \
+             if that is intended, set {key} = true",
             self.uptimes.len()
         );
         let names = Vec::from_iter(cluster.nodes.iter().map(|node| &node.name));
@@ -106,14 +113,43 @@ impl Hosts {
         Hosts(cluster.nodes.iter().map(|_| Host::default()).collect())
     }
 
+    /// An answer to a client is work, unless the client reports that its operation has failed.
+    fn record_answers(&mut self, cluster: &Nodes, step: &Step<'_>) {
+        for (to, _) in
+            step.sends.iter().filter(|(to, data)| cluster.is_client(*to) && !data.is_empty())
+        {
+            match &mut self.0[*to].responders {
+                Some(responders) => responders.extend([step.host]),
+                None => self.0[step.host].life.has_worked = true,
+            }
+        }
+        for operation in step.events.iter().filter_map(operation) {
+            let responders = self.0[step.host].responders.get_or_insert_default();
+            match operation.kind {
+                Type::Invoke => {}
+                Type::Fail | Type::Info => responders.clear(),
+                Type::Ok => {
+                    for responder in std::mem::take(responders) {
+                        let host = &mut self.0[responder];
+                        // The process that answered may have exited since.
+                        host.life.has_worked |= host.life.first_message.is_some();
+                        host.owes_work &= host.status.process == Process::Crashed;
+                        host.uptimes.clear();
+                    }
+                }
+            }
+        }
+    }
+
     pub fn record(&mut self, cluster: &Nodes, step: &Step<'_>, has_clients: bool) {
+        self.record_answers(cluster, step);
         let (host, node, new) = (&mut self.0[step.host], &cluster.nodes[step.host], &step.status);
         let old = std::mem::replace(&mut host.status, new.clone());
         host.was_healthy |= new.health == Health::Healthy;
         if node.lifecycle.restart == Restart::No || node.may_be_silent {
             return;
         }
-        host.record_activity(cluster, step);
+        host.record_activity(step);
         let has_exited = new.restarts > old.restarts && old.process != Process::Crashed;
         if has_exited && step.healed.is_some() {
             host.record_exit(cluster, step, has_clients);

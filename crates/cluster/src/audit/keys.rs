@@ -10,6 +10,8 @@ use crate::operation::Access;
 /// Operations also fail in a healthy cluster, as at a follower. So a key is unavailable only if its
 /// failures would have less than this probability at the failure rate of the others.
 const MAX_CHANCE: f64 = 1e-9;
+/// Below this probability, a run is extended to find out.
+const SUSPECT_CHANCE: f64 = 0.15;
 
 /// The reads or the updates of a key, since the cluster settled.
 #[derive(Default)]
@@ -57,6 +59,15 @@ impl Keys {
 
     /// Returns a key that was still tried from `asked` on, and whose failures are no coincidence.
     pub fn find_unavailable(&self, asked: Span) -> Option<(&str, Access, &Attempts)> {
+        self.find_failing(asked, MAX_CHANCE)
+    }
+
+    /// Returns whether more attempts may show that a key is unavailable.
+    pub fn has_suspect(&self, asked: Span) -> bool {
+        self.find_failing(asked, SUSPECT_CHANCE).is_some()
+    }
+
+    fn find_failing(&self, asked: Span, chance: f64) -> Option<(&str, Access, &Attempts)> {
         self.failing.iter().find_map(|id @ (key, access)| {
             // Followers may serve reads and refuse updates.
             let others =
@@ -68,7 +79,7 @@ impl Keys {
             let rate = f64::from(failures) / f64::from(failures + successes);
             let attempts = &self.attempts[id];
             let is_unavailable =
-                attempts.period?.1 >= asked && rate.powi(attempts.failures) < MAX_CHANCE;
+                attempts.period?.1 >= asked && rate.powi(attempts.failures) < chance;
             is_unavailable.then_some((key.as_str(), *access, attempts))
         })
     }

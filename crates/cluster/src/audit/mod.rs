@@ -27,6 +27,9 @@ use crate::nodes::{Nodes, Role};
 use crate::operation::{Operation, history_file};
 use crate::scenario::{Cluster, operation};
 
+/// How often a run gets its timeout again, because slow failures take long to become significant.
+const MAX_EXTENSIONS: u32 = 8;
+
 /// What a run waits for once its faults have stopped.
 #[derive(Clone, Copy, PartialEq)]
 enum Phase {
@@ -58,7 +61,7 @@ struct Audit {
     /// False in the runs that earlier releases have saved, which keep their phases.
     checks_health: bool,
     phase: Phase,
-    /// When the hosts last got inputs, and how often those only gave a restarting node more time.
+    /// When the hosts last got inputs, and how often those only gave the run more time.
     last_inputs: Span,
     extensions: u32,
     coverage: Coverage,
@@ -126,7 +129,11 @@ impl Audit {
                     has_recovered && is_drained && !self.has_recovered
                 }
                 // Later operations could repair what the final check would find.
-                None => cluster.checks.progress.is_none() && step.is_odd_run,
+                None => {
+                    cluster.checks.progress.is_none()
+                        && step.is_odd_run
+                        && self.coverage.are_servers_back()
+                }
             };
         } else if final_host == Some(NodeId::at(step.host)) && step.status.process == Process::Ended
         {
@@ -154,8 +161,13 @@ impl Audit {
         // A phase also ends if nothing is wrong when its time is up.
         let is_over = is_time_up && now > self.last_inputs && self.violation().is_none();
         let (final_host, mut inputs) = (self.cluster.final_host(), Vec::new());
-        let may_extend = self.checks_health && self.extensions < health::LOOP_LENGTH;
-        if is_over && may_extend && self.hosts.may_be_looping(now) {
+        let is_in_doubt = || {
+            self.extensions < health::LOOP_LENGTH && self.hosts.may_be_looping(now)
+                || self.phase == Phase::Progress
+                    && !self.has_recovered
+                    && self.recovery.has_suspect()
+        };
+        if is_over && self.checks_health && self.extensions < MAX_EXTENSIONS && is_in_doubt() {
             self.extensions += 1;
             inputs.push((NodeId(0), Control::EndFaults));
         } else if self.phase == Phase::Progress && (is_over || self.has_progressed()) {

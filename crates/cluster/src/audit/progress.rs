@@ -196,7 +196,7 @@ impl Recovery {
         let is_conditional = accesses == ACCESSES;
         let is_refusal = end.kind == Type::Fail && (is_conditional || checks_answers);
         self.names.record(&invocation.f, access, start, is_ok || is_refusal);
-        if let Some(key) = invocation.key.as_ref().filter(|_| checks_answers && !is_conditional) {
+        if let Some(key) = invocation.key.as_ref().filter(|_| !is_conditional) {
             self.keys.record(key, access, start, is_ok);
         }
         if start.is_some() && checks_answers {
@@ -207,8 +207,22 @@ impl Recovery {
     /// Returns whether an operation that has worked is now always refused.
     pub fn keeps_refusing(&self) -> bool {
         self.last_failure.as_ref().is_some_and(|last| last.kind == Type::Fail)
-            && self.names.is_in_doubt(self.now)
-            && (self.recovered.is_none() || self.names.find_unavailable(Span::ZERO).is_some())
+            && (self.recovered.is_none() && self.names.is_in_doubt(self.now)
+                || [&self.names, &self.keys]
+                    .iter()
+                    .any(|it| it.find_unavailable(Span::ZERO).is_some()))
+    }
+
+    /// Returns whether a key or a kind of operation keeps failing, but too slowly for a verdict yet.
+    pub fn has_suspect(&self) -> bool {
+        self.names.has_suspect(self.overdue()) || self.keys.has_suspect(self.overdue())
+    }
+
+    /// Returns the time that is half of `recovery` ago.
+    fn overdue(&self) -> Span {
+        Span::micros(
+            self.now.as_micros().saturating_sub(self.cluster.checks.recovery.0.as_micros() / 2),
+        )
     }
 
     /// Returns whether a read and an update of one client have succeeded or, if each client has
@@ -219,6 +233,10 @@ impl Recovery {
             self.hosts.iter().any(|host| has_both(&host.recovered))
         } else if self.cluster.checks.checks_answers() {
             has_both(&self.union(|host| &host.recovered))
+        } else if self.cluster.checks.progress.is_none() {
+            // The final check stands in for clients that have finished.
+            let recovered = self.union(|host| &host.recovered);
+            self.running_clients().all(|client| self.hosts[client].used.is_subset(&recovered))
         } else {
             // An application's operations need not include one that is called a read.
             self.union(|host| &host.recovered) == self.union(|host| &host.used)
@@ -308,16 +326,18 @@ impl Recovery {
         // second half may have recovered unnoticed.
         let settled = self.settled.unwrap_or(self.cluster.settled());
         let half = self.cluster.checks.recovery.0 / 2;
-        let overdue = Span::micros(self.now.as_micros().saturating_sub(half.as_micros()));
-        self.find_stall(Some(overdue.max(settled + half)), Some(settled + half)).or_else(|| {
-            let what = if let Some((name, _, it)) = self.names.find_unavailable(settled + half) {
-                format!("`{name}` fails all {} times", it.failures)
-            } else {
-                let (key, access, it) = self.keys.find_unavailable(settled + half)?;
-                format!("all {} {} of the key {key} fail", it.failures, access.plural())
-            };
-            let text = format!("{what} after {settled}, {STOPPED} and it worked before");
-            Some((Cause::Unavailable, text))
-        })
+        self.find_stall(Some(self.overdue().max(settled + half)), Some(settled + half)).or_else(
+            || {
+                let what = if let Some((name, _, it)) = self.names.find_unavailable(settled + half)
+                {
+                    format!("`{name}` fails all {} times", it.failures)
+                } else {
+                    let (key, access, it) = self.keys.find_unavailable(settled + half)?;
+                    format!("all {} {} of the key {key} fail", it.failures, access.plural())
+                };
+                let text = format!("{what} after {settled}, {STOPPED} and it worked before");
+                Some((Cause::Unavailable, text))
+            },
+        )
     }
 }

@@ -32,9 +32,8 @@ pub(super) struct Status {
     pub process: Process,
     pub restarts: u32,
     pub disk_errors: u8,
-    /// How the latest process has failed, and whether it has changed a file.
+    /// How the latest process has failed.
     pub failure: Option<Failure>,
-    pub has_written: bool,
     pub health: Health,
     pub flushes_assertions: Option<bool>,
 }
@@ -64,7 +63,6 @@ impl RunAudit<Cluster> for Audit {
             restarts: machine.restarts(),
             disk_errors: machine.disk_errors(),
             failure: machine.failure().filter(|_| !machine.has_succeeded()),
-            has_written: machine.has_written(),
             health: machine.health().clone(),
             flushes_assertions: machine.flushes_events(),
         };

@@ -41,6 +41,9 @@ struct Script {
     is_odd_run: bool,
     /// When both nodes are killed.
     crash: u64,
+    /// The client's operation at a time, and when it exits.
+    tries: fn(u64) -> &'static str,
+    client_exit: u64,
     /// Whether `web` serves an operation at a time.
     serves: fn(&str, u64) -> bool,
     healthy_from: u64,
@@ -55,6 +58,8 @@ struct Script {
 const GOOD: Script = Script {
     is_odd_run: false,
     crash: 20,
+    tries: |time| if time.is_multiple_of(2) { "add" } else { "read" },
+    client_exit: NEVER,
     serves: |_, _| true,
     healthy_from: 0,
     worker_exits: (NEVER, 0),
@@ -151,12 +156,14 @@ impl Run {
     }
 
     fn step_client(&mut self) {
-        let f = if self.time.is_multiple_of(2) { "add" } else { "read" };
+        let f = (self.script.tries)(self.time);
         let line = |kind| {
             let line = format!(r#"{{"type": "{kind}", "f": "{f}", "value": 0}}"#);
             vec![Event::Operation(Operation::parse("client", line.as_bytes()).unwrap())]
         };
-        if self.stopped.is_none() {
+        if self.time >= self.script.client_exit {
+            self.change(CLIENT, Process::Ended);
+        } else if self.stopped.is_none() {
             let is_served = (self.script.serves)(f, self.time);
             self.step(CLIENT, line("invoke"), Some((WEB, 0)));
             self.step(WEB, Vec::new(), is_served.then_some((CLIENT, 0)));
@@ -215,8 +222,18 @@ fn a_fault_must_come_between_work_and_a_check() {
         (Script { crash: 1, ..GOOD }, Misses("after-crash")),
         (Script { serves: |_, time| time > 35, ..GOOD }, Misses("after-fault")),
         (Script { serves: |f, time| f == "read" || time > 25, ..GOOD }, Misses("after-crash")),
+        (
+            Script { worker_sends: |time| (time > 35).then_some((WEB, time)), ..GOOD },
+            Misses("after-crash"),
+        ),
     ];
     expect(&[HISTORY, ASSERTIONS, FINAL], &table);
+    let only_login = Script {
+        tries: |time| if time == 1 { "login" } else { (GOOD.tries)(time) },
+        serves: |f, time| f == "login" || time > 35,
+        ..GOOD
+    };
+    expect(&[ASSERTIONS, FINAL], &[(only_login, Misses("after-crash"))]);
     let only_reads = Script { serves: |f, _| f == "read", is_odd_run: true, ..GOOD };
     expect(&[FINAL], &[(only_reads, Misses("successful `add`"))]);
 }
@@ -227,6 +244,25 @@ fn each_node_must_become_healthy_before_the_final_check() {
     let table = [(slow, Holds), (Script { healthy_from: NEVER, ..GOOD }, Stalls(Cause::Unhealthy))];
     expect(&[HISTORY, ASSERTIONS, FINAL], &table);
     assert_eq!(Run::new(FINAL, slow).checked, Some(90));
+    let replays_log =
+        Script { serves: |_, time| !(20..80).contains(&time), is_odd_run: true, ..GOOD };
+    assert_eq!(Run::new(FINAL, replays_log).stopped, Some(80));
+}
+
+#[test]
+fn a_rare_operation_that_keeps_failing_gets_time_for_a_verdict() {
+    let tries = |time: u64| if time % 30 == 9 { "order" } else { (GOOD.tries)(time) };
+    let table = [
+        (
+            Script { tries, serves: |f, time| f != "order" || time < 20, ..GOOD },
+            Stalls(Cause::Unavailable),
+        ),
+        (
+            Script { tries, serves: |f, time| f != "order" || !(20..140).contains(&time), ..GOOD },
+            Holds,
+        ),
+    ];
+    expect(&[ASSERTIONS, FINAL], &table);
 }
 
 #[test]
@@ -240,6 +276,14 @@ fn restarts_without_work_are_a_crash_loop() {
         // It retries one request, or logs in with a new nonce.
         (worker((30, 1), |_| Some((WEB, 0))), Loops),
         (worker((5, 1), |time| Some((WEB, time))), Loops),
+        // It answers only operations that fail.
+        (
+            Script {
+                serves: |_, time| time % 5 != 1,
+                ..worker((5, 1), |time| (time % 5 == 1).then_some((CLIENT, 0)))
+            },
+            Loops,
+        ),
         // It recycles itself.
         (worker((5, 0), |_| Some((WEB, 0))), Holds),
         (worker((30, 1), |time| Some((WEB, time))), Holds),
@@ -260,6 +304,11 @@ fn adding_a_check_removes_none() {
         [(GOOD, Holds), (wedged, Stalls(Cause::NoSuccess)), (read_only, Stalls(Cause::NoSuccess))];
     expect(&["", HISTORY, ASSERTIONS, FINAL, &[HISTORY, ASSERTIONS, FINAL].join("\n")], &table);
     expect(&[&format!("{FINAL}\nchecks.progress = 'final'")], &[(wedged, Holds)]);
+    let table = [
+        (Script { client_exit: 35, ..GOOD }, Holds),
+        (Script { client_exit: 35, ..read_only }, Misses("after-crash")),
+    ];
+    expect(&[FINAL], &table);
     // Nor may progress hide from the final check what the faults have left.
     assert_eq!(Run::new(FINAL, Script { is_odd_run: true, ..GOOD }).stopped, Some(HEALED));
 }

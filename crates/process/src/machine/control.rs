@@ -12,7 +12,7 @@ use crate::executable::LogTail;
 use crate::exit::CANNOT_START;
 use crate::supervision::{Control, FailedProbe, Health, Restart, Task};
 use crate::timer::Timer;
-use crate::wire::{Effect, Probe, Reply, Stimulus};
+use crate::wire::{Probe, Reply, Stimulus};
 
 impl Machine {
     /// Returns whether the node has been stopped, or waits to be started.
@@ -36,12 +36,6 @@ impl Machine {
         }
     }
 
-    /// Returns whether the latest process of a supervised node has changed a file.
-    #[doc(hidden)]
-    pub fn has_written(&self) -> bool {
-        self.has_written
-    }
-
     /// Returns whether the latest process that has used its file for events is known to flush it.
     #[doc(hidden)]
     pub fn flushes_events(&self) -> Option<bool> {
@@ -49,9 +43,6 @@ impl Machine {
     }
 
     pub(super) fn supervise(&mut self, reply: &Reply, context: &mut Context<'_>) {
-        let is_write = |effect: &Effect| matches!(effect, Effect::Changes(_) | Effect::Stores(_));
-        self.has_written |=
-            context.settings.supervision.is_some() && reply.effects.iter().any(is_write);
         self.flushes_events = reply.flushes_events.or(self.flushes_events);
         let Some(Probe { failure, has_timed_out, output }) = &reply.probe else { return };
         let Some(failure) = *failure else {

@@ -97,8 +97,6 @@ pub struct Machine {
     /// Whether the machine injects no faults of its own.
     have_faults_ended: bool,
     health: Health,
-    /// Whether the latest process has changed a file. Only a supervised node records it.
-    has_written: bool,
     flushes_events: Option<bool>,
 }
 
@@ -238,7 +236,6 @@ impl Machine {
             is_stopped: false,
             have_faults_ended: false,
             health: Health::Unchecked,
-            has_written: false,
             flushes_events: None,
         };
         machine.read_time(choices);
@@ -293,7 +290,7 @@ impl Machine {
             is_shared: shared_seed.is_some(),
             checks_health: self.health != Health::Unchecked,
         };
-        (self.may_stop, self.has_failed, self.has_written) = (false, false, false);
+        (self.may_stop, self.has_failed) = (false, false);
         self.sample_fault_rate(context);
         self.sample_sigterm(context);
         self.run(Stimulus::Boot(Box::new(boot)), 0, context);
