@@ -61,7 +61,7 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Gives nodes clocks, which they read with [`Outbox::now`].
+    /// Gives nodes clocks, which they read with [`Outbox::now`](crate::Outbox::now).
     pub fn clocks(mut self, clocks: Clocks) -> Self {
         self.clocks = clocks;
         self
