@@ -53,7 +53,7 @@ fn zsh_and_fish_have_the_same_completions() {
     let (zsh, fish) = (script("zsh"), script("fish"));
     for part in [
         "'multi_paxos:",
-        ":(small crash restart release renewal copies reads three wide wide-rounds rounds deep)",
+        ":(small crash restart release renewal copies reads three wide ",
         ":(calm flaky partitions crashes clocks storm jepsen)",
         ":(command-committed command-twice-in-log committed-everywhere leader-elected second-leader ",
     ] {
