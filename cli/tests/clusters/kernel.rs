@@ -68,3 +68,25 @@ fn a_run_sees_nothing_that_an_earlier_one_has_left_in_its_process() {
     assert!(compiled.unwrap().success());
     project.run(exit::HOLDS);
 }
+
+#[test]
+fn a_certificate_from_the_future_suggests_a_start_date() {
+    let node = r#"command = "sh start"
+        files.start = """touch new
+        test $(date +%F)/$(date -r new +%F) = 2030-01-31/2030-01-31 && exec ./register serve n1
+        echo certificate is not yet valid >&2; exit 1""""#;
+    let project = |date: &str| {
+        let table = format!("[simulation]\n{date}\n[checks]");
+        Project::new(&[(r#"command = "./register serve {address}""#, node), ("[checks]", &table)])
+    };
+    let report = project("").run(exit::VIOLATED).to_string();
+    assert!(report.contains("set `start_date` in [simulation]"), "{report}");
+    for date in ["2030-01-31", "'2030-01-31T12:00:00Z'"] {
+        project(&format!("start_date = {date}")).run(exit::HOLDS);
+    }
+    for date in
+        ["2030", "'now'", "'2030-02-30'", "1969-12-31", "2200-01-01", "2030-01-31T12:00:00+02:00"]
+    {
+        project(&format!("start_date = {date}")).run(exit::ERROR);
+    }
+}

@@ -8,7 +8,7 @@ use regex_lite::Regex;
 use splitbrain::engine::signed_reason;
 use splitbrain::invariants::InvariantResult;
 use splitbrain::{Node, NodeId, Observed, Span, data, violated};
-use splitbrain_process::executable::{Failure, LogTail};
+use splitbrain_process::executable::{Failure, LogTail, date_advice};
 use splitbrain_process::supervision::Restart;
 use splitbrain_process::{Machine, Output, Timer};
 
@@ -80,7 +80,7 @@ impl Crashes {
                 log.as_deref().unwrap_or("it logged nothing")
             )
         } else {
-            let cause = log.cause(machine.clock()).map(|line| format!(" ({line})"));
+            let cause = log.cause(machine.clock()).map(quote_cause);
             format!("{name} {failure}{}", cause.unwrap_or_default())
         };
         if machine.disk_errors() > 0 && machine.restarts() == 0 && is_deliberate(failure) {
@@ -90,6 +90,10 @@ impl Crashes {
         let cause = is_deliberate(failure).then(|| log.signature(machine.clock(), &self.names));
         signed_reason(&text, &(failure, cause))
     }
+}
+
+fn quote_cause(line: &str) -> String {
+    format!(" ({line}){}", date_advice(line))
 }
 
 /// Returns whether a program ends in this way when it has noticed an error.
@@ -117,7 +121,7 @@ impl FinalExit {
             _ if node != self.host || state.is_stopped() => {}
             Output::Log(line) => self.log.push(Span::ZERO, line),
             Output::Event(Event::Failed(failure)) => {
-                let cause = self.log.cause(Span::ZERO).map(|line| format!(" ({line})"));
+                let cause = self.log.cause(Span::ZERO).map(quote_cause);
                 let text = format!("the final check {failure}{}", cause.unwrap_or_default());
                 let signature = (state.failure(), self.log.signature(Span::ZERO, &self.names));
                 return violated(signed_reason(&text, &signature));

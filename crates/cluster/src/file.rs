@@ -234,6 +234,7 @@ pub(crate) struct Simulation {
     pub snapshots: u8,
     pub cpu_seconds: Option<NonZeroU32>,
     pub setup_timeout: Duration,
+    pub start_date: Option<Date>,
 }
 
 impl Default for Simulation {
@@ -242,7 +243,31 @@ impl Default for Simulation {
             snapshots: 4,
             cpu_seconds: None,
             setup_timeout: Duration(Span::millis(60_000)),
+            start_date: None,
         }
+    }
+}
+
+/// A day or a time in UTC, as seconds since 1970.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(try_from = "toml::Value")]
+pub(crate) struct Date(pub u32);
+
+impl TryFrom<toml::Value> for Date {
+    type Error = &'static str;
+
+    fn try_from(value: toml::Value) -> Result<Date, Self::Error> {
+        let text = match value {
+            toml::Value::Datetime(date) => date.to_string(),
+            other => other.as_str().unwrap_or_default().to_string(),
+        };
+        let time = if text.contains(':') { text } else { text + "T00:00:00Z" };
+        let since_1970 = humantime::parse_rfc3339_weak(&time)
+            .ok()
+            .and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
+        since_1970.and_then(|span| span.as_secs().try_into().ok()).map(Date).ok_or(
+            r#"expected a date from 1970 to 2105 in UTC, such as "2030-01-31" or "2030-01-31T12:00:00Z""#,
+        )
     }
 }
 

@@ -43,6 +43,9 @@ pub(crate) fn build(name: &str, mut nodes: Nodes, file: &ClusterFile) -> Scenari
         nodes.nodes.iter().map(|node| &*node.name.clone().leak()).collect();
     let mut scenario = Process::scenario(name, nodes, &hosts);
     scenario.protocol.snapshots(simulation.snapshots);
+    if let Some(date) = simulation.start_date {
+        scenario.protocol.start_date(date.0);
+    }
     if let Some(seconds) = simulation.cpu_seconds {
         scenario.protocol.cpu_seconds(seconds.get());
     }

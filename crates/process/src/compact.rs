@@ -200,6 +200,29 @@ fn without_timestamp(line: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::random::Random;
+
+    #[test]
+    fn random_and_truncated_input_is_rendered_without_a_panic() {
+        let parts: [&[u8]; 9] = [
+            b"PUT /k HTTP/1.1\r\nhost: a\r\n\r\n",
+            r#"{"level":"warn","msg":"é","a\":":[1]}"#.as_bytes(),
+            b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n",
+            b"Q\0\0\0!select n from t\nwhere k='\xc3\xa9'\0",
+            b"\x0a\x03key\x12\x0242(\x01",
+            b"\0\0\0\x04\0\0\0\0\0",
+            "2024-01-01T00:00:01.5Z\t\x1b[1;32m界\x1b[0m ".as_bytes(),
+            HTTP2_PREFACE,
+            &[b'a'; MAX_BYTES - 9],
+        ];
+        for seed in 0..2000 {
+            let bytes = Random::from_seeds([seed, 0, 0]).damaged(&parts);
+            payload(&bytes);
+            payload::stream(&bytes);
+            http2(&bytes, &[HTTP2_PARTIAL]);
+            log(&String::from_utf8_lossy(&bytes));
+        }
+    }
 
     #[test]
     fn messages_lose_only_their_framing() {

@@ -31,7 +31,7 @@ pub(crate) struct Timestamp {
 }
 
 impl Timestamp {
-    /// The start of a run: 2024-01-01.
+    /// The default start of a run: 2024-01-01.
     pub const START: Timestamp = Timestamp { seconds: 1_704_067_200, nanos: 0 };
 }
 

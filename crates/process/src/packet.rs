@@ -140,6 +140,8 @@ pub(crate) enum Segment {
     Alive,
     /// The sender has set the size of a buffer.
     Buffers(BufferSizes),
+    /// Asks for `Alive`, to learn that the earlier data has arrived. A closed socket ignores it.
+    AckRequest,
 }
 
 /// `SO_SNDBUF` and `SO_RCVBUF` of one end of a connection, if the program has set them.
@@ -159,7 +161,14 @@ impl BufferSizes {
 impl Segment {
     /// Returns whether real TCP sends this without a system call, and never retransmits it.
     pub fn is_bare_ack(&self) -> bool {
-        matches!(self, Segment::Window(_) | Segment::Buffers(_) | Segment::Probe | Segment::Alive)
+        matches!(
+            self,
+            Segment::Window(_)
+                | Segment::Buffers(_)
+                | Segment::Probe
+                | Segment::Alive
+                | Segment::AckRequest
+        )
     }
 }
 
@@ -177,9 +186,28 @@ pub(crate) struct Datagram {
     /// The time to live, unless it is the default.
     #[serde(default)]
     pub hop_limit: Option<u8>,
+    /// Whether its socket is connected to its destination, and so would notice a refusal.
+    #[serde(default)]
+    pub is_connected: bool,
 }
 
-serialize_fields!(Datagram: from_port, to_port, bytes; optional: is_ipv6, traffic_class, hop_limit);
+serialize_fields!(Datagram: from_port, to_port, bytes; optional: is_ipv6, traffic_class, hop_limit, is_connected);
+
+impl Datagram {
+    /// Returns the answer of a closed port, unless the sender would ignore it.
+    pub fn refusal(&self) -> Option<Unreachable> {
+        let Datagram { from_port, to_port, is_ipv6, .. } = *self;
+        self.is_connected.then_some(Unreachable { from_port, to_port, is_ipv6 })
+    }
+}
+
+/// The ICMP error "port unreachable", with the ports of the datagram that it answers.
+#[data(Copy, Saved)]
+pub(crate) struct Unreachable {
+    pub from_port: u16,
+    pub to_port: u16,
+    pub is_ipv6: bool,
+}
 
 /// What a TCP packet carries besides its connection.
 #[data(Saved)]
@@ -202,6 +230,7 @@ pub(crate) enum Body {
         server: Option<u64>,
         tcp: Tcp,
     },
+    Unreachable(Unreachable),
 }
 
 /// A TCP segment or a UDP datagram in flight. Its `Debug` output is what traces show.
@@ -223,6 +252,7 @@ impl<P> Packet<P> {
             Body::Tcp { connection, .. } => FxBuildHasher.hash_one(connection),
             // Later datagrams can overtake one that is held.
             Body::Udp(datagram) => FxBuildHasher.hash_one(datagram),
+            Body::Unreachable(error) => FxBuildHasher.hash_one(error),
         };
         Flow { connection, has_data: !self.payload().is_empty() }
     }
@@ -242,7 +272,7 @@ impl<P> Packet<P> {
         match &self.body {
             Body::Udp(Datagram { bytes, .. })
             | Body::Tcp { tcp: Tcp::Segment(_, Segment::Data { bytes, .. }), .. } => &bytes.0,
-            Body::Tcp { .. } => &[],
+            Body::Tcp { .. } | Body::Unreachable(_) => &[],
         }
     }
 }
@@ -258,6 +288,7 @@ pub(crate) fn fmt_body(
             return write!(f, "udp {text}");
         }
         Body::Tcp { connection, tcp, .. } => (*connection, tcp),
+        Body::Unreachable(error) => return write!(f, "udp port {} unreachable", error.to_port),
     };
     write!(f, "#{number} ")?;
     match tcp {
@@ -272,6 +303,7 @@ pub(crate) fn fmt_body(
         Tcp::Segment(_, Segment::Buffers(_)) => write!(f, "buffer sizes"),
         Tcp::Segment(_, Segment::Finish) => f.write_str("FIN"),
         Tcp::Segment(_, Segment::Probe) => f.write_str("keepalive"),
+        Tcp::Segment(_, Segment::AckRequest) => f.write_str("ACK request"),
         Tcp::Segment(_, Segment::Alive) => f.write_str("keepalive ACK"),
         Tcp::Segment(_, Segment::Abort) | Tcp::Reset => f.write_str("RST"),
         Tcp::Ack(segments) => write!(f, "ACK {segments}"),

@@ -20,3 +20,23 @@ impl Random {
         (self.next() % n as u64) as usize
     }
 }
+
+#[cfg(test)]
+impl Random {
+    /// Returns input for a decoder: a few of `parts`, some of them truncated, changed or random.
+    pub fn damaged(&mut self, parts: &[&[u8]]) -> Vec<u8> {
+        let mut input = Vec::new();
+        for _ in 0..=self.below(4) {
+            let mut part = parts[self.below(parts.len())].to_vec();
+            let index = self.below(part.len());
+            match self.below(8) {
+                0 => part.truncate(index),
+                1 => part[index] = self.next() as u8,
+                2 => part.fill_with(|| self.next() as u8),
+                _ => {}
+            }
+            input.extend(part);
+        }
+        input
+    }
+}

@@ -4,6 +4,7 @@ use splitbrain::{NodeId, Span, data};
 
 use crate::executable::Uncompared;
 use crate::executable::hashes::RealFiles;
+use crate::files::Timestamp;
 use crate::supervision::{Service, Supervision};
 use crate::versions::Model;
 
@@ -49,6 +50,9 @@ pub(crate) struct Settings {
     pub reliable_disks: Vec<NodeId>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fail_stop_nodes: Vec<NodeId>,
+    /// The wall clock at the start, in seconds since 1970, unless it is the default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_date: Option<u32>,
     pub clock_offset: Span,
     pub clock_drift: u32,
     pub clock_jumps: u8,
@@ -95,6 +99,7 @@ impl Settings {
             disk_errors: 0,
             reliable_disks: Vec::new(),
             fail_stop_nodes: Vec::new(),
+            start_date: None,
             clock_offset: Span::ZERO,
             clock_drift: 0,
             clock_jumps: 0,
@@ -107,6 +112,11 @@ impl Settings {
             supervision: None,
             jobs: Vec::new(),
         }
+    }
+
+    /// Returns how far the start date is after the default, in microseconds.
+    pub fn start_offset(&self) -> i64 {
+        self.start_date.map_or(0, |date| (i64::from(date) - Timestamp::START.seconds) * 1_000_000)
     }
 
     pub fn service(&self, node: NodeId) -> Option<&Service> {

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use splitbrain::{NodeId, Span, data};
 
 use crate::packet::{Body, BufferSizes, Connection, Segment, Tcp};
+use crate::versions::Model;
 
 /// The number of ticks between retransmissions, once they have backed off.
 const MAX_BACKOFF: u32 = 16;
@@ -99,8 +100,15 @@ impl Transport {
         &mut self,
         incarnation: u64,
         (from, connection, server): (NodeId, Connection, Option<u64>),
-        tcp: Tcp,
+        mut tcp: Tcp,
+        model: Model,
     ) -> ReadySegments {
+        if model.hides_internal_segments() {
+            let Some(next) = self.order_handshake((from, connection, server), tcp) else {
+                return ReadySegments::new();
+            };
+            tcp = next;
+        }
         if let Tcp::Segment(_, Segment::Connect { .. }) = tcp {
             let new = || Endpoint::new(from, Some(incarnation));
             self.endpoints.entry(connection).or_insert_with(new);
@@ -124,6 +132,10 @@ impl Transport {
                         ready.push(segment);
                         end.received += 1;
                         next = self.early.remove(&(connection, end.server, end.received));
+                        if next.is_none() && model.hides_internal_segments() {
+                            // The client may have sent it before it knew the server.
+                            next = self.early.remove(&(connection, None, end.received));
+                        }
                     }
                 }
                 if self.retransmits {
@@ -146,6 +158,35 @@ impl Transport {
             (Tcp::Ack(_) | Tcp::Reset, _) => {}
         }
         ready
+    }
+
+    /// Holds buffer sizes back until their SYN or SYN-ACK has arrived, of which they are a part in
+    /// real TCP. Returns the packet to handle now.
+    fn order_handshake(
+        &mut self,
+        (from, connection, server): (NodeId, Connection, Option<u64>),
+        tcp: Tcp,
+    ) -> Option<Tcp> {
+        let Tcp::Segment(position, segment) = tcp else { return Some(tcp) };
+        let key = |position| (connection, server, position);
+        let end = self.endpoints.get(&connection);
+        let lacks_syn = end.is_none() && server.is_none() && from == connection.client;
+        // A client that knew its server would stop repeating its SYN, and wait forever if a power
+        // failure then lost the SYN-ACK.
+        let lacks_syn_ack = self.retransmits
+            && end.is_some_and(|end| end.server.is_none() && !end.is_reset)
+            && !self.early.contains_key(&key(1));
+        if matches!(segment, Segment::Buffers(_)) && (lacks_syn || lacks_syn_ack) {
+            self.early.insert(key(position), segment);
+            None
+        } else if position == 1
+            && let Some(sizes) = self.early.remove(&key(0))
+        {
+            self.early.insert(key(1), segment);
+            Some(Tcp::Segment(0, sizes))
+        } else {
+            Some(Tcp::Segment(position, segment))
+        }
     }
 
     /// Returns whether [`tick`](Transport::tick) has anything to do.
@@ -241,5 +282,32 @@ impl Endpoint {
 
     fn packet(&self, connection: Connection, tcp: Tcp) -> (NodeId, Body) {
         (self.peer, Body::Tcp { connection, server: self.server, tcp })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CLIENT: NodeId = NodeId(0);
+    const SERVER: NodeId = NodeId(1);
+    const CONNECTION: Connection =
+        Connection { client: CLIENT, incarnation: 0, number: 1, port: 7, is_ipv6: false };
+
+    #[test]
+    fn a_client_connects_although_a_power_failure_separates_buffer_sizes_from_their_syn_ack() {
+        let sizes = Segment::Buffers(BufferSizes::default());
+        for (model, connects) in [(Model::V3, false), (Model::V4, true)] {
+            let mut client = Transport::new(true);
+            client.send(SERVER, CONNECTION, Segment::Connect { from_port: 1 });
+            let mut receive =
+                |server, tcp| client.receive(0, (SERVER, CONNECTION, Some(server)), tcp, model);
+            receive(0, Tcp::Segment(0, sizes.clone()));
+            receive(0, Tcp::Ack(1));
+            receive(1, Tcp::Segment(0, sizes.clone()));
+            let ready = receive(1, Tcp::Segment(1, Segment::Accept));
+            assert_eq!(ready == [sizes.clone(), Segment::Accept], connects);
+            assert_eq!(client.unacknowledged.len(), usize::from(connects));
+        }
     }
 }

@@ -13,7 +13,8 @@ pub(crate) enum Model {
     /// Files have neither modes nor times, connections never time out, a small write to a pipe can
     /// be split, and the crash of a child process is not reported.
     V2,
-    /// Healthchecks run on another host and only in setup, and the file for events is no terminal.
+    /// Healthchecks run on another host and only in setup, the file for events is no terminal, and
+    /// a closed UDP port is silent.
     V3,
     V4,
 }
@@ -51,6 +52,11 @@ impl Model {
     /// Returns whether a blocked call keeps its description when the descriptor is closed.
     pub fn holds_descriptions(self) -> bool {
         self >= Model::V2
+    }
+
+    /// Returns whether `RLIMIT_NOFILE` applies to every new descriptor, including duplicates.
+    pub fn limits_all_descriptors(self) -> bool {
+        self >= Model::V4
     }
 
     /// Returns whether `F_SETLK` takes a lock.
@@ -174,6 +180,21 @@ impl Model {
         self >= Model::V3
     }
 
+    /// Returns whether decoding HTTP/2 leaves the order of a linked program's hash maps alone.
+    pub fn has_isolated_decoders(self) -> bool {
+        self >= Model::V4
+    }
+
+    /// Returns whether the segments that real TCP lacks neither reset nor stall a connection.
+    pub fn hides_internal_segments(self) -> bool {
+        self >= Model::V4
+    }
+
+    /// Returns whether a closed UDP port refuses the datagrams of a connected socket.
+    pub fn refuses_datagrams(self) -> bool {
+        self >= Model::V4
+    }
+
     /// Returns whether keepalive and `TCP_USER_TIMEOUT` take effect.
     pub fn has_tcp_timeouts(self) -> bool {
         self >= Model::V3
@@ -265,6 +286,11 @@ impl Model {
     /// Returns whether priorities, affinities, capabilities and the settings of `prctl` are kept.
     pub fn has_task_settings(self) -> bool {
         self >= Model::V3
+    }
+
+    /// Returns whether clock reads take time while .NET measures the speed of the processor.
+    pub fn detects_calibration(self) -> bool {
+        self >= Model::V4
     }
 
     /// Returns whether busy loops use CPU time, which clocks and timers measure.

@@ -10,7 +10,7 @@ use splitbrain::{NodeId, data};
 use crate::executable::launch::Launch;
 use crate::executable::{Failure, registry};
 use crate::files::{Change, Image};
-use crate::packet::{Connection, Datagram, Segment};
+use crate::packet::{Connection, Datagram, Segment, Unreachable};
 use crate::refusal::{Refusal, Refused};
 use crate::supervision::Task;
 use crate::versions::Model;
@@ -71,6 +71,7 @@ pub(crate) enum Stimulus {
     Terminate,
     /// The healthcheck is to be repeated until it succeeds.
     CheckHealth,
+    Unreachable(NodeId, Unreachable),
 }
 
 #[derive(Serialize, Deserialize, Debug)]
@@ -127,6 +128,7 @@ pub(crate) enum Effect {
     Sync(u32, SyncScope),
     /// At this point, a write has appended this many bytes to the connection's last segment.
     Appended(Connection, usize),
+    Unreachable(NodeId, Unreachable),
 }
 
 impl Effect {

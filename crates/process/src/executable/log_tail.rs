@@ -16,8 +16,33 @@ const MAX_LENGTH: usize = 400;
 /// How Go and Java begin the report of a crash.
 const HEADINGS: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread "];
 /// The words with which other runtimes and loggers mark an error.
-const ERROR_MARKERS: [&str; 9] =
-    ["Error:", "Error [", "Error)", "Exception:", "ERROR", "FATAL", "PANIC", "Assertion", "ASSERT"];
+const ERROR_MARKERS: [&str; 10] = [
+    "Error:",
+    "Error [",
+    "Error)",
+    "Exception:",
+    "ERROR",
+    "FATAL",
+    "PANIC",
+    "Assertion",
+    "ASSERT",
+    "SSL certificate problem",
+];
+/// The letters with which TLS libraries reject a certificate from the future.
+const EARLY_CERTIFICATE: [&str; 5] =
+    ["notyetvalid", "notvalidyet", "notyetactivated", "nottimevalid", "validitycheckfailed"];
+
+/// Returns a clause to append to a program's `output`, if the start date may explain its error.
+#[doc(hidden)]
+pub fn date_advice(output: &str) -> &'static str {
+    let letters = output.to_ascii_lowercase().replace([' ', '_'], "");
+    if EARLY_CERTIFICATE.iter().any(|symptom| letters.contains(symptom)) {
+        "; clocks start on 2024-01-01 by default, so set `start_date` in [simulation] to a day after \
+         the certificate was issued"
+    } else {
+        ""
+    }
+}
 
 /// The end of a host's log, reduced to what could explain a crash.
 #[data]
@@ -119,14 +144,15 @@ impl LogTail {
         CrashSignature { words, frame: frame.map(String::from) }
     }
 
-    /// Quotes the last lines, after the latest error if they leave that out. Returns `None` if
-    /// nothing has been logged.
+    /// Quotes the last lines, after the latest error if they leave that out, with advice if they
+    /// reject a certificate as too new. Returns `None` if nothing has been logged.
     pub fn quote(&self) -> Option<String> {
         let quote = |line: &Arc<str>| format!("`{}`", escape_controls(line));
         let error = self.error.iter().filter(|error| !self.lines.contains(&error.message));
         let error = error.map(|error| format!("{}, …", quote(&error.message)));
         let lines = Vec::from_iter(error.chain(self.lines.iter().map(quote)));
-        (!lines.is_empty()).then(|| lines.join(", "))
+        let text = lines.join(", ");
+        (!lines.is_empty()).then(|| format!("{text}{}", date_advice(&text)))
     }
 }
 

@@ -45,7 +45,7 @@ use splitbrain::data;
 
 pub use error::ResolveError;
 pub use hashes::Difference;
-pub use log_tail::{CrashSignature, LogTail};
+pub use log_tail::{CrashSignature, LogTail, date_advice};
 pub use streams::{Failure, Streams};
 
 /// The path at which a node sees the [folder](Command::folder) of its command.

@@ -387,9 +387,10 @@ impl Kernel {
     /// Returns the lowest free descriptor from `min` on as a copy of `fd`.
     pub fn duplicate(&mut self, fd: i32, min: i32) -> Result {
         let id = self.table.id(fd)?;
-        if min as usize >= MAX_OPEN_FILES {
+        if min as usize >= self.descriptor_limit() {
             return errno(EINVAL);
         }
+        self.require_descriptors(min, 1)?;
         Ok(insert(&mut self.table.descriptors, min as usize, id))
     }
 
@@ -398,12 +399,33 @@ impl Kernel {
         if fd == target {
             return Ok(fd as usize);
         }
-        if target as usize >= MAX_OPEN_FILES && self.model.checks_arguments() {
+        if target as usize >= self.descriptor_limit() && self.model.checks_arguments() {
             return errno(EBADF);
         }
         // The target need not be open.
         let _ = self.close(target);
         self.duplicate(fd, target)
+    }
+
+    /// Returns the lowest number that no new descriptor can have.
+    fn descriptor_limit(&mut self) -> usize {
+        let applies = self.model.limits_all_descriptors();
+        let limits = self.process().limits.get(&RLIMIT_NOFILE).filter(|_| applies);
+        limits.map_or(MAX_OPEN_FILES, |[soft, _]| *soft)
+    }
+
+    /// Returns how many of `count` new descriptors fit between `min` and the limit.
+    pub fn free_descriptors(&mut self, min: i32, count: usize) -> usize {
+        if !self.model.limits_all_descriptors() {
+            return count;
+        }
+        let limit = self.descriptor_limit().try_into().unwrap_or(i32::MAX);
+        (min..limit).rev().filter(|fd| self.table.id(*fd).is_err()).take(count).count()
+    }
+
+    /// Fails unless all of them fit.
+    pub fn require_descriptors(&mut self, min: i32, count: usize) -> Result<()> {
+        if self.free_descriptors(min, count) < count { errno(EMFILE) } else { Ok(()) }
     }
 
     pub fn flags(&self, fd: i32) -> Result<i32> {

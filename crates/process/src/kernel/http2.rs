@@ -1,14 +1,17 @@
 //! Describes one direction of an HTTP/2 connection (RFC 9113) for traces. Header compression
 //! depends on all earlier frames, so the sender has to do it.
 
-use loona_hpack::Decoder;
+mod hpack;
 
+use self::hpack::Decoder;
 use crate::compact::{HTTP2_FRAME_HEADER as FRAME_HEADER, HTTP2_PARTIAL, HTTP2_PREFACE as PREFACE};
 use crate::payload;
 
 const END_HEADERS: u8 = 0x4;
 const PADDED: u8 = 0x8;
 const PRIORITY: u8 = 0x20;
+/// The number of hash maps that older kernels created for each Huffman-coded string.
+const MAPS_PER_STRING: usize = 22;
 
 pub(super) struct Http2 {
     /// The number of bytes of the preface that are still to come.
@@ -17,7 +20,7 @@ pub(super) struct Http2 {
     frame: Vec<u8>,
     /// An incomplete header block.
     block: Vec<u8>,
-    decoder: Decoder<'static>,
+    decoder: Decoder,
 }
 
 impl Http2 {
@@ -58,11 +61,20 @@ impl Http2 {
             }
             rest = after;
         }
-        self.frame = rest.to_vec();
+        // A long frame is not copied again for each of its segments.
+        self.frame = if rest.len() == buffer.len() { buffer } else { rest.to_vec() };
         match (&messages[..], &control[..]) {
             ([], []) => HTTP2_PARTIAL.to_string(),
             ([], _) => format!("h2 {}", control.join(" ")),
             _ => format!("h2 {}", messages.join(" ")),
+        }
+    }
+
+    /// Advances the keys of this thread's next hash map as older kernels did, because a saved trace
+    /// may depend on the order of a linked program's maps.
+    pub fn advance_hash_keys(&mut self) {
+        for _ in 0..std::mem::take(&mut self.decoder.coded_strings) * MAPS_PER_STRING {
+            let _ = std::hash::RandomState::new();
         }
     }
 
@@ -74,7 +86,7 @@ impl Http2 {
         }
         let headers = self.decoder.decode(&std::mem::take(&mut self.block)).unwrap_or_default();
         let fields = [":method", ":path", ":status", "grpc-status"].into_iter().filter_map(|key| {
-            let (_, value) = headers.iter().find(|(name, _)| name == key.as_bytes())?;
+            let [_, value] = headers.iter().find(|[name, _]| **name == *key.as_bytes())?;
             let label = if key.starts_with(':') { "" } else { "grpc-status " };
             Some(format!("{label}{}", String::from_utf8_lossy(value)))
         });
@@ -95,6 +107,26 @@ fn unpadded(payload: &[u8], flags: u8) -> &[u8] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::random::Random;
+
+    #[test]
+    fn random_and_truncated_frames_have_a_description() {
+        let frames: [&[u8]; 5] = [
+            b"\0\0\x05\x01\x05\0\0\0\x01\x82\x86\x04\x81\x63",
+            b"\0\0\x08\x01\x28\0\0\0\x01\x01\0\0\0\0\0\x88\0",
+            b"\0\0\x01\x09\x04\0\0\0\x01\xbe",
+            b"\0\0\x03\0\x08\0\0\0\x01\x09ab",
+            b"\0\0\0\x04\0\0\0\0\0",
+        ];
+        for seed in 0..5000 {
+            let mut random = Random::from_seeds([seed, 0, 0]);
+            let bytes = [PREFACE, &random.damaged(&frames)].concat();
+            let mut http2 = Http2::detect(&bytes).expect("the preface");
+            for segment in bytes.chunks(1 + random.below(bytes.len())) {
+                assert!(http2.describe(segment).starts_with("h2 "), "seed {seed}");
+            }
+        }
+    }
 
     #[test]
     fn a_grpc_response_is_described_across_segments() {

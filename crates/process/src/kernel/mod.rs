@@ -6,6 +6,7 @@
 pub(crate) mod addresses;
 pub(crate) mod alarms;
 mod ancillary;
+mod calibration;
 pub(crate) mod control;
 mod datagrams;
 pub(crate) mod descriptors;
@@ -219,6 +220,7 @@ impl Kernel {
                 connections.into_iter().for_each(|connection| self.time_out(connection))
             }
             Stimulus::Datagram(from, datagram) => self.receive_datagram(from, datagram),
+            Stimulus::Unreachable(from, error) => self.receive_unreachable(from, error),
             Stimulus::Input(input) if self.has_guest() => self.feed_stdin(&input),
             Stimulus::Input(input) => self.inputs.push_back(input),
             Stimulus::Synced(index) => self.fs.finish_sync(index),

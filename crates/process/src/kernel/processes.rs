@@ -35,6 +35,7 @@ pub(crate) struct Process {
     /// The path that was passed to `execve`, its arguments, and its environment, with NULs.
     pub invocation: std::rc::Rc<[String; 3]>,
     pub is_go: bool,
+    pub is_dotnet: bool,
     /// Whether it belongs to the healthcheck, and not to the node's command.
     pub is_healthcheck: bool,
     /// The end of the stack of a guest's first thread.

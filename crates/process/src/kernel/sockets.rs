@@ -298,6 +298,7 @@ impl Kernel {
         let (domain @ Domain::Unix, kind) = self.socket_type(family, flags, protocol)? else {
             return errno(EOPNOTSUPP);
         };
+        self.require_descriptors(0, 2)?;
         let flags = [O_RDWR | flags & O_NONBLOCK; 2];
         let ids = flags.map(|flags| self.add_socket(Socket::new(domain, kind), flags));
         self.join_unix(ids);

@@ -314,6 +314,7 @@ impl Kernel {
                 | Segment::Buffers(_)
                 | Segment::Finish
                 | Segment::Abort
+                | Segment::AckRequest
                 | Segment::Alive => {}
             };
         };
@@ -332,7 +333,7 @@ impl Kernel {
                 stream.phase = Phase::Open;
                 stream.counters.round_trip = now - stream.liveness.heard;
             }
-            Segment::Probe => return self.transmit(end, Segment::Alive),
+            Segment::Probe | Segment::AckRequest => return self.transmit(end, Segment::Alive),
             Segment::Alive => {
                 let counters = &mut stream.counters;
                 return counters.acknowledged =
@@ -527,6 +528,7 @@ impl Kernel {
 
     /// Returns the effects of the step, with data split into segments and HTTP/2 decoded.
     pub(super) fn take_effects(&mut self) -> Vec<Effect> {
+        let advances_keys = !self.model.has_isolated_decoders() && !self.has_guest();
         let mut effects = Vec::with_capacity(self.effects.len());
         for effect in std::mem::take(&mut self.effects) {
             let Effect::Segment(to, connection, Segment::Data { mut bytes, .. }) = effect else {
@@ -540,6 +542,9 @@ impl Kernel {
             for bytes in std::iter::once(bytes).chain(rest) {
                 let note = decoder.as_mut().map(|decoder| decoder.describe(&bytes.0));
                 effects.push(Effect::Segment(to, connection, Segment::Data { bytes, note }));
+            }
+            if advances_keys && let Some(decoder) = decoder {
+                decoder.advance_hash_keys();
             }
         }
         effects

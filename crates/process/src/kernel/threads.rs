@@ -115,6 +115,8 @@ pub(crate) struct Thread {
     back_offs: u8,
     /// The number of its last waits that were imposed on a poll.
     busy_waits: u32,
+    /// How far it has come in measuring the speed of the processor.
+    pub(super) clock_streak: u8,
     pub name: Option<ThreadName>,
     /// Whether the thread belongs to this crate, and not to the program.
     pub is_internal: bool,

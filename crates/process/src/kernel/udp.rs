@@ -11,9 +11,10 @@ use super::datagrams::Message;
 use super::descriptors::Id;
 use super::interfaces::ETHERNET;
 use super::options::DEFAULT_HOP_LIMIT;
+use super::poll::STATE_CHANGE;
 use super::sockets::Socket;
 use super::{Kernel, Result, Stop, errno, unsupported};
-use crate::packet::{Bytes, Datagram, node_ip};
+use crate::packet::{Bytes, Datagram, Unreachable, node_ip};
 use crate::wire::Effect;
 
 const MAX_IPV4_PAYLOAD: usize = 65_507;
@@ -106,6 +107,7 @@ impl Kernel {
         let to = to.or(socket.peer).ok_or(Stop::Errno(EDESTADDRREQ))?;
         check_size(length, to)?;
         let options = socket.send_options(to.ip(), control)?;
+        socket.take_error()?;
         if socket.datagrams().is_write_shut {
             return errno(EPIPE);
         }
@@ -120,6 +122,7 @@ impl Kernel {
         let Corked { route: Route { node, from, to }, options, payload } = corked;
         let has_limit =
             self.model.has_exact_options() && i32::from(options.hop_limit) != DEFAULT_HOP_LIMIT;
+        let is_connected = self.model.refuses_datagrams() && self.socket_ref(id).peer == Some(to);
         let empty = payload.is_empty().then_some(&payload[..]);
         for part in payload.chunks(options.max_payload()).chain(empty) {
             let datagram = Datagram {
@@ -133,9 +136,10 @@ impl Kernel {
                     0
                 },
                 hop_limit: has_limit.then_some(options.hop_limit),
+                is_connected,
             };
             if node == self.me {
-                self.queue_datagram(from.ip(), to.ip(), datagram);
+                self.queue_datagram(node, [from.ip(), to.ip()], datagram);
             } else {
                 self.report(Effect::Datagram(node, datagram));
             }
@@ -143,15 +147,35 @@ impl Kernel {
     }
 
     pub(super) fn receive_datagram(&mut self, from: NodeId, datagram: Datagram) {
-        let [from, to] = [from, self.me].map(|node| node_ip(node, datagram.is_ipv6));
-        self.queue_datagram(from, to, datagram);
+        let addresses = [from, self.me].map(|node| node_ip(node, datagram.is_ipv6));
+        self.queue_datagram(from, addresses, datagram);
     }
 
-    fn queue_datagram(&mut self, from: IpAddr, to: IpAddr, datagram: Datagram) {
+    pub(super) fn receive_unreachable(&mut self, peer: NodeId, error: Unreachable) {
+        let address = |node, port| SocketAddr::new(node_ip(node, error.is_ipv6), port);
+        self.refuse_datagram(address(self.me, error.from_port), address(peer, error.to_port));
+    }
+
+    /// Makes the next call fail on the socket that is connected from `from` to `to`.
+    fn refuse_datagram(&mut self, from: SocketAddr, to: SocketAddr) {
+        if let Some(id) = self.receiver([to, from], |it| it.is_udp() && it.peer.is_some()) {
+            self.socket_at(id).error = ECONNREFUSED;
+            self.wake(id, STATE_CHANGE);
+        }
+    }
+
+    fn queue_datagram(&mut self, sender: NodeId, [from, to]: [IpAddr; 2], datagram: Datagram) {
+        let refusal = datagram.refusal();
         let Datagram { bytes: Bytes(payload), traffic_class, .. } = datagram;
         let from = SocketAddr::new(from, datagram.from_port);
         let to = SocketAddr::new(to, datagram.to_port);
-        let Some(id) = self.receiver([from, to], Socket::is_udp) else { return };
+        let Some(id) = self.receiver([from, to], Socket::is_udp) else {
+            return match refusal {
+                Some(_) if sender == self.me => self.refuse_datagram(from, to),
+                Some(error) => self.report(Effect::Unreachable(sender, error)),
+                None => {}
+            };
+        };
         let capacity = self.socket_ref(id).buffer_size(SO_RCVBUF).unwrap_or(self.buffer);
         let socket = self.socket_at(id);
         let from = Some(socket.export(from));

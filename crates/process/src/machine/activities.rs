@@ -56,6 +56,10 @@ impl Machine {
                 Activity::Trigger("a timer fires".to_string())
             }
             Stimulus::Unacknowledged(_) => Activity::Detail("a connection times out".to_string()),
+            Stimulus::Unreachable(from, _) => {
+                let peer = &context.settings.hosts[from.index()];
+                Activity::Detail(format!("{peer} has refused a datagram"))
+            }
             Stimulus::Boot(_) if self.restarts > 0 => {
                 Activity::Detail("the process starts".to_string())
             }
@@ -87,7 +91,11 @@ impl Machine {
                 Segment::Abort => {
                     Activity::Detail(format!("{peer} has refused or reset a connection"))
                 }
-                Segment::Window(_) | Segment::Buffers(_) | Segment::Probe | Segment::Alive => {
+                Segment::Window(_)
+                | Segment::Buffers(_)
+                | Segment::Probe
+                | Segment::Alive
+                | Segment::AckRequest => {
                     continue;
                 }
             });
@@ -141,7 +149,7 @@ impl Machine {
                 Effect::Changes(group) | Effect::Stores(group) => {
                     activities.extend(group.iter().filter_map(|change| apply(change, &mut image)));
                 }
-                Effect::Sync(..) | Effect::Appended(..) => {}
+                Effect::Sync(..) | Effect::Appended(..) | Effect::Unreachable(..) => {}
                 Effect::CopyUp(changes) => changes.iter().for_each(|change| image.apply(change)),
             }
         }

@@ -89,6 +89,9 @@ impl Machine {
                 Effect::Datagram(to, datagram) => {
                     actions.push(Action::Send(to, Body::Udp(datagram)))
                 }
+                Effect::Unreachable(to, error) => {
+                    actions.push(Action::Send(to, Body::Unreachable(error)))
+                }
                 Effect::Event(json) => actions.push(Action::Emit(json)),
                 Effect::Log(line) => actions.push(Action::Log(line)),
                 Effect::Changes(group) | Effect::Stores(group) => {

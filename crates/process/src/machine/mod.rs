@@ -365,13 +365,22 @@ impl Machine {
     pub(crate) fn receive(&mut self, from: NodeId, body: Body, context: &mut Context<'_>) {
         self.resume(context);
         let (connection, server, tcp) = match body {
+            Body::Udp(datagram) if !self.is_running() => {
+                let refusal = datagram.refusal().map(Body::Unreachable);
+                return context.actions.extend(refusal.map(|body| Action::Send(from, body)));
+            }
+            Body::Unreachable(error) => {
+                return self.deliver(Stimulus::Unreachable(from, error), context);
+            }
             Body::Udp(datagram) => {
                 return self.deliver(Stimulus::Datagram(from, datagram), context);
             }
             Body::Tcp { connection, server, tcp } => (connection, server, tcp),
         };
-        let segments = self.transport.receive(self.incarnation, (from, connection, server), tcp);
-        self.record_segments((from, connection, server), &segments, context);
+        let origin = (from, connection, server);
+        let segments =
+            self.transport.receive(self.incarnation, origin, tcp, context.settings.model);
+        self.record_segments(origin, &segments, context);
         if self.is_running() && !segments.is_empty() {
             return self.deliver(Stimulus::Segments(from, connection, segments), context);
         }
@@ -399,7 +408,7 @@ impl Machine {
             && self.signal.is_none()
             && self.late_deliveries < context.settings.late_deliveries
         {
-            let timeout = self.probe(&self.request(Stimulus::Timer, 0), context);
+            let timeout = self.probe(&self.request(Stimulus::Timer, 0, context.settings), context);
             late = context.choices.choose(u32::from(timeout.wakeups) + 1) as u8;
             self.late_deliveries += u8::from(late > 0);
             context.choices.describe_schedule(|| match late {
@@ -480,13 +489,13 @@ impl Machine {
         }
     }
 
-    fn request(&self, stimulus: Stimulus, late: u8) -> Request {
+    fn request(&self, stimulus: Stimulus, late: u8, settings: &Settings) -> Request {
         let at = self.clock.to_local(self.now);
         Request {
             at,
             late,
             stimulus,
-            clock_offset: self.clock.offset,
+            clock_offset: self.clock.offset + settings.start_offset(),
             write_error: None,
             seed: self.next_seed,
             stall: None,
@@ -504,8 +513,10 @@ impl Machine {
         if late == 0 {
             self.choose_clock_jump(context);
         }
-        let request =
-            Request { stall: self.take_planned_stall(context), ..self.request(stimulus, late) };
+        let request = Request {
+            stall: self.take_planned_stall(context),
+            ..self.request(stimulus, late, context.settings)
+        };
         let (history, reply) = self.send_with_write_error(request, context);
         self.history = Some(history);
         self.next_seed = None;

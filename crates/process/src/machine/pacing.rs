@@ -67,7 +67,10 @@ impl Context<'_> {
                 | Effect::Changes(_)
                 | Effect::Stores(_)
                 | Effect::Sync(..) => 0,
-                Effect::Segment(..) | Effect::CopyUp(_) | Effect::Appended(..) => continue,
+                Effect::Segment(..)
+                | Effect::CopyUp(_)
+                | Effect::Appended(..)
+                | Effect::Unreachable(..) => continue,
             };
             parts.insert(FxBuildHasher.hash_one((discriminant(effect), content)));
         }

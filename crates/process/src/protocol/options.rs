@@ -141,6 +141,13 @@ impl<P: Program> Process<P> {
         self
     }
 
+    /// Sets the time at which wall clocks start, in seconds since 1970. The default is 2024-01-01,
+    /// when a certificate that was issued later is not yet valid.
+    pub fn start_date(&mut self, unix_seconds: u32) -> &mut Self {
+        self.settings.start_date = Some(unix_seconds);
+        self
+    }
+
     /// Lets the wall clock of each node be exact, or ahead or behind by `offset`.
     ///
     /// # Panics

@@ -23,12 +23,15 @@ mod real_kernel;
 mod real_network;
 mod real_sockets;
 mod saved;
+#[path = "../linux/schedules.rs"]
+mod schedules;
 mod semantics;
 mod shrinking;
 mod shutdown;
 mod snapshots;
 mod spinning;
 mod timelines;
+mod transparency;
 mod workloads;
 
 use splitbrain::testing::Checked;
@@ -60,9 +63,13 @@ fn progress<P: Program<Event = Result<String, String>>>() -> Goal<Process<P>> {
 }
 
 /// Returns a scenario with the kernel of files that were saved under the second model.
-fn with_second_model<P: Program>(mut scenario: Scenario<Process<P>>) -> Scenario<Process<P>> {
+fn with_second_model<P: Program>(scenario: Scenario<Process<P>>) -> Scenario<Process<P>> {
+    with_model(scenario, "v2")
+}
+
+fn with_model<P: Program>(mut scenario: Scenario<Process<P>>, model: &str) -> Scenario<Process<P>> {
     let mut json = serde_json::to_value(&scenario.protocol).unwrap();
-    json["settings"]["model"] = "v2".into();
+    json["settings"]["model"] = model.into();
     scenario.protocol = serde_json::from_value(json).unwrap();
     scenario
 }

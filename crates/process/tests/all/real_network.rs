@@ -43,6 +43,7 @@ enum Call {
     /// Replaces the stream with one that connects to the other peer.
     Connect {
         is_refused: bool,
+        sets_buffers: bool,
     },
     /// Replaces the stream with an accepted one.
     Accept,
@@ -140,8 +141,15 @@ impl Peer {
                     .unwrap()
             }
             Call::Meet(other) => render(io::Result::Ok(self.other.replace(*other))),
-            Call::Connect { is_refused } => {
+            Call::Connect { is_refused, sets_buffers } => {
                 self.use_stream(tcp_socket().into());
+                // The sizes travel in packets of their own, which may overtake the handshake.
+                if *sets_buffers {
+                    sockopt::set_socket_recv_buffer_size(self.stream.as_ref()?, 1 << 16).unwrap();
+                    if let Some(listener) = &self.listener {
+                        sockopt::set_socket_recv_buffer_size(listener, 1 << 16).unwrap();
+                    }
+                }
                 render(net::connect(self.stream.as_ref()?, &self.other?[usize::from(*is_refused)]))
             }
             Call::Accept => {
@@ -240,7 +248,9 @@ fn random_call(random: &mut Random, objects: &[Object]) -> Call {
         (10..=13, _) => Call::Watch(object, random_events(random, object)),
         (14, _) => Call::Unwatch(object),
         (15 | 16, _) => Call::Poll(object),
-        (17..=20, Object::Listener) => Call::Connect { is_refused: random.below(4) == 0 },
+        (17..=20, Object::Listener) => {
+            Call::Connect { is_refused: random.below(4) == 0, sets_buffers: random.below(2) == 0 }
+        }
         (21..=26, Object::Listener) => Call::Accept,
         (_, Object::Listener) => Call::Wait,
         (17, Object::Stream | Object::PipeReader | Object::PipeWriter) => Call::Close(object),
@@ -255,7 +265,12 @@ fn random_call(random: &mut Random, objects: &[Object]) -> Call {
 /// The calls that connect the peers, each with the number of its peer.
 fn connect_calls() -> Vec<(usize, Call)> {
     let watch = || Call::Watch(Object::Stream, TOKIO.bits());
-    vec![(0, Call::Connect { is_refused: false }), (0, watch()), (1, Call::Accept), (1, watch())]
+    vec![
+        (0, Call::Connect { is_refused: false, sets_buffers: false }),
+        (0, watch()),
+        (1, Call::Accept),
+        (1, watch()),
+    ]
 }
 
 /// Returns random calls on `objects`. Then a peer is killed, and the other still uses its stream.
@@ -323,7 +338,16 @@ struct Cluster {
 
 impl Cluster {
     fn new(hosts: &[&str], seed: u64) -> Cluster {
-        let node = |index| RawNode::new(Process::new(Peers, hosts), NodeId::at(index), hosts.len());
+        // Every second sequence uses the transport of simulations.
+        let schedule = (seed % 2 * seed * 2) as u32;
+        let node = |index| {
+            crate::schedules::start(
+                Process::new(Peers, hosts),
+                NodeId::at(index),
+                hosts.len(),
+                schedule,
+            )
+        };
         let nodes = (0..hosts.len()).map(node).collect();
         Cluster { nodes, in_flight: Vec::new(), segments: Vec::new(), random: Random(seed) }
     }

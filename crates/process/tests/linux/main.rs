@@ -6,6 +6,7 @@ mod files;
 mod memory;
 mod net;
 mod processes;
+mod schedules;
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
@@ -13,7 +14,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 
 use splitbrain::invariants::interrupt::Interrupt;
-use splitbrain::{NodeId, RawNode, data};
+use splitbrain::{NodeId, data};
 use splitbrain_process::executable::{Command, Failure, Streams};
 use splitbrain_process::{Executable, Host, Output, Process, Program, Timer};
 use tempfile::TempDir;
@@ -32,7 +33,11 @@ impl Program for Printer {
 
     fn run(self, host: Host<Self>) {
         host.blocking_input();
-        let line = |line: &[u8]| Some(String::from_utf8_lossy(line).into());
+        let line = |line: &[u8]| {
+            // The first hash map of a thread calls `getrandom`, which must not reach the guest's kernel.
+            let _ = std::hash::RandomState::new();
+            Some(String::from_utf8_lossy(line).into())
+        };
         let failure = |failure: Failure| format!("the program {failure}");
         host.exec_with(&self.0, Streams::new().stdout(line).failure(failure))
     }
@@ -67,10 +72,14 @@ fn on_linux(folder: &Path) -> Vec<String> {
 
 /// Returns the lines of a command in a host, or why the check is inconclusive.
 fn simulate(command: Command) -> Result<Vec<String>, String> {
+    simulate_with_seed(command, 0)
+}
+
+fn simulate_with_seed(command: Command, seed: u32) -> Result<Vec<String>, String> {
     let mut process = Process::new(Printer(command.resolve().unwrap()), &["a"]);
     process.crash_points(0).late_deliveries(0);
     Interrupt::when(|| None).run(|| {
-        let mut node = RawNode::new(process, NodeId(0), 1);
+        let mut node = schedules::start(process, NodeId(0), 1, seed);
         let mut effects = node.on_input(());
         let mut lines = Vec::new();
         for _ in 0..MAX_STEPS {
@@ -95,18 +104,23 @@ fn in_host(name: &str, arguments: &[&str]) -> Result<Vec<String>, String> {
     simulate(Command::new("./program").args(arguments.to_vec()).folder(compile(name).path()))
 }
 
-/// Checks that `name.c` prints the same in a host as on Linux.
+/// Checks that `name.c` prints the same in a host as on Linux, under several schedules.
 #[track_caller]
 fn compare(name: &str) {
     let folder = compile(name);
-    let simulated = simulate(Command::new("./program").folder(folder.path())).unwrap();
+    let run =
+        |seed| (seed, simulate_with_seed(Command::new("./program").folder(folder.path()), seed));
+    let runs = Vec::from_iter(schedules::seeds(6).map(run));
     let real = on_linux(folder.path());
     assert!(!real.is_empty(), "{name}.c prints nothing");
-    let pairs =
-        (0..real.len().max(simulated.len())).map(|line| (real.get(line), simulated.get(line)));
-    let differences = pairs.filter(|(real, simulated)| real != simulated);
-    let report = String::from_iter(
-        differences.map(|(real, host)| format!("Linux: {real:?}\n host: {host:?}\n")),
-    );
-    assert!(report.is_empty(), "{name}.c differs:\n{report}");
+    for (seed, simulated) in runs {
+        let simulated = simulated.unwrap_or_else(|why| panic!("{name}.c with seed {seed}: {why}"));
+        let pairs =
+            (0..real.len().max(simulated.len())).map(|line| (real.get(line), simulated.get(line)));
+        let differences = pairs.filter(|(real, simulated)| real != simulated);
+        let report = String::from_iter(
+            differences.map(|(real, host)| format!("Linux: {real:?}\n host: {host:?}\n")),
+        );
+        assert!(report.is_empty(), "{name}.c differs with seed {seed}:\n{report}");
+    }
 }

@@ -54,3 +54,8 @@ fn buffer_sizes_limit_the_unread_bytes_of_a_connection() {
 fn poll_keeps_a_socket_open_that_another_thread_closes() {
     crate::compare("closed_poll");
 }
+
+#[test]
+fn a_closed_udp_port_refuses_a_connected_socket() {
+    crate::compare("refused");
+}

@@ -56,3 +56,13 @@ fn one_attempt_names_all_unsupported_calls_whatever_follows() {
         assert!(why.contains(list), "{end}: {why}");
     }
 }
+
+#[test]
+fn every_new_descriptor_obeys_the_limit() {
+    compare("descriptor_limit");
+}
+
+#[test]
+fn dotnet_can_measure_the_speed_of_the_processor() {
+    compare("calibration");
+}

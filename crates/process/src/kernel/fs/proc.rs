@@ -296,6 +296,7 @@ impl Kernel {
         let id = self.lower_file(fd).and_then(|file| file.entry.named_thread());
         let thread = id.and_then(|id| self.threads.find(id)).ok_or(Stop::Errno(ESRCH))?;
         thread.name = Some(thread_name(&name[..name.len().min(MAX_THREAD_NAME)]));
+        self.note_thread_name(name);
         Ok(name.len())
     }
 }

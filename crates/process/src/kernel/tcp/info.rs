@@ -133,7 +133,8 @@ impl Kernel {
         if stream.counters.probed.is_none() {
             stream.counters.probed = Some(stream.counters.sent);
             let end = stream.end;
-            self.transmit(end, Segment::Probe);
+            let is_harmless = self.model.hides_internal_segments();
+            self.transmit(end, if is_harmless { Segment::AckRequest } else { Segment::Probe });
         }
         bytes
     }

@@ -108,6 +108,7 @@ pub(super) fn pipe(kernel: &mut Kernel, ends: Pointer) -> Result<()> {
 }
 
 pub(super) fn pipe2(kernel: &mut Kernel, ends: Pointer, flags: i32) -> Result<()> {
+    kernel.require_descriptors(0, 2)?;
     let pair = if !kernel.model.has_paged_pipes() && flags & O_DIRECT == 0 {
         kernel.open_pair([O_RDONLY, O_WRONLY].map(|mode| mode | flags & O_NONBLOCK))
     } else if flags & !(O_CLOEXEC | O_NONBLOCK | O_DIRECT) == 0 {

@@ -18,6 +18,9 @@ const RESOURCES: &[(u32, &str)] = names![
 ];
 
 pub(super) fn check_descriptors(kernel: &mut Kernel) -> Result<()> {
+    if kernel.model.limits_all_descriptors() {
+        return kernel.require_descriptors(0, 1);
+    }
     let limit = kernel.process().soft_limit(RLIMIT_NOFILE).min(MAX_FILE_LIMIT) as i32;
     if (0..limit).rev().all(|fd| kernel.flags(fd).is_ok()) { errno(EMFILE) } else { Ok(()) }
 }

@@ -24,7 +24,7 @@ mod timers;
 mod waits;
 mod xattrs;
 
-use libc::{EINTR, c_long};
+use libc::{EFAULT, EINTR, SYS_getrandom, c_long};
 
 use self::table::{
     Callers, Flags, HOLDS_DESCRIPTOR, NEVER_RESTARTS, OPENS, READS_CLOCK, UNCOUNTED,
@@ -58,6 +58,14 @@ pub(super) struct Request {
 /// # Safety
 /// The pointers among the arguments must be null or valid for the call.
 pub(super) unsafe fn handle_service(number: c_long, arguments: [usize; 6]) -> isize {
+    // Beside a guest, only the simulator and the functions of `Streams` get here, as when they
+    // create a hash map. The kernel is borrowed then, and its entropy belongs to the guest.
+    if number == SYS_getrandom && super::guest::is_running() {
+        let [buffer, length, ..] = arguments;
+        // SAFETY: the call writes that many bytes there.
+        let result = unsafe { Pointer::trusted(buffer) }.write_array(&vec![1u8; length]);
+        return result.map_or(-EFAULT as isize, |()| length as isize);
+    }
     let caller = Callers::Services;
     let (handler, flags) = table::find(number, caller);
     if flags & UNCOUNTED == 0 {

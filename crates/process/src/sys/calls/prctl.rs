@@ -34,7 +34,9 @@ pub(super) fn prctl(kernel: &mut Kernel, operation: i32, argument: Pointer) -> R
     };
     match (operation, value) {
         (PR_SET_NAME, _) => {
-            kernel.threads.current().name = Some(short_name(&argument.read_string()?))
+            let name = argument.read_string()?;
+            kernel.note_thread_name(&name);
+            kernel.threads.current().name = Some(short_name(&name))
         }
         (PR_GET_NAME, _) => {
             let program =

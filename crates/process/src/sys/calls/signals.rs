@@ -219,6 +219,7 @@ pub(super) fn signalfd4(
     if fd != -1 {
         return kernel.set_watched_signals(fd, set.read()?).map(|()| fd as usize);
     }
+    kernel.require_descriptors(0, 1)?;
     let fd = kernel.open_watch(Watch::Signals(set.read()?), flags);
     opened(kernel, fd, flags)
 }

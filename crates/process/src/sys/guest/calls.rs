@@ -24,8 +24,10 @@ static CALLS: AtomicUsize = AtomicUsize::new(0);
 pub(super) fn handle(context: &mut Context<'_>) -> Outcome {
     let number = context.frame[REG_RAX] as c_long;
     let arguments = context.frame.arguments();
-    if vdso::is_exhausted() {
-        node::call(|kernel| kernel.pause_thread(CLOCK_PAUSE))?;
+    let is_exhausted = vdso::is_exhausted();
+    let slow_read = node::with_kernel(|kernel| kernel.track_calibration(number, is_exhausted));
+    if let Some(micros) = slow_read.or(is_exhausted.then_some(CLOCK_PAUSE)) {
+        node::call(|kernel| kernel.pause_thread(micros))?;
     }
     node::pause_if_busy(false);
     let result = if launch().traces_calls {

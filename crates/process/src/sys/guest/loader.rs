@@ -147,6 +147,7 @@ fn execute(
     let join = |list: &Strings| list.iter().map(|text| decode(text.clone()) + "\0").collect();
     kernel.process().invocation = Rc::new([path.into(), join(&arguments), join(&environment)]);
     kernel.process().is_go = program.elf.is_go;
+    kernel.process().is_dotnet = false;
     let execution = if program.elf.has_executable_stack { PROT_EXEC } else { 0 };
     let bases = with_space(|space| -> Result<_> {
         space.grow_stack(kernel.process().stack_limit, READ_WRITE | execution)?;

@@ -208,6 +208,9 @@ extern "C" fn resume(frame: &mut Frame, tls: usize, top: usize) -> ! {
     }
     spaces::put_in_place();
     vdso::update();
+    if let Some(count) = node::with_kernel(Kernel::free_clock_reads) {
+        vdso::limit_reads(count);
+    }
     TRAP_STACK.store(top, Relaxed);
     // SAFETY: the frame is at the top of this trap stack, and no caller has anything to drop.
     unsafe { frame.resume(tls) }

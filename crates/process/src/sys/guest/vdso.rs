@@ -166,6 +166,11 @@ pub(super) fn update() {
     });
 }
 
+/// Makes the clock read after the next `count` a system call.
+pub(super) fn limit_reads(count: u8) {
+    with_clocks(|clocks| clocks.reads_left = count.into());
+}
+
 /// Returns the `timespec` that the vDSO would.
 pub(in crate::sys) fn read_clock(id: clockid_t) -> [u64; 2] {
     let [seconds, mut nanos] = split_micros(clock(id), NANOS_PER_MICRO);

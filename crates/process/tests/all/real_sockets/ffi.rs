@@ -137,3 +137,11 @@ pub fn map_and_sync(file: &impl AsRawFd, flags: i32, offset: usize, mode: i32) -
         result
     }
 }
+
+/// Returns the number of bytes that the peer has not acknowledged.
+pub fn queued_output(fd: &impl AsRawFd) -> i32 {
+    let mut count = 0;
+    // SAFETY: the request writes one integer.
+    assert_eq!(unsafe { libc::ioctl(fd.as_raw_fd(), libc::TIOCOUTQ, &raw mut count) }, 0);
+    count
+}

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec};
 use rustix::net::{AddressFamily, SocketFlags, SocketType, socket_with};
-use splitbrain::{NodeId, RawNode, data};
+use splitbrain::{NodeId, data};
 use splitbrain_process::{Host, Output, Process, Program, Timer};
 
 use crate::real_kernel::assert_agree;
@@ -71,11 +71,13 @@ fn spawn_blocked<'scope, T: Send + 'scope>(
         sender.send(std::fs::canonicalize("/proc/thread-self/stat")).unwrap();
         call()
     });
-    // A node has no `/proc`, but there a thread runs until it blocks.
+    // A node has no `/proc`, but there time passes only when all threads have blocked.
     if let Ok(path) = receiver.recv().unwrap() {
         while std::fs::read_to_string(&path).is_ok_and(|status| !status.contains(") S ")) {
             std::thread::yield_now();
         }
+    } else {
+        std::thread::sleep(Duration::from_micros(1));
     }
     thread
 }
@@ -110,9 +112,9 @@ impl Program for Script {
 }
 
 /// Returns the results of a script in a node, unless it does not end.
-fn simulate(process: Process<Script>) -> Option<Vec<String>> {
+fn simulate(process: Process<Script>, seed: u32) -> Option<Vec<String>> {
     const MAX_TIMEOUTS: usize = 200;
-    let mut node = RawNode::new(process, NodeId(0), 1);
+    let mut node = crate::schedules::start(process, NodeId(0), 1, seed);
     let first = node.on_input(()).events.pop();
     let event =
         first.or_else(|| (0..MAX_TIMEOUTS).find_map(|_| node.on_timeout(Timer::Wake).events.pop()));
@@ -121,7 +123,11 @@ fn simulate(process: Process<Script>) -> Option<Vec<String>> {
 
 fn compare(name: &str, can_run_on_host: bool) {
     let script = Script(name.into());
-    let simulated = simulate(Process::new(script.clone(), &["a"])).expect("the script ends");
+    let run = |seed| simulate(Process::new(script.clone(), &["a"]), seed).expect("the script ends");
+    let simulated = run(0);
+    for seed in crate::schedules::seeds(12).skip(1) {
+        assert_eq!(run(seed), simulated, "seed {seed}");
+    }
     if can_run_on_host {
         assert_agree(name, &simulated, |pause| {
             let real = script.results(tempfile::tempdir().unwrap().path(), pause);
@@ -190,6 +196,10 @@ fn the_first_model_keeps_its_differences_for_saved_traces() {
         let process = Process::new(Script(name.into()), &["a"]);
         let mut saved = serde_json::to_value(&process).unwrap();
         saved["settings"]["model"] = "v1".into();
-        assert_ne!(simulate(serde_json::from_value(saved).unwrap()), simulate(process), "{name}");
+        assert_ne!(
+            simulate(serde_json::from_value(saved).unwrap(), 0),
+            simulate(process, 0),
+            "{name}"
+        );
     }
 }

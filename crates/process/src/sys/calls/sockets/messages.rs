@@ -71,6 +71,7 @@ fn open_rights(
     let sizes = received.control.iter().map(|message| HEADER_SIZE + message.data.len());
     let used: usize = sizes.map(|size| size.next_multiple_of(ALIGNMENT)).sum();
     let count = header.msg_controllen.saturating_sub(used + HEADER_SIZE) / size_of::<c_int>();
+    let count = kernel.free_descriptors(0, count.min(received.rights.len()));
     if count < received.rights.len() {
         header.msg_flags |= MSG_CTRUNC;
     }
