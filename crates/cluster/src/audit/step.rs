@@ -3,7 +3,7 @@
 use splitbrain::engine::{AuditedStep, RunAudit, RunStatus, signed_reason};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{NodeId, Span};
-use splitbrain_process::executable::Failure;
+use splitbrain_process::executable::{Failure, date_advice};
 use splitbrain_process::supervision::{Control, Health};
 use splitbrain_process::{Output, Timer};
 
@@ -90,7 +90,11 @@ impl RunAudit<Cluster> for Audit {
     }
 
     fn stall(&self) -> Option<String> {
-        let (cause, text) = self.violation()?;
+        let (cause, mut text) = self.violation()?;
+        // These quote an error of the program.
+        if matches!(cause, Cause::NoSuccess | Cause::CrashLoop(_)) {
+            text.push_str(date_advice(&text));
+        }
         // Saved files have the hashes of these words.
         let signature = match cause {
             Cause::Undecided => abandon(text),
