@@ -216,8 +216,10 @@ fn reactions(rows: &[Row], patterns: &[usize]) -> Vec<usize> {
             _ => {}
         }
     }
-    let rare = found.into_iter().filter(|&index| frequencies[&patterns[index]] <= MAX_RARE);
-    rare.rev().take(REACTIONS).collect()
+    let mut seen = BTreeSet::new();
+    found
+        .retain(|&index| frequencies[&patterns[index]] <= MAX_RARE && seen.insert(patterns[index]));
+    found.into_iter().rev().take(REACTIONS).collect()
 }
 
 /// Returns the last log lines of the nodes that have sent nothing since their restart.
