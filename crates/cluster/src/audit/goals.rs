@@ -79,6 +79,8 @@ impl Audit {
         let is_heard = |client| {
             recovery.was_heard(client, accepts_replies) || declared.asserting.contains(&client)
         };
+        // A run that goes straight to its final check cannot show that clients would have given up.
+        let skips_progress = self.history.is_some() && self.is_shortened && !self.has_recovered;
         match goal {
             SUCCESSFUL_OPERATION => recovery.has_served(accepts_replies),
             SERVER_REACHED => recovery.was_server_reached,
@@ -86,6 +88,7 @@ impl Audit {
             WORK_REMAINS => !recovery.keeps_refusing(),
             CHECKED_ANSWER => coverage.has_read_update,
             FINAL_CHECK_RUNS => self.phase == Phase::Finished,
+            _ if skips_progress && FAULT_TIMING.as_flattened().contains(&goal) => false,
             _ if FAULT_TIMING.iter().any(|[name, _]| *name == goal) => coverage.tested().fault,
             _ if FAULT_TIMING.iter().any(|[_, name]| *name == goal) => coverage.tested().crash,
             _ => cluster.nodes.iter().position(|it| heard(&it.name) == goal).is_some_and(is_heard),

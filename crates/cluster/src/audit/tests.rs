@@ -240,7 +240,7 @@ fn a_fault_must_come_between_work_and_a_check() {
 
 #[test]
 fn each_node_must_become_healthy_before_the_final_check() {
-    let slow = Script { healthy_from: 90, is_odd_run: true, ..GOOD };
+    let slow = Script { healthy_from: 90, ..GOOD };
     let table = [(slow, Holds), (Script { healthy_from: NEVER, ..GOOD }, Stalls(Cause::Unhealthy))];
     expect(&[HISTORY, ASSERTIONS, FINAL], &table);
     assert_eq!(Run::new(FINAL, slow).checked, Some(90));
@@ -306,6 +306,7 @@ fn adding_a_check_removes_none() {
     expect(&[&format!("{FINAL}\nchecks.progress = 'final'")], &[(wedged, Holds)]);
     let table = [
         (Script { client_exit: 35, ..GOOD }, Holds),
+        (Script { is_odd_run: true, ..read_only }, Misses("after-crash")),
         (Script { client_exit: 35, ..read_only }, Misses("after-crash")),
     ];
     expect(&[FINAL], &table);
