@@ -38,7 +38,8 @@ fn a_failure_is_announced_and_withdrawn_if_it_does_not_repeat() {
         let stderr = String::from_utf8(output.stderr).unwrap();
         assert!(stderr.contains("violates"), "{stderr}");
         let last = if is_confirmed { report["reason"].as_str().unwrap() } else { "not confirmed" };
-        assert!(stderr.trim_end().ends_with(last), "{stderr}");
+        assert!(stderr.lines().any(|line| line.ends_with(last)), "{stderr}");
+        assert_eq!(stderr.contains("not confirmed"), !is_confirmed, "{stderr}");
     }
 }
 
