@@ -243,7 +243,7 @@ fn each_node_must_become_healthy_before_the_final_check() {
     let slow = Script { healthy_from: 90, ..GOOD };
     let table = [(slow, Holds), (Script { healthy_from: NEVER, ..GOOD }, Stalls(Cause::Unhealthy))];
     expect(&[HISTORY, ASSERTIONS, FINAL], &table);
-    assert_eq!(Run::new(FINAL, slow).checked, Some(90));
+    assert_eq!(Run::new(FINAL, Script { is_odd_run: true, ..slow }).checked, Some(90));
     let replays_log =
         Script { serves: |_, time| !(20..80).contains(&time), is_odd_run: true, ..GOOD };
     assert_eq!(Run::new(FINAL, replays_log).stopped, Some(80));
