@@ -35,6 +35,8 @@ pub(super) fn run(session: &mut Session<'_>, run: &Run) -> Result<u8, CliError> 
     }
     if is_calm {
         flags.preset = Some(Preset::Calm);
+        session
+            .eprintln("note: this run has no faults; for the logs of a failure, add --retry FILE");
     }
     let plans = plans(session, &*cluster.model(), &request, &flags)?;
     if run.logs {

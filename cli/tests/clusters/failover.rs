@@ -43,7 +43,9 @@ fn a_slow_failover_is_tested_unless_the_file_asks_for_short_faults() {
     for faults in ["", "duration = '2s'\nlongest_fault = '45s'"] {
         project(faults, &[ASYNC]).expect(exit::VIOLATED, RUN);
     }
-    assert_eq!(longest_seconds(&project("", &[]).expect(exit::HOLDS, RUN)), 60);
+    let correct = project("", &[]).expect(exit::HOLDS, RUN);
+    assert_eq!(longest_seconds(&correct), 60);
+    assert!(correct["untested"].to_string().contains("twice its longest fault"), "{correct}");
     for (faults, limit) in [("duration = '10s'", 10), ("longest_fault = '2s'", 2)] {
         let longest = longest_seconds(&project(faults, &[ASYNC]).expect(exit::HOLDS, RUN));
         assert!((1..=limit).contains(&longest), "{faults}: {longest}");

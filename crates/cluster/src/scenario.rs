@@ -55,7 +55,15 @@ pub(crate) fn build(name: &str, mut nodes: Nodes, file: &ClusterFile) -> Scenari
     }
     let scenario = with_assertions(scenario, &policy.known);
     let knows_crashes = policy.known.iter().any(|known| known.invariant == NO_CRASH);
-    with_checks(with_fault_goals(with_faults(scenario, policy)), checks, knows_crashes)
+    let mut scenario =
+        with_checks(with_fault_goals(with_faults(scenario, policy)), checks, knows_crashes);
+    if longest_fault.is_some() && !file.faults.kinds.is_empty() {
+        let note = |_: &[u64]| {
+            Some("each run adds twice its longest fault to the time for progress".into())
+        };
+        scenario.goals[0] = scenario.goals[0].clone().with_note(note);
+    }
+    scenario
 }
 
 fn failure_policy(cluster: &Nodes, known: Vec<Known>) -> FailurePolicy {

@@ -43,7 +43,8 @@ pub(crate) fn goals(cluster: &Nodes) -> Vec<Goal<Cluster>> {
         and a longer `recovery` in [checks].";
     add(true, SERVER_REACHED, For(PROGRESS), text);
     let text = "A client still runs when progress is checked. Let clients loop forever, or set \
-        progress = \"exit\" in [checks].";
+        progress = \"exit\" in [checks]. Failover runs last for minutes, unless you lower \
+        `longest_fault` in [faults].";
     add(checks.progress == Some(Progress::Operations), CLIENT_REMAINS, For(CLIENTS_RUN), text);
     let text = "Without faults, no operation ends in `fail` forever. Record a correct refusal, \
         such as \"sold out\", as `ok`.";
