@@ -263,7 +263,7 @@ fn the_engine_treats_a_runtime_as_its_profile_says() {
     });
     assert_eq!(users, ["src/protocol/profile.rs", "src/protocol/runtime.rs"]);
     let users = with_words(&engine, &["failure_policy"]);
-    assert_eq!(users, ["src/scenario/audit.rs", "src/shrink/costly/whole_runs.rs"]);
+    assert_eq!(users, ["src/scenario/audit.rs", "src/shrink/costly/plan.rs"]);
 }
 
 #[test]

@@ -42,6 +42,11 @@ impl Span {
     pub const fn as_micros(self) -> u64 {
         self.0
     }
+
+    /// Returns `self - other`, or zero if `other` is longer.
+    pub const fn saturating_sub(self, other: Span) -> Span {
+        Span(self.0.saturating_sub(other.0))
+    }
 }
 
 impl Add for Span {

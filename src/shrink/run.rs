@@ -60,7 +60,7 @@ pub(super) fn shrink(
     let minimality = shrinker.until_interrupted(|shrinker| {
         shrinker.stage("found");
         if is_costly {
-            costly::stall::shrink(shrinker);
+            costly::plan::shrink_stall(shrinker);
             return Minimality::LocallyMinimal;
         }
         shrinker.failing.later = shrinker.failing.later(scenario, invariant);

@@ -8,17 +8,16 @@
 //! - The stages for plain state machines follow only if the trace has become short. `timing`
 //!   rejects their results if those depend on impossible times, and `crashes` on other faults.
 //!
-//! `stall` shrinks the plan of a run that makes no progress, and `whole_runs` that of a trace from
-//! which no step may be removed. `workers` spreads the attempts over threads.
+//! `plan` shrinks only the plan, for a run that makes no progress or a trace from which no step
+//! may be removed. `workers` spreads the attempts over threads.
 
 mod baseline;
 mod cause;
 mod crashes;
 mod delays;
+pub(super) mod plan;
 mod prune;
-pub(super) mod stall;
 mod timing;
-mod whole_runs;
 mod workers;
 
 pub(super) use workers::Workers;
@@ -66,9 +65,9 @@ fn restart_cost<'a>(scenario: &AnyScenario, steps: impl IntoIterator<Item = &'a 
 }
 
 pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) -> Minimality {
-    if whole_runs::are_needed(shrinker) {
+    if plan::is_needed(shrinker) {
         return match origin {
-            Some(origin) => whole_runs::shrink(shrinker, origin),
+            Some(origin) => plan::shrink_trace(shrinker, origin),
             None => shrinker.stop(EarlyStop::Unsupported),
         };
     }
