@@ -97,7 +97,7 @@ pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
     }
     let mut plan = plan.clone();
     // A written plan has a default workload, which client programs ignore.
-    if !scenario.profile().shows_inputs {
+    if !scenario.profile().has_workload {
         plan.workload.clients = 0;
     }
     scenario.with_node_names(&format!("{plan:#}"))

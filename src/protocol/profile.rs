@@ -12,8 +12,9 @@ pub struct RuntimeProfile {
     /// The number of rows in which a failure is shown, if it is shown as a timeline of the text that
     /// programs have written.
     pub rows: Option<usize>,
-    /// Whether a timeline has a row for each input. Otherwise the handlers describe their inputs.
-    pub shows_inputs: bool,
+    /// Whether inputs are the requests of a workload. Otherwise they control the nodes, and neither
+    /// timelines nor plans show them.
+    pub has_workload: bool,
     /// The nodes that are not clients, if the handlers take part in [`Pacing`](crate::engine::Pacing).
     pub servers: Option<Vec<NodeId>>,
     /// The number of paced runs after each timed run. By default, they get as many steps as it took.
@@ -51,7 +52,7 @@ impl RuntimeProfile {
         RuntimeProfile {
             search_states: runtime.affordable_states(),
             rows: runtime.timeline_rows(),
-            shows_inputs: true,
+            has_workload: true,
             servers: runtime.paced_servers(),
             paced_runs: None,
             dense_period: 2,

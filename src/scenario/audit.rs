@@ -4,7 +4,9 @@
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
+use crate::scenario::text::intern;
 use crate::scenario::{Goal, Scenario, Violation};
+use crate::words::pluralize;
 
 /// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.
 pub trait RunAudit<P: Protocol> {
@@ -43,13 +45,34 @@ pub struct KnownViolation {
 }
 
 impl KnownViolation {
-    pub(crate) fn matches<P: Protocol>(&self, scenario: &Scenario<P>, found: &Violation) -> bool {
-        found.invariant == self.invariant
-            && scenario.with_node_names(&found.reason).contains(&self.text)
+    /// Returns the first of `known` that a violation matches.
+    pub(crate) fn find<'a, P: Protocol>(
+        known: impl IntoIterator<Item = &'a KnownViolation>,
+        scenario: &Scenario<P>,
+        found: &Violation,
+    ) -> Option<&'a KnownViolation> {
+        known.into_iter().find(|known| {
+            found.invariant == known.invariant
+                && scenario.with_node_names(&found.reason).contains(&known.text)
+        })
     }
 
-    pub(crate) fn name(&self) -> String {
-        format!("the known violation of `{}` ({:?})", self.invariant, self.text)
+    pub(crate) fn name(&self) -> &'static str {
+        intern(&format!("the known violation of `{}` ({:?})", self.invariant, self.text))
+    }
+
+    /// Reports how many runs the violation has ended, and which was the first.
+    pub(crate) fn describe(&self, runs: u64, first: Option<String>) -> String {
+        let name = self.name();
+        if runs == 0 {
+            return format!("{name} did not occur");
+        }
+        format!(
+            "{name} ended {}{}; the rest of such a run is not checked, including the rest of the \
+             failing step",
+            pluralize(runs, "run"),
+            first.map(|run| format!(", first {run}")).unwrap_or_default()
+        )
     }
 }
 
@@ -146,7 +169,7 @@ impl<P: Protocol> Scenario<P> {
     }
 
     pub(crate) fn find_known(&self, found: &Violation) -> Option<&KnownViolation> {
-        self.known_violations().iter().find(|known| known.matches(self, found))
+        KnownViolation::find(self.known_violations(), self, found)
     }
 
     /// Adds a goal for each fault that the runtime is set to inject, so that a check in which it

@@ -15,6 +15,7 @@ use crate::report::limitations::{
     blocked_timers, explored_facts, guard_note, simulated_facts, stall_note,
 };
 use crate::report::{explored_verdict, simulated_verdict};
+use crate::scenario::audit::KnownViolation;
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::{EarlyStop, Effort};
 use crate::simulate::campaign::simulate;
@@ -26,7 +27,7 @@ use crate::testing::coverage::describe_coverage;
 use crate::testing::failure::{failure_message, list_bounds};
 use crate::testing::memory::cores;
 use crate::testing::progress::TestObserver;
-use crate::testing::{LimitReached, SimulationOptions, known};
+use crate::testing::{LimitReached, SimulationOptions};
 use crate::verdict::Verdict;
 
 /// The most states of a search for a shorter trace, unless the protocol has its own limit.
@@ -257,7 +258,6 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
         plan.validate_for(scenario)
             .map_err(|why| format!("the plan does not suit `{name}`: {why}"))?;
     }
-    let is_known = |found: &Violation| options.is_known(scenario, found);
     let campaign =
         Campaign { threads: cores(), plans: options.plans.clone(), ..Campaign::new(runs, seed) };
     let mut observer = TestObserver::with_time_limit(&scenario.name, time_limit);
@@ -266,7 +266,7 @@ fn run_simulation(scenario: &AnyScenario, options: &SimulationOptions) -> Result
     } else if scenario.runs_programs() {
         observer.shrink_limit = COSTLY_SHRINK_LIMIT;
     }
-    let simulated = simulate(scenario, &campaign, sampler, &is_known, &mut observer)
+    let simulated = simulate(scenario, &campaign, sampler, known, &mut observer)
         .map_err(|why| scenario.invalid(&why))?;
     Ok(from_simulation(scenario, options, &campaign, simulated, &mut observer))
 }
@@ -288,7 +288,7 @@ pub(super) fn from_simulation(
         let found = from_failure(scenario, failure, effort, observer)?;
         // Shrinking may change the values in a reason to those of a known violation.
         let shrunk = Violation { reason: found.file.reason.clone(), ..failure.violation.clone() };
-        if options.is_known(scenario, &shrunk) {
+        if KnownViolation::find(known, scenario, &shrunk).is_some() {
             from_failure(scenario, failure, None, observer)
         } else {
             Some(found)
@@ -312,7 +312,10 @@ pub(super) fn from_simulation(
         requests,
         ..CheckSize::default()
     };
-    let verdict_except_known = known::add_to_evidence(scenario, sampler, &mut simulated);
+    let verdict_except_known = simulated_verdict(scenario, &simulated);
+    if let Some(first) = simulated.known.first() {
+        simulated.evidence.violation.get_or_insert_with(|| first.violation.clone());
+    }
     let verdict = simulated_verdict(scenario, &simulated);
     let mut facts = simulated_facts(scenario, campaign, &simulated);
     if counterexample.is_some() {
@@ -330,7 +333,10 @@ pub(super) fn from_simulation(
         system.push_str("; shrinking ran out of budget, so the counterexample may not be minimal");
     }
     let mut caveats = safety_only(scenario, CheckedBy::Simulation);
-    for text in known.iter().map(|known| known.describe(scenario, &simulated)) {
+    for known in known {
+        let name = known.name();
+        let runs = Vec::from_iter(simulated.known.iter().filter(|run| run.name == name));
+        let text = known.describe(runs.len() as u64, runs.first().map(|run| run.id.to_string()));
         facts.notes.push(Note::Other(text.clone()));
         caveats.push(text);
     }

@@ -14,7 +14,6 @@ mod checked;
 mod coverage;
 mod failure;
 mod keys;
-mod known;
 #[doc(hidden)]
 pub mod memory;
 mod options;

@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::simulate::{Plan, Plans, Sampler};
-use crate::system::untyped::AnyScenario;
 
 /// The settings of [`Scenario::simulate_using`](crate::Scenario::simulate_using).
 #[derive(Clone, Debug)]
@@ -65,9 +63,5 @@ impl SimulationOptions {
     pub fn known_violation(mut self, invariant: &str, text: &str) -> Self {
         self.known.push(KnownViolation { invariant: invariant.into(), text: text.into() });
         self
-    }
-
-    pub(super) fn is_known(&self, scenario: &AnyScenario, found: &Violation) -> bool {
-        self.known.iter().any(|known| known.matches(scenario, found))
     }
 }

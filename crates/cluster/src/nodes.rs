@@ -182,7 +182,7 @@ impl Program for Nodes {
         // All that `run` prints of a failure then fits in 40 lines.
         profile.rows = Some(21);
         // The inputs come from the audit, and not from a client.
-        profile.shows_inputs = false;
+        profile.has_workload = false;
         // A timed run mostly waits for the nodes to settle, so its length is no measure.
         profile.paced_runs = Some(6);
         // Runs with dense faults serve few clients.

@@ -72,7 +72,7 @@ impl Builder<'_> {
             Some(act @ (AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped)) => {
                 self.add_crash_or_restart(now, act, &mut activities);
             }
-            Some(AnyAct::Input { .. }) if !self.scenario.profile().shows_inputs => {}
+            Some(AnyAct::Input { .. }) if !self.scenario.profile().has_workload => {}
             Some(AnyAct::Input { client, input }) => {
                 let text = format!("input {} of {client}", simplified_debug(input));
                 self.rows.push(now.row(RowKind::Event, text));

@@ -13,6 +13,7 @@ use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId};
 use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{Campaign, Failure, Simulation, Until};
+use crate::simulate::counts::Counter;
 use crate::system::untested::untested;
 use crate::system::untyped::AnyScenario;
 use crate::words;
@@ -129,7 +130,7 @@ impl CampaignTotals {
             add_note(format!("the remaining runs were not made: {why}"));
         }
         for known in scenario.known_violations() {
-            add_note(results.describe_known(known));
+            add_note(known.describe(self.counts.get(Counter::Known(known.name())).total, None));
         }
         for failure in failure.iter().chain(&others) {
             if !failure.replays && !failure.stalls && failure.violation.invariant != DETERMINISTIC {

@@ -7,7 +7,7 @@ use rustc_hash::FxHasher;
 use crate::protocol::NodeId;
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::sampler::RunId;
-use crate::simulate::run::outcome::Outcome;
+use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::system::untyped::numbered_cluster::{DynHash, HandlerOutput, Listener};
 use crate::words::pluralize;
 
@@ -36,16 +36,17 @@ impl Listener for HashingListener {
 /// Executes a run twice. It fails if the executions differ.
 pub(super) fn run_twice(
     (seed, run): (u64, u64),
-    execute: impl Fn(Option<&mut dyn Listener>) -> Outcome,
-) -> Outcome {
+    execute: impl Fn(Option<&mut dyn Listener>) -> RunResult,
+) -> RunResult {
     let mut first = HashingListener::default();
     let mut second = HashingListener::default();
-    let mut outcome = execute(Some(&mut first));
+    let mut result = execute(Some(&mut first));
     let repeated = execute(Some(&mut second));
-    if repeated != outcome || first.0.finish() != second.0.finish() {
-        outcome.violation = Some(nondeterminism(seed, run, &outcome, &repeated));
+    if repeated != result || first.0.finish() != second.0.finish() {
+        result.outcome.violation =
+            Some(nondeterminism(seed, run, &result.outcome, &repeated.outcome));
     }
-    outcome
+    result
 }
 
 /// Describes how two executions differ: in their steps, or only in their contents.

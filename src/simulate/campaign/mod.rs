@@ -3,7 +3,7 @@
 //! - `batches` is the main loop, and `runner` executes the runs, which `sampler` numbers.
 //! - `recording` records a failing run, and `confirmation` decides whether it counts.
 //!   `announcement` reports it before that.
-//! - `corpus` holds runs to repeat, and `declared` counts known violations and the goals of programs.
+//! - `corpus` holds runs to repeat.
 //! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `shards` divides a campaign among machines.
 //! - `rerun` is a saved run, and `determinism` checks determinism.
@@ -12,7 +12,6 @@ mod announcement;
 mod batches;
 mod confirmation;
 pub(crate) mod corpus;
-mod declared;
 mod determinism;
 pub(crate) mod kinds;
 mod recording;
@@ -28,12 +27,13 @@ use std::time::Duration;
 use crate::facts::{Note, ProgramCounts, TailRuns};
 use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
+use crate::scenario::audit::KnownViolation;
 use crate::scenario::{InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::announcement::Announcement;
 use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
-use crate::simulate::campaign::runner::{IsKnown, Round, Runner, paced_plan};
+use crate::simulate::campaign::runner::{KnownRun, Round, Runner, paced_plan};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId, Sampler};
 use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, Resumed, chain_digest};
 use crate::simulate::plan::Plan;
@@ -174,8 +174,8 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub(crate) notes: Vec<Note>,
     /// The first run that left recovery undecided.
     pub(crate) undecided: Option<UndecidedSample>,
-    /// The runs that ended at a known violation, by number. No other field counts them as failed.
-    pub(crate) known: Vec<(u64, Violation)>,
+    /// The runs that ended at a known violation. No other field counts them as failed.
+    pub(crate) known: Vec<KnownRun>,
     /// How often convergence was checked.
     pub asked_to_settle: u64,
     /// The number of runs in which clients were almost never answered.
@@ -220,12 +220,13 @@ pub struct Failure<P: Protocol = AnyProtocol> {
     pub alike: u64,
 }
 
-/// Implements [`simulate_with`](crate::simulate::simulate_with).
+/// Implements [`simulate_with`](crate::simulate::simulate_with). The violations `known` are added to
+/// those of the scenario.
 pub(crate) fn simulate(
     scenario: &AnyScenario,
     campaign: &Campaign,
     sampler: Sampler,
-    is_known: IsKnown<'_>,
+    known: &[KnownViolation],
     observer: &mut dyn Observer,
 ) -> Result<Simulation, String> {
     let campaign = &campaign.numbered_for(sampler);
@@ -237,7 +238,7 @@ pub(crate) fn simulate(
         return report_legacy_campaign(scenario, campaign, results, observer);
     }
     let mut runner = Runner::new(scenario, campaign, sampler)?;
-    runner.is_known = is_known;
+    runner.known.splice(..0, known);
     let mut totals = CampaignTotals::new(scenario, campaign);
     let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     let mut stopped = None;
@@ -328,12 +329,14 @@ fn report_legacy_campaign(
     }
     let mut legacy = scenario.clone();
     legacy.storm.named = true;
-    simulate(&legacy, campaign, Sampler::Timed, &|_| false, observer)
+    simulate(&legacy, campaign, Sampler::Timed, &[], observer)
 }
 
 /// Implements [`run`](crate::simulate::run()).
 pub(in crate::simulate) fn run(scenario: &AnyScenario, plan: &Plan, seed: u64) -> Outcome {
-    PreparedScenario::new(scenario).run(plan, (seed, 0), None)
+    let (result, _) =
+        PreparedScenario::new(scenario).execute(plan, (seed, 0), None, RecordLevel::Nothing, None);
+    result.outcome.with_counts(&result.counts)
 }
 
 /// Implements [`record`](crate::simulate::record).
@@ -343,14 +346,9 @@ pub(in crate::simulate) fn record(
     (seed, run): (u64, u64),
     only: Option<&str>,
 ) -> (Outcome, Vec<AnyStep>) {
-    let (outcome, journal) = PreparedScenario::new(scenario).run_recorded(
-        plan,
-        (seed, run),
-        only,
-        RecordLevel::All,
-        None,
-    );
-    (outcome, journal.steps)
+    let (result, journal) =
+        PreparedScenario::new(scenario).execute(plan, (seed, run), only, RecordLevel::All, None);
+    (result.outcome.with_counts(&result.counts), journal.steps)
 }
 
 /// Returns the plan that run number `run` of a campaign with `seed` samples. A paced run is
@@ -365,7 +363,7 @@ pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan
 
 impl CampaignTotals {
     /// Adds a round to the totals.
-    fn add(&mut self, Round { outcome, first_digest, paced, tail, .. }: &Round) {
+    fn add(&mut self, Round { outcome, counts, first_digest, paced, tail, .. }: &Round) {
         if self.results.runs == 0 {
             self.first_digest = self.stamped(*first_digest);
         }
@@ -396,8 +394,9 @@ impl CampaignTotals {
         for (mark, times) in &outcome.marks {
             let (runs, all) = results.marks.entry((*mark).to_string()).or_default();
             *runs += 1;
-            declared::accumulate(mark, all, *times);
+            *all += times;
         }
+        self.counts.add_round(counts);
         results.measures.add(&outcome.measures);
         results.virtual_micros = (results.elapsed() + outcome.lasted).as_micros();
         self.digest = chain_digest(self.digest, outcome.digest);
@@ -431,7 +430,7 @@ impl CampaignTotals {
             *runs == 0 && confirmation::is_required(scenario, &campaign.plans, name)
         });
         let mut missing: Vec<String> = missing.map(|(name, _)| name.clone()).collect();
-        let declared = results.declared_goals().into_iter();
+        let declared = self.counts.declared_goals();
         missing.extend(declared.filter(|(_, runs)| *runs == 0).map(|(name, _)| name.to_string()));
         for invariant in &scenario.invariants {
             let seen = match invariant.kind() {
@@ -454,11 +453,11 @@ impl CampaignTotals {
             let steps = scenario.storm.steps;
             omitted.push(Omission::TruncatedRuns { runs: results.cut_short, steps });
         }
-        if results.has_only_known(campaign.first) {
+        if self.has_only_known(campaign.first) {
             omitted.push(Omission::Unchecked("every run ended at a known violation".to_string()));
         }
         omitted.extend(not_injected(scenario, &campaign.plans));
-        omitted.extend(results.program_counts().missing(&campaign.plans));
+        omitted.extend(self.counts.omission(&campaign.plans));
         let is_checked = |name: &str| campaign.only.as_ref().is_none_or(|only| only == name);
         if let Some(goal) = &scenario.storm.progress
             && is_checked(goal.name)

@@ -59,10 +59,9 @@ fn record_and_confirm(
     failed: &Violation,
 ) -> Failure {
     let scenario = runner.prepared.scenario;
-    let record =
-        |only| runner.prepared.run_recorded(&plan, (seed, run), only, RecordLevel::All, None);
+    let record = |only| runner.prepared.run_recorded(&plan, (seed, run), only, RecordLevel::All);
     let (mut outcome, mut journal) = record(runner.campaign.only.as_deref());
-    if outcome.violation.as_ref().is_some_and(|found| runner.continues_past(found)) {
+    if outcome.violation.as_ref().is_some_and(|found| runner.find_known(found).is_some()) {
         (outcome, journal) = record(Some(&failed.invariant));
     }
     let name = format!("{} of seed {seed}", RunId::of(run));

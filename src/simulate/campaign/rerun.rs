@@ -167,18 +167,12 @@ impl Rerun {
     pub(crate) fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
         let streams = (self.seed, self.run);
         let only = Some(goal);
-        PreparedScenario::new(scenario).run_recorded(
-            &self.plan,
-            streams,
-            only,
-            RecordLevel::Last,
-            None,
-        )
+        PreparedScenario::new(scenario).run_recorded(&self.plan, streams, only, RecordLevel::Last)
     }
 
     /// Repeats the run and records every step.
     pub(crate) fn record(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
         let (prepared, streams) = (PreparedScenario::new(scenario), (self.seed, self.run));
-        prepared.run_recorded(&self.plan, streams, Some(goal), RecordLevel::All, None)
+        prepared.run_recorded(&self.plan, streams, Some(goal), RecordLevel::All)
     }
 }

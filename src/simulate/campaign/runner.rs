@@ -9,29 +9,36 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::facts::TailRuns;
 use crate::lists::SharedSort;
 use crate::protocol::Span;
+use crate::scenario::audit::KnownViolation;
 use crate::scenario::{NO_PANIC, Violation};
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::corpus::Entry;
-use crate::simulate::campaign::declared::accumulate;
 use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
+use crate::simulate::counts::{Counter, Counts};
 use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::{Plan, failover};
 use crate::simulate::run::PreparedScenario;
-use crate::simulate::run::outcome::Outcome;
+use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 
-/// Returns whether a violation is known, so that it ends only its own run.
-pub(crate) type IsKnown<'a> = &'a (dyn Fn(&Violation) -> bool + Sync);
+/// A run that has ended at the known violation `name`.
+#[derive(Clone, Debug)]
+pub(crate) struct KnownRun {
+    pub(crate) id: RunId,
+    pub(crate) name: &'static str,
+    pub(crate) violation: Violation,
+}
 
 /// A campaign with the state that its runs share.
 pub(super) struct Runner<'a> {
     pub(super) prepared: PreparedScenario<'a>,
     pub(super) campaign: &'a Campaign,
-    pub(super) is_known: IsKnown<'a>,
+    /// The violations that end only their own run.
+    pub(super) known: Vec<&'a KnownViolation>,
     strategy: PlanStrategy,
     /// Whether paced runs follow each timed run.
     pub(super) adds_paced: bool,
@@ -53,14 +60,15 @@ pub(super) struct Round {
     pub(super) undecided: Option<Entry>,
     /// The combined outcome.
     pub(super) outcome: Outcome,
+    pub(super) counts: Counts,
     /// The fingerprint of the requested run alone.
     pub(super) first_digest: u64,
     pub(super) paced: PacedRuns,
     pub(super) tail: TailRuns,
     /// The run that failed, or else the requested run.
     pub(super) entry: Entry,
-    /// The runs that ended at a known violation, by number. They are not failures in `outcome`.
-    pub(super) known: Vec<(u64, Violation)>,
+    /// The runs that ended at a known violation. They are not failures in `outcome`.
+    pub(super) known: Vec<KnownRun>,
 }
 
 impl<'a> Runner<'a> {
@@ -103,7 +111,7 @@ impl<'a> Runner<'a> {
         Ok(Runner {
             prepared,
             campaign,
-            is_known: &|_| false,
+            known: scenario.known_violations().iter().collect(),
             strategy,
             adds_paced,
             adds_tail,
@@ -137,52 +145,57 @@ impl<'a> Runner<'a> {
     }
 
     /// Executes one run, and returns the inputs that reproduce it.
-    pub(super) fn execute(&self, run: u64) -> (Entry, Outcome) {
+    pub(super) fn execute(&self, run: u64) -> (Entry, RunResult) {
         if !self.is_paced(run) {
             return self.repeat(self.timed_entry(run));
         }
         self.execute_paced(run, false)
     }
 
-    fn execute_paced(&self, run: u64, may_end_early: bool) -> (Entry, Outcome) {
+    fn execute_paced(&self, run: u64, may_end_early: bool) -> (Entry, RunResult) {
         let seed = self.campaign.seed;
         let only = self.campaign.only.as_deref();
         let profile = || *self.profile.get_or_init(|| self.prepared.profile(&self.strategy));
-        let (plan, outcome) =
+        let (plan, result) =
             self.prepared.paced(&self.strategy, &profile, (seed, run), only, may_end_early);
         let entry = Entry { seed, run, plan };
-        if self.campaign.twice && outcome.violation.is_none() {
-            self.repeat(entry)
-        } else {
-            (entry, outcome)
+        if !self.campaign.twice || result.outcome.violation.is_some() {
+            return (entry, result);
         }
+        let (entry, mut repeated) = self.repeat(entry);
+        // The recorded plan does not show that its sampling was cut off.
+        let cut_off = Counter::CutOffFailovers;
+        repeated.counts.add(cut_off, result.counts.get(cut_off).total);
+        (entry, repeated)
     }
 
     /// Executes a run whose plan is known.
-    fn repeat(&self, entry: Entry) -> (Entry, Outcome) {
+    fn repeat(&self, entry: Entry) -> (Entry, RunResult) {
         let streams = (entry.seed, entry.run);
         let only = self.campaign.only.as_deref();
         let once = |listener: Option<&mut dyn Listener>| {
-            self.prepared.run_recorded(&entry.plan, streams, only, RecordLevel::Nothing, listener).0
+            self.prepared.execute(&entry.plan, streams, only, RecordLevel::Nothing, listener).0
         };
-        let outcome = if self.campaign.twice { run_twice(streams, once) } else { once(None) };
-        (entry, outcome)
+        let result = if self.campaign.twice { run_twice(streams, once) } else { once(None) };
+        (entry, result)
     }
 
     /// Executes the campaign's requested run `index`, from 0, and the runs that follow it.
     fn round(&self, index: u64) -> Round {
         let sampled = index.checked_sub(self.corpus.len() as u64);
         let sampled = sampled.map(|offset| self.first.wrapping_add(offset));
-        let (entry, mut outcome) = match sampled {
+        let (entry, mut result) = match sampled {
             Some(run) => self.execute(run),
             None => self.repeat(self.corpus[index as usize].clone()),
         };
-        let known = Vec::from_iter(self.take_known(&entry, &mut outcome));
+        let known = Vec::from_iter(self.take_known(&entry, &mut result));
+        let RunResult { outcome, counts } = result;
         let first_digest = outcome.digest;
         let steps = outcome.tally.steps;
         let undecided = outcome.recovery_undecided.then(|| entry.clone());
         let mut round = Round {
             outcome,
+            counts,
             undecided,
             first_digest,
             paced: PacedRuns::default(),
@@ -211,20 +224,19 @@ impl<'a> Runner<'a> {
         round
     }
 
-    /// Returns whether the caller or the scenario knows of a violation.
-    pub(super) fn continues_past(&self, found: &Violation) -> bool {
-        (self.is_known)(found) || self.prepared.scenario.find_known(found).is_some()
+    pub(super) fn find_known(&self, found: &Violation) -> Option<&KnownViolation> {
+        KnownViolation::find(self.known.iter().copied(), self.prepared.scenario, found)
     }
 
-    fn take_known(&self, entry: &Entry, outcome: &mut Outcome) -> Option<(u64, Violation)> {
-        let violation = outcome.violation.take_if(|violation| self.continues_past(violation))?;
-        if let Some(known) = self.prepared.scenario.find_known(&violation) {
-            outcome.mark_known(known);
-        }
+    fn take_known(&self, entry: &Entry, result: &mut RunResult) -> Option<KnownRun> {
+        let RunResult { outcome, counts } = result;
+        let name = self.find_known(outcome.violation.as_ref()?)?.name();
+        let violation = outcome.violation.take()?;
+        counts.add(Counter::Known(name), 1);
         outcome.violation = self.hidden_by(&violation, entry, outcome.tally.steps);
         // As for any failed run, a check of convergence is not missing.
         outcome.asked_to_settle = 1;
-        Some((entry.run, violation))
+        Some(KnownRun { id: RunId::of(entry.run), name, violation })
     }
 
     /// Returns a new violation in the same step as a known one, since a run reports only the first.
@@ -232,7 +244,7 @@ impl<'a> Runner<'a> {
         let mut scenario = self.prepared.scenario.clone();
         scenario.storm.steps = steps;
         let mut found = known.clone();
-        while self.continues_past(&found) {
+        while self.find_known(&found).is_some() {
             scenario.find_invariant(&found.invariant).filter(|_| self.campaign.only.is_none())?;
             scenario.invariants.retain(|other| other.name != found.invariant);
             let streams = (entry.seed, entry.run);
@@ -252,15 +264,16 @@ impl<'a> Runner<'a> {
         };
         let mut spent = 0;
         for index in 0..runs {
-            let (entry, outcome) =
+            let (entry, result) =
                 self.execute_paced(RunId::Paced(timed, index).number(), index > 0);
+            let outcome = &result.outcome;
             round.paced.runs += 1;
             round.paced.steps += outcome.tally.steps;
             // Starting a node costs as much as a step.
             spent += outcome.tally.steps + self.prepared.scenario.nodes as u64;
             round.outcome.tally.add(&outcome.tally);
             round.outcome.digest = chain_digest(round.outcome.digest, outcome.digest);
-            self.add_findings(round, entry, outcome);
+            self.add_findings(round, entry, result);
             if round.outcome.violation.is_some() {
                 return;
             }
@@ -275,16 +288,17 @@ impl<'a> Runner<'a> {
     fn add_tail(&self, round: &mut Round, timed: u64) {
         let budget = self.strategy.tail_budget(timed, round.outcome.tally.steps);
         while round.tail.need_more(budget) && round.outcome.violation.is_none() {
-            let (entry, outcome) = self.execute(RunId::Tail(timed, round.tail.runs).number());
+            let (entry, result) = self.execute(RunId::Tail(timed, round.tail.runs).number());
             round.tail.runs += 1;
-            round.tail.steps += outcome.tally.steps;
-            self.add_findings(round, entry, outcome);
+            round.tail.steps += result.outcome.tally.steps;
+            self.add_findings(round, entry, result);
         }
     }
 
     /// Adds what a paced run or a tail run has found to its round.
-    fn add_findings(&self, round: &mut Round, entry: Entry, mut outcome: Outcome) {
-        round.known.extend(self.take_known(&entry, &mut outcome));
+    fn add_findings(&self, round: &mut Round, entry: Entry, mut result: RunResult) {
+        round.known.extend(self.take_known(&entry, &mut result));
+        let RunResult { outcome, counts } = result;
         if outcome.recovery_undecided {
             round.undecided.get_or_insert_with(|| entry.clone());
         }
@@ -292,6 +306,7 @@ impl<'a> Runner<'a> {
             round.entry = entry;
         }
         round.outcome.add_findings(outcome);
+        round.counts.merge(&counts);
     }
 
     /// Executes the rounds `first..first + count` in parallel and returns them in order. Rounds
@@ -397,7 +412,7 @@ impl Outcome {
         self.violation = violation;
         self.goals.iter_mut().zip(goals).for_each(|(reached, also)| *reached |= also);
         for (mark, times) in marks {
-            accumulate(mark, self.marks.entry(mark).or_default(), times);
+            *self.marks.entry(mark).or_default() += times;
         }
         self.quiet += quiet;
         self.came_to_rest |= was_quiescent;

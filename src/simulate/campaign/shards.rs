@@ -83,7 +83,8 @@ pub(crate) fn append(
         merged.first_digest = 0;
     }
     merged.digest = chain(merged.digest);
-    merged.results.add(shard);
+    merged.results.add(&CampaignState { goals: shard.goals.clone(), ..part.results });
+    merged.counts.merge(&part.counts);
     // Resuming has replaced the saved reasons, which another build may have worded differently.
     for failure in &shard_kinds.failures {
         kinds.record(failure.run, &failure.violation(), failure.alike);
@@ -149,7 +150,7 @@ impl CampaignState {
         for (mark, (runs, times)) in marks {
             let sum = self.marks.entry(mark.clone()).or_default();
             sum.0 += runs;
-            super::declared::accumulate(mark, &mut sum.1, *times);
+            sum.1 += times;
         }
         self.virtual_micros = (self.elapsed() + next.elapsed()).as_micros();
         self.measures.add(measures);

@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::facts::{Note, TailRuns};
+use crate::facts::Note;
 use crate::protocol::{Links, Span};
 use crate::scenario::capturing::Capture;
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
 use crate::simulate::campaign::runner::Runner;
-use crate::simulate::campaign::sampler::{PacedRuns, RunId};
+use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::campaign::{Campaign, Simulation};
+use crate::simulate::counts::Counts;
 use crate::simulate::plan::preset::Plans;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::Tally;
@@ -64,7 +65,8 @@ pub struct CampaignState {
     /// Each goal with the number of runs that reached it.
     pub goals: Vec<(String, u64)>,
     /// For each marked line, the number of runs that executed it and the total count. Reserved
-    /// entries hold [`CampaignState::paced`] and [`CampaignState::tail`].
+    /// entries, whose names start with a parenthesis, hold [`CampaignState::paced`],
+    /// [`CampaignState::tail`], and the counts of programs and of known violations.
     pub marks: BTreeMap<String, (u64, u64)>,
     /// Virtual time, in microseconds.
     pub virtual_micros: u64,
@@ -97,38 +99,9 @@ const CORRECTION_SALT: u64 = 1;
 /// Chained to the first run's fingerprint if a predicate captures a value.
 const CAPTURE_SALT: u64 = 2;
 
-/// The entry of [`CampaignState::marks`] that counts paced runs and their steps. A field of its own would
-/// break the struct literals of users.
-const PACED_RUNS: &str = "(paced runs)";
-/// The same for tail runs.
-const TAIL_RUNS: &str = "(tail runs)";
-
 impl CampaignState {
-    /// Returns the paced runs so far, or `None` if the campaign makes none.
-    pub fn paced(&self) -> Option<PacedRuns> {
-        self.marks.get(PACED_RUNS).map(|&(runs, steps)| PacedRuns { runs, steps })
-    }
-
-    pub(super) fn add_paced(&mut self, paced: PacedRuns) {
-        let (runs, steps) = self.marks.entry(PACED_RUNS.to_string()).or_default();
-        *runs += paced.runs;
-        *steps += paced.steps;
-    }
-
-    /// Returns the tail runs so far, or `None` if the campaign adds none.
-    pub fn tail(&self) -> Option<TailRuns> {
-        self.marks.get(TAIL_RUNS).map(|&(runs, steps)| TailRuns { runs, steps })
-    }
-
-    pub(super) fn add_tail(&mut self, tail: TailRuns) {
-        let (runs, steps) = self.marks.entry(TAIL_RUNS.to_string()).or_default();
-        *runs += tail.runs;
-        *steps += tail.steps;
-    }
-
     /// Checks that the state has the scenario's goals and counts.
     fn check_compatible(&self, scenario: &AnyScenario) -> Result<(), String> {
-        self.check_known(scenario)?;
         let names = |goals: Vec<&str>| goals.join(", ");
         let saved = names(self.goals.iter().map(|(name, _)| name.as_str()).collect());
         let current = names(scenario.goals.iter().map(|goal| goal.name).collect());
@@ -152,10 +125,11 @@ impl CampaignState {
     }
 }
 
-/// The running totals of a campaign. The fingerprints and failures in `results` are not kept up to
-/// date: they live in the fields below and in `FailureKinds`.
+/// The running totals of a campaign. The fingerprints, counts and failures in `results` are not kept
+/// up to date: they live in the fields below and in `FailureKinds`.
 pub(in crate::simulate) struct CampaignTotals {
     pub(in crate::simulate) results: CampaignState,
+    pub(super) counts: Counts,
     pub(in crate::simulate) digest: u64,
     pub(in crate::simulate) first_digest: u64,
     /// How releases up to 0.1.1 simulated this campaign differently, if they did.
@@ -228,6 +202,7 @@ impl CampaignTotals {
         let correction = correction(scenario, &campaign.plans);
         CampaignTotals {
             results,
+            counts: Counts::default(),
             digest: 0,
             first_digest: 0,
             correction,
@@ -252,7 +227,7 @@ impl CampaignTotals {
             digest: format!("{:016x}", self.digest),
             first_digest: format!("{:016x}", self.first_digest),
             kept: kinds.failures.clone(),
-            ..self.results.clone()
+            ..self.results.clone().with_counts(&self.counts)
         }
     }
 
@@ -263,14 +238,9 @@ impl CampaignTotals {
         evidence: Evidence,
         notes: Vec<Note>,
     ) -> Simulation {
-        let CampaignTotals { mut results, digest, .. } = self;
-        let paced = results.paced().unwrap_or_default();
-        results.marks.remove(PACED_RUNS);
-        let tail = results.tail().unwrap_or_default();
-        results.marks.remove(TAIL_RUNS);
-        let declared = results.declared_goals();
-        let programs = results.program_counts();
-        results.remove_reserved_marks();
+        let CampaignTotals { mut results, counts, digest, .. } = self;
+        let (paced, tail) = results.take_added_runs();
+        let (declared, programs) = (counts.declared_goals(), counts.programs());
         let goals = scenario.goals.iter().zip(&results.goals);
         Simulation {
             verdict: evidence.verdict(),
@@ -321,7 +291,9 @@ impl CampaignTotals {
             return Err(capture.refusal("a saved campaign"));
         }
         self.load(results, runner.campaign)?;
-        if let Err(why) = results.check_compatible(runner.prepared.scenario) {
+        if let Err(why) =
+            self.check_known(runner).and(results.check_compatible(runner.prepared.scenario))
+        {
             // Releases add to the evidence that a pass of programs needs.
             self.is_outdated = runner.prepared.scenario.runs_programs();
             kinds.resume(&results.kept);
@@ -337,6 +309,23 @@ impl CampaignTotals {
         }
     }
 
+    /// Checks that the violations which saved runs have continued past are still known.
+    fn check_known(&self, runner: &Runner<'_>) -> Result<(), String> {
+        let is_listed = |name| runner.known.iter().any(|known| known.name() == name);
+        match self.counts.known().find(|(name, _)| !is_listed(*name)) {
+            Some((name, _)) => Err(format!("its runs had {name}, which is no longer listed")),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns whether every run from the number `first` on has ended at a known violation.
+    pub(super) fn has_only_known(&self, first: u64) -> bool {
+        let results = &self.results;
+        let paced = results.paced().filter(|_| !RunId::of(first).is_paced()).unwrap_or_default();
+        let known: u64 = self.counts.known().map(|(_, runs)| runs).sum();
+        known > 0 && known == results.runs + paced.runs + results.tail().unwrap_or_default().runs
+    }
+
     /// Checks that the first run and `failures` give their saved results, and updates the reasons.
     fn repeat_runs(
         &mut self,
@@ -344,7 +333,7 @@ impl CampaignTotals {
         failures: &mut [DistinctFailure],
     ) -> Result<(), String> {
         let campaign = runner.campaign;
-        let repeat = |run| runner.execute(run).1;
+        let repeat = |run| runner.execute(run).1.outcome;
         let changed = |run| {
             let run = RunId::of(run);
             format!(
@@ -414,6 +403,7 @@ impl CampaignTotals {
         self.first_digest = parse_hex(&results.first_digest)?;
         let CampaignState { goals, as_allowed, .. } = std::mem::take(&mut self.results);
         self.results = CampaignState { goals, as_allowed, ..results.clone() };
+        self.counts = self.results.take_counts();
         Ok(())
     }
 }

@@ -66,7 +66,7 @@ impl Plan {
     pub(crate) fn earlier(&self, by: Span) -> Plan {
         let mut plan = self.clone();
         for timed in &mut plan.faults {
-            timed.at = Span::micros(timed.at.as_micros().saturating_sub(by.as_micros()));
+            timed.at = timed.at.saturating_sub(by);
         }
         plan
     }

@@ -121,6 +121,10 @@ impl Failover<'_> {
         matches!(self.state, State::Resting(_)) && (self.kinds.is_empty() || at > horizon)
     }
 
+    pub(in crate::simulate) fn has_finished_outage(&self) -> bool {
+        self.kinds.len() + usize::from(matches!(self.state, State::Active(_))) < MAX_OUTAGES
+    }
+
     /// Appends the faults, usually none, that begin at `at` after a step of `node`. Returns the
     /// indices of the earlier faults that now end sooner.
     pub(in crate::simulate) fn after_step(
@@ -161,7 +165,7 @@ impl Failover<'_> {
             if (*updates == 0 || at > outage.start + longest / 15) && at < outage.end {
                 outage.crashes_after = None;
                 let fault = self.strategy.sample_crash(stream)(outage.target);
-                faults.push(TimedFault { at, lasts: difference(outage.end, at), fault });
+                faults.push(TimedFault { at, lasts: outage.end.saturating_sub(at), fault });
             }
         } else if outage.awaits_reaction
             && step.has_updated
@@ -172,7 +176,7 @@ impl Failover<'_> {
             // Clients need time to see the new leader, and the old one if it still answers.
             outage.end = outage.end.min(at + sample_span(stream, longest / 60, longest / 10));
             for timed in &mut faults[outage.first_fault..] {
-                timed.lasts = difference(outage.end, timed.at);
+                timed.lasts = outage.end.saturating_sub(timed.at);
             }
             return (outage.first_fault..faults.len()).collect();
         }
@@ -231,8 +235,4 @@ impl Failover<'_> {
 
 fn sample_span(stream: &mut ChaCha8Rng, min: Span, max: Span) -> Span {
     whole_millis(between(stream, min.as_micros(), max.as_micros()))
-}
-
-fn difference(later: Span, earlier: Span) -> Span {
-    Span::micros(later.as_micros() - earlier.as_micros())
 }

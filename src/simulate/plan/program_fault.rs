@@ -1,8 +1,4 @@
-//! The faults that only programs can have.
-//!
-//! [`Fault`] and the types that contain it are exhaustive, so they cannot grow. A [`ProgramFault`]
-//! is therefore stored as a slow link from a node to itself, which is otherwise invalid. Only this
-//! file knows that encoding: files and messages name the fault.
+//! The faults that only programs can have, and how files and messages name them.
 
 use std::fmt;
 use std::num::NonZeroU8;
@@ -44,34 +40,7 @@ fn deserialize_call<'de, D: Deserializer<'de>>(deserializer: D) -> Result<NonZer
         .map_err(|_| D::Error::custom("`call` must be a number from 1 to 255"))
 }
 
-const HOLD: u8 = b'h';
-const STALL: u8 = b's';
-
-impl From<ProgramFault> for Fault {
-    fn from(fault: ProgramFault) -> Fault {
-        let (node, tag, argument) = match fault {
-            ProgramFault::Hold { from, to } => (from, HOLD, to.0),
-            ProgramFault::Stall { node, call } => (node, STALL, call.get()),
-        };
-        Fault::SlowLink { from: node, to: node, times: u32::from_be_bytes([tag, 0, 0, argument]) }
-    }
-}
-
 impl Fault {
-    /// Returns the hold or stall that this value stands for, if any. Call it before you match on a
-    /// fault in the plan of a program.
-    pub fn program_fault(&self) -> Option<ProgramFault> {
-        let Fault::SlowLink { from, to, times } = *self else { return None };
-        match times.to_be_bytes() {
-            _ if from != to => None,
-            [HOLD, 0, 0, to] => Some(ProgramFault::Hold { from, to: NodeId(to) }),
-            [STALL, 0, 0, call] => {
-                Some(ProgramFault::Stall { node: from, call: NonZeroU8::new(call)? })
-            }
-            _ => None,
-        }
-    }
-
     /// Returns the partition or pause whose rules apply to a hold or stall.
     pub(crate) fn widened(&self) -> Option<Fault> {
         Some(match self.program_fault()? {
@@ -123,7 +92,10 @@ impl<'de> Visitor<'de> for AnyFault {
         let variant = EnumAccessDeserializer::new(Variant::<A> { name: &name, content });
         match name.as_str() {
             "hold" | "stall" => ProgramFault::deserialize(variant).map(Fault::from),
-            _ => Fault::deserialize(variant),
+            _ => match Fault::deserialize(variant)? {
+                fault if fault.program_fault().is_none() => Ok(fault),
+                _ => Err(A::Error::custom("a slow link needs two different nodes")),
+            },
         }
     }
 }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::Span;
 use crate::scenario::{FaultKinds, Violation};
+use crate::simulate::counts::Counts;
 use crate::simulate::run::measures::Measures;
 
 /// The result of a run.
@@ -41,6 +42,13 @@ pub struct Outcome {
     pub measures: Measures,
     /// A fingerprint of everything that happened, and when.
     pub digest: u64,
+}
+
+/// The result of a run, with what the released [`Outcome`] has no fields for.
+#[derive(PartialEq)]
+pub(in crate::simulate) struct RunResult {
+    pub(in crate::simulate) outcome: Outcome,
+    pub(in crate::simulate) counts: Counts,
 }
 
 /// Counts of steps, messages and faults.

@@ -13,7 +13,7 @@ use crate::simulate::plan::Plan;
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::pace::{Pace, Profile};
 use crate::simulate::plan::strategy::PlanStrategy;
-use crate::simulate::run::outcome::Outcome;
+use crate::simulate::run::outcome::RunResult;
 use crate::simulate::run::programs::FaultSource;
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::system::untyped::numbered_cluster::RecordLevel;
@@ -61,7 +61,7 @@ impl PreparedScenario<'_> {
         streams: (u64, u64),
         only: Option<&str>,
         may_end_early: bool,
-    ) -> (Plan, Outcome) {
+    ) -> (Plan, RunResult) {
         let RuntimeProfile { servers, paced_runs, dense_period, .. } = self.scenario.profile();
         let id = RunId::of(streams.1);
         let is_failover = strategy.has_failover_runs()
@@ -94,18 +94,18 @@ impl PreparedScenario<'_> {
         run.execute();
         let faults = run.faults.to_vec();
         let fault_phase = run.fault_phase;
-        let (mut outcome, recovery) = run.finish();
+        let (mut result, recovery) = run.finish();
         plan.faults = faults;
         plan.stormy = fault_phase;
         self.check_within_constraint(
-            &mut outcome,
+            &mut result.outcome,
             recovery,
             &plan,
             streams,
             only,
             RecordLevel::Nothing,
         );
-        (plan, outcome)
+        (plan, result)
     }
 }
 

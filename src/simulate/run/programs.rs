@@ -5,12 +5,14 @@ use rand::rand_core::Rng;
 use crate::protocol::pacing::{Pacing, ThreadStall};
 use crate::protocol::{Links, NodeId, Span};
 use crate::random::{Purpose, stream};
+use crate::scenario::text::intern;
+use crate::simulate::RunId;
+use crate::simulate::counts::{Counter, Counts};
 use crate::simulate::plan::Fault;
 use crate::simulate::plan::failover::Failover;
 use crate::simulate::plan::nemesis::Nemesis;
 use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::run::Run;
-use crate::simulate::{ProgramCounts, RunId};
 use crate::system::untyped::numbered_cluster::Cluster;
 
 /// Clients start with new random seeds after this many timed runs.
@@ -24,6 +26,8 @@ pub(super) struct Programs<'a> {
     holds: Vec<Hold>,
     /// The number of holds that have delayed data.
     held: u64,
+    /// Whether a failover run has run out of steps before its first outage was over.
+    is_cut_off: bool,
     /// Whether the run may end as soon as operations succeed after its faults.
     pub(super) may_end_early: bool,
     /// Alternates between timed runs, and between the paced runs that follow one.
@@ -59,6 +63,7 @@ impl Programs<'_> {
             backoff: Span::ZERO,
             holds: Vec::new(),
             held: 0,
+            is_cut_off: false,
             may_end_early: false,
             is_odd,
         }
@@ -123,8 +128,14 @@ impl Run<'_> {
         }
     }
 
-    pub(super) fn count_for_programs(&mut self) {
-        let Some(programs) = &self.programs else { return };
+    pub(super) fn count_for_programs(&mut self) -> Counts {
+        let mut counts = Counts::default();
+        for (name, is_reached) in self.cluster.declared_goals() {
+            let name = intern(&name);
+            counts.add(Counter::Declared(name), 1);
+            counts.add(Counter::Reached(name), is_reached.into());
+        }
+        let Some(programs) = &self.programs else { return counts };
         let has_passed = self.scenario.storm.progress.is_some() && !self.is_over();
         let is_short = self.progressed() && self.cluster.has_ended_early();
         let servers = self.scenario.profile().servers.unwrap_or_default();
@@ -134,14 +145,14 @@ impl Run<'_> {
         let partition = self.longest_fault(|fault| {
             fault.is_partition() && !fault.is_empty_partition(self.scenario.nodes)
         });
-        self.outcome.mark_counts(ProgramCounts {
-            longest_outage_micros: outage.as_micros(),
-            longest_partition_micros: partition.as_micros(),
-            holds: programs.held,
-            stalls: self.cluster.pacing().stalled,
-            full_runs: (has_passed && !is_short).into(),
-            shortened_runs: (has_passed && is_short).into(),
-        });
+        counts.add(Counter::LongestOutage, outage.as_micros());
+        counts.add(Counter::LongestPartition, partition.as_micros());
+        counts.add(Counter::Holds, programs.held);
+        counts.add(Counter::Stalls, self.cluster.pacing().stalled);
+        let runs = if is_short { Counter::ShortenedRuns } else { Counter::FullRuns };
+        counts.add(runs, has_passed.into());
+        counts.add(Counter::CutOffFailovers, programs.is_cut_off.into());
+        counts
     }
 
     /// Shows the step that `me` has taken to the nemesis, and schedules its faults. As in any paced
@@ -150,8 +161,10 @@ impl Run<'_> {
     pub(super) fn consult_nemesis(&mut self, me: NodeId) {
         let step = std::mem::take(&mut self.cluster.pacing().step);
         let at = Span::micros(self.now + 1);
-        let source = self.programs.as_mut().and_then(|programs| programs.source.as_mut());
-        let Some(source) = source.filter(|_| at < self.fault_phase) else { return };
+        let Some(programs) = &mut self.programs else { return };
+        let Some(source) = programs.source.as_mut().filter(|_| at < self.fault_phase) else {
+            return;
+        };
         let known = self.faults.len();
         let faults = self.faults.to_mut();
         let shortened = match source {
@@ -160,6 +173,7 @@ impl Run<'_> {
             FaultSource::Failover(failover)
                 if failover.is_over(at) || self.outcome.tally.steps > self.step_limit / 4 =>
             {
+                programs.is_cut_off = !failover.is_over(at) && !failover.has_finished_outage();
                 return self.end_fault_phase(at);
             }
             FaultSource::Failover(failover) => failover.after_step(me, at, &step, faults),

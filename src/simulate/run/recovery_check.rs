@@ -67,7 +67,8 @@ impl PreparedScenario<'_> {
         let mut run = Run::new(self.scenario, &mut *cluster, plan, streams, only);
         run.ends_if_undecided = true;
         run.execute();
-        let invariant = self.scenario.find_invariant(&run.finish().0.violation?.invariant)?;
+        let invariant =
+            self.scenario.find_invariant(&run.finish().0.outcome.violation?.invariant)?;
         invariant.recovery_rules()?;
         let trace = cluster.journal().steps;
         let (state, _) = SearchState::after_trace(self.scenario, &trace);

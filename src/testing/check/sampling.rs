@@ -95,7 +95,7 @@ impl Sampling {
                 let first = series.next_run % RUNS_PER_SEED;
                 let campaign = Campaign { first, ..Campaign::new(RUNS_PER_SEED - first, seed) };
                 let simulated =
-                    simulate(&series.scenario, &campaign, Sampler::Both, &|_| false, &mut turn)?;
+                    simulate(&series.scenario, &campaign, Sampler::Both, &[], &mut turn)?;
                 // The next turn repeats an interrupted run, unless that took all of this one.
                 series.next_run += simulated.runs.max(u64::from(count == 0));
                 series.has_runs |= simulated.runs > 0;

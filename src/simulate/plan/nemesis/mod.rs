@@ -289,7 +289,7 @@ fn end_replaced(action: Action, at: Span, faults: &mut [TimedFault]) -> Vec<usiz
             _ => continue,
         };
         if timed.at < at && end < timed.at + timed.lasts {
-            timed.lasts = Span::micros(end.as_micros() - timed.at.as_micros());
+            timed.lasts = end.saturating_sub(timed.at);
             indices.push(index);
         }
     }
