@@ -56,6 +56,8 @@ pub(crate) struct Transport {
     owed: BTreeSet<Connection>,
     /// The `TCP_USER_TIMEOUT` of each connection that has one, in microseconds.
     pub user_timeouts: Vec<(Connection, u64)>,
+    /// The connections that the process is still trying to open.
+    pub connecting: Vec<Connection>,
     /// The packets to send.
     pub outgoing: Vec<(NodeId, Body)>,
 }
@@ -211,6 +213,15 @@ impl Transport {
         }
     }
 
+    /// Gives up the unanswered connections whose sockets are closed. A late answer gets a reset.
+    pub fn abandon_connects(&mut self) {
+        self.unacknowledged.retain(|Unacknowledged { connection, .. }| {
+            let end = self.endpoints.get_mut(connection).expect("a segment has an endpoint");
+            end.is_reset |= end.server.is_none() && !self.connecting.contains(connection);
+            !end.is_reset
+        });
+    }
+
     /// Returns the connections whose user timeout has expired, if ticks have this `period`.
     pub fn take_expired(&mut self, period: Span) -> Vec<Connection> {
         let expired = self.user_timeouts.extract_if(.., |(connection, timeout)| {
@@ -226,6 +237,7 @@ impl Transport {
 
     /// Closes all established connections, as the kernel does when a process ends.
     pub fn close_all(&mut self, resets: &[Connection]) {
+        self.connecting.clear();
         let established = self.endpoints.iter().filter(|(_, end)| end.server.is_some());
         let last = established.filter_map(|(connection, end)| {
             if resets.contains(connection) {
@@ -293,6 +305,23 @@ mod tests {
     const SERVER: NodeId = NodeId(1);
     const CONNECTION: Connection =
         Connection { client: CLIENT, incarnation: 0, number: 1, port: 7, is_ipv6: false };
+
+    #[test]
+    fn a_syn_is_retransmitted_only_while_its_socket_is_open() {
+        for (connecting, syns) in [(vec![CONNECTION], 3), (vec![], 1)] {
+            let mut client = Transport { connecting, ..Transport::new(true) };
+            client.send(SERVER, CONNECTION, Segment::Connect { from_port: 1 });
+            for _ in 0..8 {
+                client.abandon_connects();
+                client.tick();
+            }
+            assert_eq!(client.outgoing.drain(..).len(), syns);
+            let syn_ack = Tcp::Segment(0, Segment::Accept);
+            client.receive(0, (SERVER, CONNECTION, Some(0)), syn_ack, Model::V4);
+            let resets = matches!(client.outgoing[..], [(_, Body::Tcp { tcp: Tcp::Reset, .. })]);
+            assert_eq!(resets, syns == 1);
+        }
+    }
 
     #[test]
     fn a_client_connects_although_a_power_failure_separates_buffer_sizes_from_their_syn_ack() {

@@ -327,6 +327,11 @@ impl Model {
         self >= Model::V4
     }
 
+    /// Returns whether a SYN is no longer retransmitted once its socket is closed.
+    pub fn abandons_connects(self) -> bool {
+        self >= Model::V4
+    }
+
     /// Returns whether a simulation has failover runs, and more time to recover after long faults.
     pub fn has_long_faults(self) -> bool {
         self >= Model::V4

@@ -227,6 +227,8 @@ pub(crate) struct Reply {
     pub stalled: Option<(String, u64)>,
     /// The commands of the node, and the paths of the real files that they have opened in this step.
     pub reads: Option<(Vec<registry::Id>, Vec<String>)>,
+    /// The connections whose `connect` is in progress.
+    pub connecting: Vec<Connection>,
     pub probe: Option<Probe>,
     /// Whether the program is known to flush its file for events, if it uses that.
     pub flushes_events: Option<bool>,

@@ -282,6 +282,7 @@ impl Kernel {
             deadline,
             wakeups: self.wakeups,
             resets,
+            connecting: self.connecting(),
             user_timeouts: self.user_timeouts(),
             survived: std::mem::take(&mut self.refusals.survived),
             failed_write,

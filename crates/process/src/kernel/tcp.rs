@@ -514,6 +514,16 @@ impl Kernel {
         }
     }
 
+    pub(super) fn connecting(&self) -> Vec<Connection> {
+        let connections = self.sockets().filter_map(|(_, socket)| match &socket.state {
+            State::Stream(stream) if stream.phase == Phase::Connecting => {
+                Some(stream.end.connection)
+            }
+            _ => None,
+        });
+        connections.collect()
+    }
+
     /// Returns the connections to other nodes that `close_socket` would reset.
     pub(super) fn resets_on_exit(&self) -> Vec<Connection> {
         let resets = self.sockets().filter_map(|(_, socket)| {

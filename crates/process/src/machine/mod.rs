@@ -470,6 +470,9 @@ impl Machine {
 
     pub(crate) fn tick(&mut self, context: &mut Context<'_>) {
         self.is_ticking = false;
+        if context.settings.model.abandons_connects() {
+            self.transport.abandon_connects();
+        }
         self.transport.tick();
         let expired = self.transport.take_expired(TCP_TICK);
         if !expired.is_empty() {
@@ -526,6 +529,7 @@ impl Machine {
             (self.failure, self.has_failed) = (Some(failure), true);
         }
         self.resets = reply.resets;
+        self.transport.connecting = reply.connecting;
         self.transport.user_timeouts = reply.user_timeouts;
         if !reply.survived.is_empty() {
             Arc::make_mut(&mut self.survived).extend(reply.survived);
