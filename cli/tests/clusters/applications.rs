@@ -132,6 +132,16 @@ fn a_buffered_assertion_arrives_or_is_missed() {
     assert_eq!(project.run(exit::VIOLATED)["invariant"], "assertions");
     project.edit("cluster.toml", "SERVER_BUG", "OWN_BUFFER");
     assert_eq!(project.run(exit::VACUOUS)["missing"], json!(["flushed assertions of n1"]));
+    // Only the first line of an SDK promises that later lines are flushed too.
+    project.edit(
+        "cluster.toml",
+        "env.OWN_BUFFER",
+        "env.HEADER = 'antithesis_setup'\nenv.OWN_BUFFER",
+    );
+    project.run(exit::VACUOUS);
+    project.edit("cluster.toml", "antithesis_setup", "antithesis_sdk");
+    project.edit("cluster.toml", &line.to_string(), "");
+    project.run(exit::HOLDS);
 }
 
 #[test]

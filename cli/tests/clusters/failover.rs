@@ -53,6 +53,12 @@ fn a_slow_failover_is_tested_unless_the_file_asks_for_short_faults() {
 }
 
 #[test]
+fn a_pass_says_if_its_faults_allow_no_failover_runs() {
+    let report = project("kinds = ['slow']", &[]).expect(exit::HOLDS, RUN);
+    assert!(report["untested"].to_string().contains("no failover runs"), "{report}");
+}
+
+#[test]
 fn a_long_duration_stretches_faults_up_to_a_third_of_it() {
     let cluster = Cluster::load(&project("duration = '5m'", &[]).path("cluster.toml")).unwrap();
     for plans in [Plans::Drawn, Plans::Preset(Preset::Jepsen)] {

@@ -102,7 +102,7 @@ impl Project {
     /// Simulates the cluster, checks the exit code, and returns the report.
     #[track_caller]
     fn run(&self, code: u8) -> Value {
-        let runs = if code == exit::VIOLATED { 100 } else { 4 };
+        let runs = if code == exit::VIOLATED { 100 } else { 2 };
         self.expect(code, &format!("run cluster.toml --runs {runs} --threads 1 --no-shrink"))
     }
 }

@@ -29,6 +29,7 @@ static void serve(int udp) {
     if (getenv("UNFLUSHED")) {
         FILE *file = fopen(getenv("ANTITHESIS_SDK_LOCAL_OUTPUT"), "w");
         if (getenv("OWN_BUFFER")) setvbuf(file, malloc(BUFSIZ), _IOFBF, BUFSIZ);
+        if (getenv("HEADER")) fprintf(file, "{\"%s\": {}}\n", getenv("HEADER")), fflush(file);
         fprintf(file, "%s\n", getenv("UNFLUSHED"));
     }
     if (getenv("RANDOM_DEVICE")) die("%u\n", hardware_random());

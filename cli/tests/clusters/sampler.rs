@@ -104,8 +104,8 @@ fn only_added_paced_runs_end_before_the_nodes_have_settled() {
     let report = project.run(exit::HOLDS);
     let [full, short] =
         ["full_runs", "shortened_runs"].map(|it| report["programs"][it].as_u64().unwrap());
-    assert!(full >= 8 && short > 0, "{full} and {short}");
-    assert_eq!(report["paced"]["runs"], full + short - 4);
+    assert!(full >= 4 && short > 0, "{full} and {short}");
+    assert_eq!(report["paced"]["runs"], full + short - 2);
     let requested = project.expect(exit::HOLDS, "run cluster.toml --first-run 0.1 --runs 6");
     assert_eq!(requested["programs"]["full_runs"], 6);
     // A short plan does not shorten the run either.

@@ -19,6 +19,8 @@ pub(crate) const ENVIRONMENT: [(&str, &str); 2] =
     [("ANTITHESIS_SDK_LOCAL_OUTPUT", PATH), ("ANTITHESIS_OUTPUT_DIR", "/tmp")];
 /// How an SDK announces that file on stdout.
 pub(crate) const BANNER: &[u8] = b"Assertion output will be sent to";
+/// The key of the first line that an SDK writes to it.
+pub(crate) const GREETING: &str = "antithesis_sdk";
 
 const KEY: &str = "antithesis_assert";
 const EXAMPLE: &str =

@@ -169,7 +169,8 @@ impl Program for Nodes {
         let mut streams = Streams::new()
             .healthcheck(node.lifecycle.healthcheck.clone().filter(|_| task == Task::Main))
             .failure(|failure| Event::Failed(failure.to_string()))
-            .file(assertion::PATH, &assertion::ENVIRONMENT, move |bytes| assertions.read(bytes));
+            .file(assertion::PATH, &assertion::ENVIRONMENT, move |bytes| assertions.read(bytes))
+            .file_greeting(assertion::GREETING);
         if node.role == Role::Client && task == Task::Main {
             let may_log = !self.checks.checks_answers();
             let mut client = Client { name: node.name.clone(), may_log, pending: BTreeMap::new() };

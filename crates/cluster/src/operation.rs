@@ -180,6 +180,11 @@ impl Operation {
         self.kind == Type::Fail && self.accesses() == [Access::Read, Access::Update]
     }
 
+    /// Returns whether it shows that its kind of operation works.
+    pub(crate) fn works(&self) -> bool {
+        self.kind == Type::Ok || self.is_refused_condition()
+    }
+
     /// Returns whether a line was meant as an operation, even if it is not a valid one.
     pub(crate) fn is_intended(line: &[u8]) -> bool {
         let text = String::from_utf8_lossy(line);

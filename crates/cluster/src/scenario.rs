@@ -58,10 +58,19 @@ pub(crate) fn build(name: &str, mut nodes: Nodes, file: &ClusterFile) -> Scenari
     let mut scenario =
         with_checks(with_fault_goals(with_faults(scenario, policy)), checks, knows_crashes);
     if longest_fault.is_some() && !file.faults.kinds.is_empty() {
-        let note = |_: &[u64]| {
+        let mut goal = scenario.goals[0].clone().with_note(|_| {
             Some("each run adds twice its longest fault to the time for progress".into())
-        };
-        scenario.goals[0] = scenario.goals[0].clone().with_note(note);
+        });
+        let FaultKinds { partitions, pauses, crashes, power, .. } = scenario.simulated_faults();
+        if !(partitions || pauses || crashes || power) {
+            goal = goal.with_note(|_| {
+                Some(
+                    "no failover runs: they need `partition`, `pause`, `kill` or `power-failure`"
+                        .into(),
+                )
+            });
+        }
+        scenario.goals[0] = goal;
     }
     scenario
 }

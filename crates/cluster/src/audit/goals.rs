@@ -1,8 +1,12 @@
 //! What some run must show, or else the verdict is vacuous.
 
+use std::collections::BTreeMap;
+
 use splitbrain::Goal;
 use splitbrain::engine::Required::{self, Always, For, WithCrashes, WithFaults};
+use splitbrain::engine::escape_controls;
 
+use super::activity::Host;
 use super::{Audit, Phase};
 use crate::file::{FaultKind, Progress};
 use crate::nodes::{Nodes, Role};
@@ -73,26 +77,53 @@ pub(crate) fn goals(cluster: &Nodes) -> Vec<Goal<Cluster>> {
 
 impl Audit {
     pub(super) fn reaches(&self, goal: &str) -> bool {
-        let Audit { cluster, coverage, recovery, declared, .. } = self;
+        let Audit { cluster, activity, coverage, recovery, .. } = self;
         // With checks of the user's own, a reply can stand for an operation.
-        let accepts_replies = !cluster.checks.checks_answers()
-            && (self.history.is_some() || !declared.asserting.is_empty());
-        let is_heard = |client| {
-            recovery.was_heard(client, accepts_replies) || declared.asserting.contains(&client)
-        };
+        let has_own_checks =
+            self.history.is_some() || activity.hosts.iter().any(|it| it.has_asserted);
+        let accepts_replies = has_own_checks && !cluster.checks.checks_answers();
+        let has_reply = |host: &Host| accepts_replies && host.answered.is_some();
         // A run that goes straight to its final check cannot show that clients would have given up.
         let skips_progress = self.history.is_some() && self.is_shortened && !self.has_recovered;
         match goal {
-            SUCCESSFUL_OPERATION => recovery.has_served(accepts_replies),
-            SERVER_REACHED => recovery.was_server_reached,
-            CLIENT_REMAINS => recovery.has_running_client(),
-            WORK_REMAINS => !recovery.keeps_refusing(),
+            SUCCESSFUL_OPERATION if activity.has_operations() => activity.has_succeeded,
+            SUCCESSFUL_OPERATION => activity.hosts.iter().any(has_reply),
+            SERVER_REACHED => activity.was_server_reached,
+            CLIENT_REMAINS => self.client_remains,
+            WORK_REMAINS => !recovery.keeps_refusing(activity),
             CHECKED_ANSWER => coverage.has_read_update,
             FINAL_CHECK_RUNS => self.phase == Phase::Finished,
             _ if skips_progress && FAULT_TIMING.as_flattened().contains(&goal) => false,
             _ if FAULT_TIMING.iter().any(|[name, _]| *name == goal) => coverage.tested().fault,
             _ if FAULT_TIMING.iter().any(|[_, name]| *name == goal) => coverage.tested().crash,
-            _ => cluster.nodes.iter().position(|it| heard(&it.name) == goal).is_some_and(is_heard),
+            _ => cluster.nodes.iter().zip(&activity.hosts).any(|(node, it)| {
+                heard(&node.name) == goal
+                    && (it.heard.is_some() || it.has_asserted || has_reply(it))
+            }),
         }
+    }
+
+    /// Returns the goals that the programs have brought up, and whether this run has reached each.
+    pub(super) fn declared(&self) -> Vec<(String, bool)> {
+        let (Audit { cluster, activity, .. }, mut goals) = (self, BTreeMap::new());
+        let mut add = |name: String, is_reached| goals.insert(escape_controls(&name), is_reached);
+        for name in &cluster.checks.required_assertions {
+            add(format!("assertion `{name}`"), false);
+        }
+        for (name, variants) in &activity.assertions {
+            add(format!("assertion `{name}`"), variants.values().any(|holds| *holds));
+            for (variant, holds) in variants.iter().filter(|_| variants.len() > 1) {
+                add(format!("assertion `{name}` ({variant})"), *holds);
+            }
+        }
+        for (f, works) in &activity.kinds {
+            add(format!("successful `{f}`"), *works);
+        }
+        for (node, host) in cluster.nodes.iter().zip(&activity.hosts) {
+            if let Some(flushes) = host.status.flushes_assertions {
+                add(format!("flushed assertions of {}", node.name), flushes);
+            }
+        }
+        goals.into_iter().collect()
     }
 }

@@ -1,11 +1,11 @@
 //! The rules for a verdict, as `docs/clusters.md` states them. An [`Audit`] is a pure function of the
 //! plain [`Step`]s of one run: it decides when each phase ends, whether the cluster has recovered
-//! (`progress` and `health`), and what the run has tested (`goals`, `coverage` and `declared`).
+//! (`progress` and `crash_loops`), and what the run has tested (`goals` and `coverage`).
 
+mod activity;
 mod coverage;
-mod declared;
+mod crash_loops;
 mod goals;
-mod health;
 mod keys;
 mod progress;
 mod refusals;
@@ -14,21 +14,21 @@ mod step;
 use splitbrain::engine::RunAudit;
 use splitbrain::{NodeId, Span};
 use splitbrain_process::executable::{CrashSignature, Failure};
-use splitbrain_process::supervision::Control;
+use splitbrain_process::supervision::{Control, Health};
 
+use self::activity::{Activity, Host};
 use self::coverage::Coverage;
-use self::declared::Declared;
+use self::crash_loops::{LOOP_LENGTH, Restarts};
 pub(crate) use self::goals::{FAULT_TIMING, goals};
-use self::health::Hosts;
-use self::progress::{Recovery, Settling};
+use self::progress::Recovery;
 use self::step::{Process, Step};
 use crate::file::{FaultKind, Progress};
-use crate::nodes::{Nodes, Role};
+use crate::nodes::{Node, Nodes, Role};
 use crate::operation::{Operation, history_file};
 use crate::scenario::{Cluster, operation};
 
 /// How often a run gets its timeout again, because slow failures take long to become significant.
-const MAX_EXTENSIONS: u32 = 8;
+const MAX_EXTENSIONS: usize = 8;
 
 /// What a run waits for once its faults have stopped.
 #[derive(Clone, Copy, PartialEq)]
@@ -52,7 +52,7 @@ enum Cause {
     Unhealthy,
     CrashLoop((Option<Failure>, CrashSignature)),
     FinalCheck,
-    /// The clients cannot show whether it has.
+    /// The run does not show whether it has.
     Undecided,
 }
 
@@ -63,14 +63,16 @@ struct Audit {
     phase: Phase,
     /// When the hosts last got inputs, and how often those only gave the run more time.
     last_inputs: Span,
-    extensions: u32,
+    extensions: usize,
     coverage: Coverage,
-    declared: Declared,
-    hosts: Hosts,
+    activity: Activity,
+    restarts: Vec<Restarts>,
     recovery: Recovery,
     /// Ends a run that need not wait for the nodes to settle. It never reports a violation.
     early_recovery: Option<Recovery>,
     has_recovered: bool,
+    /// Whether a client ran until the end of the first phase.
+    client_remains: bool,
     /// Whether progress has not had its full time.
     is_shortened: bool,
     /// The operations so far, if there is a final check.
@@ -91,17 +93,19 @@ impl Audit {
         // No later phase may be skipped, and `SIGTERM` does not stop with the faults of the plan.
         let may_end_early = cluster.nodes.iter().all(|node| node.role != Role::Tester)
             && !cluster.faults.kinds.contains(&FaultKind::Sigterm);
+        let hosts = vec![Host::default(); cluster.nodes.len()];
         Audit {
             checks_health,
             phase: Phase::Progress,
             last_inputs: Span::ZERO,
             extensions: 0,
-            coverage: Coverage::new(&cluster),
-            declared: Declared::default(),
-            hosts: Hosts::new(&cluster),
-            recovery: Recovery::new(&cluster, Settling::Full),
-            early_recovery: may_end_early.then(|| Recovery::new(&cluster, Settling::None)),
+            coverage: Coverage::default(),
+            activity: Activity { hosts, ..Activity::default() },
+            restarts: cluster.nodes.iter().map(|_| Restarts::default()).collect(),
+            recovery: Recovery::default(),
+            early_recovery: may_end_early.then(Recovery::default),
             has_recovered: false,
+            client_remains: false,
             is_shortened: false,
             history: cluster.final_host().map(|_| Vec::new()),
             cluster,
@@ -111,61 +115,85 @@ impl Audit {
     /// Records a step, and returns whether the run has passed.
     fn record(&mut self, step: &Step<'_>) -> bool {
         let (cluster, final_host) = (&self.cluster, self.cluster.final_host());
-        self.declared.record(cluster, step);
-        self.coverage.record(cluster, step);
-        self.hosts.record(cluster, step, self.phase == Phase::Progress || final_host.is_none());
+        self.activity.record(cluster, step);
+        self.coverage.record(cluster, &self.activity, step);
+        crash_loops::record_answers(&mut self.restarts, cluster, &self.activity, step);
+        let has_exited = self.activity.hosts[step.host].has_exited;
+        let has_clients = self.phase == Phase::Progress || final_host.is_none();
+        self.restarts[step.host].record(cluster, step, has_exited, has_clients);
         if let Some(history) = &mut self.history {
             history.extend(step.events.iter().filter_map(operation).cloned());
         }
         if self.phase == Phase::Progress {
-            let is_drained = self.coverage.is_drained();
-            self.has_recovered |= self.recovery.record(step) && is_drained;
-            // When no client is left to observe progress, the final check does.
-            self.has_recovered |=
-                cluster.checks.progress.is_none() && self.hosts.have_clients_ended(cluster);
-            self.is_shortened = match self.early_recovery.as_mut().filter(|_| step.may_end_early) {
-                Some(early) => {
-                    let has_recovered = early.record(step) && early.is_every_host_running();
-                    has_recovered && is_drained && !self.has_recovered
-                }
-                // Later operations could repair what the final check would find.
-                None => {
-                    cluster.checks.progress.is_none()
-                        && step.is_odd_run
-                        && self.coverage.are_servers_back()
-                }
-            };
+            self.record_progress(step);
         } else if final_host == Some(NodeId::at(step.host)) && step.status.process == Process::Ended
         {
             self.phase = Phase::Finished;
-            self.coverage.record_check();
+            self.coverage.record_check(self.activity.now);
         }
         let is_complete = match self.phase {
             _ if final_host.is_some() => self.phase == Phase::Finished,
             Phase::Progress if !self.has_progressed() => false,
-            _ => self.hosts.are_healthy(&self.cluster),
+            _ => self.unhealthy().next().is_none(),
         };
-        is_complete && !self.hosts.may_be_looping(step.now)
+        is_complete && !self.may_be_looping()
+    }
+
+    fn record_progress(&mut self, step: &Step<'_>) {
+        let Audit { cluster, activity, coverage, recovery, .. } = self;
+        self.client_remains = activity.running_clients(cluster).next().is_some();
+        // Counting from an early end of the faults would hide bugs that take a while to appear. A
+        // written plan may also outlast `duration`.
+        let settled = step.healed.map(|healed| healed + cluster.checks.settle.0);
+        recovery.settled = settled.map(|settled| settled.max(cluster.settled()));
+        self.has_recovered |= recovery.record(cluster, activity, step) && coverage.backlog == 0;
+        // When no client is left to observe progress, the final check does.
+        let is_optional = cluster.checks.progress.is_none();
+        self.has_recovered |= is_optional && activity.have_clients_ended(cluster);
+        if let Some(early) = self.early_recovery.as_mut().filter(|_| step.may_end_early) {
+            early.settled = step.healed;
+            let has_recovered = early.record(cluster, activity, step) && coverage.backlog == 0;
+            let all_run = (0..cluster.nodes.len()).all(|host| activity.is_running(host));
+            self.is_shortened = has_recovered && all_run && !self.has_recovered;
+        } else if is_optional && step.is_odd {
+            // Later operations could repair what the final check would find.
+            self.is_shortened = coverage.asked.iter().all(|id| activity.hosts[*id].crash.is_none());
+        }
+    }
+
+    fn unhealthy(&self) -> impl Iterator<Item = (&Node, &Host)> {
+        self.activity.remaining(&self.cluster).filter(|(node, host)| {
+            node.lifecycle.healthcheck.is_some() && host.status.health != Health::Healthy
+        })
+    }
+
+    fn may_be_looping(&self) -> bool {
+        self.restarts.iter().any(|host| host.may_be_looping(self.activity.now.time))
+    }
+
+    /// Describes what was recently tried and keeps failing, but too slowly for a verdict.
+    fn suspect(&self, chance: f64) -> Option<String> {
+        let asked = self.activity.now.time.saturating_sub(self.cluster.checks.recovery.0 / 2);
+        let is_open = self.phase == Phase::Progress && !self.has_recovered;
+        self.recovery.find_failing(asked, chance).filter(|_| is_open)
     }
 
     fn has_progressed(&self) -> bool {
         let is_skipped = self.cluster.checks.progress == Some(Progress::Final)
             || self.is_shortened && self.history.is_some();
-        let awaits_work = self.checks_health && self.hosts.await_work();
+        let awaits_work = self.checks_health && self.restarts.iter().any(|host| host.owes_work);
         is_skipped || (self.has_recovered || self.is_shortened) && !awaits_work
     }
 
     /// Starts the phases that are due after the faults. Any input restarts the time limit.
     fn advance(&mut self, now: Span, backoff: Span, is_time_up: bool) -> Vec<(NodeId, Control)> {
-        self.recovery.now = now;
+        self.activity.now.time = now;
         // A phase also ends if nothing is wrong when its time is up.
         let is_over = is_time_up && now > self.last_inputs && self.violation().is_none();
         let (final_host, mut inputs) = (self.cluster.final_host(), Vec::new());
         let is_in_doubt = || {
-            self.extensions < health::LOOP_LENGTH && self.hosts.may_be_looping(now)
-                || self.phase == Phase::Progress
-                    && !self.has_recovered
-                    && self.recovery.has_suspect()
+            self.extensions < LOOP_LENGTH && self.may_be_looping()
+                || self.suspect(keys::SUSPECT).is_some()
         };
         if is_over && self.checks_health && self.extensions < MAX_EXTENSIONS && is_in_doubt() {
             self.extensions += 1;
@@ -182,7 +210,7 @@ impl Audit {
             }
         }
         if let (Phase::Health, Some(host), Some(history)) = (self.phase, final_host, &self.history)
-            && (is_over && inputs.is_empty() || self.hosts.are_healthy(&self.cluster))
+            && (is_over && inputs.is_empty() || self.unhealthy().next().is_none())
         {
             let (delay, text) = (self.cluster.time_to_settle().max(backoff), history_file(history));
             inputs.push((host, Control::Start { delay, file: "history.jsonl".into(), text }));
@@ -197,14 +225,34 @@ impl Audit {
 
     /// Returns what is wrong when the time of the current phase is up.
     fn violation(&self) -> Option<Stall> {
-        let text =
-            "the final check does not finish; if it needs more time, raise `recovery` in [checks]";
-        self.hosts.crash_loop(self.recovery.now).or_else(|| match self.phase {
-            Phase::Progress if !self.has_recovered => self.recovery.stall(),
-            Phase::Health => self.hosts.unhealthy(&self.cluster),
-            Phase::FinalCheck => Some((Cause::FinalCheck, text.to_string())),
+        let loops = self.restarts.iter().filter_map(|it| it.crash_loop(self.activity.now.time));
+        let suspect = self.suspect(keys::UNLIKELY).filter(|_| self.extensions == MAX_EXTENSIONS);
+        let advice = "; that is too few attempts to tell, so raise `recovery` in [checks]";
+        let suspect = suspect.map(|text| (Cause::Undecided, text + advice));
+        let stalls = loops.chain(self.stall_of_phase()).chain(suspect);
+        stalls.min_by_key(|(cause, _)| *cause == Cause::Undecided)
+    }
+
+    fn stall_of_phase(&self) -> Option<Stall> {
+        match self.phase {
+            Phase::Progress if !self.has_recovered => {
+                self.recovery.stall(&self.cluster, &self.activity)
+            }
+            Phase::Health => {
+                let (Node { name, .. }, host) = self.unhealthy().find(|(_, it)| !it.was_healthy)?;
+                let mut text =
+                    format!("{name} does not become healthy, although faults have stopped");
+                if let Health::Pending(Some(probe)) = &host.status.health {
+                    text += &format!("; its last healthcheck {probe}");
+                }
+                Some((Cause::Unhealthy, text))
+            }
+            Phase::FinalCheck => {
+                let advice = "if it needs more time, raise `recovery` in [checks]";
+                Some((Cause::FinalCheck, format!("the final check does not finish; {advice}")))
+            }
             Phase::Progress | Phase::Finished => None,
-        })
+        }
     }
 }
 

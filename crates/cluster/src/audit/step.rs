@@ -8,8 +8,9 @@ use splitbrain_process::supervision::{Control, Health};
 use splitbrain_process::{Output, Timer};
 
 use super::{Audit, Cause};
-use crate::nodes::Event;
-use crate::scenario::Cluster;
+use crate::assertion::Assertion;
+use crate::nodes::{Event, Nodes};
+use crate::scenario::{Cluster, assertion};
 
 /// What one host has done at one time. Hosts are indices.
 pub(super) struct Step<'a> {
@@ -18,12 +19,24 @@ pub(super) struct Step<'a> {
     pub healed: Option<Span>,
     pub faults: u64,
     pub may_end_early: bool,
-    pub is_odd_run: bool,
+    pub is_odd: bool,
     pub host: usize,
     pub status: Status,
     pub events: &'a [Output<Event>],
     /// The receiver and the data of each packet. One without data opens or accepts a connection.
     pub sends: Vec<(usize, &'a [u8])>,
+}
+
+impl Step<'_> {
+    /// Returns the clients to which it sends data.
+    pub fn answers(&self, cluster: &Nodes) -> impl Iterator<Item = usize> {
+        let receivers = self.sends.iter().filter(|(_, data)| !data.is_empty()).map(|(to, _)| *to);
+        receivers.filter(|to| cluster.is_client(*to))
+    }
+
+    pub fn assertions(&self) -> impl Iterator<Item = &Assertion> {
+        self.events.iter().filter_map(assertion)
+    }
 }
 
 /// A host after a step.
@@ -71,13 +84,13 @@ impl RunAudit<Cluster> for Audit {
             !it.payload().is_empty() || if is_client { it.is_connect() } else { it.is_accept() }
         });
         let sends = sends.map(|(to, packet)| (to.index(), packet.payload())).collect();
-        let RunStatus { now, healed, faults, may_end_early, is_odd: is_odd_run, .. } = step.run;
+        let RunStatus { now, healed, faults, may_end_early, is_odd, .. } = step.run;
         self.record(&Step {
             now,
             healed,
             faults,
             may_end_early,
-            is_odd_run,
+            is_odd,
             host,
             status,
             events,
@@ -120,6 +133,6 @@ impl RunAudit<Cluster> for Audit {
     }
 
     fn declared_goals(&self) -> Vec<(String, bool)> {
-        self.declared.goals(&self.cluster)
+        self.declared()
     }
 }

@@ -2,7 +2,6 @@
 //! The table for commands is in `command.rs`.
 
 use splitbrain_process::Output;
-use splitbrain_process::supervision::Health;
 
 use self::Outcome::{Holds, Loops, Misses, Stalls};
 use super::step::Status;
@@ -38,7 +37,7 @@ const NEVER: u64 = u64::MAX;
 
 #[derive(Clone, Copy, Debug)]
 struct Script {
-    is_odd_run: bool,
+    is_odd: bool,
     /// When both nodes are killed.
     crash: u64,
     /// The client's operation at a time, and when it exits.
@@ -56,7 +55,7 @@ struct Script {
 }
 
 const GOOD: Script = Script {
-    is_odd_run: false,
+    is_odd: false,
     crash: 20,
     tries: |time| if time.is_multiple_of(2) { "add" } else { "read" },
     client_exit: NEVER,
@@ -115,7 +114,7 @@ impl Run {
             healed: (self.time >= HEALED).then_some(Span::millis(100 * HEALED)),
             faults: (self.time >= self.script.crash).into(),
             may_end_early: false,
-            is_odd_run: self.script.is_odd_run,
+            is_odd: self.script.is_odd,
             host,
             status: self.hosts[host].clone(),
             events: &Vec::from_iter(events.into_iter().map(Output::Event)),
@@ -234,7 +233,7 @@ fn a_fault_must_come_between_work_and_a_check() {
         ..GOOD
     };
     expect(&[ASSERTIONS, FINAL], &[(only_login, Misses("after-crash"))]);
-    let only_reads = Script { serves: |f, _| f == "read", is_odd_run: true, ..GOOD };
+    let only_reads = Script { serves: |f, _| f == "read", is_odd: true, ..GOOD };
     expect(&[FINAL], &[(only_reads, Misses("successful `add`"))]);
 }
 
@@ -243,9 +242,8 @@ fn each_node_must_become_healthy_before_the_final_check() {
     let slow = Script { healthy_from: 90, ..GOOD };
     let table = [(slow, Holds), (Script { healthy_from: NEVER, ..GOOD }, Stalls(Cause::Unhealthy))];
     expect(&[HISTORY, ASSERTIONS, FINAL], &table);
-    assert_eq!(Run::new(FINAL, Script { is_odd_run: true, ..slow }).checked, Some(90));
-    let replays_log =
-        Script { serves: |_, time| !(20..80).contains(&time), is_odd_run: true, ..GOOD };
+    assert_eq!(Run::new(FINAL, Script { is_odd: true, ..slow }).checked, Some(90));
+    let replays_log = Script { serves: |_, time| !(20..80).contains(&time), is_odd: true, ..GOOD };
     assert_eq!(Run::new(FINAL, replays_log).stopped, Some(80));
 }
 
@@ -260,6 +258,15 @@ fn a_rare_operation_that_keeps_failing_gets_time_for_a_verdict() {
         (
             Script { tries, serves: |f, time| f != "order" || !(20..140).contains(&time), ..GOOD },
             Holds,
+        ),
+        // Other updates fail so often that all extensions leave a doubt.
+        (
+            Script {
+                tries,
+                serves: |f, time| time < 20 || f != "order" && (time < 140 || time % 10 < 4),
+                ..GOOD
+            },
+            Stalls(Cause::Undecided),
         ),
     ];
     expect(&[ASSERTIONS, FINAL], &table);
@@ -284,9 +291,12 @@ fn restarts_without_work_are_a_crash_loop() {
             },
             Loops,
         ),
+        // Its messages may be work, or heartbeats with a timestamp.
+        (worker((15, 1), |time| Some((WEB, time))), Stalls(Cause::Undecided)),
+        (worker((15, 1), |time| Some((WEB, time.min(50)))), Loops),
         // It recycles itself.
         (worker((5, 0), |_| Some((WEB, 0))), Holds),
-        (worker((30, 1), |time| Some((WEB, time))), Holds),
+        (worker((30, 0), |time| Some((WEB, time))), Holds),
         (worker((5, 1), |_| Some((CLIENT, 0))), Holds),
         // It fails only until another node is back.
         (worker((5, 1), |time| (time > 80).then_some((CLIENT, 0))), Holds),
@@ -306,12 +316,12 @@ fn adding_a_check_removes_none() {
     expect(&[&format!("{FINAL}\nchecks.progress = 'final'")], &[(wedged, Holds)]);
     let table = [
         (Script { client_exit: 35, ..GOOD }, Holds),
-        (Script { is_odd_run: true, ..read_only }, Misses("after-crash")),
+        (Script { is_odd: true, ..read_only }, Misses("after-crash")),
         (Script { client_exit: 35, ..read_only }, Misses("after-crash")),
     ];
     expect(&[FINAL], &table);
     // Nor may progress hide from the final check what the faults have left.
-    assert_eq!(Run::new(FINAL, Script { is_odd_run: true, ..GOOD }).stopped, Some(HEALED));
+    assert_eq!(Run::new(FINAL, Script { is_odd: true, ..GOOD }).stopped, Some(HEALED));
 }
 
 #[test]

@@ -51,6 +51,8 @@ pub(crate) struct EventFile {
     /// The variables that lead a program to it.
     pub environment: &'static [(&'static str, &'static str)],
     pub decode: Converter<Vec<Vec<u8>>>,
+    /// The text with which a library that flushes every event introduces itself.
+    pub greeting: Option<&'static str>,
 }
 
 /// What [`Host::exec_with`](crate::Host::exec_with) connects an executable to.

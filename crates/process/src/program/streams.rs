@@ -38,7 +38,14 @@ impl<P: Program> Streams<P> {
         mut decode: impl FnMut(&[u8]) -> Vec<P::Event> + 'static,
     ) -> Self {
         let decode = Box::new(move |bytes: &[u8]| decode(bytes).iter().map(to_json).collect());
-        self.converters.file = Some(EventFile { path, environment, decode });
+        self.converters.file = Some(EventFile { path, environment, decode, greeting: None });
+        self
+    }
+
+    /// Sets the text with which a library that flushes every event introduces itself in that file.
+    #[doc(hidden)]
+    pub fn file_greeting(mut self, text: &'static str) -> Self {
+        self.converters.file.iter_mut().for_each(|file| file.greeting = Some(text));
         self
     }
 

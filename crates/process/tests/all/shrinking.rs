@@ -5,7 +5,7 @@ use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::thread::sleep;
 use std::time::Duration;
 
-use splitbrain::engine::NoObserver;
+use splitbrain::engine::{NoObserver, RuntimeProfile};
 use splitbrain::shrink::{Effort, Origin, shrink, shrink_run};
 use splitbrain::simulate::{Fault, FaultKinds, Plan, SimulationConfig, StallKind, record, run};
 use splitbrain::testing::SimulationOptions;
@@ -189,4 +189,38 @@ impl Program for Deadline {
 fn shrinking_does_not_deliver_a_late_message_before_it_was_sent() {
     let checked = crate::scenario(Deadline, &["a", "b"]).simulate(50, 1);
     assert!(checked.assert_violates("correct").reason.parse::<u64>().unwrap() >= 1050);
+}
+
+#[test]
+fn a_failover_run_without_the_steps_for_an_outage_is_inconclusive() {
+    /// Pings its peer. Its only paced runs are failover runs.
+    #[data(Saved)]
+    struct Pings;
+
+    impl Program for Pings {
+        type Input = Nothing;
+        type Event = Result<String, String>;
+
+        fn run(self, host: Host<Self>) {
+            let socket = UdpSocket::bind("0.0.0.0:80").unwrap();
+            loop {
+                sleep(INTERVAL);
+                let _ = socket.send_to(&[0], ["client:80", "server:80"][host.id().index()]);
+                host.emit(Ok(String::new()));
+            }
+        }
+
+        fn tune(profile: &mut RuntimeProfile) {
+            (profile.paced_runs, profile.longest_fault) = (Some(0), Some(20.s()));
+        }
+    }
+
+    let kinds = FaultKinds { pauses: true, ..FaultKinds::NONE };
+    let config = SimulationConfig::default().lasts(1.s(), 1.s()).fault_kinds(kinds);
+    let mut scenario = crate::scenario(Pings, &["server", "client"]).simulation(config);
+    let options = SimulationOptions::new(1, 1);
+    scenario.simulate_using(&options).assert_holds();
+    scenario.storm.steps = 400;
+    let verdict = scenario.simulate_using(&options).verdict.to_string();
+    assert!(verdict.contains("1 failover run had too many steps"), "{verdict}");
 }

@@ -15,7 +15,8 @@ const MIN_BUFFER: usize = 2048;
 /// What a program has written to the file.
 #[derive(Clone, Copy, Default)]
 pub(in crate::kernel) struct Writes {
-    /// Whether any was made before a buffer was full.
+    /// Whether an event or a greeting came before a buffer was full. Any other line may be a header,
+    /// after which the program no longer flushes.
     are_prompt: bool,
     /// Whether the last ended within a line.
     is_cut_off: bool,
@@ -42,16 +43,21 @@ impl Kernel {
             return self.healthcheck.defer_events(bytes);
         }
         let Some((last, rest)) = bytes.split_last() else { return };
+        let greeting = self.guest().converters.file.as_ref().and_then(|file| file.greeting);
+        let is_evidence = self.decode_events(bytes)
+            || greeting.is_some_and(|text| String::from_utf8_lossy(bytes).contains(text));
         let writes = self.event_writes.get_or_insert_default();
         writes.is_cut_off = !b"}\n".contains(last);
-        writes.are_prompt |=
-            bytes.len() < MIN_BUFFER || !writes.is_cut_off && !rest.contains(&b'\n');
-        self.decode_events(bytes);
+        writes.are_prompt |= is_evidence
+            && (bytes.len() < MIN_BUFFER || !writes.is_cut_off && !rest.contains(&b'\n'));
     }
 
-    pub(in crate::kernel) fn decode_events(&mut self, bytes: &[u8]) {
+    /// Emits the events that `bytes` complete, and returns whether there are any.
+    pub(in crate::kernel) fn decode_events(&mut self, bytes: &[u8]) -> bool {
         let events = self.guest().converters.file.as_mut().map(|file| (file.decode)(bytes));
+        let has_events = events.as_ref().is_some_and(|events| !events.is_empty());
         events.into_iter().flatten().for_each(|event| self.report(Effect::Event(event)));
+        has_events
     }
 
     /// Returns whether all that the program has meant to write has arrived, as far as can be seen.
