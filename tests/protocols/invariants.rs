@@ -7,6 +7,7 @@ use splitbrain::engine::{Embeds, SearchState};
 use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, data};
 use splitbrain_models::election::{self, ElectionModel, Epoch, ring};
 use splitbrain_models::flexible_paxos::FlexiblePaxosModel;
+use splitbrain_models::multi_leader::{MultiLeaderModel, Resolution};
 use splitbrain_models::multi_paxos;
 use splitbrain_models::raft::{
     self, Index, Leader, RaftExtensionsModel, RaftMembershipModel, RaftModel, Role,
@@ -28,6 +29,8 @@ const ALSO_VIOLATED: &[(&str, &str, &str, &str, Settings<'_>)] = &[
     ("raft_membership", "adjacent-configurations", "multi-server-change", "joint", &[]),
     ("paxos", "learned-is-chosen", "quorum-too-small", "race", &[]),
     ("paxos", "learners-agree", "ignore-accepted", "race", &[]),
+    ("paxos", "highest-ballot-wins", "ballot-collision", "wide-reliable", &[]),
+    ("multi_paxos", "votes-counted", "gapped-cumulative-ack", "wide-votes", &[("commands", 2)]),
     ("multi_paxos", "linearizability", "ignore-promised-log", "takeover", &[]),
     ("flexible_paxos", "durability", "majority-recovery", "alone", &[]),
     ("flexible_paxos", "prefix-order", "majority-recovery", "alone", &[]),
@@ -95,7 +98,8 @@ fn by_own_bugs() -> Vec<Name> {
     seen
 }
 
-/// Returns invariants that fail with a bug that is listed for another model of the same protocol.
+/// Returns invariants that fail with a bug that is listed for another model of the same protocol,
+/// or in a mode of the protocol for which they are not meant.
 fn by_borrowed_bugs() -> Vec<Name> {
     let rivals = [("turns", 12), ("commands", 2), ("noop", 0)];
     let mut membership = scenario(&RaftMembershipModel, "deep", None, &rivals);
@@ -114,18 +118,22 @@ fn by_borrowed_bugs() -> Vec<Name> {
     let majorities = [("prepare", 2), ("accept", 2), ("turns", 0), ("commands", 0)];
     let mut flexible = scenario(&FlexiblePaxosModel, "alone", None, &majorities);
     flexible.protocol.bug = Some(multi_paxos::Bug::AdoptsForeignBallot);
+    let mut siblings = scenario(&MultiLeaderModel, "wide", None, &[]);
+    siblings.protocol.resolution = Resolution::Siblings;
     [
         failing(&membership, &["log-matching", "state-machine-safety", "linearizability"]),
         failing(&extensions, &["log-matching", "state-machine-safety"]),
         failing(&two_leaders, &["election-safety", "log-matching"]),
         failing(&any_leader, &["leader-completeness", "state-machine-safety"]),
         failing(&flexible, &["one-leader-per-ballot"]),
+        failing(&siblings, &["one-version"]),
     ]
     .concat()
 }
 
 /// Returns invariants that fail on behaviour that no bug has: a leader removes entries, no
-/// server ever starts an election, a ring holds too many, or a member restarts as an outsider.
+/// server ever starts an election, a ring holds too many or never ends one, or a member restarts as
+/// an outsider.
 fn by_frozen_nodes() -> Vec<Name> {
     let from = Index(1);
     let rafts = [
@@ -160,6 +168,9 @@ fn by_frozen_nodes() -> Vec<Name> {
     let member = ring::Member { epoch: Epoch(5), ..ring::Member::default() };
     ring.protocol.state = election::State::Ring(member);
     seen.extend(failing(&ring, &["only-called-elections"]));
+    let stuck = ring::Member { participant: true, leader: Some(NodeId(0)), ..Default::default() };
+    ring.protocol.state = election::State::Ring(stuck);
+    seen.extend(failing(&ring, &["can-call-again"]));
 
     let mut swim = frozen(&SwimModel, "wide-churn");
     swim.faults = Faults { crashes: 1, restarts: 1, ..swim.faults };

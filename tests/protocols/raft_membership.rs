@@ -5,12 +5,11 @@ mod changes;
 use super::common::{self, Settings, only};
 use crate::support::run_search;
 use splitbrain::explore::Limits;
-use splitbrain::settings::{Clocks, TimerBound};
-use splitbrain::{ClientId, Goal, Links, NodeId, Observed, Scenario, To, Units};
+use splitbrain::settings::Clocks;
+use splitbrain::{ClientId, Goal, NodeId, Observed, Scenario, To, Units};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{
-    Change, Event, Input, Options, Raft, RaftMembershipModel, Reads, Timer, linearizability,
-    snapshot_matching,
+    Change, Event, Input, Raft, RaftMembershipModel, Reads, snapshot_matching,
 };
 
 type Counter = Raft<Total>;
@@ -69,47 +68,6 @@ fn removed_servers_block_progress_unless_the_others_are_loyal() {
 
 fn request<C>(client: u8, serial: u32, command: C) -> Request<C> {
     Request { client: ClientId(client), serial: Serial(serial), command }
-}
-
-/// n0 is the only member, so it leads and grants itself a lease. It adds two servers, which may
-/// elect n1, where a client adds 1. Another client reads twice at n0.
-fn leased_alone() -> Scenario<Counter> {
-    let (n0, n1) = (NodeId(0), NodeId(1));
-    let reads = Reads::Lease { lease: 2, skew: 1 };
-    let options = Options { members: Some(1), noop: true, reads, ..Options::default() };
-    let protocol = Raft { options, ..Raft::new(Total(0)) };
-    let read = |serial| (To::Node(n0), Input::Read(request(0, serial, Add { add: 0 })));
-    let add_voter = |serial, node| {
-        (To::Node(n0), Input::Change(request(1, serial, Change::Voter(NodeId(node)))))
-    };
-    let add = (To::Node(n1), Input::Command(request(2, 0, Add { add: 1 })));
-    Scenario::new("leased-alone", protocol, 3)
-        .timer("elections", |timer| *timer == Timer::Election, TimerBound::Turns(vec![n0, n1]))
-        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, TimerBound::Times(0))
-        .clocks(Clocks { of: [n0, n1, NodeId(2)].into(), until: 0, apart: 1, tick: 250.ms() })
-        .links(Links::Set)
-        .client([read(0), read(1)])
-        .client([add_voter(0, 1), add_voter(1, 2)])
-        .client([add])
-        .invariant(linearizability(Total(0)))
-        .goal(Goal::seen("read-at-once", "n0 answers a read while it is alone.", |_, observed| {
-            matches!(observed, Observed::Event { event: Event::Read { .. }, state, .. }
-                if state.members.all().len() == 1)
-        }))
-        .goal(Goal::nodes(
-            "n1-leads",
-            "n1 leads three servers, and n0 does not know.",
-            |_, nodes| nodes[0].state.leads() && nodes[1].state.leads(),
-        ))
-        .goal(Goal::seen("added", "n1 adds 1.", |_, observed| {
-            matches!(observed, Observed::Event { event: Event::Replied { output: 1, .. }, .. })
-        }))
-}
-
-#[test]
-fn a_lease_ends_with_the_configuration_that_granted_it() {
-    let report = run_search(&leased_alone(), &Limits::default());
-    assert!(report.verdict.holds(), "{}", report.verdict);
 }
 
 /// Mixes additions, reads, membership changes and leadership transfers.

@@ -45,6 +45,8 @@ scenarios! {
         kind: Kind = Kind::OrSet,
         /// Whether each client inserts all its characters at the front.
         backwards: bool = false,
+        /// Whether clients use two elements of a set or two keys of a map, instead of one.
+        two_keys: bool = false,
         /// Whether any replica may crash in an exploration, instead of only n0.
         any_may_crash: bool = false,
     }
@@ -74,6 +76,11 @@ scenarios! {
     explore "amnesia" { disk: 0, crashes: 1, gossips: 4 } => { kind: Kind::GCounter },
     /// Two replicas of a set exchange unacknowledged deltas, and one crashes.
     explore "deltas" { deltas: 1, crashes: 1, gossips: 3 },
+    /// Two replicas of a set exchange deltas about two elements.
+    explore "wide-set" { deltas: 1, updates: 3, gossips: 2 } => { two_keys: true },
+    /// Two replicas of a map exchange deltas about two keys.
+    explore "wide-map" { deltas: 1, updates: 3, gossips: 2 }
+        => { kind: Kind::LwwMap, two_keys: true },
     /// Three replicas of a set relay deltas.
     deep "deltas-three" { deltas: 1, replicas: 3, updates: 1, gossips: 4 },
     /// Three replicas of a set, each of which adds and removes an element.
@@ -124,6 +131,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String>
         let change = |k| {
             if Setup::new(request).backwards {
                 typed_backwards(client, k)
+            } else if Setup::new(request).two_keys {
+                change_of_two_keys(protocol.kind, replicas, client, k)
             } else {
                 change(protocol.kind, replicas, client, k)
             }
@@ -185,6 +194,15 @@ pub(crate) fn operation(kind: Kind, first: bool, client: u8, value: u8) -> Chang
     }
 }
 
+/// Returns the k-th update of a client that adds key 2, and then adds and removes key 1 in turn.
+fn change_of_two_keys(kind: Kind, clients: u8, client: u8, k: u32) -> Change {
+    match (k, kind) {
+        (0, Kind::LwwMap) => Change::Put(2, 1 + client),
+        (0, _) => Change::Add(2),
+        _ => change(kind, clients, client, k - 1),
+    }
+}
+
 /// Returns the k-th update of a client that inserts each character before its previous one.
 fn typed_backwards(client: u8, k: u32) -> Change {
     Change::Insert(0, char::from(b'a' + client + 5 * (k as u8)))
@@ -223,7 +241,7 @@ fn goals(request: &ScenarioRequest<'_>, protocol: &Replication) -> Vec<Goal<Repl
         (true, invariants::equal_after_concurrent_updates()),
         (request.get("replicas") > 2, invariants::relayed()),
         (deltas, invariants::acknowledged()),
-        (adds_win, invariants::add_wins()),
+        (adds_win && !Setup::new(request).two_keys, invariants::add_wins()),
         (Setup::new(request).backwards && request.get("updates") > 1, invariants::interleaved()),
         (volatile && crashes && request.get("updates") > 1, invariants::restarted_with_new_id()),
     ])

@@ -2,10 +2,10 @@
 
 use splitbrain::invariants::InvariantResult;
 use splitbrain::{
-    Goal, Invariant, Node, NodeId, Nodes, Observed, RecoveryConfig, Units, data, violated,
+    Goal, Invariant, Node, NodeId, Nodes, Observed, Protocol, RecoveryConfig, Units, data, violated,
 };
 
-use super::{Election, Epoch, Event, Standing, State, live_status};
+use super::{Election, Epoch, Event, Input, Standing, State, live_status};
 
 /// At most one leader in an epoch.
 pub(super) fn one_leader() -> Invariant<Election> {
@@ -265,14 +265,20 @@ pub(super) fn only_called_elections(calls: u64) -> Invariant<Election> {
     )
 }
 
-/// An election ends at its winner too.
-pub(super) fn leader_calls() -> Goal<Election> {
-    Goal::<Election>::nodes("leader-can-call", "The leader can call an election.", |_, nodes| {
-        nodes.iter().enumerate().any(|(index, node)| {
-            matches!(&node.state, State::Ring(member)
-                if member.leader == Some(NodeId::at(index)) && !member.participant)
-        })
-    })
+/// An election ends at every node that learns its result.
+pub(super) fn can_call_again() -> Invariant<Election> {
+    Invariant::<Election>::node(
+        "can-call-again",
+        "A node that knows the leader can call another election.",
+        |protocol, id, node| match node.state.standing(id) {
+            Standing::Leads(_) | Standing::Follows(..)
+                if !protocol.accepts(id, &node.state, &Input::Elect) =>
+            {
+                violated(format!("{id} knows the leader, but cannot call an election"))
+            }
+            _ => Ok(()),
+        },
+    )
 }
 
 /// A node is elected.

@@ -165,7 +165,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
     if Setup::new(request).termination && request.get("crashes") == 0 {
         scenario = scenario
             .invariant(invariants::only_called_elections(callers * request.get("calls")))
-            .goal(invariants::leader_calls());
+            .invariant(invariants::can_call_again());
     }
     Ok(scenario
         .invariant_if(Setup::new(request).stability, invariants::stable_leader())

@@ -31,6 +31,21 @@ pub(super) fn same_writes_same_values() -> Invariant<MultiLeader> {
     )
 }
 
+/// Last-writer-wins resolves every conflict. Leaders would also agree if they all kept it.
+pub(super) fn one_version() -> Invariant<MultiLeader> {
+    Invariant::<MultiLeader>::node(
+        "one-version",
+        "Under last-writer-wins, a leader keeps at most one version of each key.",
+        |_, id, node| match node.state.values.iter().position(|versions| versions.len() > 1) {
+            Some(key) => violated(format!(
+                "{id} keeps several versions of key {key}: it has {}",
+                describe_versions(&node.state)
+            )),
+            None => Ok(()),
+        },
+    )
+}
+
 /// Every leader eventually sees every write.
 pub(super) fn converges() -> Invariant<MultiLeader> {
     Invariant::recovers_despite_loss(

@@ -47,6 +47,8 @@ scenarios! {
         resolution: Resolution = Resolution::Siblings,
         /// Whether an exploration checks convergence, as every simulation does.
         converges: bool = false,
+        /// Whether to check that no conflict remains.
+        resolves: bool = false,
     }
 
     /// Two of three leaders accept writes to one key; versions are kept until replaced.
@@ -65,6 +67,10 @@ scenarios! {
     /// Two leaders lose messages, one crashes, and they run anti-entropy.
     explore "repair" { leaders: 2, writers: 2, exchanges: 2, crashes: 1, restarts: 1 }
         => { converges: true },
+    /// The last writer wins, whether a conflict arrives by replication or by anti-entropy, while
+    /// a leader restarts.
+    explore "wide" { leaders: 2, writers: 2, exchanges: 1, crashes: 1, restarts: 1 }
+        => { resolution: Resolution::LastWriter, resolves: true },
     /// Three leaders whose users write one key, and one anti-entropy exchange.
     deep "siblings-deep" { exchanges: 1 },
     /// Two keys, each written by two leaders' users in turn.
@@ -159,6 +165,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<MultiLeader>> {
     {
         all.push(invariants::converges());
     }
+    all.extend(Setup::new(request).resolves.then(invariants::one_version));
     all
 }
 

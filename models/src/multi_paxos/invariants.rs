@@ -10,7 +10,7 @@ use splitbrain::{
 };
 
 use super::MultiPaxos;
-use super::state::{Event, Proposal, Slot, Timer, Value};
+use super::state::{Event, Proposal, Role, Slot, Timer, Value};
 use crate::parts::ballot::Ballot;
 use crate::parts::machine::{Replies, StateMachine};
 use crate::parts::quorum::QuorumSystem;
@@ -336,6 +336,35 @@ pub(super) fn can_take_over<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
             let has_timer = node.timers.iter().any(|(timer, _)| *timer == Timer::Election);
             if node.up && !node.state.leads() && !has_timer {
                 return violated(format!("{id} does not lead, and has no election timer"));
+            }
+            Ok(())
+        },
+    )
+}
+
+/// A wrong count violates agreement or progress only in scenarios that are too large to explore.
+pub(super) fn votes_counted<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
+    Invariant::<MultiPaxos<S>>::nodes(
+        "votes-counted",
+        "For each open slot, a leader counts its own vote, and no vote of an earlier ballot.",
+        |_, nodes| {
+            for (index, node) in nodes.iter().enumerate() {
+                let Role::Leader { pending } = &node.state.role else { continue };
+                let (leader, ballot) = (NodeId::at(index), node.state.promised);
+                for (slot, open) in pending.iter() {
+                    if !open.accepted_by.contains(&leader) {
+                        return violated(format!("{leader} does not count itself for slot {slot}"));
+                    }
+                    for voter in &open.accepted_by {
+                        let vote = nodes[voter.index()].state.accepted.get(slot);
+                        if vote.is_none_or(|vote| vote.ballot < ballot) {
+                            return violated(format!(
+                                "{leader} counts {voter} for slot {slot}, but {voter} has not \
+                                 accepted it in ballot {ballot}"
+                            ));
+                        }
+                    }
+                }
             }
             Ok(())
         },

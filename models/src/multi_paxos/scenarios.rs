@@ -79,6 +79,8 @@ scenarios! {
         stability: bool = false,
         /// Whether to check that every replica could take over.
         timers: bool = false,
+        /// Whether to check the votes that a leader counts.
+        votes: bool = false,
         /// Whether the goal is the response to a forwarded command.
         forwards: bool = false,
         /// The steps that precede the scenario.
@@ -117,6 +119,9 @@ scenarios! {
     /// Like `rivals`, but a replica may crash, and n0 leads again with two values to choose from.
     explore "wide-ballots" { turns: [1, 2, 1], commands: 2, at: [1, 2], crashes: 1 }
         => { timers: true, prefix: Some(Prefix::Rivals) },
+    /// n0 leads four replicas, restarts and leads again, while votes of its first ballot arrive.
+    explore "wide-votes" { nodes: 4, turns: [1, 1], commands: 1, at: [1], crashes: 1 }
+        => { votes: true },
     /// Two candidates and two commands, at any replicas: `deep` with a reduced search.
     wide "wide" { elections: 2, commands: 2 } => { goals: &[answered, second_leader, taken_over] },
     /// Two candidates at any replicas and two commands.
@@ -157,6 +162,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .invariant_if(Setup::new(request).recovery, invariants::eventually_executed())
         .invariant_if(Setup::new(request).stability, invariants::stable_leader())
         .invariant_if(Setup::new(request).timers, invariants::can_take_over())
+        .invariant_if(Setup::new(request).votes, invariants::votes_counted())
         .with_goals(goals(request)))
 }
 

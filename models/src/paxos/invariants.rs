@@ -192,6 +192,28 @@ pub(super) fn eventually_learned() -> Invariant<Paxos> {
     )
 }
 
+/// Only a higher ballot can make a ballot fail. A check of recovery cannot report endless retries as
+/// a loop, because ballots grow.
+pub(super) fn highest_ballot_wins() -> Invariant<Paxos> {
+    Invariant::<Paxos>::quiescent(
+        "highest-ballot-wins",
+        "When all messages have arrived and no node has crashed, the proposer with the highest \
+         ballot has learned the chosen value.",
+        |_, nodes| {
+            let proposers = nodes.iter().filter_map(|node| match &node.state {
+                State::Proposer(proposer) => Some(proposer),
+                State::Acceptor(_) => None,
+            });
+            match proposers.max_by_key(|proposer| proposer.ballot) {
+                Some(highest) if !matches!(highest.phase, Phase::Idle | Phase::Learned(_)) => {
+                    violated(format!("ballot {} failed, although none is higher", highest.ballot))
+                }
+                _ => Ok(()),
+            }
+        },
+    )
+}
+
 /// A value is learned, so it was chosen.
 pub(super) fn learned() -> Goal<Paxos> {
     Goal::event("value-chosen", "A value is chosen, and a proposer learns it.", |event| {

@@ -59,6 +59,8 @@ scenarios! {
     struct Setup {
         /// Whether to check recovery after faults stop.
         recovery: bool = false,
+        /// Whether to check quiescent states, if no message is lost.
+        quiescence: bool = false,
         /// The nodes that may crash.
         may_crash: MayCrash = MayCrash::Acceptor,
         /// Whether the scenario starts with two competing proposals.
@@ -81,6 +83,8 @@ scenarios! {
     /// and restarts.
     wide "wide" { acceptors: 4, prepare: 2, accept: 3, nacks: 1, crashes: 1 }
         => { may_crash: MayCrash::Any },
+    /// Two proposers compete on reliable links, and the higher ballot succeeds.
+    explore "wide-reliable" { acceptors: 2, nacks: 1, set-links: 0 } => { quiescence: true },
     /// Three ballots: the first proposer retries, with or without overtaking the second.
     deep "retry" { turns: [1] },
     /// Three of four must promise, so two are enough to accept.
@@ -139,9 +143,12 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
             rivals(acceptors, proposers)?,
         );
     }
+    let is_reliable = request.get("set-links") == 0 && request.get("crashes") == 0;
+    let quiescence = Setup::new(request).quiescence && is_reliable;
     Ok(scenario
         .with_invariants(invariants)
         .invariant_if(Setup::new(request).recovery, invariants::eventually_learned())
+        .invariant_if(quiescence, invariants::highest_ballot_wins())
         .with_goals(goals(request)))
 }
 

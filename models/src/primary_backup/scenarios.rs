@@ -84,6 +84,8 @@ scenarios! {
     /// Two backups join a lone primary during an update, and a server is suspected.
     explore "wide-two" { backups: 0, spares: 2, updates: 1, queries: 0, suspicions: 1 }
         => { availability: true },
+    /// Three backups, which learn of a failover at different times while both primaries get queries.
+    wide "wide-three" { backups: 3, updates: 1, queries: 2, suspicions: 1 },
     /// Two backups, two suspicions, and a server that rejoins as a backup.
     deep "deep" { backups: 2, suspicions: 2, repeats: 1 },
     /// Like `deep`, but the primary waits only for the first backup.

@@ -2,6 +2,7 @@
 
 use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::settings::Clocks;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Goal, NodeId, Observed, Scenario, To, Units};
 
@@ -11,10 +12,11 @@ use super::invariants::{
 };
 use super::{Change, invariants};
 use crate::bugs::MEMBERSHIP as BUGS;
+use crate::invariants::{command_committed, second_leader};
 use crate::parts::machine::{Add, Request, Serial, Total};
 use crate::scenarios::{PARAMETERS as RAFT, cluster, first_request, nodes_named};
 use crate::state::{Event, Input};
-use crate::{Options, Raft};
+use crate::{Options, Raft, Reads};
 
 model! {
     /// Raft with membership changes, replicating a counter.
@@ -79,6 +81,10 @@ scenarios! {
         recovery: bool = false,
         /// Whether a simulation changes members by joint consensus.
         joint: bool = false,
+        /// Whether leaders have leases, and one more client reads twice at n0.
+        leases: bool = false,
+        /// Whether the operator first asks for a configuration without voters.
+        invalid_change: bool = false,
         /// The goals besides those of every scenario.
         goals: &'static [fn() -> Goal<Counter>] = &[],
     }
@@ -118,6 +124,10 @@ scenarios! {
     /// n0 leads two servers and adds a third; one crashes at any time and recovers the
     /// configuration from its log.
     explore "crash" { members: 2, turns: [1, 2], add: [3], crashes: 1 } => { recovery: true },
+    /// n0 leads alone with a lease, refuses to remove all voters, and adds two servers. They have
+    /// promised nothing, and may elect n1 while a client reads at n0.
+    explore "wide" { members: 1, turns: [1, 2], add: [2, 3], at: [1, 1, 1], commands: 1 }
+        => { leases: true, invalid_change: true, goals: &[second_leader, command_committed] },
     /// n0 removes n3 and n1 removes n2, each as the leader of four; then n0 may lead again. The two
     /// resulting configurations have disjoint quorums.
     deep "rival-changes" { nodes: 4, turns: [1, 2, 1], remove: [4, 3], at: [1, 2] }
@@ -156,9 +166,15 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         members: Some(members as u8),
         noop: request.get("noop") == 1,
         loyal: request.get("loyal") == 1,
+        reads: if setup.leases { Reads::Lease { lease: 2, skew: 1 } } else { Reads::Log },
         ..Options::default()
     };
-    let cluster = cluster(request, options)?;
+    let mut cluster = cluster(request, options)?;
+    if setup.leases {
+        // Clocks stand still, so only a change of members can end a lease.
+        let of = (0..nodes as u8).map(NodeId).collect();
+        cluster = cluster.clocks(Clocks { of, until: 0, apart: 1, tick: 250.ms() });
+    }
     let initial = cluster.protocol.initial_members(nodes as usize);
     Ok(cluster
         .simulation(simulation(request))
@@ -172,7 +188,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
 /// One client's script: its requests and their destinations.
 type Script = Vec<(To, Input<Add>)>;
 
-/// Returns a client for each command, followed by the operator.
+/// Returns a client for each command, followed by the operator and the reader.
 fn scripts(request: &ScenarioRequest<'_>) -> Result<Vec<Script>, String> {
     let commands = request.get("commands") as u8;
     let mut scripts: Vec<Script> =
@@ -187,12 +203,18 @@ fn scripts(request: &ScenarioRequest<'_>) -> Result<Vec<Script>, String> {
     if !changes.is_empty() {
         scripts.push(changes);
     }
+    if Setup::new(request).leases {
+        let client = ClientId(scripts.len() as u8);
+        let read = |serial| Input::Read(Request { client, serial, command: Add { add: 0 } });
+        scripts.push([0, 1].map(|serial| (To::Node(NodeId(0)), read(Serial(serial)))).into());
+    }
     Ok(scripts)
 }
 
 /// Returns the operator's changes, in order.
 fn changes(request: &ScenarioRequest<'_>) -> Result<Vec<Change>, String> {
     let mut changes = Vec::new();
+    changes.extend(Setup::new(request).invalid_change.then(|| Change::Joint(Vec::new())));
     changes.extend(nodes_named(request, "learn")?.into_iter().map(Change::Learner));
     changes.extend(nodes_named(request, "add")?.into_iter().map(Change::Voter));
     changes.extend(nodes_named(request, "remove")?.into_iter().map(Change::Remove));
