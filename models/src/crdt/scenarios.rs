@@ -232,6 +232,10 @@ fn client_request<const CLIENTS: u8>(
 
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>, protocol: &Replication) -> Vec<Goal<Replication>> {
+    // These scenarios have too few gossips for more than two replicas to become equal.
+    if Setup::new(request).two_keys {
+        return vec![invariants::merged_concurrent()];
+    }
     let deltas = protocol.exchange == Exchange::Deltas;
     let volatile = protocol.memory == Memory::Nothing;
     let crashes = is_simulation(request) || request.get("crashes") > 0;
@@ -241,7 +245,7 @@ fn goals(request: &ScenarioRequest<'_>, protocol: &Replication) -> Vec<Goal<Repl
         (true, invariants::equal_after_concurrent_updates()),
         (request.get("replicas") > 2, invariants::relayed()),
         (deltas, invariants::acknowledged()),
-        (adds_win && !Setup::new(request).two_keys, invariants::add_wins()),
+        (adds_win, invariants::add_wins()),
         (Setup::new(request).backwards && request.get("updates") > 1, invariants::interleaved()),
         (volatile && crashes && request.get("updates") > 1, invariants::restarted_with_new_id()),
     ])

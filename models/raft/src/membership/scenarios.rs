@@ -127,7 +127,7 @@ scenarios! {
     /// n0 leads alone with a lease, refuses to remove all voters, and adds two servers. They have
     /// promised nothing, and may elect n1 while a client reads at n0.
     explore "wide" { members: 1, turns: [1, 2], add: [2, 3], at: [1, 1, 1], commands: 1 }
-        => { leases: true, invalid_change: true, goals: &[second_leader, command_committed] },
+        => { leases: true, invalid_change: true, goals: &[second_leader] },
     /// n0 removes n3 and n1 removes n2, each as the leader of four; then n0 may lead again. The two
     /// resulting configurations have disjoint quorums.
     deep "rival-changes" { nodes: 4, turns: [1, 2, 1], remove: [4, 3], at: [1, 2] }
@@ -182,6 +182,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .with_invariants(invariants::all(Total(0), initial))
         .invariant_if(setup.recovery || setup.joint && nodes == 3, invariants::changes_end())
         .goal(change_committed())
+        .with_goals((setup.leases && request.get("commands") > 0).then(command_committed))
         .with_goals(setup.goals.iter().map(|goal| goal())))
 }
 
