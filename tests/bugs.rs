@@ -4,7 +4,7 @@
 //! `splitbrain bugs --markdown tests/tables/bugs.md --save counterexamples` writes the page. All its
 //! figures except the times are checked here. Instead of repeating a whole campaign, the tests
 //! repeat the failing run, and the runs before it only if there are few. The quick suite takes one
-//! bug of each model, and the thorough suite does not shrink the longest runs.
+//! bug of each model, and the thorough suite shrinks only the short runs.
 //! `DEEP=1 cargo test --release bugs` checks every row in full.
 //!
 //! The tests in `models/` check that the correct protocol passes in the same scenarios.
@@ -35,7 +35,7 @@ fn max_repeated_runs() -> u64 {
 fn max_shrunk_steps() -> usize {
     match (deep(), thorough()) {
         (true, _) => usize::MAX,
-        (false, true) => 250,
+        (false, true) => 50,
         (false, false) => 30,
     }
 }

@@ -212,14 +212,15 @@ fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
             let request = Request { scenario: scenario.to_string(), depth, ..Request::default() };
             compare(model, &request, &Limits::default())
         };
-        let scenarios = explored.filter(|info| compare_to_depth(info.name, None));
+        let scenarios =
+            crate::effort::sample(explored).filter(|info| compare_to_depth(info.name, None));
         let bugs = model.bugs().iter().filter(|bug| {
             let scenario = bug.explored.0.to_string();
             let name = Some(bug.name.to_string());
             let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
             compare(model, &Request { scenario, bug: name, ..Request::default() }, &limits)
         });
-        let comparable = scenarios.count() + bugs.take(2).count();
+        let comparable = scenarios.count() + bugs.take(if crate::deep() { 2 } else { 1 }).count();
         // If all are too large, the first levels of one are compared.
         let first = model.first_for(Engine::Explore).expect("a scenario to explore").name;
         let mut depths = (3..=6).rev();

@@ -13,6 +13,7 @@ use splitbrain::{
 };
 
 use super::each::with_each;
+use super::effort::sample;
 use super::max_states;
 use super::threads::explore_on_any_threads;
 use crate::golden::pin;
@@ -62,7 +63,7 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
 #[test]
 fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
     with_each(splitbrain_models::catalog().models(), |model| {
-        for bug in model.bugs() {
+        for bug in sample(model.bugs()) {
             let request = request(bug.explored.0, Some(bug.name));
             let only = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
             let full = Limits { full: true, states: Some(max_states()), ..only.clone() };

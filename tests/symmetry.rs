@@ -16,12 +16,13 @@ use splitbrain::{
 
 use super::deep;
 use super::each::with_each;
+use super::effort::sample;
 use crate::golden::{pin, pin_case};
 use crate::support::{StateLimit, explore_model, is_wide, require, run_search};
 
 /// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
 fn max_states() -> usize {
-    if deep() { 20_000_000 } else { 120_000 }
+    if deep() { 20_000_000 } else { 30_000 }
 }
 
 /// Enables symmetry reduction for searches of any size.
@@ -98,7 +99,7 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
 #[test]
 fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
     with_each(splitbrain_models::catalog().models(), |model| {
-        for bug in model.bugs() {
+        for bug in sample(model.bugs()) {
             let scenario = bug.explored.0.to_string();
             let name = Some(bug.name.to_string());
             let request = Request { scenario, bug: name, ..Request::default() };

@@ -65,8 +65,9 @@ fn with_crash_losses(mut lines: Vec<Value>) -> Vec<Value> {
     lines
 }
 
-fn config(cases: u32) -> ProptestConfig {
-    let cases = crate::cases(cases);
+/// Returns a configuration with `full` cases if `DEEP` is set, and otherwise a fifth of them.
+fn config(full: u32) -> ProptestConfig {
+    let cases = crate::cases(if crate::deep() { full } else { full / 5 });
     let defaults = ProptestConfig::default();
     ProptestConfig {
         cases,

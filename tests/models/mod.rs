@@ -13,6 +13,7 @@ use splitbrain::explore::Limits;
 use splitbrain::simulate::Campaign;
 
 use super::each::with_each;
+use super::effort::sample;
 use super::threads::on_any_threads;
 use super::{catalog, max_states, thorough};
 use crate::support::{explore_model, narrow_scenarios};
@@ -38,8 +39,8 @@ fn every_model_has_the_same_states_in_both_searches() {
     assert!(total.into_inner() > 0, "no scenario is small enough to compare");
 }
 
-/// The quick suite searches the first scenario of each model, and the thorough one all scenarios
-/// and bugs.
+/// The quick suite searches the first scenario of each model, and the thorough one a sample of its
+/// scenarios and bugs.
 #[test]
 fn every_model_has_the_same_report_on_any_number_of_threads() {
     with_each(catalog().models(), |model| {
@@ -49,7 +50,7 @@ fn every_model_has_the_same_report_on_any_number_of_threads() {
             ..Request::default()
         });
         let all = requests(model, Engine::Explore).into_iter().chain(bugs);
-        for request in all.take(if thorough() { usize::MAX } else { 1 }) {
+        for request in sample(all).take(if thorough() { usize::MAX } else { 1 }) {
             let limits = Limits { states: Some(max_states() / 4), ..Limits::default() };
             on_any_threads(&format!("{} {request:?}", model.name()), &limits, |limits| {
                 explore_model(model, &request, limits)

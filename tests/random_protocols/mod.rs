@@ -101,7 +101,7 @@ fn within_constraint(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool 
 
 fn config() -> ProptestConfig {
     let defaults = ProptestConfig::default();
-    let cases = crate::cases(100);
+    let cases = crate::cases(if crate::deep() { 100 } else { 40 });
     let max_global_rejects = cases * 100;
     ProptestConfig { cases, max_global_rejects, failure_persistence: None, ..defaults }
 }

@@ -290,8 +290,11 @@ pub fn check(graph: &Graph, property: &Property) -> &'static str {
 
 #[test]
 fn verdicts_and_prefixes_equal_those_of_brute_force() {
-    let cases =
-        if std::env::var_os("THOROUGH").is_some_and(|value| value != "0") { 30_000 } else { 2_000 };
+    let cases = match (crate::deep(), crate::thorough()) {
+        (true, _) => 30_000,
+        (false, true) => 6_000,
+        (false, false) => 2_000,
+    };
     let mut results: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in 0..cases {
         let (graph, property) = random_case(seed);

@@ -51,7 +51,8 @@ fn figure_8_is_found_within_a_hundred_runs_and_repeated_by_its_number() {
 fn the_printed_command_and_the_printed_plan_repeat_a_paced_run() {
     let dir = tempdir().expect("a folder");
     let dir = dir.path();
-    let campaign = "raft --bug commit-old-term --runs 100";
+    // This seed fails in a short run, which is quick to render.
+    let campaign = "raft --bug commit-old-term --runs 100 --seed 2";
     let (_, page, _) = simulate(dir, campaign);
     let rerun =
         page.lines().find_map(|line| line.split_once("splitbrain simulate ")).expect("a command").1;

@@ -44,7 +44,7 @@ fn merged_shards_report_what_one_machine_reports() {
         ("toy --runs 35", 1),
         ("toy --runs 9 --sampler paced", 3),
         ("toy --runs 9 --sampler timed", 3),
-        ("raft --runs 100 --bug commit-old-term --no-shrink", 4),
+        ("raft --runs 100 --seed 2 --bug commit-old-term --no-shrink", 4),
         ("toy --runs 40 --bug forgets-holder", 8),
         // Of its two kinds of failure, a shard may first see the one that is not kept.
         ("raft --runs 20 --bug minority-quorum --failures 1 --no-shrink", 7),

@@ -19,8 +19,12 @@ use super::compare::{ends_in_loop, explore_and_compare};
 use crate::support::run_search;
 
 /// The number of random protocols for each property, unless `PROPTEST_CASES` is set.
-const THOROUGH_CASES: u32 = 500;
+const DEEP_CASES: u32 = 500;
+const THOROUGH_CASES: u32 = 100;
 const QUICK_CASES: u32 = 12;
+
+/// The number of cases that are also searched on several threads, unless `DEEP` is set.
+const PARALLEL_CASES: u32 = 32;
 
 #[test]
 fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
@@ -37,18 +41,29 @@ fn stabilizes_agrees_with_a_brute_force_search_on_random_protocols() {
     compare_cases(Property::Stabilizes, &[]);
 }
 
-/// Compares many cases, among which the usual results and the `special` ones must all occur.
+/// Compares many cases, among which the usual results and the `special` ones must all occur. The
+/// thorough suite continues until they have.
 fn compare_cases(property: Property, special: &[&str]) {
-    let cases = crate::cases(if crate::thorough() { THOROUGH_CASES } else { QUICK_CASES });
+    let cases = crate::cases(match (crate::deep(), crate::thorough()) {
+        (true, _) => DEEP_CASES,
+        (false, true) => THOROUGH_CASES,
+        (false, false) => QUICK_CASES,
+    });
     let mut seen: BTreeMap<&str, u32> = BTreeMap::new();
-    for number in 0..cases {
+    let expected = [&["holds", "ends", "loops", "unknown", "symmetric"], special].concat();
+    let is_covered = |seen: &BTreeMap<&str, u32>| {
+        cases < THOROUGH_CASES || expected.iter().all(|result| seen.contains_key(result))
+    };
+    for number in 0..cases.max(DEEP_CASES) {
+        if number >= cases && is_covered(&seen) {
+            break;
+        }
         for result in compare_case(property, number) {
             *seen.entry(result).or_default() += 1;
         }
     }
     println!("{property:?}: {seen:?}");
-    let mut expected = ["holds", "ends", "loops", "unknown", "symmetric"].iter().chain(special);
-    assert!(cases < THOROUGH_CASES || expected.all(|result| seen.contains_key(result)));
+    assert!(is_covered(&seen));
 }
 
 /// Returns the kind of result, and "symmetric" if symmetry reduction applied.
@@ -56,9 +71,14 @@ fn compare_case(property: Property, number: u32) -> BTreeSet<&'static str> {
     let case = Case::new(property, number);
     let (scenario, expected) = (case.scenario(), case.decide());
     let mut results = BTreeSet::new();
-    for (plain, symmetry, threads) in
-        [(true, false, 1), (false, false, 2), (false, true, 1), (false, true, 2)]
-    {
+    // Dividing such small searches between threads is slow on a busy machine.
+    let is_parallel = crate::deep() || number < PARALLEL_CASES;
+    let modes: &[_] = if is_parallel {
+        &[(true, false, 1), (false, false, 2), (false, true, 1), (false, true, 2)]
+    } else {
+        &[(true, false, 1), (false, false, 1), (false, true, 1)]
+    };
+    for &(plain, symmetry, threads) in modes {
         let by_name = Some(if symmetry { 0 } else { usize::MAX });
         let limits =
             Limits { plain, by_name, threads, force_parallel: threads > 1, ..Limits::default() };
@@ -69,7 +89,7 @@ fn compare_case(property: Property, number: u32) -> BTreeSet<&'static str> {
         }
     }
     // This compares the reported runs too, which symmetry may change. It is slow.
-    if number.is_multiple_of(8) && !results.contains("symmetric") {
+    if is_parallel && number.is_multiple_of(8) && !results.contains("symmetric") {
         assert_agrees(number, &case, &explore_and_compare(&scenario), &expected);
     }
     results
