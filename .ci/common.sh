@@ -18,12 +18,10 @@ side_target=$target/side
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# For builds that ask for other features of the engine's dependencies, and so compile it again. Their
-# tests spend little time in it.
-unoptimised=(--config profile.dev.package.splitbrain.opt-level=0)
-# One such build of all packages that run services and programs.
+# Selects all packages that run services and programs. With `stateright`, they use the same build of
+# the engine as `cargo test`.
 runtimes=(
-    "${unoptimised[@]}" --locked --no-default-features --features splitbrain-cli/programs
+    --locked --no-default-features --features=splitbrain-cli/{programs,stateright}
     --package={splitbrain-{async,cli,cluster,histories,maelstrom,process},maelstrom-node}
 )
 unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node})
