@@ -23,6 +23,8 @@ trap 'rm -rf "$scratch"' EXIT
 runtimes=(
     --locked --no-default-features --features=splitbrain-cli/{programs,stateright}
     --package={splitbrain-{async,cli,cluster,histories,maelstrom,process},maelstrom-node}
+    # Optimising the tests of this package takes much longer than running them.
+    --config profile.dev.package.splitbrain-async.opt-level=0
 )
 unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node})
 
