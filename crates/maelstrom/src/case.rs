@@ -230,8 +230,3 @@ impl Case {
         }
     }
 }
-
-/// Returns the time from `earlier` to `later`, or zero.
-pub(crate) fn elapsed(earlier: Span, later: Span) -> Span {
-    Span::micros(later.as_micros().saturating_sub(earlier.as_micros()))
-}

@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use splitbrain::simulate::{self, Latency, Link, Loss, Plan, SpecialLink, TimedFault};
 use splitbrain::{NodeId, Span, data};
 
-use crate::case::{Case, elapsed};
+use crate::case::Case;
 use crate::random::Random;
 
 /// The least time that a message takes. Computing takes none, so without it an endless exchange of
@@ -172,7 +172,8 @@ pub(crate) fn outages(
 
 pub(crate) fn plan(case: &Case) -> Plan {
     let faults = case.faults.iter().flat_map(|ScheduledFault { at, until, fault }| {
-        let timed = |fault| TimedFault { at: case.start + *at, lasts: elapsed(*at, *until), fault };
+        let timed =
+            |fault| TimedFault { at: case.start + *at, lasts: until.saturating_sub(*at), fault };
         fault.expand(case.nodes.len()).into_iter().map(timed)
     });
     Plan { network: Some(network(case)), ..Plan::fault_free(case.end()) }.with(faults)
@@ -185,8 +186,10 @@ fn network(case: &Case) -> simulate::Network {
     let reliable = Link::with_latency(match distribution {
         _ if mean <= least => Latency::Constant(least),
         Distribution::Constant => Latency::Constant(mean),
-        Distribution::Uniform => Latency::Uniform { least, most: elapsed(least, mean * 2) },
-        Distribution::Exponential => Latency::Exponential { least, rest: elapsed(least, mean) },
+        Distribution::Uniform => Latency::Uniform { least, most: (mean * 2).saturating_sub(least) },
+        Distribution::Exponential => {
+            Latency::Exponential { least, rest: mean.saturating_sub(least) }
+        }
     });
     let local = Link::with_latency(Latency::Constant(least));
     let mut special = Vec::new();

@@ -13,7 +13,7 @@ use std::time::Duration;
 use splitbrain::Span;
 use splitbrain::engine::{Observer, Progress};
 
-use crate::case::{Case, MILLION, ScheduledRequest, elapsed};
+use crate::case::{Case, MILLION, ScheduledRequest};
 use crate::check::Property;
 use crate::failure::{Failure, Signature};
 use crate::nemesis::{Distribution, FaultKind, Network};
@@ -134,7 +134,7 @@ impl Shrinker<'_> {
         let mut completed = 0;
         for operation in &self.best.journal.history {
             let Some(index) = operation.origin.index() else { continue };
-            requests[index].at = elapsed(case.start, operation.invoked.at).min(case.duration);
+            requests[index].at = operation.invoked.at.saturating_sub(case.start).min(case.duration);
             requests[index].client = operation.client;
             completed = completed.max(index + 1);
         }
@@ -267,7 +267,7 @@ impl Shrinker<'_> {
                     let old = instants(case);
                     let mut new = vec![Span::ZERO];
                     for gap in 0..count {
-                        let length = elapsed(old[gap], old[gap + 1]);
+                        let length = old[gap + 1].saturating_sub(old[gap]);
                         new.push(
                             new[gap] + if gaps.contains(&gap) { length.min(max) } else { length },
                         );

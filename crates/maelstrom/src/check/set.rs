@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use splitbrain::Span;
 
 use super::{Failure, Property, fail};
-use crate::case::{Case, elapsed};
+use crate::case::Case;
 use crate::history::{Completion, Moment, Operation, Origin};
 use crate::rpc::{Reply, Request};
 
@@ -102,7 +102,8 @@ pub(super) fn check(case: &Case, history: &[Operation]) -> Result<(), Failure> {
 pub(crate) fn stable_latencies(history: &[Operation]) -> Vec<Span> {
     let elements = elements(history).into_values();
     let stable = elements.filter(|element| element.last_absent < element.last_present);
-    let latency =
-        |element: Element<'_>| Some(elapsed(element.known?.completed.at, element.last_absent?.at));
+    let latency = |element: Element<'_>| {
+        Some(element.last_absent?.at.saturating_sub(element.known?.completed.at))
+    };
     stable.map(|element| latency(element).unwrap_or_default()).collect()
 }

@@ -7,7 +7,7 @@ use splitbrain::engine::Activity;
 use splitbrain::{NodeId, Span, data};
 
 use super::{Cluster, Event, Out, Packet, Timer, read_time};
-use crate::case::{Case, Workload, elapsed};
+use crate::case::{Case, Workload};
 use crate::check::Property;
 use crate::failure::{Cause, Failure};
 use crate::history::{Moment, Operation, Origin};
@@ -204,7 +204,7 @@ impl Clients {
     fn schedule_next(&mut self, case: &Case, previous: Span, out: &mut Out) {
         self.phase = Phase::Running;
         if let Some(due) = case.requests.get(self.next) {
-            set_timer(ClientTimer::NextRequest, elapsed(previous, due.at), out);
+            set_timer(ClientTimer::NextRequest, due.at.saturating_sub(previous), out);
         }
     }
 

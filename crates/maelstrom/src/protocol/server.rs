@@ -6,7 +6,7 @@ use splitbrain_process::executable::{self, Streams};
 use splitbrain_process::{Executable, Host, Machine, Output, Program};
 
 use super::{Cluster, Event, Inner, Out, Packet, REQUEST_TIMEOUT, Timer, read_time, report};
-use crate::case::{Case, Workload, elapsed};
+use crate::case::{Case, Workload};
 use crate::check::Property;
 use crate::failure::Cause;
 use crate::json::{Fields, excerpt, field};
@@ -250,7 +250,8 @@ impl Server {
         };
         let now = self.machine.clock();
         // A node may need its peers to recover, so it has time until after the faults.
-        let extension = if self.has_restarted { elapsed(now, case.end()) } else { Span::ZERO };
+        let extension =
+            if self.has_restarted { case.end().saturating_sub(now) } else { Span::ZERO };
         out.set_timer(Timer::Setup, extension + timeout);
         let body = request.body(self.stage as i64).into();
         let message = Message { src: Address::Client(me), dest: Address::Node(me), body };
