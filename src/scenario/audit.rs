@@ -65,7 +65,8 @@ impl KnownViolation {
     pub(crate) fn describe(&self, runs: u64, first: Option<String>) -> String {
         let name = self.name();
         if runs == 0 {
-            return format!("{name} did not occur");
+            // It may still have occurred, in a run that counts for an earlier entry.
+            return format!("{name} ended no run");
         }
         format!(
             "{name} ended {}{}; the rest of such a run is not checked, including the rest of the \
