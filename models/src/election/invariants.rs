@@ -269,7 +269,7 @@ pub(super) fn only_called_elections(calls: u64) -> Invariant<Election> {
 pub(super) fn can_call_again() -> Invariant<Election> {
     Invariant::<Election>::node(
         "can-call-again",
-        "A node that knows the leader can call another election.",
+        "Without crashes, a node that knows the leader can call another election.",
         |protocol, id, node| match node.state.standing(id) {
             Standing::Leads(_) | Standing::Follows(..)
                 if !protocol.accepts(id, &node.state, &Input::Elect) =>

@@ -197,8 +197,8 @@ pub(super) fn eventually_learned() -> Invariant<Paxos> {
 pub(super) fn highest_ballot_wins() -> Invariant<Paxos> {
     Invariant::<Paxos>::quiescent(
         "highest-ballot-wins",
-        "When all messages have arrived and no node has crashed, the proposer with the highest \
-         ballot has learned the chosen value.",
+        "When each message has arrived exactly once and no node has crashed, the proposer with the \
+         highest ballot has learned the chosen value.",
         |_, nodes| {
             let proposers = nodes.iter().filter_map(|node| match &node.state {
                 State::Proposer(proposer) => Some(proposer),

@@ -161,7 +161,8 @@ fn phases(request: &ScenarioRequest<'_>) -> Result<Phases, String> {
     };
     Phases::checked(quorums("prepare"), quorums("accept")).map_err(|error| {
         format!(
-            "{error}. Set `prepare` and `accept` so that together they are more than `acceptors`"
+            "{error}. Set `prepare` and `accept` so that each is at most `acceptors`, and together \
+             they are more"
         )
     })
 }
