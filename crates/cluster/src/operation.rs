@@ -174,15 +174,15 @@ impl Operation {
         self.f == "drain" || self.value.as_deref() == Some("null")
     }
 
-    /// Returns whether this ends an operation that both reads and updates, such as a cas, with a
-    /// refusal. That can be its correct result.
-    pub(crate) fn is_refused_condition(&self) -> bool {
-        self.kind == Type::Fail && self.accesses() == [Access::Read, Access::Update]
+    /// Returns whether a refusal can be its correct result, as for a cas. An aborted transaction
+    /// has failed.
+    pub(crate) fn is_conditional(&self) -> bool {
+        self.parts().iter().any(|part| part.has_answer() && part.is_update())
     }
 
     /// Returns whether it shows that its kind of operation works.
     pub(crate) fn works(&self) -> bool {
-        self.kind == Type::Ok || self.is_refused_condition()
+        self.kind == Type::Ok || self.kind == Type::Fail && self.is_conditional()
     }
 
     /// Returns whether a line was meant as an operation, even if it is not a valid one.

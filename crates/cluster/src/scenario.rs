@@ -232,6 +232,16 @@ fn successful_operation(cluster: &Nodes) -> Goal<Cluster> {
             Some("no client printed and flushed an operation, so /history.jsonl was empty".into())
         });
     }
+    // A follower's refusals look like those of a broken server.
+    let servers = Vec::from_iter(
+        cluster.nodes.iter().filter(|node| matches!(node.role, Role::Server { .. })),
+    );
+    if servers.len() > 1 && servers.iter().any(|node| node.lifecycle.healthcheck.is_none()) {
+        goal = goal.with_note(|counts| {
+            let [successful, attempted, ..] = *counts else { return None };
+            (successful < attempted).then(|| "a server without a `healthcheck` counts as recovered even if it only refuses requests".into())
+        });
+    }
     if checks.is_queue() {
         goal = goal.with_note(|_| {
             Some("elements that are still queued when a run's time is up are not checked".into())

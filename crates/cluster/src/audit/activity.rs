@@ -30,6 +30,8 @@ pub(super) struct Host {
     pub has_asserted: bool,
     /// The number of its crash, until it sends data to a client again.
     pub crash: Option<u64>,
+    /// Whether it has sent data to any host since its last crash. `None` if it never has.
+    pub is_back: Option<bool>,
     /// When it last printed an operation, and when a server last sent data to it.
     pub heard: Option<Span>,
     pub answered: Option<Span>,
@@ -38,6 +40,8 @@ pub(super) struct Host {
     pub used: BTreeSet<Access>,
     /// The kinds of operation whose last attempt has failed.
     pub failing: BTreeSet<String>,
+    /// The processes whose last line is a failure, each with its kind of operation.
+    pub failed: BTreeMap<String, String>,
 }
 
 #[derive(Default)]
@@ -79,6 +83,7 @@ impl Activity {
         self.operations.clear();
         for operation in step.events.iter().filter_map(operation) {
             host.heard = Some(step.now);
+            host.failed.remove(&operation.process);
             self.operations.push((operation.clone(), host.open.remove(&operation.process)));
             match operation.kind {
                 Type::Invoke => {
@@ -94,6 +99,7 @@ impl Activity {
             } else if operation.kind != Type::Invoke && !cluster.nodes[step.host].may_be_silent {
                 self.kinds.entry(operation.f.clone()).or_default();
                 host.failing.insert(operation.f.clone());
+                host.failed.insert(operation.process.clone(), operation.f.clone());
             }
         }
     }
@@ -106,12 +112,16 @@ impl Activity {
         let (has_restarted, was_up) =
             (new.restarts > old.restarts, old.process != Process::Crashed);
         host.has_exited = has_restarted && was_up;
+        if step.sends.iter().any(|(_, data)| !data.is_empty()) {
+            host.is_back = Some(true);
+        }
         // A graceful restart counts as a crash only if no other is requested.
         if was_up && new.process == Process::Crashed
             || host.has_exited && !cluster.faults.has_crashes()
         {
             self.now.crashes += 1;
             host.crash = Some(self.now.crashes);
+            host.is_back = host.is_back.and(Some(false));
         }
         if new.process == Process::Running && step.answers(cluster).next().is_some() {
             self.restarted = self.restarted.max(host.crash.take().unwrap_or(0));

@@ -3,10 +3,10 @@
 //! (`progress` and `crash_loops`), and what the run has tested (`goals` and `coverage`).
 
 mod activity;
+mod availability;
 mod coverage;
 mod crash_loops;
 mod goals;
-mod keys;
 mod progress;
 mod refusals;
 mod step;
@@ -17,6 +17,7 @@ use splitbrain_process::executable::{CrashSignature, Failure};
 use splitbrain_process::supervision::{Control, Health};
 
 use self::activity::{Activity, Host};
+use self::availability::{SUSPECT, UNLIKELY};
 use self::coverage::Coverage;
 use self::crash_loops::{LOOP_LENGTH, Restarts};
 pub(crate) use self::goals::{FAULT_TIMING, goals};
@@ -149,7 +150,9 @@ impl Audit {
         self.has_recovered |= recovery.record(cluster, activity, step) && coverage.backlog == 0;
         // When no client is left to observe progress, the final check does.
         let is_optional = cluster.checks.progress.is_none();
-        self.has_recovered |= is_optional && activity.have_clients_ended(cluster);
+        self.has_recovered |= is_optional
+            && activity.have_clients_ended(cluster)
+            && recovery.find_failing(recovery.late(cluster), UNLIKELY).is_none();
         if let Some(early) = self.early_recovery.as_mut().filter(|_| step.may_end_early) {
             early.settled = step.healed;
             let has_recovered = early.record(cluster, activity, step) && coverage.backlog == 0;
@@ -157,7 +160,10 @@ impl Audit {
             self.is_shortened = has_recovered && all_run && !self.has_recovered;
         } else if is_optional && step.is_odd {
             // Later operations could repair what the final check would find.
-            self.is_shortened = coverage.asked.iter().all(|id| activity.hosts[*id].crash.is_none());
+            self.is_shortened = coverage.asked.iter().all(|id| activity.hosts[*id].crash.is_none())
+                && activity.remaining(cluster).all(|(node, host)| {
+                    host.is_back != Some(false) || node.lifecycle.healthcheck.is_some()
+                });
         }
     }
 
@@ -171,11 +177,14 @@ impl Audit {
         self.restarts.iter().any(|host| host.may_be_looping(self.activity.now.time))
     }
 
-    /// Describes what was recently tried and keeps failing, but too slowly for a verdict.
+    /// Describes what has not worked again, but is tried too rarely for a verdict.
     fn suspect(&self, chance: f64) -> Option<String> {
-        let asked = self.activity.now.time.saturating_sub(self.cluster.checks.recovery.0 / 2);
+        let Audit { cluster, activity, recovery, .. } = self;
+        let asked = activity.now.time.saturating_sub(cluster.checks.recovery.0 / 2);
+        let advice = "; that is too few attempts to tell, so raise `recovery` in [checks]";
+        let failing = recovery.find_failing(asked, chance).map(|text| text + advice);
         let is_open = self.phase == Phase::Progress && !self.has_recovered;
-        self.recovery.find_failing(asked, chance).filter(|_| is_open)
+        failing.or_else(|| recovery.find_stopped(cluster, activity)).filter(|_| is_open)
     }
 
     fn has_progressed(&self) -> bool {
@@ -193,7 +202,7 @@ impl Audit {
         let (final_host, mut inputs) = (self.cluster.final_host(), Vec::new());
         let is_in_doubt = || {
             self.extensions < LOOP_LENGTH && self.may_be_looping()
-                || self.suspect(keys::SUSPECT).is_some()
+                || self.suspect(SUSPECT).is_some()
         };
         if is_over && self.checks_health && self.extensions < MAX_EXTENSIONS && is_in_doubt() {
             self.extensions += 1;
@@ -226,18 +235,24 @@ impl Audit {
     /// Returns what is wrong when the time of the current phase is up.
     fn violation(&self) -> Option<Stall> {
         let loops = self.restarts.iter().filter_map(|it| it.crash_loop(self.activity.now.time));
-        let suspect = self.suspect(keys::UNLIKELY).filter(|_| self.extensions == MAX_EXTENSIONS);
-        let advice = "; that is too few attempts to tell, so raise `recovery` in [checks]";
-        let suspect = suspect.map(|text| (Cause::Undecided, text + advice));
+        let suspect = self.suspect(UNLIKELY).filter(|_| self.extensions == MAX_EXTENSIONS);
+        let suspect = suspect.map(|text| (Cause::Undecided, text));
         let stalls = loops.chain(self.stall_of_phase()).chain(suspect);
         stalls.min_by_key(|(cause, _)| *cause == Cause::Undecided)
     }
 
     fn stall_of_phase(&self) -> Option<Stall> {
+        let Audit { cluster, activity, recovery, .. } = self;
         match self.phase {
-            Phase::Progress if !self.has_recovered => {
-                self.recovery.stall(&self.cluster, &self.activity)
+            Phase::Progress if self.has_recovered => None,
+            // The service has not had its full time.
+            Phase::Progress
+                if cluster.checks.progress.is_none() && activity.have_clients_ended(cluster) =>
+            {
+                let text = recovery.find_failing(recovery.late(cluster), UNLIKELY)?;
+                Some((Cause::Undecided, text + "; the clients then exit, so let them run longer"))
             }
+            Phase::Progress => recovery.stall(cluster, activity),
             Phase::Health => {
                 let (Node { name, .. }, host) = self.unhealthy().find(|(_, it)| !it.was_healthy)?;
                 let mut text =
@@ -251,7 +266,7 @@ impl Audit {
                 let advice = "if it needs more time, raise `recovery` in [checks]";
                 Some((Cause::FinalCheck, format!("the final check does not finish; {advice}")))
             }
-            Phase::Progress | Phase::Finished => None,
+            Phase::Finished => None,
         }
     }
 }

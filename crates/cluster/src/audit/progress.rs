@@ -7,29 +7,34 @@ use std::collections::{BTreeMap, BTreeSet};
 use splitbrain::Span;
 
 use super::activity::{Activity, Host};
-use super::keys::{Keys, UNAVAILABLE};
+use super::availability::{Availability, UNAVAILABLE};
 use super::refusals::Refusals;
 use super::step::Step;
 use super::{Cause, Stall};
 use crate::file::Progress;
 use crate::nodes::Nodes;
-use crate::operation::{Access, Operation, Type};
+use crate::operation::{Access, Type};
 
 const STOPPED: &str = "although faults have stopped";
 const REMEDY: &str = "if that is intended, set may_be_silent = true";
-const ACCESSES: [Access; 2] = [Access::Read, Access::Update];
+
+fn has_both(accesses: &BTreeSet<Access>) -> bool {
+    accesses.len() == 2
+}
+
+fn union(clients: &BTreeMap<usize, BTreeSet<Access>>) -> BTreeSet<Access> {
+    clients.values().flatten().copied().collect()
+}
 
 /// The operations and requests that have begun since the cluster settled.
 #[derive(Default)]
 pub(super) struct Recovery {
     /// That time, once faults have stopped.
     pub settled: Option<Span>,
-    attempted: BTreeSet<Access>,
+    attempted: BTreeMap<usize, BTreeSet<Access>>,
     /// The clients that have ended an operation, each with its successful accesses.
     succeeded: BTreeMap<usize, BTreeSet<Access>>,
-    keys: Keys,
-    /// The same for the names of operations.
-    names: Keys,
+    availability: Availability,
     refusals: Refusals,
     /// When each client first and last asked each server, or `None` after an answer.
     requests: BTreeMap<(usize, usize), Option<(Span, Span)>>,
@@ -48,12 +53,16 @@ impl Recovery {
         let checks_answers = cluster.checks.checks_answers();
         for (operation, invocation) in &activity.operations {
             let Some((start, invocation)) = invocation else {
-                self.attempted.extend(operation.accesses().into_iter().filter(|_| is_settled));
+                let accesses = operation.accesses().into_iter().filter(|_| is_settled);
+                self.attempted.entry(me).or_default().extend(accesses);
                 continue;
             };
             let start = Some(start.time).filter(|start| self.is_settled(*start));
             if !cluster.nodes[me].may_be_silent && cluster.checks.awaits_operations() {
-                self.record_end(invocation, start, operation, checks_answers);
+                let is_wrong = start.is_some()
+                    && checks_answers
+                    && self.refusals.record(invocation, operation);
+                self.availability.record(invocation, start, operation.works() && !is_wrong);
             }
             let succeeded = start.map(|_| self.succeeded.entry(me).or_default());
             if let (Some(succeeded), Type::Ok) = (succeeded, operation.kind) {
@@ -81,56 +90,40 @@ impl Recovery {
         self.settled.is_some()
             && activity.running_clients(cluster).filter(prints).all(is_done)
             // Unlike keys, the kinds of operation are few enough to wait for each.
-            && self.names.pending().next().is_none()
+            && self.availability.pending_kinds().next().is_none()
             && self.find_stall(cluster, activity, self.recovered, None).is_none()
-            && !self.recovered.is_some_and(|recovered| self.keys.is_in_doubt(recovered))
-    }
-
-    /// Records the `end` of an operation, which has a `start` if it began after the cluster settled.
-    fn record_end(
-        &mut self,
-        invocation: &Operation,
-        start: Option<Span>,
-        end: &Operation,
-        checks_answers: bool,
-    ) {
-        let accesses = invocation.accesses();
-        let (Some(&access), is_ok) = (accesses.last(), end.kind == Type::Ok) else { return };
-        // An operation that both reads and updates, such as a cas, may be refused forever.
-        let is_conditional = accesses == ACCESSES;
-        let is_refusal = end.kind == Type::Fail && (is_conditional || checks_answers);
-        self.names.record(&invocation.f, access, start, is_ok || is_refusal);
-        if let Some(key) = invocation.key.as_ref().filter(|_| !is_conditional) {
-            self.keys.record(key, access, start, is_ok);
-        }
-        if start.is_some() && checks_answers {
-            self.refusals.record(invocation, end);
-        }
+            && !self.recovered.is_some_and(|recovered| self.availability.is_in_doubt(recovered))
     }
 
     /// Returns whether an operation that has worked is now always refused.
     pub fn keeps_refusing(&self, activity: &Activity) -> bool {
         activity.last_failure.as_ref().is_some_and(|last| last.kind == Type::Fail)
-            && (self.recovered.is_none() && self.names.is_in_doubt(activity.now.time)
+            && (self.recovered.is_none()
+                && self.availability.pending_kinds().any(|(_, was_tried)| was_tried)
                 || self.find_failing(Span::ZERO, UNAVAILABLE).is_some())
     }
 
-    /// Describes a kind of operation or a key that [keeps failing](Keys::find_failing).
+    /// Describes a kind of operation or a key that [keeps failing](Availability::find_failing).
     pub fn find_failing(&self, asked: Span, chance: f64) -> Option<String> {
-        let what = if let Some((name, _, failures)) = self.names.find_failing(asked, chance) {
-            format!("`{name}` fails all {failures} times")
-        } else {
-            let (key, access, failures) = self.keys.find_failing(asked, chance)?;
-            format!("all {failures} {} of the key {key} fail", access.plural())
-        };
+        let what = self.availability.find_failing(asked, chance)?;
         Some(format!("{what} after {}, {STOPPED} and it worked before", self.settled?))
+    }
+
+    /// Describes a client's process that has stopped after a failure, and whose work no other does.
+    pub fn find_stopped(&self, cluster: &Nodes, activity: &Activity) -> Option<String> {
+        let mut failures =
+            activity.running_clients(cluster).flat_map(|id| &activity.hosts[id].failed);
+        let is_abandoned = |f| self.availability.pending_kinds().any(|it| it == (f, false));
+        let (process, f) = failures.find(|(_, f)| is_abandoned(f))?;
+        Some(format!(
+            "{process} may hang: it prints nothing after a failed `{f}`, and no client tries that again; {REMEDY}"
+        ))
     }
 
     /// Returns whether a read and an update of one client have succeeded or, if each client has
     /// only one kind of operation, of any clients.
     fn suffices(&self, cluster: &Nodes, activity: &Activity) -> bool {
-        let has_both = |accesses: &BTreeSet<Access>| accesses.len() == ACCESSES.len();
-        let all = self.succeeded.values().flatten().copied().collect();
+        let all = union(&self.succeeded);
         if activity.running_clients(cluster).any(|client| has_both(&activity.hosts[client].used)) {
             self.succeeded.values().any(has_both)
         } else if cluster.checks.checks_answers() {
@@ -175,8 +168,11 @@ impl Recovery {
             };
             return Some((Cause::Hangs, format!("{} hangs: {what}", name(client))));
         }
-        // Refusals are judged only when time is up, because a later cas may match.
-        if self.recovered.is_none() && !(late.is_some() && self.refusals.are_justified()) {
+        // These are judged only when time is up, because a client may yet try something else.
+        let are_roles_split =
+            has_both(&union(&self.succeeded)) && !self.attempted.values().any(has_both);
+        let is_excused = are_roles_split || self.refusals.are_justified == Some(true);
+        if self.recovered.is_none() && !(late.is_some() && is_excused) {
             return Some(self.lack_of_success(activity, self.settled.unwrap_or(cluster.settled())));
         }
         self.requests.iter().find_map(|(&(client, server), asked)| {
@@ -191,11 +187,11 @@ impl Recovery {
     }
 
     fn lack_of_success(&self, activity: &Activity, settled: Span) -> Stall {
-        let succeeded = BTreeSet::from_iter(self.succeeded.values().flatten().copied());
+        let succeeded = union(&self.succeeded);
         let missing = match Vec::from_iter(&succeeded)[..] {
             _ if !activity.has_succeeded => "no operation ever succeeds".to_string(),
             [] => format!("no operation succeeds after {settled}"),
-            [only] if succeeded == self.attempted => {
+            [only] if succeeded == union(&self.attempted) => {
                 let advice = "to check progress, they must keep both reading and updating";
                 let text = format!("clients try only {} after {settled}; {advice}", only.plural());
                 return (Cause::Undecided, text);
@@ -209,13 +205,16 @@ impl Recovery {
         (Cause::NoSuccess, format!("{missing}, {STOPPED}{}", last.unwrap_or_default()))
     }
 
+    /// Returns when half of `recovery` is over. What nobody asks for later may recover unnoticed.
+    pub fn late(&self, cluster: &Nodes) -> Span {
+        self.settled.unwrap_or(cluster.settled()) + cluster.checks.recovery.0 / 2
+    }
+
     /// Returns why the service has not recovered when the run's time is up, if it has not.
     pub fn stall(&self, cluster: &Nodes, activity: &Activity) -> Option<Stall> {
-        // Only what has had half of `recovery` is overdue. A server that nobody has asked in the
-        // second half may have recovered unnoticed.
-        let half = cluster.checks.recovery.0 / 2;
-        let late = self.settled.unwrap_or(cluster.settled()) + half;
-        let begun = activity.now.time.saturating_sub(half).max(late);
+        let late = self.late(cluster);
+        // Only what has had half of `recovery` is overdue.
+        let begun = activity.now.time.saturating_sub(cluster.checks.recovery.0 / 2).max(late);
         self.find_stall(cluster, activity, Some(begun), Some(late))
             .or_else(|| Some((Cause::Unavailable, self.find_failing(late, UNAVAILABLE)?)))
     }

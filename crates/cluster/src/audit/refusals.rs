@@ -1,4 +1,4 @@
-//! Decides whether a register is right to refuse every update, as one that is written once is.
+//! Decides whether a register is right to refuse a cas. One that is written once refuses them all.
 
 use std::collections::BTreeMap;
 
@@ -9,34 +9,33 @@ use crate::operation::{Operation, Type};
 /// The operations that began after the cluster had settled.
 #[derive(Default)]
 pub(super) struct Refusals {
-    /// The last value that was read from each key.
+    /// The value that was read from each key since its last update.
     values: BTreeMap<Option<String>, Value>,
-    /// The key and the expected value of each cas that was refused.
-    refused: Vec<(Option<String>, Value)>,
-    has_other_updates: bool,
+    /// Whether each update was a cas that was rightly refused. Those of an unknown value do not count.
+    pub are_justified: Option<bool>,
 }
 
 impl Refusals {
-    pub fn record(&mut self, invocation: &Operation, end: &Operation) {
-        if self.has_other_updates {
-            return;
-        }
+    /// Records an operation, and returns whether it was a cas that should have succeeded.
+    pub fn record(&mut self, invocation: &Operation, end: &Operation) -> bool {
+        let mut is_wrong = false;
         for part in if end.kind == Type::Ok { end } else { invocation }.parts() {
-            let found = part.found().filter(|_| part.has_answer()).cloned();
-            match (part.is_update(), end.kind, found) {
+            match (part.is_update(), end.kind, part.found().filter(|_| part.has_answer()).cloned())
+            {
                 (false, Type::Ok, Some(value)) => drop(self.values.insert(part.key, value)),
-                (true, Type::Fail, Some(expected)) => self.refused.push((part.key, expected)),
-                (is_update, ..) => self.has_other_updates |= is_update,
+                (false, ..) => {}
+                (true, Type::Fail, Some(expected)) => {
+                    let Some(value) = self.values.get(&part.key) else { continue };
+                    is_wrong = *value == expected;
+                    *self.are_justified.get_or_insert(true) &= !is_wrong;
+                }
+                (true, ..) => {
+                    self.values.remove(&part.key);
+                    self.are_justified = Some(false);
+                }
             }
         }
-    }
-
-    /// Returns whether each update was a cas that expected another value than reads return.
-    pub fn are_justified(&self) -> bool {
-        let differs = |(key, expected): &(_, Value)| {
-            self.values.get(key).is_some_and(|value| value != expected)
-        };
-        !self.has_other_updates && !self.refused.is_empty() && self.refused.iter().all(differs)
+        is_wrong
     }
 }
 
@@ -53,12 +52,12 @@ mod tests {
             ("fail", "write", "[0, 2]", false),
         ] {
             let mut refusals = Refusals::default();
-            for (kind, f, value) in [(kind, f, value), ("ok", "read", "1")] {
+            for (kind, f, value) in [("ok", "read", "1"), (kind, f, value)] {
                 let line = format!(r#"{{"type": "{kind}", "f": "{f}", "value": {value}}}"#);
                 let operation = Operation::parse("c1", line.as_bytes()).unwrap();
                 refusals.record(&operation, &operation);
             }
-            assert_eq!(refusals.are_justified(), expected, "{kind} {f} {value}");
+            assert_eq!(refusals.are_justified, Some(expected), "{kind} {f} {value}");
         }
     }
 }

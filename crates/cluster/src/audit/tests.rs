@@ -1,6 +1,7 @@
 //! A table of good and bad runs for each rule. A run is a script of plain steps, without a process.
 //! The table for commands is in `command.rs`.
 
+use serde_json::{Value, json};
 use splitbrain_process::Output;
 
 use self::Outcome::{Holds, Loops, Misses, Stalls};
@@ -16,7 +17,10 @@ const FILE: &str = "
         { names = ['web'], command = 'true', healthcheck = 'true' },
         { names = ['worker'], command = 'true', restart = 'always' },
     ]
-    clients = [{ names = ['client'], command = 'true' }]
+    clients = [
+        { names = ['client'], command = 'true' },
+        { names = ['other'], command = 'true', may_be_silent = true },
+    ]
     faults = { kinds = ['kill'], duration = '3s' }
     checks.settle = '1s'
     checks.recovery = '6s'
@@ -29,7 +33,8 @@ const FINE: &str = r#""assert_type": "always", "message": "fine", "condition": t
 const WEB: usize = 0;
 const WORKER: usize = 1;
 const CLIENT: usize = 2;
-const TESTER: usize = 3;
+const OTHER_CLIENT: usize = 3;
+const TESTER: usize = 4;
 /// Times are in tenths of a second.
 const HEALED: u64 = 30;
 const TIME_LIMIT: u64 = 100;
@@ -40,11 +45,14 @@ struct Script {
     is_odd: bool,
     /// When both nodes are killed.
     crash: u64,
-    /// The client's operation at a time, and when it exits.
+    /// The operation at a time: its `f`, its other fields and its client.
     tries: fn(u64) -> &'static str,
+    fields: fn(&str, u64) -> Value,
+    client: fn(u64) -> usize,
     client_exit: u64,
-    /// Whether `web` serves an operation at a time.
+    /// Whether `web` serves an operation at a time. It refuses or ignores the others.
     serves: fn(&str, u64) -> bool,
+    refuses: bool,
     healthy_from: u64,
     /// The uptime and the exit code of each of the worker's processes after the kill.
     worker_exits: (u64, u8),
@@ -58,8 +66,11 @@ const GOOD: Script = Script {
     is_odd: false,
     crash: 20,
     tries: |time| if time.is_multiple_of(2) { "add" } else { "read" },
+    fields: |_, _| json!({"value": 0}),
+    client: |_| CLIENT,
     client_exit: NEVER,
     serves: |_, _| true,
+    refuses: false,
     healthy_from: 0,
     worker_exits: (NEVER, 0),
     worker_sends: |_| None,
@@ -80,7 +91,7 @@ struct Run {
     audit: Audit,
     script: Script,
     time: u64,
-    hosts: [Status; 4],
+    hosts: [Status; 5],
     has_passed: bool,
     /// When the client was stopped, and when the final check was started.
     stopped: Option<u64>,
@@ -92,7 +103,7 @@ impl Run {
     fn new(check: &str, script: Script) -> Run {
         let file = ClusterFile::parse(&format!("{FILE}{check}")).unwrap();
         let audit = Audit::new(resolve(&file, ".".as_ref()).unwrap(), true);
-        let hosts = [(); 4].map(|()| Status { process: Process::Running, ..Status::default() });
+        let hosts = [(); 5].map(|()| Status { process: Process::Running, ..Status::default() });
         let mut run =
             Run { audit, script, time: 0, hosts, has_passed: false, stopped: None, checked: None };
         let mut deadline = HEALED + TIME_LIMIT;
@@ -155,18 +166,22 @@ impl Run {
     }
 
     fn step_client(&mut self) {
-        let f = (self.script.tries)(self.time);
-        let line = |kind| {
-            let line = format!(r#"{{"type": "{kind}", "f": "{f}", "value": 0}}"#);
-            vec![Event::Operation(Operation::parse("client", line.as_bytes()).unwrap())]
+        let (Script { tries, fields, client, serves, refuses, .. }, time) =
+            (self.script, self.time);
+        let (f, client) = (tries(time), client(time));
+        let line = |kind: &str| {
+            let mut line = fields(f, time);
+            (line["type"], line["f"]) = (kind.into(), f.into());
+            vec![Event::Operation(Operation::parse("client", line.to_string().as_bytes()).unwrap())]
         };
-        if self.time >= self.script.client_exit {
+        if time >= self.script.client_exit {
             self.change(CLIENT, Process::Ended);
+            self.change(OTHER_CLIENT, Process::Ended);
         } else if self.stopped.is_none() {
-            let is_served = (self.script.serves)(f, self.time);
-            self.step(CLIENT, line("invoke"), Some((WEB, 0)));
-            self.step(WEB, Vec::new(), is_served.then_some((CLIENT, 0)));
-            self.step(CLIENT, line(if is_served { "ok" } else { "info" }), None);
+            let (is_served, failure) = (serves(f, time), if refuses { "fail" } else { "info" });
+            self.step(client, line("invoke"), Some((WEB, 0)));
+            self.step(WEB, Vec::new(), (is_served || refuses).then_some((client, 0)));
+            self.step(client, line(if is_served { "ok" } else { failure }), None);
         }
     }
 
@@ -248,6 +263,113 @@ fn each_node_must_become_healthy_before_the_final_check() {
 }
 
 #[test]
+fn the_final_check_waits_for_a_server_that_only_other_servers_ask() {
+    let worker_sends = |time| (!(20..36).contains(&time)).then_some((WEB, time));
+    assert_eq!(Run::new(FINAL, Script { worker_sends, is_odd: true, ..GOOD }).stopped, Some(36));
+}
+
+/// Tries each kind of operation on each of two keys. A cas expects the value that reads return.
+const MIXED: Script = Script {
+    tries: |time| ["add", "read", "cas"][time as usize % 3],
+    fields: |f, time| json!({"key": time / 3 % 2, "value": if f == "cas" { json!([0, 0]) } else { json!(0) }}),
+    refuses: true,
+    ..GOOD
+};
+
+#[test]
+fn no_kind_of_operation_may_keep_failing() {
+    let fails = |serves| (Script { serves, ..MIXED }, Stalls(Cause::Unavailable));
+    let mut table = [
+        (MIXED, Holds),
+        fails(|f, time| time < 20 || f != "add"),
+        fails(|f, time| time < 20 || f != "cas"),
+    ];
+    expect(&[HISTORY], &table);
+    for (script, _) in &mut table {
+        script.fields = |f, _| json!({"value": (MIXED.fields)(f, 0)["value"]});
+    }
+    expect(&[HISTORY], &table);
+}
+
+#[test]
+fn no_key_may_keep_failing() {
+    let transactions = Script {
+        tries: |_| "txn",
+        fields: |_, time| json!({"value": [["r", time % 2, 0], ["append", time % 2, 0]]}),
+        ..MIXED
+    };
+    let cas_times_out =
+        Script { serves: |_, time| time < 20 || time % 6 != 5, refuses: false, ..MIXED };
+    let table = [
+        (cas_times_out, Stalls(Cause::Unavailable)),
+        (
+            Script { serves: |_, time| time < 20 || time % 2 == 1, ..transactions },
+            Stalls(Cause::Unavailable),
+        ),
+        // All keys fail equally often, as they do at followers or under contention.
+        (Script { serves: |_, time| time % 5 == 1, ..transactions }, Holds),
+    ];
+    expect(&[HISTORY, ASSERTIONS, FINAL], &table);
+}
+
+#[test]
+fn a_register_may_refuse_each_cas_that_expects_another_value() {
+    let written_once = Script {
+        tries: |time| if time % 2 == 1 { "cas" } else { "read" },
+        // Only one of the keys is ever read.
+        fields: |f, time| match f {
+            "cas" => json!({"key": time % 3, "value": [null, 0]}),
+            _ => json!({"key": 0, "value": 0}),
+        },
+        serves: |f, time| f == "read" || time < 6,
+        ..MIXED
+    };
+    let table = [
+        (written_once, Holds),
+        (Script { refuses: false, ..written_once }, Stalls(Cause::NoSuccess)),
+        (Script { fields: MIXED.fields, ..written_once }, Stalls(Cause::NoSuccess)),
+    ];
+    expect(&[HISTORY], &table);
+}
+
+#[test]
+fn a_writer_that_has_read_only_at_its_start_need_not_read_again() {
+    let client = |time| if time > 1 && time % 2 == 1 { OTHER_CLIENT } else { CLIENT };
+    let split = Script {
+        client: |time| if time % 4 < 2 { CLIENT } else { OTHER_CLIENT },
+        serves: |_, time| [0, 3].contains(&(time % 4)),
+        ..GOOD
+    };
+    let table = [(Script { client, ..GOOD }, Holds), (split, Stalls(Cause::NoSuccess))];
+    expect(&[HISTORY, ASSERTIONS, FINAL], &table);
+}
+
+#[test]
+fn a_thread_that_stops_after_a_failure_is_no_pass() {
+    let finishes = Script {
+        tries: |time| if [9, 21].contains(&time) { "order" } else { (GOOD.tries)(time) },
+        fields: |f, _| json!({"process": f, "value": 0}),
+        ..GOOD
+    };
+    let stops = Script { serves: |_, time| time != 21, ..finishes };
+    let table = [
+        (finishes, Holds),
+        (stops, Stalls(Cause::Undecided)),
+        // It goes on to other work, or another process takes its place.
+        (Script { fields: GOOD.fields, ..stops }, Holds),
+        (
+            Script {
+                tries: GOOD.tries,
+                fields: |_, time| json!({"process": time, "value": 0}),
+                ..stops
+            },
+            Holds,
+        ),
+    ];
+    expect(&[HISTORY, ASSERTIONS, FINAL], &table);
+}
+
+#[test]
 fn a_rare_operation_that_keeps_failing_gets_time_for_a_verdict() {
     let tries = |time: u64| if time % 30 == 9 { "order" } else { (GOOD.tries)(time) };
     let table = [
@@ -318,6 +440,7 @@ fn adding_a_check_removes_none() {
         (Script { client_exit: 35, ..GOOD }, Holds),
         (Script { is_odd: true, ..read_only }, Misses("after-crash")),
         (Script { client_exit: 35, ..read_only }, Misses("after-crash")),
+        (Script { client_exit: 100, ..read_only }, Stalls(Cause::Undecided)),
     ];
     expect(&[FINAL], &table);
     // Nor may progress hide from the final check what the faults have left.
