@@ -14,6 +14,14 @@ impl Control {
         match *self {}
     }
 
+    pub fn save_checkpoint(&mut self, _: &mut PipeWriter) -> bool {
+        match *self {}
+    }
+
+    pub fn rewind(&mut self, _: &mut PipeWriter) -> bool {
+        match *self {}
+    }
+
     pub fn await_reply(&mut self, _: &PipeReader) {
         match *self {}
     }

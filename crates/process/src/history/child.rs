@@ -37,8 +37,8 @@ impl ChildProcess {
 
     /// Returns an independent copy, if the process can make one.
     pub fn fork(&mut self) -> Option<ChildProcess> {
-        let copy = Self::new(self.control.fork(&mut self.requests).ok()?);
-        Some(ChildProcess { checkpoint: self.checkpoint.clone(), ..copy })
+        let copy = self.control.fork(&mut self.requests).ok().map(Self::new);
+        copy.map(|copy| ChildProcess { checkpoint: self.checkpoint.clone(), ..copy })
     }
 
     /// Saves the present state, if the process can.
