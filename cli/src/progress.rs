@@ -47,13 +47,24 @@ pub(crate) fn interrupted() -> bool {
 fn handle_signals() {
     /// The exit code that shells report for a process killed by Ctrl-C.
     const SIGINT_EXIT_CODE: i32 = 130;
+    /// Signals within this time count as one, because `timeout` sends each of its signals twice.
+    const REPEAT_INTERVAL: Duration = Duration::from_millis(500);
     static ONCE: std::sync::Once = std::sync::Once::new();
     ONCE.call_once(|| {
-        let installed = ctrlc::set_handler(|| {
-            if INTERRUPTED.swap(true, Ordering::Relaxed) {
+        let mut first: Option<Clock> = None;
+        let installed = ctrlc::set_handler(move || match first {
+            None => {
+                INTERRUPTED.store(true, Ordering::Relaxed);
+                first = Some(Clock::now());
+                to_stderr("stopping with the results so far; press Ctrl-C again to exit at once");
+            }
+            Some(first) if first.elapsed() < REPEAT_INTERVAL => {}
+            Some(_) => {
+                // Exiting ends the hosts first. The main thread must not take that for a failure that
+                // does not repeat, withdraw its announcement, and then remove its plan.
+                let _stderr = std::io::stderr().lock();
                 std::process::exit(SIGINT_EXIT_CODE);
             }
-            to_stderr("stopping with the results so far; press Ctrl-C again to exit at once");
         });
         if let Err(error) = installed {
             tracing::warn!("Ctrl-C will end this process without a verdict: {error}");

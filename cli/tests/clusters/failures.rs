@@ -30,12 +30,14 @@ fn a_campaign_that_stops_after_a_failure_says_why() {
     assert!(text.contains("the remaining runs were not made"), "{text}");
 }
 
-/// Sends `SIGTERM` once a violation of `property` is announced.
+/// Sends `SIGTERM` twice, as `timeout` does, once a violation of `property` is announced.
 fn interrupt_at(command: &mut Command, property: &str) -> std::process::Output {
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
     assert!(lines.any(|line| line.unwrap().contains(property)));
-    Command::new("sh").args(["-c", &format!("kill {}", child.id())]).status().unwrap();
+    // The loop keeps the two signals from being merged.
+    let script = "kill $0; i=0; while [ $((i += 1)) -lt 2000 ]; do :; done; kill $0";
+    Command::new("sh").args(["-c", script, &child.id().to_string()]).status().unwrap();
     child.wait_with_output().unwrap()
 }
 
