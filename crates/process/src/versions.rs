@@ -13,8 +13,8 @@ pub(crate) enum Model {
     /// Files have neither modes nor times, connections never time out, a small write to a pipe can
     /// be split, and the crash of a child process is not reported.
     V2,
-    /// Healthchecks run on another host and only in setup, the file for events is no terminal, and
-    /// a closed UDP port is silent.
+    /// Healthchecks run on another host and only in setup, the file for events is no terminal, a
+    /// closed UDP port is silent, and restarts have no backoff.
     V3,
     V4,
 }
@@ -98,6 +98,11 @@ impl Model {
     /// Returns whether each process has its own `F_SETLK` locks.
     pub fn has_lock_owners(self) -> bool {
         self >= Model::V3
+    }
+
+    /// Returns whether a process that keeps failing is restarted less and less often.
+    pub fn has_restart_backoff(self) -> bool {
+        self >= Model::V4
     }
 
     /// Returns whether the file for events looks like a terminal, so that libraries flush each line.

@@ -30,7 +30,7 @@ pub(super) struct Host {
     pub has_asserted: bool,
     /// The number of its crash, until it sends data to a client again.
     pub crash: Option<u64>,
-    /// Whether it has sent data to any host since its last crash. `None` if it never has.
+    /// Whether it has sent data to any host since it last crashed or exited. `None` if it never has.
     pub is_back: Option<bool>,
     /// When it last printed an operation, and when a server last sent data to it.
     pub heard: Option<Span>,
@@ -121,6 +121,8 @@ impl Activity {
         {
             self.now.crashes += 1;
             host.crash = Some(self.now.crashes);
+        }
+        if new.process == Process::Crashed || host.has_exited {
             host.is_back = host.is_back.and(Some(false));
         }
         if new.process == Process::Running && step.answers(cluster).next().is_some() {

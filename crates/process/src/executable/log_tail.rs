@@ -150,7 +150,8 @@ impl LogTail {
         let quote = |line: &Arc<str>| format!("`{}`", escape_controls(line));
         let error = self.error.iter().filter(|error| !self.lines.contains(&error.message));
         let error = error.map(|error| format!("{}, …", quote(&error.message)));
-        let lines = Vec::from_iter(error.chain(self.lines.iter().map(quote)));
+        let mut lines = Vec::from_iter(error.chain(self.lines.iter().map(quote)));
+        lines.dedup();
         let text = lines.join(", ");
         (!lines.is_empty()).then(|| format!("{text}{}", date_advice(&text)))
     }

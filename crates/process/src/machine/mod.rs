@@ -92,6 +92,7 @@ pub struct Machine {
     task: Task,
     /// Whether the latest process has failed.
     has_failed: bool,
+    backoff: shutdown::Backoff,
     /// Whether no process may start.
     pub(crate) is_stopped: bool,
     /// Whether the machine injects no faults of its own.
@@ -234,6 +235,7 @@ impl Machine {
             task: Task::Main,
             has_failed: false,
             is_stopped: false,
+            backoff: shutdown::Backoff::default(),
             have_faults_ended: false,
             health: Health::Unchecked,
             flushes_events: None,
@@ -290,6 +292,9 @@ impl Machine {
             is_shared: shared_seed.is_some(),
             checks_health: self.health != Health::Unchecked,
         };
+        if self.is_timed && model.has_restart_backoff() {
+            self.backoff.started = Some(self.now);
+        }
         (self.may_stop, self.has_failed) = (false, false);
         self.sample_fault_rate(context);
         self.sample_sigterm(context);
@@ -327,6 +332,7 @@ impl Machine {
     pub(crate) fn restart(&mut self, lost_power: impl FnOnce() -> bool) -> bool {
         self.is_ticking = false;
         self.restarts += 1;
+        self.backoff = shutdown::Backoff::default();
         self.crash.take() == Some(Crash::PowerFailure) || self.is_timed && lost_power()
     }
 

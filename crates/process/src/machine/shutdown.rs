@@ -1,6 +1,6 @@
 //! Graceful restarts: `SIGTERM`, a kill after the grace period, and a new process.
 
-use splitbrain::data;
+use splitbrain::{Span, data};
 
 use super::pacing::MAX_BOOT_DELAY;
 use super::{Action, Context, Machine};
@@ -8,6 +8,29 @@ use crate::timer::Timer;
 use crate::wire::Stimulus;
 
 const MICROS_PER_MILLI: u64 = 1000;
+
+/// A process that fails within this many microseconds has failed to start.
+const MIN_UPTIME: u64 = 1_000_000;
+
+/// Slows down the restarts of a process that keeps failing to start, as real supervisors do. Each
+/// start is expensive to simulate.
+#[data(Copy)]
+#[derive(Default)]
+pub(super) struct Backoff {
+    pub started: Option<u64>,
+    failing_since: Option<u64>,
+}
+
+impl Backoff {
+    /// Records an exit, and returns the longest time until the next start. It grows slowly, so that
+    /// a node that has waited for another recovers soon after it.
+    fn after_exit(&mut self, now: u64, has_failed: bool) -> Span {
+        let is_early = self.started.is_some_and(|started| now < started + MIN_UPTIME);
+        self.failing_since = (has_failed && is_early).then(|| self.failing_since.unwrap_or(now));
+        let failing_for = self.failing_since.map_or(0, |since| now.saturating_sub(since));
+        MAX_BOOT_DELAY.max(Span::micros(failing_for / 8))
+    }
+}
 
 /// The next signal for a process, and its time. It shares [`Timer::Wake`] with the process.
 #[data(Copy)]
@@ -84,7 +107,8 @@ impl Machine {
         {
             self.incarnation += 1;
             self.restarts += 1;
-            self.schedule_boot(MAX_BOOT_DELAY, context);
+            let max_delay = self.backoff.after_exit(self.now, self.has_failed);
+            self.schedule_boot(max_delay, context);
         }
     }
 }
