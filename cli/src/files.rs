@@ -71,8 +71,7 @@ pub(crate) fn find_model<'a>(
             if header.model != "run" {
                 return unknown;
             }
-            let why =
-                "a counterexample does not choose what is executed; add --cluster FILE".to_string();
+            let why = "this counterexample needs its cluster file; add --cluster FILE".to_string();
             FileError::Unknown { place: source.to_string(), why }
         }),
     }

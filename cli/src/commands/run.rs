@@ -25,6 +25,9 @@ pub(super) fn run(session: &mut Session<'_>, run: &Run) -> Result<u8, CliError> 
     let is_calm = run.logs && run.retry.is_none() && run.flags.plan.is_none();
     let cluster =
         if is_calm { Cluster::load_without_faults(&run.file) } else { Cluster::load(&run.file) }?;
+    for warning in cluster.warnings() {
+        session.eprintln(&format!("warning: {warning}"));
+    }
     let cluster =
         register(session, if run.retry.is_some() { cluster.for_retry() } else { cluster });
     let request = Request { scenario: cluster.scenario().name.clone(), ..Request::default() };

@@ -216,3 +216,22 @@ fn a_host_can_wait_for_a_job_to_complete() {
         Project::new(&[("[[clients]]", &hosts), INITIAL, (r#""kill""#, "")]).run(code);
     }
 }
+
+#[test]
+fn a_node_that_keeps_failing_is_restarted_less_and_less_often() {
+    let restart = ("[[nodes]]", "[[nodes]]\nrestart = 'on-failure'");
+    let failing = ("./register serve {address}", "sh -c 'echo broken >&2; exit 1'");
+    let text = Project::new(&[PROBED, restart, failing]).printed("run cluster.toml --logs");
+    // At a constant rate, it would start 120 times before setup times out.
+    assert!((20..40).contains(&text.matches("setup  broken").count()), "{text}");
+    assert_eq!(text.matches("`broken`").count(), 1, "{text}");
+}
+
+#[test]
+fn a_variable_that_compose_would_substitute_gets_a_warning() {
+    for (value, warns) in [("${MODE:-test}", true), ("{name}", false)] {
+        let project = Project::new(&[("[[nodes]]", &format!("[[nodes]]\nenv.MODE = '{value}'"))]);
+        let stderr = project.command("run cluster.toml --logs").output().unwrap().stderr;
+        assert_eq!(String::from_utf8_lossy(&stderr).contains("{env.NAME}"), warns);
+    }
+}

@@ -45,9 +45,8 @@ fn split(text: &str) -> Result<Vec<String>, String> {
     match find_shell_syntax(text.trim(), has_script) {
         Some('\n') => Err(needs_shell("line break", text)
             + ", or end the line with a backslash if the command continues"),
-        Some(letter) => {
-            Err(needs_shell(&format!("`{letter}`"), text) + ", or put it in single quotes")
-        }
+        Some(letter) => Err(needs_shell(&format!("`{letter}`"), text)
+            + ", or put single quotes around the argument that has it"),
         None => Ok(words),
     }
 }

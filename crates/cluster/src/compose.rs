@@ -1,6 +1,6 @@
 //! Reads Docker Compose's spellings where they mean the same, and otherwise says what to write.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
@@ -8,13 +8,18 @@ use splitbrain_process::supervision::Restart;
 use toml::{Table, Value};
 
 use crate::command::CommandLine;
+use crate::file::ClusterFile;
 
 /// The keys of a service that a cluster file lacks, with what to do instead.
 const OTHER_KEYS: [(&[&str], &str); 9] = [
     (&["image", "build"], "install the program on this machine, and name it in `command`"),
     (&["entrypoint"], "put it at the start of `command`"),
     (&["ports", "expose", "networks", "links"], "remove it, because hosts reach all ports by name"),
-    (&["volumes"], "each host has its own disk, so list real paths in `readable`, or use `files`"),
+    (
+        &["volumes"],
+        "each host has its own disk, which survives restarts, so create folders with `prepare`, \
+         and list real paths in `readable`",
+    ),
     (&["container_name", "hostname", "deploy", "scale"], "list each host in `names`"),
     (&["env_file"], r#"write each variable as env.NAME = "value""#),
     (&["working_dir"], r#"write command = ["sh", "-c", "cd FOLDER && exec PROGRAM"]"#),
@@ -37,17 +42,31 @@ pub(crate) enum Condition {
 
 pub(crate) type Dependencies = Vec<(String, Option<Condition>)>;
 
-/// Returns advice on a key that only Compose has, if the file uses one.
+/// Returns advice on each key of the file that only Compose has.
 pub(crate) fn advice(text: &str) -> Option<String> {
+    if text.lines().any(|line| line.trim_end() == "services:") && text.parse::<Table>().is_err() {
+        return Some("this looks like Docker Compose's YAML; write TOML, with [[nodes]]".into());
+    }
     let file: Table = text.parse().ok()?;
     if file.contains_key("services") {
         return Some("`services` is a key of Docker Compose; write [[nodes]] with `names`".into());
     }
     let groups = file.values().filter_map(Value::as_array).flatten().filter_map(Value::as_table);
-    groups.flat_map(Table::keys).find_map(|key| {
+    let lines = BTreeSet::from_iter(groups.flat_map(Table::keys)).into_iter().filter_map(|key| {
         let (_, advice) = OTHER_KEYS.iter().find(|(keys, _)| keys.contains(&key.as_str()))?;
         Some(format!("`{key}` is a key of Docker Compose; {advice}"))
-    })
+    });
+    lines.reduce(|all, line| format!("{all}\n{line}"))
+}
+
+/// Returns a warning for each value that Compose would substitute. A program may want it as it is.
+pub(crate) fn warnings(file: &ClusterFile) -> Vec<String> {
+    let groups = file.nodes.iter().chain(&file.clients).flat_map(|group| &group.env);
+    let scripts = file.setup.iter().chain(&file.final_check).flat_map(|script| &script.env);
+    let variables = groups.chain(scripts).filter(|(_, value)| value.contains("${"));
+    Vec::from_iter(BTreeSet::from_iter(variables.map(|(name, _)| {
+        format!("the `${{…}}` in `env.{name}` is not substituted; to pass on a variable, write {{env.NAME}}")
+    })))
 }
 
 pub(crate) fn environment<'de, D: Deserializer<'de>>(
@@ -68,7 +87,7 @@ pub(crate) fn environment<'de, D: Deserializer<'de>>(
         _ => None,
     };
     variables.ok_or_else(|| {
-        Error::custom(r#"write env.NAME = "value", or env.NAME = "{env.NAME}" to pass on your own"#)
+        Error::custom(r#"write env.NAME = "value" with quotes, or env.NAME = "{env.NAME}" to pass on your own"#)
     })
 }
 
@@ -177,6 +196,8 @@ mod tests {
             ("depends_on.db.condition = 'service_started'", "service_healthy"),
             ("depends_on.job.condition = 'service_healthy'", "`healthcheck`"),
             ("image = 'postgres'", "install the program"),
+            ("image = 'postgres'\nvolumes = []", "`prepare`"),
+            ("services:\n  db:", "YAML"),
         ] {
             let error = parse(keys).unwrap_err();
             assert!(error.contains(advice), "{keys}: {error}");

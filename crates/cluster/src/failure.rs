@@ -153,7 +153,13 @@ pub(crate) fn check_server(cluster: &Cluster, id: NodeId, node: &Node<Cluster>) 
         return Ok(());
     }
     let what = if node.state.is_starting() { "did not start: it exited" } else { "has exited" };
-    let text = format!("{} {what}; if that is intended, set may_exit = true", host.name);
+    let name = &host.name;
+    let text = if cluster.program.nodes.iter().any(|it| it.lifecycle.depends_on.contains(&id)) {
+        let condition = r#"condition = "service_completed_successfully""#;
+        format!("{name} {what}; if it is a job, write depends_on.{name}.{condition}")
+    } else {
+        format!("{name} {what}; if that is intended, set may_exit = true")
+    };
     violated(signed_reason(&text, &()))
 }
 

@@ -63,6 +63,7 @@ pub struct Cluster {
     path: PathBuf,
     scenario: Scenario<Process<Nodes>>,
     has_faults: bool,
+    warnings: Vec<String>,
 }
 
 impl Cluster {
@@ -101,7 +102,17 @@ impl Cluster {
                 "`known_violations` names the invariant `{name}`; expected one of {names}"
             )));
         }
-        Ok(Cluster { path: path.to_path_buf(), scenario, has_faults })
+        Ok(Cluster {
+            path: path.to_path_buf(),
+            scenario,
+            has_faults,
+            warnings: compose::warnings(&file),
+        })
+    }
+
+    /// Returns what is valid in the file, but probably a mistake.
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
     }
 
     /// Returns whether the cluster was loaded with the faults of its file.
