@@ -30,7 +30,7 @@ pub(super) struct Host {
     pub has_asserted: bool,
     /// The number of its crash, until it sends data to a client again.
     pub crash: Option<u64>,
-    /// Whether it has sent data to any host since it last crashed or exited. `None` if it never has.
+    /// Whether it has sent data since it last crashed or exited. `None` until it sends or is asked.
     pub is_back: Option<bool>,
     /// When it last printed an operation, and when a server last sent data to it.
     pub heard: Option<Span>,
@@ -66,6 +66,10 @@ pub(super) struct Activity {
 impl Activity {
     pub fn record(&mut self, cluster: &Nodes, step: &Step<'_>) {
         self.record_status(cluster, step);
+        for (to, _) in &step.sends {
+            let Host { is_back, crash, .. } = &mut self.hosts[*to];
+            is_back.get_or_insert(crash.is_none());
+        }
         if !cluster.is_client(step.host) {
             self.was_server_reached |= step.sends.iter().any(|(to, _)| cluster.is_client(*to));
             step.answers(cluster).for_each(|to| self.hosts[to].answered = Some(step.now));

@@ -81,7 +81,7 @@ impl RunAudit<Cluster> for Audit {
         };
         let is_client = self.cluster.is_client(host);
         let sends = step.sends.iter().filter(|(_, it)| {
-            !it.payload().is_empty() || if is_client { it.is_connect() } else { it.is_accept() }
+            !it.payload().is_empty() || it.is_connect() || !is_client && it.is_accept()
         });
         let sends = sends.map(|(to, packet)| (to.index(), packet.payload())).collect();
         let RunStatus { now, healed, faults, may_end_early, is_odd, .. } = step.run;

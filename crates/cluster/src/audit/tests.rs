@@ -58,6 +58,7 @@ struct Script {
     worker_exits: (u64, u8),
     /// To whom the worker sends what at a time.
     worker_sends: fn(u64) -> Option<(usize, u64)>,
+    web_asks_worker: bool,
     flushes: bool,
     other_assertion: &'static str,
 }
@@ -74,6 +75,7 @@ const GOOD: Script = Script {
     healthy_from: 0,
     worker_exits: (NEVER, 0),
     worker_sends: |_| None,
+    web_asks_worker: false,
     flushes: true,
     other_assertion: FINE,
 };
@@ -159,7 +161,8 @@ impl Run {
         self.hosts[WEB].flushes_assertions = Some(self.script.flushes);
         let lines = [FINE, self.script.other_assertion]
             .map(|it| format!(r#"{{"antithesis_assert": {{{it}}}}}"#));
-        self.step(WEB, Reader::new("web".into()).read(lines.concat().as_bytes()), None);
+        let request = self.script.web_asks_worker.then_some((WORKER, 0));
+        self.step(WEB, Reader::new("web".into()).read(lines.concat().as_bytes()), request);
         if self.checked.is_some() {
             self.change(TESTER, Process::Ended);
         }
@@ -266,6 +269,10 @@ fn each_node_must_become_healthy_before_the_final_check() {
 fn the_final_check_waits_for_a_server_that_only_other_servers_ask() {
     let worker_sends = |time| (!(20..36).contains(&time)).then_some((WEB, time));
     assert_eq!(Run::new(FINAL, Script { worker_sends, is_odd: true, ..GOOD }).stopped, Some(36));
+    // It has crashed before its first answer.
+    let worker_sends = |time| (time >= 36).then_some((WEB, time));
+    let script = Script { worker_sends, web_asks_worker: true, is_odd: true, ..GOOD };
+    assert_eq!(Run::new(FINAL, script).stopped, Some(36));
 }
 
 /// Tries each kind of operation on each of two keys. A cas expects the value that reads return.
