@@ -213,6 +213,15 @@ impl Transport {
         }
     }
 
+    /// Returns whether a packet that has just been sent repeats an earlier one.
+    pub fn is_retransmission(&self, body: &Body) -> bool {
+        let Body::Tcp { connection, tcp: Tcp::Segment(position, _), .. } = body else {
+            return false;
+        };
+        let is_it = |it: &&Unacknowledged| it.connection == *connection && it.position == *position;
+        self.unacknowledged.iter().rfind(is_it).is_some_and(|it| it.ticks > 0)
+    }
+
     /// Gives up the unanswered connections whose sockets are closed. A late answer gets a reset.
     pub fn abandon_connects(&mut self) {
         self.unacknowledged.retain(|Unacknowledged { connection, .. }| {
@@ -305,6 +314,17 @@ mod tests {
     const SERVER: NodeId = NodeId(1);
     const CONNECTION: Connection =
         Connection { client: CLIENT, incarnation: 0, number: 1, port: 7, is_ipv6: false };
+
+    #[test]
+    fn only_the_later_copies_of_a_segment_are_retransmissions() {
+        let mut client = Transport::new(true);
+        client.send(SERVER, CONNECTION, Segment::Connect { from_port: 1 });
+        assert!(!client.is_retransmission(&client.outgoing[0].1));
+        (0..4).for_each(|_| client.tick());
+        assert!(client.is_retransmission(&client.outgoing[1].1));
+        client.send(SERVER, CONNECTION, Segment::Finish);
+        assert!(!client.is_retransmission(&client.outgoing[2].1));
+    }
 
     #[test]
     fn a_syn_is_retransmitted_only_while_its_socket_is_open() {

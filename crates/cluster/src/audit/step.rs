@@ -83,6 +83,9 @@ impl RunAudit<Cluster> for Audit {
         let sends = step.sends.iter().filter(|(_, it)| {
             !it.payload().is_empty() || it.is_connect() || !is_client && it.is_accept()
         });
+        // A retransmission is no sign of life, because its process may have been killed since.
+        let only_new = self.checks_health && !is_client;
+        let sends = sends.filter(|(_, it)| !(only_new && machine.is_retransmission(it)));
         let sends = sends.map(|(to, packet)| (to.index(), packet.payload())).collect();
         let RunStatus { now, healed, faults, may_end_early, is_odd, .. } = step.run;
         self.record(&Step {

@@ -10,6 +10,7 @@ use super::{Action, Context, Machine};
 use crate::disk::Files;
 use crate::executable::LogTail;
 use crate::exit::CANNOT_START;
+use crate::packet::Packet;
 use crate::supervision::{Control, FailedProbe, Health, Restart, Task};
 use crate::timer::Timer;
 use crate::wire::{Probe, Reply, Stimulus};
@@ -40,6 +41,12 @@ impl Machine {
     #[doc(hidden)]
     pub fn flushes_events(&self) -> Option<bool> {
         self.flushes_events
+    }
+
+    /// Returns whether a packet of the last step repeats an earlier one.
+    #[doc(hidden)]
+    pub fn is_retransmission<P>(&self, packet: &Packet<P>) -> bool {
+        self.transport.is_retransmission(&packet.body)
     }
 
     pub(super) fn supervise(&mut self, reply: &Reply, context: &mut Context<'_>) {
