@@ -60,8 +60,8 @@ fn handle_signals() {
             }
             Some(first) if first.elapsed() < REPEAT_INTERVAL => {}
             Some(_) => {
-                // Exiting ends the hosts first. The main thread must not take that for a failure that
-                // does not repeat, withdraw its announcement, and then remove its plan.
+                // Exiting ends the hosts first. The main thread must not take that for a failure
+                // that does not repeat, withdraw its announcement, and then remove its plan.
                 let _stderr = std::io::stderr().lock();
                 std::process::exit(SIGINT_EXIT_CODE);
             }

@@ -65,7 +65,10 @@ pub(crate) fn warnings(file: &ClusterFile) -> Vec<String> {
     let scripts = file.setup.iter().chain(&file.final_check).flat_map(|script| &script.env);
     let variables = groups.chain(scripts).filter(|(_, value)| value.contains("${"));
     Vec::from_iter(BTreeSet::from_iter(variables.map(|(name, _)| {
-        format!("the `${{…}}` in `env.{name}` is not substituted; to pass on a variable, write {{env.NAME}}")
+        format!(
+            "the `${{…}}` in `env.{name}` is not substituted; to pass on a variable, write \
+             {{env.NAME}}"
+        )
     })))
 }
 
@@ -86,9 +89,9 @@ pub(crate) fn environment<'de, D: Deserializer<'de>>(
         Value::Array(items) => items.iter().map(item).collect(),
         _ => None,
     };
-    variables.ok_or_else(|| {
-        Error::custom(r#"write env.NAME = "value" with quotes, or env.NAME = "{env.NAME}" to pass on your own"#)
-    })
+    let advice =
+        r#"write env.NAME = "value" with quotes, or env.NAME = "{env.NAME}" to pass on your own"#;
+    variables.ok_or_else(|| Error::custom(advice))
 }
 
 pub(crate) fn restart<'de, D: Deserializer<'de>>(from: D) -> Result<Restart, D::Error> {

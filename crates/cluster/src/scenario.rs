@@ -239,7 +239,9 @@ fn successful_operation(cluster: &Nodes) -> Goal<Cluster> {
     if servers.len() > 1 && servers.iter().any(|node| node.lifecycle.healthcheck.is_none()) {
         goal = goal.with_note(|counts| {
             let [successful, attempted, ..] = *counts else { return None };
-            (successful < attempted).then(|| "a server without a `healthcheck` counts as recovered even if it only refuses requests".into())
+            let note = "a server without a `healthcheck` counts as recovered even if it only \
+                refuses requests";
+            (successful < attempted).then(|| note.into())
         });
     }
     if checks.is_queue() {

@@ -116,7 +116,8 @@ impl Recovery {
         let is_abandoned = |f| self.availability.pending_kinds().any(|it| it == (f, false));
         let (process, f) = failures.find(|(_, f)| is_abandoned(f))?;
         Some(format!(
-            "{process} may hang: it prints nothing after a failed `{f}`, and no client tries that again; {REMEDY}"
+            "{process} may hang: it prints nothing after a failed `{f}`, and no client tries that \
+             again; {REMEDY}"
         ))
     }
 

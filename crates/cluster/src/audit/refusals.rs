@@ -11,7 +11,8 @@ use crate::operation::{Operation, Type};
 pub(super) struct Refusals {
     /// The value that was read from each key since its last update.
     values: BTreeMap<Option<String>, Value>,
-    /// Whether each update was a cas that was rightly refused. Those of an unknown value do not count.
+    /// Whether each update was a cas that was rightly refused. A cas does not count if the value
+    /// of its key is unknown.
     pub are_justified: Option<bool>,
 }
 

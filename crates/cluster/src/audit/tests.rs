@@ -278,7 +278,10 @@ fn the_final_check_waits_for_a_server_that_only_other_servers_ask() {
 /// Tries each kind of operation on each of two keys. A cas expects the value that reads return.
 const MIXED: Script = Script {
     tries: |time| ["add", "read", "cas"][time as usize % 3],
-    fields: |f, time| json!({"key": time / 3 % 2, "value": if f == "cas" { json!([0, 0]) } else { json!(0) }}),
+    fields: |f, time| {
+        let value = if f == "cas" { json!([0, 0]) } else { json!(0) };
+        json!({"key": time / 3 % 2, "value": value})
+    },
     refuses: true,
     ..GOOD
 };
