@@ -177,6 +177,7 @@ impl<P: Saved> Scenario<P> {
     /// # Panics
     /// When the scenario is invalid.
     #[doc(hidden)]
+    #[deprecated(since = "0.1.1", note = "use `simulate_using` with `SimulationOptions::sampler`")]
     #[track_caller]
     pub fn simulate_with(&self, runs: u64, seed: u64, sampler: Sampler) -> Checked<P> {
         self.simulate_using(&SimulationOptions::new(runs, seed).sampler(sampler))

@@ -6,6 +6,7 @@ use splitbrain::simulate::{
     Campaign, FaultKinds, Guidance, MinAvailable, Plan, Plans, Preset, RunId, Sampler, Simulation,
     SimulationConfig, plan_of, plan_under, record, simulate_with,
 };
+use splitbrain::testing::SimulationOptions;
 use splitbrain::{
     Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario,
     Span, Units, Verdict, data, testing,
@@ -90,8 +91,11 @@ fn simulated<P: Protocol>(
 #[test]
 fn a_default_simulation_finds_a_bug_that_timed_runs_miss() {
     let scenario = writer().invariant(has_a_copy());
-    scenario.simulate_with(300, 1, Sampler::Timed).assert_holds();
-    for checked in [scenario.simulate(10, 1), scenario.simulate_with(10, 1, Sampler::Paced)] {
+    scenario.simulate_using(&SimulationOptions::new(300, 1).sampler(Sampler::Timed)).assert_holds();
+    for checked in [
+        scenario.simulate(10, 1),
+        scenario.simulate_using(&SimulationOptions::new(10, 1).sampler(Sampler::Paced)),
+    ] {
         // A write begins, the node crashes, and it restarts.
         assert_eq!(checked.assert_violates("has-a-copy").steps.len(), 3 * usize::from(COPIES));
     }
@@ -106,7 +110,7 @@ fn a_paced_run_checks_recovery() {
         |_, nodes| require(nodes[0].state.is_writing, "it is idle"),
     );
     let scenario = writer().invariant(recovers);
-    scenario.simulate_with(50, 1, Sampler::Timed).assert_holds();
+    scenario.simulate_using(&SimulationOptions::new(50, 1).sampler(Sampler::Timed)).assert_holds();
     scenario.simulate(10, 1).assert_violates("writes");
 }
 
@@ -207,7 +211,7 @@ fn an_unchecked_paced_run_makes_the_verdict_inconclusive() {
             "It writes.",
             |()| true,
         )));
-    scenario.simulate_with(10, 1, Sampler::Timed).assert_holds();
+    scenario.simulate_using(&SimulationOptions::new(10, 1).sampler(Sampler::Timed)).assert_holds();
     assert!(matches!(scenario.simulate(10, 1).verdict, Verdict::Inconclusive { .. }));
 }
 

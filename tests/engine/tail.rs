@@ -5,6 +5,7 @@ use splitbrain::simulate::{
     Campaign, FaultKinds, Plan, Plans, Preset, RunId, Sampler, Simulation, SimulationConfig,
     plan_of, simulate_with,
 };
+use splitbrain::testing::SimulationOptions;
 use splitbrain::{
     Goal, Invariant, Links, NodeId, Outbox, Protocol, Scenario, To, Units, Verdict, data,
 };
@@ -149,9 +150,11 @@ fn timing_assumptions_and_fifo_links_are_obeyed() {
         require(!node.state.has_timed_out || node.state.greetings == GREETINGS, "one is late")
     });
     let scenario = rally().invariant(timely);
-    scenario.simulate_with(50, 1, Sampler::Tail).assert_violates("timely");
+    scenario
+        .simulate_using(&SimulationOptions::new(50, 1).sampler(Sampler::Tail))
+        .assert_violates("timely");
     let assumed = scenario.timers_wait_for("messages beat the timer", |_| true, |_, _| true);
-    assumed.simulate_with(50, 1, Sampler::Tail).assert_holds();
+    assumed.simulate_using(&SimulationOptions::new(50, 1).sampler(Sampler::Tail)).assert_holds();
     buggy().links(Links::Fifo).simulate(100, 1).assert_holds();
 }
 
@@ -161,7 +164,7 @@ fn the_tail_ends_when_faults_stop() {
         nodes[NodeId(1)].state.hits == HITS
     });
     let scenario = rally().simulation(pauses().lasts(1.s(), 1.s()).progress(over));
-    scenario.simulate_with(100, 1, Sampler::Tail).assert_holds();
+    scenario.simulate_using(&SimulationOptions::new(100, 1).sampler(Sampler::Tail)).assert_holds();
     // The same latency in a timed run does not end.
     let plans = Plans::Given(Box::new(plan_of(&scenario, 1, RunId::Tail(0, 0).number())));
     let timed = simulated(&scenario, &Campaign { plans, ..Campaign::new(5, 1) }, Sampler::Both);
@@ -171,9 +174,18 @@ fn the_tail_ends_when_faults_stop() {
 #[test]
 fn scripts_are_sent_once_unless_a_progress_goal_needs_requests() {
     let scenario = rally().client([(To::Any, ())]);
-    assert!(scenario.simulate_with(20, 1, Sampler::Tail).covered.requests <= 20);
+    assert!(
+        scenario
+            .simulate_using(&SimulationOptions::new(20, 1).sampler(Sampler::Tail))
+            .covered
+            .requests
+            <= 20
+    );
     let served = pauses().progress(Goal::event("served", "A client is served.", |()| true));
-    scenario.simulation(served).simulate_with(20, 1, Sampler::Tail).assert_holds();
+    scenario
+        .simulation(served)
+        .simulate_using(&SimulationOptions::new(20, 1).sampler(Sampler::Tail))
+        .assert_holds();
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use splitbrain::engine::Saved;
 use splitbrain::simulate::Sampler;
-use splitbrain::testing::Checked;
+use splitbrain::testing::{Checked, SimulationOptions};
 use splitbrain::{Scenario, Verdict};
 
 /// Explores a scenario and prints its row. A counterexample is saved in `counterexamples/` and
@@ -18,7 +18,7 @@ pub fn explore<P: Saved>(version: &str, bounds: &str, scenario: &Scenario<P>) {
 /// Simulates `runs` timed runs of a scenario, and reports the result like [`explore`].
 pub fn simulate<P: Saved>(version: &str, scenario: &Scenario<P>, runs: u64) {
     row(version, ("simulated", "random faults"), || {
-        scenario.simulate_with(runs, 1, Sampler::Timed)
+        scenario.simulate_using(&SimulationOptions::new(runs, 1).sampler(Sampler::Timed))
     });
 }
 

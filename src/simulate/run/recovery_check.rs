@@ -1,5 +1,7 @@
 //! Checks the `recovers` and `converges` invariants of a run.
 
+use std::panic::{RefUnwindSafe, UnwindSafe};
+
 use crate::protocol::{Links, NodeId};
 use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun};
 use crate::scenario::{Faults, InvariantKind, Scope, Violation};
@@ -54,6 +56,10 @@ pub(crate) struct UndecidedSample {
     pub(crate) trace: Vec<AnyStep>,
     pub(crate) continuation: UnfinishedRun,
 }
+
+// `Simulation` has these traits if the protocol's types do. Erasing the types of the steps hides that.
+impl UnwindSafe for UndecidedSample {}
+impl RefUnwindSafe for UndecidedSample {}
 
 impl PreparedScenario<'_> {
     /// Repeats a run up to its first undecided check of recovery.

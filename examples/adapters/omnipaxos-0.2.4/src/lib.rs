@@ -52,14 +52,16 @@ pub fn write_rows(version: &str) {
 mod tests {
     use splitbrain::engine::NoObserver;
     use splitbrain::simulate::{Campaign, FaultKinds, Sampler, simulate};
-    use splitbrain::testing::{Recheck, assert_fixed_with};
+    use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed_with};
 
     use super::adapter;
 
     #[test]
     fn it_holds_where_0_2_2_fails() {
         let mut scenario = adapter::simulated();
-        scenario.simulate_with(200, 1, Sampler::Timed).assert_holds();
+        scenario
+            .simulate_using(&SimulationOptions::new(200, 1).sampler(Sampler::Timed))
+            .assert_holds();
         // Paced crashes reach the assertion of the next test, which would end the check.
         let kinds = FaultKinds { crashes: false, power: false, ..scenario.simulated_faults() };
         scenario.storm = scenario.storm.fault_kinds(kinds);
