@@ -9,7 +9,7 @@ export CARGO_INCREMENTAL=0
 unset GOLDENS PROPTEST_CASES
 
 # The versions that must keep working.
-versions=(012b93b 20bfb1f addace3 fd69410d 47712c29 98fb8e04)
+versions=(012b93b 20bfb1f addace3 fd69410d 47712c29 98fb8e04 e3a112b7)
 latest=${versions[-1]}
 
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
