@@ -549,14 +549,10 @@ impl TraceShrinker<'_> {
         self.failing.len() - initial_step_count(&self.failing) <= MAX_SHORT_LEN
     }
 
-    /// Returns whether a trace that fails within its own budget also fails in the full scenario.
-    /// Behaviour after faults stop depends on whether restarts are allowed and on the client
-    /// scripts.
-    fn still_fails(&self, trace: &[AnyStep]) -> bool {
-        self.violation_of(trace).is_some()
-    }
-
     /// Replays a trace strictly, and returns its violation if its last step fails in the same way.
+    ///
+    /// The result within the trace's own budget does not count. What happens after faults stop
+    /// depends on whether restarts are allowed and on the client scripts.
     fn violation_of(&self, trace: &[AnyStep]) -> Option<Violation> {
         match replay(&self.scenario, trace, Some(&self.violation.invariant)) {
             Replay::Breaks { steps, violation } => (steps == trace.len()
@@ -572,14 +568,10 @@ impl TraceShrinker<'_> {
     fn reorder(&mut self) {
         let bounded = search::within_budget_of(&self.scenario, &self.failing);
         let fixed = initial_step_count(&self.failing);
-        match minimize_switches(&bounded, &self.failing, fixed, &self.violation) {
-            Some((trace, violation))
-                if lenient::same_kind(&self.scenario, &violation, &self.violation)
-                    && self.still_fails(&trace) =>
-            {
-                self.accept(trace, violation);
-            }
-            Some(_) | None => {}
+        if let Some((trace, _)) = minimize_switches(&bounded, &self.failing, fixed, &self.violation)
+            && let Some(violation) = self.violation_of(&trace)
+        {
+            self.accept(trace, violation);
         }
     }
 

@@ -169,11 +169,12 @@ impl Shrinker<'_, Rerun> {
             |plan: &Plan| plan.faults.iter().any(|timed| timed.lasts < Span::millis(1));
         if plan.validate_for(scenario).is_err()
             || has_tiny_fault(&plan) && !has_tiny_fault(&self.failing.plan)
+            || self.failing.is_unfair(scenario, &plan, &self.violation.invariant)
         {
             return false;
         }
         let Rerun { seed, run, .. } = self.failing;
-        let others = (0..OTHER_STREAMS).filter(|other| *other != run);
+        let others = self.failing.similar_runs(OTHER_STREAMS).filter(|other| *other != run);
         for run in std::iter::once(run).chain(others) {
             self.tries += 1;
             let (run, violation) =

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::explore::{Limits, explore};
 use crate::observer::Observer;
-use crate::scenario::{ClientScript, Faults, InvariantKind, TimerBound, Violation};
+use crate::scenario::{ClientScript, Faults, InvariantKind, TimerBound};
 use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::targets::Targets;
 use crate::shrink::{Minimality, TraceShrinker};
@@ -34,9 +34,8 @@ pub(super) fn without_samples(shrinker: &mut TraceShrinker<'_>) {
     let limits = Limits { states, only, threads, ..Limits::default() };
     let Ok(explored) = explore(&bounded, &limits, shrinker.observer) else { return };
     if let Some(found) = explored.found.into_iter().find(|found| found.invariant == invariant)
-        && shrinker.still_fails(&found.trace)
+        && let Some(violation) = shrinker.violation_of(&found.trace)
     {
-        let violation = Violation { invariant, reason: found.reason };
         shrinker.accept(found.trace, violation);
     }
 }

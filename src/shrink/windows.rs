@@ -69,11 +69,11 @@ fn replace_one(
             let taken: Vec<AnyStep> =
                 path.iter().cloned().chain(reachable.path_to(number)).collect();
             let target = &shrinker.violation;
-            if let Some((trace, violation)) =
+            if let Some((trace, _)) =
                 fails_from(&scenario, current, taken, &rest, target, &mut replayer)
                 && trace.len() < shrinker.failing.len()
                 && may_fail(shrinker, &trace)
-                && shrinker.still_fails(&trace)
+                && let Some(violation) = shrinker.violation_of(&trace)
             {
                 shrinker.accept(trace, violation);
                 return true;

@@ -76,7 +76,7 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
         shrinker.with_half_budget(|shrinker| improve(shrinker, &mut best, first, &mut random));
         improve(shrinker, &mut best, second, &mut random);
     }
-    if shrinker.failing != trace && !shrinker.still_fails(&shrinker.failing) {
+    if shrinker.failing != trace && shrinker.violation_of(&shrinker.failing).is_none() {
         shrinker.accept(trace, violation);
     }
 }

@@ -149,7 +149,8 @@ impl Walk<'_, '_> {
             return;
         }
         self.current.replace(scenario, steps);
-        if self.current.steps.len() < self.best && self.shrinker.still_fails(&self.current.trace())
+        if self.current.steps.len() < self.best
+            && let Some(violation) = self.shrinker.violation_of(&self.current.trace())
         {
             self.shrinker.accept(self.current.trace(), violation);
             self.best = self.current.steps.len();

@@ -3,10 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use crate::exact;
+use crate::protocol::Span;
 use crate::scenario::Violation;
-use crate::simulate::plan::Plan;
+use crate::simulate::plan::strategy::shortest_fault_phase;
+use crate::simulate::plan::tail::has_tail;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
+use crate::simulate::{Latency, Plan, RunId};
 use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
 use crate::system::untyped::AnyScenario;
@@ -153,13 +156,42 @@ impl Rerun {
             && outcome.violation.is_some_and(|violation| violation.invariant == goal)
     }
 
+    /// Returns the numbers of `count` runs of the same kind, for other random streams.
+    pub(crate) fn similar_runs(&self, count: u64) -> impl Iterator<Item = u64> + use<> {
+        let own = RunId::of(self.run);
+        (0..count).map(move |timed| own.with_timed(timed).number())
+    }
+
+    /// Returns whether a correct protocol could miss `goal` under a simpler plan: its scripts run out
+    /// of requests, or it leaves less time to start than a sampled plan does, and that may be too
+    /// little.
+    pub(crate) fn is_unfair(&self, scenario: &AnyScenario, simpler: &Plan, goal: &str) -> bool {
+        if self.plan.workload.repeats && !simpler.workload.repeats && !scenario.lanes.is_empty() {
+            return true;
+        }
+        // These runs wait for that time in any case.
+        let run = RunId::of(self.run);
+        let waits = |plan| run.is_paced() || has_tail(run, plan);
+        let is_no_shorter = simpler.stormy >= self.plan.stormy && !waits(&self.plan);
+        if waits(simpler)
+            || is_no_shorter
+            || simpler.stormy >= shortest_fault_phase(scenario.storm.stormy)
+        {
+            return false;
+        }
+        let latency = Latency::Constant(Span::millis(1));
+        let workload = simpler.workload.clone();
+        let fault_free = Plan { latency, workload, ..Plan::fault_free(simpler.stormy) };
+        Rerun::failing(scenario, &fault_free, (self.seed, self.run), goal).is_some()
+    }
+
     /// Tries the plan with other random streams, and returns the first run that misses `goal`.
     pub(crate) fn still_failing(
         &self,
         scenario: &AnyScenario,
         goal: &str,
     ) -> Option<(Rerun, Violation)> {
-        (0..Rerun::REPETITIONS)
+        self.similar_runs(Rerun::REPETITIONS)
             .find_map(|run| Rerun::failing(scenario, &self.plan, (self.seed, run), goal))
     }
 

@@ -119,6 +119,16 @@ impl RunId {
         matches!(self, RunId::Tail(..))
     }
 
+    /// Returns the run of the same kind that belongs to another timed run. A plan means the same in
+    /// both, but their random streams differ.
+    pub(crate) fn with_timed(self, run: u64) -> RunId {
+        match self {
+            RunId::Timed(_) => RunId::Timed(run),
+            RunId::Paced(_, index) => RunId::Paced(run, index),
+            RunId::Tail(_, index) => RunId::Tail(run, index),
+        }
+    }
+
     /// Returns the number of this timed run, or of the one that this run follows.
     pub(crate) fn timed(self) -> u64 {
         match self {

@@ -35,6 +35,11 @@ const MAX_TAIL_RUNS: u64 = 128;
 const TOPPED_UP_RUNS: u64 = 100;
 const MIN_STEPS: u64 = 2_000;
 
+/// Whether a run of `plan` has long delays that end with its fault phase.
+pub(in crate::simulate) fn has_tail(run: RunId, plan: &Plan) -> bool {
+    run.is_tail() && matches!(plan.latency, Latency::LogNormal { .. })
+}
+
 impl<P: Protocol> Scenario<P> {
     /// Whether this is a model in which a message may be delayed for any time.
     pub(in crate::simulate) fn allows_long_delays(&self) -> bool {
