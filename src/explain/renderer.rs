@@ -233,6 +233,8 @@ pub(crate) struct Renderer<'a> {
     pub(super) state: SearchState,
     /// The width to which the values in changes are shortened.
     pub(super) value_width: usize,
+    /// The running timers that the last step has set again.
+    pub(super) resets: Vec<String>,
     messages: SentMessages,
     down: Vec<usize>,
     /// The messages that each node sent when it started.
@@ -261,6 +263,7 @@ impl<'a> Renderer<'a> {
             states: (0..scenario.nodes).map(|_| None).collect(),
             cache: None,
             value_width: TRACE_WIDTH,
+            resets: Vec::new(),
         };
         let mut labels = vec![START.to_string(); scenario.nodes];
         out.choices.descriptions = Some(Vec::new());
@@ -363,6 +366,11 @@ impl<'a> Renderer<'a> {
             AnyAct::Timeout(timer) => Some(timer),
             _ => None,
         };
+        self.resets = names(self.scenario, after, |timer| {
+            before.has_set(timer)
+                && fired != Some(timer)
+                && out.timers.iter().any(|(set, _)| set == timer)
+        });
         let returned = self.state.panicked.is_none().then_some(&**after);
         let choices = if step.choices.is_empty() {
             None

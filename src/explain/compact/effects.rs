@@ -207,7 +207,16 @@ impl<'a> Describer<'a> {
         if effects.is_empty()
             && matches!(step.kind, StepKind::Deliver | StepKind::Timeout | StepKind::Input)
         {
-            effects.push(Effect { text: "no effect".to_string(), rank: Rank::Essential });
+            // A timer that is reset again and again never fires.
+            let resets = self.diagram.resets.iter().filter(|(number, _)| *number == step.number);
+            let timers =
+                resets.map(|(_, timer)| self.notation.format(&self.parse(step, timer), ""));
+            let text = match Vec::from_iter(timers).join(", ").as_str() {
+                "" => "no effect".to_string(),
+                "()" => "resets its timer".to_string(),
+                timers => format!("resets timer {timers}"),
+            };
+            effects.push(Effect { text, rank: Rank::Essential });
         }
         if !matches!(step.kind, StepKind::Drop | StepKind::Duplicate | StepKind::Tick) {
             for (_, name, value) in

@@ -14,6 +14,7 @@ use crate::explain::renderer::{Renderer, render_with};
 use crate::explain::stall::RenderedRun;
 use crate::explain::stall_cause::excerpts;
 use crate::explain::text::wrap;
+use crate::protocol::Protocol;
 use crate::scenario::InvariantKind;
 use crate::shape::{Shape, split_at_quotes};
 use crate::simulate::Rerun;
@@ -41,6 +42,8 @@ pub struct CompactDiagram {
     observed: Vec<usize>,
     /// The pinned fields that a step left unchanged, each with its number, a name and a value.
     pinned: Vec<(usize, String, String)>,
+    /// If the invariant is about recovery: the timers that a step has reset, each with its number.
+    resets: Vec<(usize, String)>,
     /// Whether the trace is a long run that does not stabilize. Its changes matter more than its
     /// last state.
     is_unstable: bool,
@@ -61,6 +64,7 @@ impl CompactDiagram {
             kind: None,
             is_unstable: false,
             pinned: Vec::new(),
+            resets: Vec::new(),
             observed,
             states,
             highlights: Highlights::USUAL,
@@ -79,12 +83,18 @@ impl CompactDiagram {
         let monitor = invariant.and_then(|name| scenario.monitor_index(name));
         let mut observed = Vec::new();
         let mut pinned = Vec::new();
+        let mut resets = Vec::new();
         let mut take = |renderer: &mut Renderer<'_>, step: &AnyStep| {
             let watch = |renderer: &Renderer<'_>| renderer.state.watches.get(monitor?).cloned();
             let before = watch(renderer);
             renderer.value_width = effects::MAX_VALUE_LEN;
             let old = states::pinned_fields(scenario, &renderer.state.world, step.node);
             renderer.take(step)?;
+            if states::is_recovery(kind) && scenario.protocol.as_transitions().is_none() {
+                resets.extend(
+                    renderer.resets.iter().map(|timer| (renderer.steps.len(), timer.clone())),
+                );
+            }
             for field in states::pinned_fields(scenario, &renderer.state.world, step.node) {
                 if old.contains(&field) {
                     pinned.push((
@@ -112,6 +122,7 @@ impl CompactDiagram {
             kind,
             observed,
             pinned,
+            resets,
             is_unstable,
             states,
             ..CompactDiagram::from_trace(trace)
