@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::protocol::Span;
+use crate::protocol::{ClientId, Span};
 use crate::scenario::bounds::Assumption;
 use crate::verdict::Omission;
 use crate::words::pluralize;
@@ -259,7 +259,18 @@ pub enum Note {
     DeterminismUnchecked,
     /// Any other remark.
     Other(String),
+    /// No run accepted these `inputs` of a client's script, which begin at the index `first`.
+    #[non_exhaustive]
+    NeverAccepted { client: ClientId, first: usize, inputs: Vec<String> },
+    /// Liveness was not checked with a node that stays down, because the scenario has restarts.
+    NodesRestart,
+    /// After faults stop in the counterexample of this invariant, no run fails in which timers keep
+    /// their declared delays.
+    DriftingTimers(&'static str),
 }
+
+/// The most inputs whose values a note shows.
+const MAX_INPUTS: usize = 5;
 
 impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -285,6 +296,21 @@ impl fmt::Display for Note {
             Note::SafetyOnly(name) => write!(f, "`{name}`: safety only"),
             Note::Fingerprints { states, bits } => f.write_str(&odds(*states, *bits)),
             Note::DeterminismUnchecked => f.write_str("determinism is not checked"),
+            Note::NeverAccepted { client, first, inputs } => {
+                let numbers = match inputs.len() {
+                    1 => format!("request {}", first + 1),
+                    count => format!("requests {} to {}", first + 1, first + count),
+                };
+                let more = if inputs.len() > MAX_INPUTS { ", …" } else { "" };
+                let inputs = inputs[..inputs.len().min(MAX_INPUTS)].join(", ");
+                write!(f, "no run accepted {numbers} of {client}: {inputs}{more}")
+            }
+            Note::NodesRestart => f.write_str("liveness assumes that every node restarts"),
+            Note::DriftingTimers(name) => write!(
+                f,
+                "this run violates `{name}` only if timers drift from their delays after faults \
+                 stop, as RecoveryConfig::overtaken allows"
+            ),
             Note::Other(text) => f.write_str(text),
         }
     }

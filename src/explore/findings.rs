@@ -16,11 +16,12 @@ use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
 use crate::scenario::{Bound, Scope, Violation};
 use crate::system::convergence::convergence_marks;
-use crate::system::refinement::{qualify_refinements, refinement_caveats};
 use crate::system::starts::{check_start_count, initial_step_count};
-use crate::system::untested::{missed_by_livelock, returns_to_quiescence, untested};
+use crate::system::untested::{
+    caveats, missed_by_livelock, qualify, returns_to_quiescence, untested,
+};
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
-use crate::system::{CheckedBy, Observations, SearchState, replay};
+use crate::system::{CheckedBy, Observations, SearchState, Unaccepted, replay};
 use crate::verdict::{Evidence, Omission};
 use crate::words::{pluralize, to_strings};
 
@@ -66,6 +67,10 @@ pub(super) trait Search<'a>: Sized {
     /// Returns the messages that it discarded as obsolete, by their numbers in a recovery search.
     fn discarded(&self, _: &mut InternedParts<'_>) -> Vec<u32> {
         Vec::new()
+    }
+    /// Returns the requests that no path to a stored state has.
+    fn unaccepted(&self) -> Unaccepted {
+        Unaccepted::default()
     }
     /// Ends the search, and returns its findings and statistics. The findings include coverage if
     /// it is wanted and available.
@@ -436,8 +441,14 @@ fn report<'a, S: Search<'a>>(
     let unexpected = matches!(ended, SearchEnd::Stopped(..))
         && limits.states.is_none()
         && observer.wants_growth_hint();
+    let unaccepted = if matches!(ended, SearchEnd::Exhausted) {
+        search.unaccepted()
+    } else {
+        Unaccepted::default()
+    };
     let (mut findings, stats) = search.finish(limits.coverage || unexpected);
     findings.found.extend(recovered.found);
+    findings.unchanged_monitors.extend(recovered.never_opened);
     // The state of a process is its whole history, which nothing merges or constrains.
     let is_program = scenario.protocol.runtime().timeline_rows().is_some();
     let growth = findings.coverage.as_ref().filter(|_| unexpected && !is_program);
@@ -480,7 +491,7 @@ fn report<'a, S: Search<'a>>(
     // A search that ended early might have tested these later.
     if matches!(ended, SearchEnd::Exhausted) && findings.found.is_empty() {
         facts.caveats.extend(findings.liveness.covered.take().map(Note::Other));
-        facts.caveats.extend(refinement_caveats(scenario, CheckedBy::Exploration));
+        facts.caveats.extend(caveats(scenario, CheckedBy::Exploration));
         if let Some(missed) = missed_by_livelock(scenario)
             && !findings.became_quiescent
             && (1..states as u64).contains(&findings.quiescent)
@@ -490,11 +501,13 @@ fn report<'a, S: Search<'a>>(
         }
         facts.notes = untested(scenario, &findings.unchanged_monitors, findings.became_quiescent);
         facts.notes.extend(findings.untested.drain(..).map(Note::Other));
-        if recovered.shifts_terms {
-            facts
-                .notes
-                .push(Note::Other("recovery assumes that no distant term is special".into()));
-        }
+        facts.notes.extend(unaccepted.notes(scenario));
+        let only = limits.only.as_deref();
+        evidence.unreached.extend(unaccepted.unreached(scenario, only));
+        evidence
+            .omitted
+            .extend(scenario.impossible_loss(only).filter(|_| scenario.faults.drops == 0));
+        facts.notes.extend(recovered.notes.iter().map(|note| Note::Other(note.to_string())));
     }
     let begun_at = path.len();
     let with_prefix = |(violation, trace): (Violation, Vec<AnyStep>)| Found {
@@ -607,12 +620,7 @@ fn evidence(
         }
     }
     if matches!(ended, SearchEnd::Exhausted) {
-        qualify_refinements(
-            scenario,
-            CheckedBy::Exploration,
-            &findings.unchanged_monitors,
-            &mut evidence,
-        );
+        qualify(scenario, CheckedBy::Exploration, &findings.unchanged_monitors, &mut evidence);
     }
     if let Some(last) = evidence.unreached.last_mut() {
         // A state that fingerprints missed may be the one that reaches it.

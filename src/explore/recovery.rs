@@ -1,15 +1,22 @@
 //! The search that follows the main search, and checks that the system recovers from every reached
 //! state.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use splitbrain_invariants::interrupt;
+
 use crate::explain::liveness::render_undecided;
 use crate::explore::Limits;
 use crate::explore::findings::{Search, SearchEnd};
 use crate::facts::{RecoveryBound, StopReason, UndecidedRun};
 use crate::observer::{Observer, Progress};
+use crate::protocol::Protocol;
 use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
 use crate::scenario::{Scope, Violation};
-use crate::system::SearchState;
+use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{SearchState, Start};
 use crate::verdict::Omission;
 
 /// The [work](Observer::worked) of a state of the recovery search.
@@ -27,8 +34,10 @@ pub(super) struct RecoveryResults {
     pub(super) summaries: Vec<(&'static str, RecoveryBound)>,
     /// The limit on states or memory that ended a search.
     pub(super) stop: Option<StopReason>,
-    /// Whether a result relies on the declared terms being shiftable.
-    pub(super) shifts_terms: bool,
+    /// What qualifies those results.
+    pub(super) notes: BTreeSet<&'static str>,
+    /// The monitors of `responds` that open no obligation within the state constraint.
+    pub(super) never_opened: Vec<usize>,
     /// Why the remaining invariants are undecided.
     pub(super) unknown: Vec<Omission>,
     /// The runs that left them undecided.
@@ -98,7 +107,14 @@ pub(super) fn check_recovery<'a>(
         }
         match result {
             RecoveryResult::Within(timeouts) => {
-                results.shifts_terms |= recovery.parts().terms.are_declared();
+                results.notes.extend(notes(scenario, &mut recovery));
+                if let Some(monitor) = scenario.monitor_index(name)
+                    && scenario.boundary.is_some()
+                    && !recovery.has_pending_state()
+                    && !opens_within_constraint(scenario, search, prefix, monitor)
+                {
+                    results.never_opened.push(monitor);
+                }
                 let bound = match rules.loss(scenario) {
                     Some(loss) if rules.is_stability() => RecoveryBound::Stable { loss },
                     loss => {
@@ -157,6 +173,50 @@ pub(super) fn check_recovery<'a>(
         }
     }
     Ok(results)
+}
+
+/// Returns the notes on a search that has passed.
+fn notes(scenario: &AnyScenario, recovery: &mut Recovery<'_>) -> Vec<&'static str> {
+    let has_samples = recovery.parts().has_samples && scenario.protocol.leaves_out().is_none();
+    let notes = [
+        (has_samples, "in a search, Outbox::sample returns only 0"),
+        (recovery.shifts_terms, "recovery assumes that no distant term is special"),
+        (
+            recovery.has_longer_runs,
+            "runs beyond RecoveryConfig::overtaken recover too, but may take more timeouts",
+        ),
+    ];
+    notes.into_iter().filter_map(|(applies, note)| applies.then_some(note)).collect()
+}
+
+/// Whether a step within the state constraint opens an obligation, although none stays open there.
+fn opens_within_constraint<'a>(
+    scenario: &AnyScenario,
+    search: &impl Search<'a>,
+    prefix: &[AnyStep],
+    monitor: usize,
+) -> bool {
+    let has_opened = |state: &SearchState| {
+        state.watches[monitor].monitor.has_seen_action() && scenario.includes(&state.world)
+    };
+    let mut opens = Start::of_search(scenario, prefix).iter().any(|start| has_opened(&start.state));
+    // Equal monitors are stored once, whether or not they have opened an obligation.
+    let unused = Arc::new(initial_monitors(scenario));
+    let mut out = scenario.outbox();
+    let _ = search.for_each_world(&mut |_, origin| {
+        interrupt::poll();
+        let state = match origin {
+            Origin::State(state) => state.clone(),
+            Origin::Packed { unpack, .. } => unpack(),
+            Origin::World(..) | Origin::Interned(_) => return Ok(()),
+        };
+        let state = SearchState { watches: Arc::clone(&unused), ..state };
+        for step in state.acts(scenario, &mut BTreeSet::new()) {
+            state.outcomes(scenario, &step, &mut out, |_, next, _| opens |= has_opened(&next));
+        }
+        if opens { Err(String::new()) } else { Ok(()) }
+    });
+    opens
 }
 
 /// Returns an omission if a message that the main search discarded has an effect after faults stop.

@@ -15,7 +15,7 @@ use crate::protocol::{Chooser, Protocol, Step};
 use crate::recovery::{Origin, OriginVisitor};
 use crate::scenario::{Bound, DETERMINISTIC, Scenario, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
-use crate::system::{Answer, Observations, SearchState, Start, UnchangedMonitors};
+use crate::system::{Answer, Observations, SearchState, Start, Unaccepted, UnchangedMonitors};
 
 /// Checks a scenario on every schedule within its bounds, without any reduction.
 ///
@@ -162,6 +162,16 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
             }
         }
         Ok(())
+    }
+
+    fn unaccepted(&self) -> Unaccepted {
+        let mut unaccepted = Unaccepted::all(self.scenario);
+        for (client, &count) in
+            self.states.iter().flat_map(|state| state.ledger.lanes.iter().enumerate())
+        {
+            unaccepted.accept(self.scenario, client, count.into());
+        }
+        unaccepted
     }
 
     fn finish(mut self, _: bool) -> (Findings<AnyStep>, SearchStats) {

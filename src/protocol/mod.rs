@@ -188,7 +188,7 @@ pub trait Protocol: Data {
     /// The check of [`Invariant::recovers`](crate::Invariant::recovers) merges states that differ
     /// only by a shift of their terms. That lets it detect a livelock in which terms keep growing.
     /// It verifies the claim by calling each handler again with higher terms; the result must be
-    /// the same apart from the shift.
+    /// the same apart from the shift. A pass is confirmed with the actual terms.
     ///
     /// Term 0 is never shifted, because it may mean "none". If a handler increments 0, states that
     /// still have a current term of 0 are not merged with others. No states are merged if a node

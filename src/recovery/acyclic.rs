@@ -2,7 +2,7 @@
 //!
 //! If no run loops, ends or reaches a limit, each state needs only the length of its longest run.
 //! On meeting anything else this search gives up, and the [`Graph`] decides. So it changes no
-//! result.
+//! result. Only loops need states with higher terms to be merged, so it keeps the actual terms.
 
 use std::ops::Range;
 
@@ -19,11 +19,9 @@ use crate::recovery::{FIRST_ANALYSIS, Origins, RecoveryLimit, RecoverySize};
 struct Longest {
     steps: u32,
     timeouts: u32,
-    /// Whether some run has a step that depends on the absolute values of terms.
-    is_absolute: bool,
 }
 
-/// The limit on steps that keeps a [`Longest`] within 31 bits.
+/// The limit on steps that keeps a [`Longest`] within 30 bits.
 const MAX_STEPS: u32 = (1 << 15) - 1;
 /// The number of states that a batch of origins may always add.
 const MIN_ALLOWANCE: usize = 2_048;
@@ -32,7 +30,7 @@ const ON_PATH: u32 = u32::MAX;
 
 impl Longest {
     fn to_bits(self) -> u32 {
-        self.steps | self.timeouts << 15 | u32::from(self.is_absolute) << 30
+        self.steps | self.timeouts << 15
     }
 
     #[inline]
@@ -40,11 +38,7 @@ impl Longest {
         if bits == ON_PATH {
             return Err(Stop::NeedsGraph);
         }
-        Ok(Longest {
-            steps: bits & MAX_STEPS,
-            timeouts: bits >> 15 & MAX_STEPS,
-            is_absolute: bits >> 30 == 1,
-        })
+        Ok(Longest { steps: bits & MAX_STEPS, timeouts: bits >> 15 & MAX_STEPS })
     }
 }
 
@@ -63,8 +57,6 @@ struct Frame {
     remaining: Range<usize>,
     /// The number of timeouts on the path to it.
     timeouts: u32,
-    /// Whether the step to it has lowered the terms.
-    is_merged: bool,
     longest: Longest,
 }
 
@@ -81,12 +73,11 @@ struct DepthFirst<'g, 'a> {
     /// How many states a batch of origins may add beyond doubling their number.
     allowance: usize,
     key: Key,
-    words: Vec<u32>,
     buffers: (Vec<NodeAction>, Key),
 }
 
-/// Returns the most timeouts that recovery takes, or `None` if that needs the graph. Only in the
-/// first case may `graph` be used further. `main_states` is the size of the main search.
+/// Returns the most timeouts that recovery takes, or `None` if that needs the graph. `main_states`
+/// is the size of the main search.
 ///
 /// # Errors
 /// Returns the reason for which `origins` or `limit` ended the search.
@@ -97,24 +88,21 @@ pub(super) fn longest_recovery(
     origins: &Origins<'_>,
     limit: &mut RecoveryLimit<'_>,
 ) -> Result<Option<u32>, String> {
-    loop {
-        let mut search = DepthFirst {
-            visited: graph.worlds.empty_like(),
-            graph,
-            path: Vec::new(),
-            steps: Lookups::default(),
-            timeouts: 0,
-            allowance: main_states + MIN_ALLOWANCE,
-            key: Key::new(),
-            words: Vec::new(),
-            buffers: Default::default(),
-        };
-        match cases.iter().try_for_each(|&fate| search.search_case(fate, origins, limit)) {
-            Ok(()) => return Ok(Some(search.timeouts)),
-            Err(Stop::Limit(reason)) => return Err(reason),
-            Err(Stop::NeedsGraph) if graph.parts.terms.take_invalidated() => {}
-            Err(Stop::NeedsGraph) => return Ok(None),
-        }
+    graph.parts.terms.keeps_actual = true;
+    let mut search = DepthFirst {
+        visited: graph.worlds.empty_like(),
+        graph,
+        path: Vec::new(),
+        steps: Lookups::default(),
+        timeouts: 0,
+        allowance: main_states + MIN_ALLOWANCE,
+        key: Key::new(),
+        buffers: Default::default(),
+    };
+    match cases.iter().try_for_each(|&fate| search.search_case(fate, origins, limit)) {
+        Ok(()) => Ok(Some(search.timeouts)),
+        Err(Stop::Limit(reason)) => Err(reason),
+        Err(Stop::NeedsGraph) => Ok(None),
     }
 }
 
@@ -147,7 +135,7 @@ impl DepthFirst<'_, '_> {
 
     /// Follows every run from the origins in `steps`.
     fn search_batch(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<(), Stop> {
-        let config = self.graph.parts.rules.config;
+        let config = self.graph.config;
         let (max_steps, max_timeouts) = (config.steps().min(MAX_STEPS), u32::from(config.timeouts));
         // Messages that pile up can hide a short counterexample behind any number of states. The
         // graph finds it, so the work that is risked here stays proportional to the work done.
@@ -155,21 +143,21 @@ impl DepthFirst<'_, '_> {
         self.steps.look_up(&self.visited, 0);
         let mut frame = Frame { remaining: 0..self.steps.entries.len(), ..Frame::default() };
         loop {
-            let (next, is_merged) = if frame.remaining.is_empty() {
+            let next = if frame.remaining.is_empty() {
                 self.steps.truncate(frame.first);
                 let Some(parent) = self.path.pop() else { break };
-                let Frame { entry, longest, is_merged, .. } = std::mem::replace(&mut frame, parent);
+                let Frame { entry, longest, .. } = std::mem::replace(&mut frame, parent);
                 if longest.steps >= max_steps || longest.timeouts >= max_timeouts {
                     return Err(Stop::NeedsGraph);
                 }
                 self.visited.set_value(entry, longest.to_bits());
-                (longest, is_merged)
+                longest
             } else if let Some(bits) = self.steps.entries[frame.remaining.start].stored {
-                (Longest::from_bits(bits)?, false)
+                Longest::from_bits(bits)?
             } else {
                 match self.target(frame.remaining.start)? {
-                    (Target::Known(longest), is_merged) => (longest, is_merged),
-                    (Target::New(entry), is_merged) => {
+                    Target::Known(longest) => longest,
+                    Target::New(entry) => {
                         let fires = self.steps.entries[frame.remaining.start].label.fires;
                         let timeouts = frame.timeouts + u32::from(fires);
                         if timeouts >= max_timeouts
@@ -180,56 +168,41 @@ impl DepthFirst<'_, '_> {
                         }
                         let remaining = self.expand(limit)?;
                         let (first, longest) = (remaining.start, Longest::default());
-                        let child = Frame { entry, first, remaining, timeouts, is_merged, longest };
+                        let child = Frame { entry, first, remaining, timeouts, longest };
                         self.path.push(std::mem::replace(&mut frame, child));
                         continue;
                     }
                 }
             };
-            if is_merged && next.is_absolute {
-                self.graph.parts.terms.stop_merging();
-                return Err(Stop::NeedsGraph);
-            }
             let step = self.steps.entries[frame.remaining.start].label;
             let own = &mut frame.longest;
             own.steps = own.steps.max(next.steps + 1);
             own.timeouts = own.timeouts.max(next.timeouts + u32::from(step.fires));
-            own.is_absolute |= step.is_absolute || next.is_absolute;
             frame.remaining.start += 1;
         }
         self.timeouts = self.timeouts.max(frame.longest.timeouts);
-        self.check_merges()
+        Ok(())
     }
 
-    /// Returns the target of the step with this index, and whether its terms were lowered. A new
-    /// state is stored, and left in `key`.
-    fn target(&mut self, step: usize) -> Result<(Target, bool), Stop> {
-        let (mut key, mut packed) = self.steps.key(&self.steps.entries[step]);
+    /// Returns the target of the step with this index. A new state is stored, and left in `key`.
+    fn target(&mut self, step: usize) -> Result<Target, Stop> {
+        let (key, packed) = self.steps.key(&self.steps.entries[step]);
         if let Some(bits) = self.visited.find(packed) {
-            return Ok((Target::Known(Longest::from_bits(bits)?), false));
+            return Ok(Target::Known(Longest::from_bits(bits)?));
         }
-        let normal = self.graph.parts.normal(key);
-        match self.graph.merged_status(key, normal.as_deref()).0 {
-            RecoveryStatus::Recovered => return Ok((Target::Known(Longest::default()), false)),
+        match self.graph.cached_status(key) {
+            RecoveryStatus::Recovered => return Ok(Target::Known(Longest::default())),
             RecoveryStatus::Panics => return Err(Stop::NeedsGraph),
             RecoveryStatus::Pending => {}
         }
-        if let Some(normal) = &normal {
-            self.words.clear();
-            (key, packed) = (normal, self.visited.pack(normal, &mut self.words));
-            if let Some(bits) = self.visited.find(packed) {
-                return Ok((Target::Known(Longest::from_bits(bits)?), true));
-            }
-        }
         key.clone_into(&mut self.key);
-        Ok((Target::New(self.visited.insert(packed, ON_PATH)), normal.is_some()))
+        Ok(Target::New(self.visited.insert(packed, ON_PATH)))
     }
 
     /// Adds the steps from `key`, and returns their indices.
     fn expand(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<Range<usize>, Stop> {
         interrupt::poll();
         if self.visited.len() % 1_024 == 1 {
-            self.check_merges()?;
             self.check_size(limit)?;
         }
         let parts = &mut self.graph.parts;
@@ -243,17 +216,11 @@ impl DepthFirst<'_, '_> {
         if panics || first == self.steps.entries.len() {
             return Err(Stop::NeedsGraph);
         }
+        if self.steps.entries[first].label.fires {
+            self.graph.record_forced(&self.key);
+        }
         self.steps.look_up(&self.visited, first);
         Ok(first..self.steps.entries.len())
-    }
-
-    fn check_merges(&self) -> Result<(), Stop> {
-        let terms = &self.graph.parts.terms;
-        if terms.merged_wrongly() || terms.refuted.is_some() {
-            Err(Stop::NeedsGraph)
-        } else {
-            Ok(())
-        }
     }
 
     fn check_size(&self, limit: &mut RecoveryLimit<'_>) -> Result<(), Stop> {

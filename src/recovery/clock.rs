@@ -1,11 +1,11 @@
-//! The virtual time of a sampled schedule of `stabilizes`.
+//! The virtual time of a sampled schedule in which timers keep their delays.
 
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::Span;
 use crate::random::between;
 use crate::recovery::interned::{InternedParts, NodeAction, RecoveryAction};
-use crate::recovery::timing::{TimerChange, TimerSource};
+use crate::recovery::timing::{TimerChange, TimerModel, TimerSource};
 
 /// A schedule may take this many times as long to become stable as it must then stay so.
 const TIME_FACTOR: u128 = 10;
@@ -22,7 +22,7 @@ struct SampledTimer {
 /// The times of a schedule, in microseconds after faults stopped.
 pub(super) struct SampledClock {
     now: u128,
-    /// How long the predicate must hold.
+    /// How long the predicate of `stabilizes` must hold.
     required: u128,
     /// The last time at which it did not.
     stable_since: u128,
@@ -38,13 +38,14 @@ fn sample_delay(rng: &mut ChaCha8Rng, least: Span, most: Span) -> u128 {
 }
 
 impl SampledClock {
-    /// Samples the time that each timer of a state has left, if the invariant is about stability.
+    /// Samples the time that each timer of a state has left, if timers keep their delays.
     pub(super) fn new(
         parts: &InternedParts<'_>,
         key: &[u32],
         rng: &mut ChaCha8Rng,
     ) -> Option<SampledClock> {
-        let required = parts.rules.stable_for?.as_micros().into();
+        (parts.timings.model() == TimerModel::Exact).then_some(())?;
+        let required = parts.rules.stable_for.map_or(0, Span::as_micros).into();
         let mut running =
             |most| SampledTimer { due: sample_delay(rng, Span::ZERO, most), set_by: None };
         let timers = (0..parts.scenario.nodes)
@@ -71,6 +72,11 @@ impl SampledClock {
             self.stable_since = next;
         }
         next - self.stable_since > self.required
+    }
+
+    /// Lets time pass before a report that is repeated while no timer is set.
+    pub(super) fn wait_for_report(&mut self) {
+        self.now += self.required / TIME_FACTOR + 1;
     }
 
     /// Applies what the step with this index does to the timers.

@@ -3,7 +3,7 @@
 //! Deliveries and restarts are weakly fair: one that stays enabled happens. A timer that stays set
 //! would fire in a real system, so a livelock must cancel every timer or set it again. A deferred
 //! message waits at its node, so its delivery is strongly fair: one that is enabled again and again
-//! happens.
+//! happens. A report is repeated forever, though perhaps only where it has no effect.
 
 use std::collections::BTreeSet;
 
@@ -44,8 +44,9 @@ pub(super) struct Cycles {
     steps: IndexMap<u32, (Vec<Obligation>, Vec<InnerStep>), FxBuildHasher>,
     /// The messages that can be delivered in some of its states, and are deferred somewhere.
     deliverable: BTreeSet<u32>,
-    /// For `stabilizes`: the timers that can fire in some of its states. Zones, unlike overtake
-    /// counts, let a loop of zero delays pass over a timer.
+    /// The reports that can be repeated in some of its states.
+    reports: BTreeSet<u32>,
+    /// If a loop may pass over a timer: the timers that can fire in some of its states.
     due: Option<Vec<Obligation>>,
 }
 
@@ -62,7 +63,10 @@ impl Cycles {
     pub(super) fn new(graph: &mut Graph<'_>, members: &[u32]) -> Cycles {
         let mut steps = IndexMap::default();
         let mut deliverable = BTreeSet::new();
-        let mut due = graph.parts.rules.is_stability().then(Vec::new);
+        let mut due = graph.parts.may_starve().then(Vec::new);
+        let mut reports = BTreeSet::new();
+        let all_reports: BTreeSet<u32> =
+            collect_by_insert(graph.parts.reports.values().flatten().copied());
         let deferred: BTreeSet<u32> =
             collect_by_insert(graph.parts.waiting().into_iter().map(|pair| pair.1));
         for &world in members {
@@ -74,6 +78,10 @@ impl Cycles {
             let mut successors = Vec::new();
             let mut inner = Vec::new();
             graph.parts.steps(&key, |step, next| successors.push((step, next)));
+            let actions = successors.iter().map(|(step, _)| step.action);
+            let repeats = actions.filter(|action| graph.parts.is_repeat(&key, *action));
+            let repeats = Vec::from_iter(repeats.filter_map(RecoveryAction::message));
+            reports.extend(&repeats);
             for (step, next) in successors {
                 if let (Some(due), RecoveryAction::Timeout(index)) = (&mut due, step.action) {
                     let (timer, _) = &graph.parts.node(&key, step.node).timers[index as usize];
@@ -99,7 +107,7 @@ impl Cycles {
                                 graph.parts.shifted(PartId::Message(message), change) != message
                             })
                     }
-                    Obligation::Deferred(_) | Obligation::Timeout => false,
+                    Obligation::Deferred(_) | Obligation::Report(_) | Obligation::Timeout => false,
                 });
                 for &message in
                     graph.parts.in_flight(&key).iter().filter(|id| deferred.contains(id))
@@ -114,11 +122,18 @@ impl Cycles {
                     }
                 }
                 served.extend(step.fires().then_some(Obligation::Timeout));
+                if step.fires() || !repeats.is_empty() {
+                    let is_served =
+                        |id: &&u32| step.action.message() == Some(**id) || !repeats.contains(id);
+                    served.extend(
+                        all_reports.iter().filter(is_served).map(|id| Obligation::Report(*id)),
+                    );
+                }
                 inner.push(InnerStep { action: (step.node, step.action), to, served });
             }
             steps.insert(world, (obligations, inner));
         }
-        Cycles { steps, deliverable, due }
+        Cycles { steps, deliverable, reports, due }
     }
 
     /// Whether a message that is deferred somewhere can be delivered in the component.
@@ -160,6 +175,7 @@ impl Cycles {
             obligations.push(Obligation::Timeout);
         }
         obligations.extend(self.deliverable.iter().map(|message| Obligation::Deferred(*message)));
+        obligations.extend(self.reports.iter().map(|report| Obligation::Report(*report)));
         obligations
     }
 
@@ -173,7 +189,7 @@ impl Cycles {
         if unserved.is_empty() {
             LoopFairness::Livelock
         } else if unserved.iter().any(|obligation| {
-            matches!(obligation, Obligation::Action(..))
+            matches!(obligation, Obligation::Action(..) | Obligation::Report(_))
                 || self.due.as_ref().is_some_and(|due| due.contains(obligation))
         }) {
             LoopFairness::Unfair

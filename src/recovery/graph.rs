@@ -13,13 +13,16 @@ use std::ops::Range;
 
 use splitbrain_invariants::{InvariantResult, interrupt};
 
+use crate::protocol::Protocol;
 use crate::protocol::node::try_user_code;
 use crate::recovery::interned::{InFlightFate, InternedParts, Key, SHARED_IDS};
 use crate::recovery::lookahead::{Batching, Lookahead, Lookups, StepLabel};
 use crate::recovery::tables::{KeySet, PackedKey};
+use crate::recovery::timing::{NO_TIMERS, TimerModel};
 use crate::recovery::{FIRST_ANALYSIS, Origin, Origins, RecoveryLimit, RecoverySize};
 use crate::scenario::Scope;
 use crate::scenario::invariant::panic_as_violation;
+use crate::scenario::recovery::RecoveryConfig;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 
 /// The target of a step, and whether a timer fires in it.
@@ -102,7 +105,12 @@ pub(super) struct Graph<'a> {
     ranges: Vec<Range<u32>>,
     edges: Vec<Edge>,
     /// By state: whether it also represents one with higher terms.
-    is_merged: Vec<bool>,
+    pub(super) is_merged: Vec<bool>,
+    /// The states in which [overtake counts matter](InternedParts::counts_matter), without their
+    /// timings.
+    pub(super) forced: KeySet,
+    /// The limits of a run under the current model of timers.
+    pub(super) config: RecoveryConfig,
     /// The states with a step that depends on the absolute values of terms.
     absolute: Vec<u32>,
     /// The number of states that were taken from the frontier.
@@ -125,9 +133,12 @@ const CAPACITY: usize = 2_000_000_000;
 
 impl<'a> Graph<'a> {
     pub(super) fn new(scenario: &'a AnyScenario, invariant: &'a AnyInvariant) -> Graph<'a> {
+        let parts = InternedParts::new(scenario, invariant);
         Graph {
             batching: None,
-            parts: InternedParts::new(scenario, invariant),
+            config: parts.rules.config,
+            forced: KeySet::new(scenario.nodes + SHARED_IDS),
+            parts,
             invariant,
             inputs: KeySet::new(0),
             results: Vec::new(),
@@ -164,6 +175,37 @@ impl<'a> Graph<'a> {
         self.expanded = 0;
         self.statuses.clear();
         self.cut_off = None;
+        self.results.iter_mut().for_each(|(_, timeouts)| *timeouts = u16::MAX);
+    }
+
+    /// Like [`clear`](Self::clear), for a search with these rules for timers.
+    pub(super) fn restart(&mut self, model: TimerModel) {
+        self.clear();
+        self.forced = self.forced.empty_like();
+        self.parts.terms.keeps_actual = false;
+        self.parts.terms.take_invalidated();
+        self.parts.timings.set_model(model);
+        self.config = self.parts.rules.config;
+        if model == TimerModel::Exact && !self.parts.rules.is_stability() {
+            // No count limits the short timeouts that pass while a run waits for a long one.
+            let timeouts = self.parts.timings.spread().saturating_mul(self.config.timeouts.into());
+            self.config.timeouts = timeouts.try_into().unwrap_or(u16::MAX);
+        }
+    }
+
+    /// Adds a state in which a timer can fire to `forced`, if it belongs there. The actions of a
+    /// transition system have no delays to compare the counts with.
+    pub(super) fn record_forced(&mut self, key: &[u32]) {
+        if self.parts.counts_matter(key) && self.parts.scenario.protocol.as_transitions().is_none()
+        {
+            let mut key = key.to_vec();
+            key[self.parts.timing_index()] = NO_TIMERS;
+            self.words.clear();
+            let packed = self.forced.pack(&key, &mut self.words);
+            if self.forced.find(packed).is_none() {
+                self.forced.push(packed);
+            }
+        }
     }
 
     /// Returns the number of states, and the approximate memory of the graph and its analysis.
@@ -174,6 +216,7 @@ impl<'a> Graph<'a> {
         let bytes = self.worlds.bytes()
             + states * PER_STATE
             + self.inputs.bytes()
+            + self.forced.bytes()
             + size_of_val(&*self.results)
             + size_of_val(&*self.edges)
             + size_of_val(&*self.origins)
@@ -239,11 +282,7 @@ impl<'a> Graph<'a> {
 
     /// Returns the status of a state, and checks that its `normal` form has the same. Also returns
     /// the index of the latter in `results`.
-    pub(super) fn merged_status(
-        &mut self,
-        key: &[u32],
-        normal: Option<&[u32]>,
-    ) -> (RecoveryStatus, usize) {
+    fn merged_status(&mut self, key: &[u32], normal: Option<&[u32]>) -> (RecoveryStatus, usize) {
         let actual = self.evaluate(key);
         let input = normal.map_or(actual, |normal| self.evaluate(normal));
         let status = self.results[actual].0;
@@ -441,7 +480,7 @@ impl<'a> Graph<'a> {
 
     /// Returns the limit that keeps a state from being expanded, if any.
     fn cuts_off(&self, state: QueuedWorld) -> Option<CutOff> {
-        let config = self.parts.rules.config;
+        let config = self.config;
         if state.steps >= config.steps() {
             Some(CutOff::Steps)
         } else {
@@ -476,6 +515,11 @@ impl<'a> Graph<'a> {
             }
         }
         self.ranges[from.world as usize] = first as u32..self.edges.len() as u32;
+        if self.parts.timings.model() == TimerModel::Counted
+            && self.edges[first..].iter().any(|edge| edge.fires())
+        {
+            self.record_forced(&self.worlds.key(from.world));
+        }
     }
 
     /// Stops merging if a merged state leads to a step that depends on the absolute values of
@@ -497,18 +541,35 @@ impl<'a> Graph<'a> {
         self.is_merged = is_merged;
     }
 
-    /// Whether the invariant holds in a merged state once its terms are raised. A loop through such
-    /// a state may end by itself.
-    pub(super) fn recovers_with_higher_terms(&mut self, world: u32) -> bool {
-        let mut key = self.worlds.key(world);
+    /// Stops merging if the handlers or the invariant behave differently in these states of a failing
+    /// run once their terms are raised. The run may then recover.
+    pub(super) fn check_higher_terms(&mut self, run: &[Key]) {
         let nodes = self.parts.scenario.nodes;
-        let may_differ = self.is_merged[world as usize] && !self.holds_in(world);
-        while may_differ && self.parts.raise(&mut key[..nodes]) {
-            if self.check(&key).is_ok() {
-                return true;
+        for key in run {
+            self.parts.check_distant_terms(key);
+            let fails = self.cached_status(key) != RecoveryStatus::Recovered;
+            let mut key = key.clone();
+            while fails && self.parts.raise(&mut key[..nodes]) {
+                if self.check(&key).is_ok() {
+                    return self.parts.terms.invariant_differs();
+                }
             }
         }
-        false
+    }
+
+    /// Whether each state with actual terms has a normal form in this set, with the same status.
+    pub(super) fn is_represented_by(&mut self, normal_forms: &KeySet) -> bool {
+        self.parts.terms.keeps_actual = false;
+        let is_represented = (0..self.worlds.len() as u32).all(|world| {
+            let key = self.worlds.key(world);
+            let normal = self.parts.normal(&key).unwrap_or_else(|| key.clone());
+            self.merged_status(&key, Some(&normal));
+            self.words.clear();
+            !self.parts.terms.merged_wrongly()
+                && normal_forms.find(normal_forms.pack(&normal, &mut self.words)).is_some()
+        });
+        self.parts.terms.keeps_actual = true;
+        is_represented
     }
 
     /// Whether the predicate of `stabilizes` is lost in a merged state once its terms are raised.

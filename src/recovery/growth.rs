@@ -24,7 +24,7 @@ impl InternedParts<'_> {
         }
         let growing = growth.growing(self.scenario);
         let grows = keep_growing(&growing);
-        let advice = match self.terms.advice() {
+        let advice = match self.terms.advice().as_str() {
             terms if growing.is_empty() => terms.to_string(),
             "" => format!(
                 "; {grows}, so no state repeats: cap what grows in the model, or declare it in \

@@ -1,23 +1,22 @@
 //! The transition relation after faults stop, on interned states.
 //!
-//! Each local state and each message has an id. A handler is called once for each pair of a local
-//! state and an action.
+//! Each local state and each message has an id.
 
 use std::sync::Arc;
 
-use indexmap::IndexSet;
+use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
 use crate::protocol::{
-    Act, Chooser, ClientId, Delay, Envelope, InFlightRef, Links, NodeId, Occurrence, Protocol,
-    Shared, Step,
+    Act, ClientId, Delay, Envelope, InFlightRef, Links, NodeId, Protocol, Shared, Step,
 };
+use crate::recovery::calls::RecoveryOutcome;
 use crate::recovery::obsolete::ObsoleteCache;
 use crate::recovery::origins::OriginCache;
 use crate::recovery::responses::ResponseTables;
 use crate::recovery::tables::PairMap;
 use crate::recovery::terms::TermTables;
-use crate::recovery::timing::{TimerChange, TimerSource, Timings};
+use crate::recovery::timing::{TimerModel, Timings};
 use crate::scenario::RecoveryRules;
 use crate::system::untyped::{
     AnyInvariant, AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, Value,
@@ -63,7 +62,7 @@ pub(super) enum InFlightPayload {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum RecoveryAction {
     Deliver(u32),
-    /// The receiver is down, or the report no longer applies.
+    /// The receiver is down, the report no longer applies, or a set link loses the message.
     Lost(u32),
     /// The timer with this index among those that are set fires.
     Timeout(u32),
@@ -73,7 +72,7 @@ pub(crate) enum RecoveryAction {
 impl RecoveryAction {
     /// Returns a number that identifies the action.
     #[inline]
-    fn code(self) -> u32 {
+    pub(super) fn code(self) -> u32 {
         match self {
             RecoveryAction::Restart => 0,
             RecoveryAction::Deliver(message) => 3 * message + 1,
@@ -105,21 +104,6 @@ impl RecoveryAction {
             RecoveryAction::Timeout(_) | RecoveryAction::Restart => self,
         }
     }
-}
-
-/// The result of an action for one combination of the handler's choices.
-#[derive(PartialEq)]
-pub(crate) struct RecoveryOutcome {
-    pub(crate) choices: Vec<u32>,
-    pub(crate) node: u32,
-    pub(crate) messages: Vec<u32>,
-    /// For each timer that is set: its previous index, or `None` if the handler set it.
-    pub(crate) kept: Vec<Option<u32>>,
-    /// The id of its change to the timers, if there is one.
-    timers: Option<u32>,
-    /// The id of what the monitor observes, if that may close obligations.
-    pub(crate) response: Option<u32>,
-    pub(crate) panicked: Option<String>,
 }
 
 /// A step between two global states.
@@ -158,6 +142,8 @@ pub(super) enum Obligation {
     Timer(usize, Value),
     /// A message that can be delivered again and again, although its node defers it in between.
     Deferred(u32),
+    /// A report that can be repeated.
+    Report(u32),
     /// Any timeout.
     Timeout,
 }
@@ -171,9 +157,9 @@ pub(crate) struct InternedParts<'a> {
     /// [link](Self::link).
     is_up: Vec<bool>,
     links: Vec<(NodeId, u16)>,
-    calls: Vec<(Call, Arc<[RecoveryOutcome]>)>,
+    pub(super) calls: Vec<(Call, Arc<[RecoveryOutcome]>)>,
     /// By local state and the code of an action: the index in `calls`.
-    call_indices: PairMap,
+    pub(super) call_indices: PairMap,
     pub(super) timings: Timings,
     pub(crate) responses: ResponseTables,
     pub(crate) terms: TermTables,
@@ -181,6 +167,12 @@ pub(crate) struct InternedParts<'a> {
     /// The pairs of a local state and a message that it deferred.
     pub(super) waiting: IndexSet<(u32, u32), FxBuildHasher>,
     pub(super) origins: OriginCache,
+    /// By local state that is down: the reports on it.
+    pub(super) reports: IndexMap<u32, Vec<u32>, FxBuildHasher>,
+    /// Whether a repeated report has had an effect.
+    pub(super) has_repeats: bool,
+    /// Whether any outcome has samples.
+    pub(crate) has_samples: bool,
     pub(super) out: AnyOutbox,
 }
 
@@ -202,6 +194,9 @@ impl<'a> InternedParts<'a> {
             obsolete: ObsoleteCache::new(scenario.links),
             waiting: IndexSet::default(),
             origins: OriginCache::default(),
+            reports: IndexMap::default(),
+            has_repeats: false,
+            has_samples: false,
             out: scenario.outbox(),
         }
     }
@@ -370,8 +365,11 @@ impl<'a> InternedParts<'a> {
 
     /// Calls `visit` with every enabled step and the state after it.
     pub(super) fn steps(&mut self, key: &[u32], mut visit: impl FnMut(WorldStep, Key)) {
-        for action in self.actions(key) {
-            self.take(key, action, &mut visit);
+        for (node, action) in self.actions(key) {
+            for outcome in &*self.outcomes(key[node], action) {
+                let (step, next) = self.take(key, (node, action), outcome);
+                visit(step, next);
+            }
         }
     }
 
@@ -379,18 +377,13 @@ impl<'a> InternedParts<'a> {
     pub(super) fn actions(&mut self, key: &[u32]) -> Vec<(usize, RecoveryAction)> {
         let mut deferred = Vec::new();
         let mut actions = Vec::new();
-        self.enabled(key, &mut actions, &mut deferred);
+        self.pending(key, &mut actions, &mut deferred);
+        if actions.is_empty() {
+            self.timeouts(key, &mut actions);
+            self.add_repeats(key, &mut actions);
+        }
         self.waiting.extend(deferred);
         actions
-    }
-
-    /// Like [`actions`](Self::actions), but adds to `deferred` the pairs that `waiting` lacks.
-    fn enabled(&self, key: &[u32], actions: &mut Vec<NodeAction>, deferred: &mut Vec<(u32, u32)>) {
-        actions.clear();
-        self.pending(key, actions, deferred);
-        if actions.is_empty() {
-            self.timeouts(key, actions);
-        }
     }
 
     /// Like [`steps`](Self::steps), but only reads the tables, and reuses two buffers. `visit`
@@ -405,7 +398,12 @@ impl<'a> InternedParts<'a> {
     ) -> Option<()> {
         let mut deferred = Vec::new();
         let (open, timing) = (self.scenario.nodes, self.timing_index());
-        self.enabled(key, actions, &mut deferred);
+        actions.clear();
+        self.pending(key, actions, &mut deferred);
+        if actions.is_empty() {
+            (!self.may_repeat(key)).then_some(())?;
+            self.timeouts(key, actions);
+        }
         for &(node, action) in &*actions {
             if action.fires() && !self.overdue(key).is_empty() {
                 return None;
@@ -429,45 +427,49 @@ impl<'a> InternedParts<'a> {
         deferred.is_empty().then_some(())
     }
 
-    /// Takes an action, and calls `visit` once for each combination of its handler's choices.
+    /// Returns the step with one outcome of an action, and the state after it.
     pub(super) fn take(
         &mut self,
         key: &[u32],
-        (node, action): (usize, RecoveryAction),
-        mut visit: impl FnMut(WorldStep, Key),
-    ) {
+        (node, action): NodeAction,
+        outcome: &RecoveryOutcome,
+    ) -> (WorldStep, Key) {
         let (open, timing) = (self.scenario.nodes, self.timing_index());
-        let overdue = if action.fires() { self.overdue(key) } else { Vec::new() };
-        for outcome in &*self.outcomes(key[node], action) {
-            let mut next = Vec::new();
-            let mut flushed = Vec::new();
-            if outcome.panicked.is_none() {
-                self.after_step(key, (node, action), outcome, &mut next);
-                if let Some(change) = outcome.timers {
-                    next[timing] = self.timings.after(key[timing], change, &overdue);
-                }
-                if let Some(response) = outcome.response {
-                    next[open] = self.after_response(key[open], response);
-                }
-                flushed = self.flush(&mut next, |to, message| {
-                    to == node || outcome.messages.contains(&message)
-                });
+        let mut next = Vec::new();
+        let mut flushed = Vec::new();
+        if outcome.panicked.is_none() {
+            self.after_step(key, (node, action), outcome, &mut next);
+            if self.is_repeat(key, action) {
+                next[timing] = self.timings.after_waiting(key[timing]);
             }
-            let choices = outcome.choices.clone();
-            let panicked = outcome.panicked.clone();
-            let (before, timers) = (key[node], outcome.timers);
-            visit(WorldStep { node, before, action, choices, timers, flushed, panicked }, next);
+            if let Some(change) = outcome.timers {
+                let overdue = if action.fires() { self.overdue(key) } else { Vec::new() };
+                next[timing] = self.timings.after(next[timing], change, &overdue);
+            }
+            if let Some(response) = outcome.response {
+                next[open] = self.after_response(key[open], response);
+            }
+            flushed = self
+                .flush(&mut next, |to, message| to == node || outcome.messages.contains(&message));
         }
+        let choices = outcome.choices.clone();
+        let panicked = outcome.panicked.clone();
+        let (before, timers) = (key[node], outcome.timers);
+        (WorldStep { node, before, action, choices, timers, flushed, panicked }, next)
     }
 
-    /// Adds the deliveries and restarts that must happen before any timer fires.
+    /// Adds the deliveries and restarts that must happen before any timer fires. Adds to `deferred`
+    /// the pairs that `waiting` lacks.
     fn pending(&self, key: &[u32], actions: &mut Vec<NodeAction>, deferred: &mut Vec<(u32, u32)>) {
         let mut last = None;
         for &message in self.in_flight(key) {
             let is_next = match (self.scenario.links, last) {
                 (_, None) => true,
-                (Links::Fifo, Some(last)) => self.link(last) != self.link(message),
-                (Links::Unordered | Links::Set, Some(last)) => last != message,
+                // A report that its node refuses must not block the others.
+                (Links::Fifo, Some(last)) if self.link(message).1 < FIRST_CLIENT => {
+                    self.link(last) != self.link(message)
+                }
+                (_, Some(last)) => last != message,
             };
             last = Some(message);
             if is_next {
@@ -483,6 +485,14 @@ impl<'a> InternedParts<'a> {
                 }
             }
         }
+        if self.may_lose_any(key) {
+            let sent = self.in_flight(key).iter().map(|&message| (self.link(message), message));
+            for ((to, from), message) in sent {
+                if from < FIRST_CLIENT && self.node(key, to.index()).up {
+                    actions.push((to.index(), RecoveryAction::Lost(message)));
+                }
+            }
+        }
         if self.scenario.faults.restarts > 0 {
             for (index, &node) in key[..self.scenario.nodes].iter().enumerate() {
                 if !self.is_up[node as usize] {
@@ -492,8 +502,19 @@ impl<'a> InternedParts<'a> {
         }
     }
 
+    /// Whether each message may still be lost. On set links, the main search tries which old
+    /// messages arrive around a restart. This search does if that one may have run out of restarts.
+    #[inline]
+    pub(super) fn may_lose_any(&self, key: &[u32]) -> bool {
+        let scenario = self.scenario;
+        scenario.links == Links::Set
+            && (1..scenario.faults.crashes).contains(&scenario.faults.restarts)
+            && scenario.allows_implicit_loss()
+            && key[..scenario.nodes].iter().any(|node| !self.is_up[*node as usize])
+    }
+
     /// Returns the action that delivers or loses a message now, or `None` if the message waits.
-    fn delivery_action(
+    pub(super) fn delivery_action(
         &self,
         key: &[u32],
         message_id: u32,
@@ -556,20 +577,41 @@ impl<'a> InternedParts<'a> {
         timers
     }
 
-    /// Adds the timers that may fire.
-    fn timeouts(&self, key: &[u32], actions: &mut Vec<NodeAction>) {
+    /// Adds the timers that may fire. Returns whether only an overtake count keeps another from it.
+    fn timeouts(&self, key: &[u32], actions: &mut Vec<NodeAction>) -> bool {
+        let (timings, timing) = (&self.timings, key[self.timing_index()]);
         let running = self.timers(key, false);
+        let mut is_forced = false;
         for &(timer, action) in &running {
-            let others = running.iter().map(|(other, _)| *other);
-            if self.timings.may_fire(key[self.timing_index()], timer, others) {
+            if running.iter().any(|(other, _)| timings.is_due_before(timing, *other, timer)) {
+                continue;
+            }
+            if running.iter().any(|(other, _)| timings.is_forced_before(timing, other.0, timer.0)) {
+                is_forced = true;
+            } else {
                 actions.push(action);
             }
         }
+        is_forced
+    }
+
+    /// Whether overtake counts may rule out a run that the delays allow, in a state in which a timer
+    /// can fire. They force an order, or do not see the time that passes before a repeated report.
+    pub(super) fn counts_matter(&self, key: &[u32]) -> bool {
+        self.timings.has_overtaken(key[self.timing_index()]) && self.timeouts(key, &mut Vec::new())
+            || self.has_repeats
+                && self.timings.model() == TimerModel::Counted
+                && self.may_repeat(key)
+    }
+
+    /// Whether a loop with timeouts may be unfair to a timer or a report.
+    pub(super) fn may_starve(&self) -> bool {
+        self.timings.may_starve() || self.has_repeats
     }
 
     /// Returns the timers of a zone that may outlast their delay, because they are held back.
     fn overdue(&self, key: &[u32]) -> Vec<(usize, Delay)> {
-        if !self.rules.is_stability() || self.in_flight(key).is_empty() {
+        if self.timings.model() != TimerModel::Exact || self.in_flight(key).is_empty() {
             return Vec::new();
         }
         self.timers(key, true).into_iter().map(|(timer, _)| timer).collect()
@@ -593,138 +635,6 @@ impl<'a> InternedParts<'a> {
         })
     }
 
-    #[inline]
-    fn cached_outcomes(
-        &self,
-        before: u32,
-        action: RecoveryAction,
-    ) -> Option<&Arc<[RecoveryOutcome]>> {
-        Some(&self.calls[self.call_indices.get(before, action.code())? as usize].1)
-    }
-
-    /// Returns the outcomes of an action, calling the handler if they are not cached.
-    pub(crate) fn outcomes(
-        &mut self,
-        before: u32,
-        action: RecoveryAction,
-    ) -> Arc<[RecoveryOutcome]> {
-        if let Some(cached) = self.cached_outcomes(before, action) {
-            return Arc::clone(cached);
-        }
-        let outcomes: Arc<[RecoveryOutcome]> = self.call(before, action).into();
-        self.check_terms(before, action, &outcomes);
-        self.call_indices.insert(before, action.code(), self.calls.len() as u32);
-        self.calls.push(((before, action), Arc::clone(&outcomes)));
-        outcomes
-    }
-
-    /// Repeats every cached call, and returns a step whose result differs.
-    pub(crate) fn nondeterministic_step(&mut self) -> Option<AnyStep> {
-        let mut calls = self.calls().into_iter();
-        let (before, action) = calls.find(|&(before, action)| {
-            *self.outcomes(before, action) != self.call(before, action)
-        })?;
-        self.step_of(before, action)
-    }
-
-    /// Calls the handler once for each combination of its choices.
-    pub(super) fn call(&mut self, before: u32, action: RecoveryAction) -> Vec<RecoveryOutcome> {
-        let (me, node) = self.nodes[before as usize].clone();
-        let mut outcomes = Vec::new();
-        let mut script = Vec::new();
-        loop {
-            let mut next = AnyNode::clone(&node);
-            self.out.choices.chooser = Chooser::Script(script);
-            let panicked = match self.occurrence(&node, action) {
-                Some(occurrence) => {
-                    next.try_handle(&self.scenario.protocol, me, occurrence, &mut self.out).err()
-                }
-                None => {
-                    self.out.reset(me, None);
-                    None
-                }
-            };
-            let next = self.intern_node(me, &Shared::new(next));
-            let set = |timer: &Value| {
-                self.out.timers.iter().any(|(set, delay)| set == timer && delay.is_some())
-            };
-            let index = |timer: &Value| node.timers.iter().position(|(other, _)| other == timer);
-            let timers = self.node_of(next).1.timers.iter().map(|(timer, _)| timer);
-            let kept: Vec<Option<u32>> = timers
-                .map(|timer| index(timer).filter(|_| !set(timer)).map(|index| index as u32))
-                .collect();
-            let sends = std::mem::take(&mut self.out.sends).into_iter();
-            let messages = sends
-                .map(|(to, message)| InFlight {
-                    to,
-                    payload: InFlightPayload::Message { from: me, message },
-                })
-                .map(|message| self.message_id(message))
-                .collect();
-            outcomes.push(RecoveryOutcome {
-                choices: self.out.choices.taken(),
-                node: next,
-                messages,
-                timers: self.timer_change(node.timers.len(), action, next, &kept),
-                kept,
-                response: panicked
-                    .is_none()
-                    .then(|| self.intern_response(before, action, next))
-                    .flatten(),
-                panicked: panicked.map(|panicked| panicked.reason(me)),
-            });
-            match self.out.choices.next_script() {
-                Some(next) => script = next,
-                None => return outcomes,
-            }
-        }
-    }
-
-    /// Returns the id of what an action that leads to the local state `next` does to its node's
-    /// `count` timers, unless it does nothing.
-    fn timer_change(
-        &mut self,
-        count: usize,
-        action: RecoveryAction,
-        next: u32,
-        kept: &[Option<u32>],
-    ) -> Option<u32> {
-        let fired = match action {
-            RecoveryAction::Timeout(index) => Some(index),
-            _ if kept.iter().copied().eq((0..count as u32).map(Some)) => return None,
-            _ => None,
-        };
-        let (node, next) = self.node_of(next);
-        let timers = next
-            .timers
-            .iter()
-            .zip(kept)
-            .map(|((_, delay), kept)| kept.map_or(TimerSource::Set(*delay), TimerSource::Kept));
-        let change = TimerChange { node: *node, fired, timers: timers.collect() };
-        Some(self.timings.intern_change(change))
-    }
-
-    fn occurrence(
-        &self,
-        node: &AnyNode,
-        action: RecoveryAction,
-    ) -> Option<Occurrence<AnyProtocol>> {
-        Some(match action {
-            RecoveryAction::Lost(_) => return None,
-            RecoveryAction::Timeout(index) => {
-                Occurrence::Timeout(node.timers[index as usize].0.clone())
-            }
-            RecoveryAction::Restart => Occurrence::Restart,
-            RecoveryAction::Deliver(message_id) => match self.messages[message_id as usize]
-                .payload
-                .clone()
-            {
-                InFlightPayload::Message { from, message } => Occurrence::Message { from, message },
-                InFlightPayload::Report { input, .. } => Occurrence::Input(input),
-            },
-        })
-    }
-
     /// Replaces `next` with the state after a step, but with the old timing and obligations.
     #[inline]
     fn after_step(
@@ -737,12 +647,12 @@ impl<'a> InternedParts<'a> {
         next.clear();
         next.extend_from_slice(key);
         next[node] = outcome.node;
-        if let Some(message) = action.message() {
-            // Equal messages on a FIFO link arrive in order, so remove the first.
-            let mut index = self.scenario.nodes + SHARED_IDS;
-            while key[index] != message {
-                index += 1;
-            }
+        // Equal messages on a FIFO link arrive in order, so remove the first. A repeated report is
+        // not in flight.
+        if let Some(message) = action.message()
+            && let Some(position) = self.in_flight(key).iter().position(|other| *other == message)
+        {
+            let index = self.scenario.nodes + SHARED_IDS + position;
             next[index..key.len() - 1].copy_from_slice(&key[index + 1..]);
             next.pop();
         }

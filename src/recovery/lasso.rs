@@ -12,6 +12,7 @@ use crate::recovery::graph::Graph;
 use crate::recovery::interned::{Key, RecoveryAction, WorldStep};
 use crate::recovery::loops::{LoopSummary, Recoverability, components_within};
 use crate::recovery::terms::PartId;
+use crate::recovery::timing::TimerModel;
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 use crate::words::pluralize;
 
@@ -222,7 +223,7 @@ impl Analysis {
         let mut summary = LoopSummary::new(graph);
         let mut livelocks = Vec::new();
         let mut undecided = None;
-        let may_starve = graph.parts.timings.may_starve;
+        let may_starve = graph.parts.may_starve();
         let mut components = summary.looping_components(graph.parts.has_deferred() || may_starve);
         while let Some(members) = components.pop() {
             let cycles = Cycles::new(graph, &members);
@@ -232,7 +233,8 @@ impl Analysis {
                 continue;
             }
             if let Some(rest) = cycles.without_withheld() {
-                let lacks_bound = cycles.is_timed() && !graph.parts.rules.is_stability();
+                let lacks_bound =
+                    cycles.is_timed() && graph.parts.timings.model() == TimerModel::Counted;
                 undecided = undecided.or(lacks_bound.then_some((NO_BOUND, members[0])));
                 components.extend(components_within(graph, &rest));
                 continue;
@@ -319,8 +321,15 @@ impl Lasso {
     }
 
     /// Returns the states of its loop.
-    pub(super) fn cycle(&self) -> impl Iterator<Item = u32> {
+    fn cycle(&self) -> impl Iterator<Item = u32> {
         self.worlds[self.loop_start.unwrap_or(self.worlds.len())..].iter().map(|(world, _)| *world)
+    }
+
+    /// Returns its states that may stand for ones with higher terms.
+    pub(super) fn merged_keys(&self, graph: &Graph<'_>) -> Vec<Key> {
+        let merged = self.worlds.iter().position(|(world, _)| graph.is_merged[*world as usize]);
+        let Some(first) = merged else { return Vec::new() };
+        self.keys(graph).split_off(first.min(self.loop_start.unwrap_or(first)))
     }
 
     /// Returns its steps from `state`, the state in which it starts, with the actual terms.

@@ -9,28 +9,32 @@
 //! - a message to a node that is down is delivered after the restart or, where the scenario allows
 //!   it, lost;
 //! - nodes that are down restart if the scenario has restarts, and otherwise never;
-//! - Byzantine nodes are silent;
+//! - Byzantine nodes are silent, and a perfect failure detector keeps reporting;
 //! - a timer fires only when no message can be delivered and no node has to restart;
 //! - a timer does not fire before another that was set no later and is certainly due before it;
 //! - a timer that stays set fires before more than [`RecoveryConfig::overtaken`](crate::RecoveryConfig::overtaken)
 //!   timeouts of others have passed it.
 //!
 //! A run that ends or loops fairly among the states that have not recovered is a violation. If
-//! there is none, the longest path gives the number of timeouts that recovery takes.
+//! there is none, the longest path gives the number of timeouts that recovery takes. The last rule
+//! can make a timer fire early, so a pass that has used it must also hold with the exact delays.
 //!
 //! `responds` is the same check, with the obligations that have stayed open since faults stopped as
 //! a part of the state. `stabilizes` continues past the states that have recovered, and fails if a
 //! fair loop has any state that has not. It replaces the last two rules with the exact delays.
 //!
-//! - `interned` implements the rules, with `timing` for timers and `responses` for obligations;
+//! - `interned` implements the rules, with `calls` for handlers, `timing` for timers, `reports` for
+//!   the failure detector and `responses` for obligations;
 //! - `origins` converts the states of the main search; `terms` and `obsolete` merge equivalent ones;
-//! - `graph` is the search, `loops` finds its components, and `fairness` classifies their loops;
+//! - `search` decides which searches a verdict needs;
+//! - `graph` is one search, `loops` finds its components, and `fairness` classifies their loops;
 //! - `acyclic` is tried first, and proves the common case without storing edges;
 //! - `lookahead` computes steps in batches, and `tables` has the hash tables;
 //! - `lasso` extracts a run, and `growth` names what keeps an undecided one from looping;
 //! - `sampling` replaces the search in simulation, and `clock` samples its delays.
 
 mod acyclic;
+pub(crate) mod calls;
 mod clock;
 mod fairness;
 mod graph;
@@ -41,22 +45,24 @@ mod lookahead;
 mod loops;
 mod obsolete;
 mod origins;
+mod reports;
 mod responses;
 mod sampling;
+mod search;
 mod tables;
 pub(crate) mod terms;
 mod timing;
 
 use crate::protocol::{Act, Links, Step};
-use crate::recovery::graph::{CutOff, Graph, RecoveryStatus};
+use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::{InFlightFate, InternedParts, Key};
 use crate::recovery::lasso::{Analysis, Lasso};
 use crate::recovery::loops::Recoverability;
-use crate::recovery::sampling::{Sample, sample};
+use crate::recovery::sampling::{HandlerSamples, Sample, sample};
+use crate::recovery::timing::TimerModel;
 use crate::scenario::Violation;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, AnyWorld};
-use crate::words::pluralize;
 
 pub(crate) use lasso::FailingRun;
 pub(crate) use lookahead::Batching;
@@ -114,11 +120,20 @@ pub(crate) struct Recovery<'a> {
     graph: Graph<'a>,
     /// The first run of the last search that prevents a proof, and why it does.
     undecided: Option<(Lasso, String)>,
+    /// Whether a pass relies on the merging of terms, because they grow forever.
+    pub(crate) shifts_terms: bool,
+    /// Whether overtake counts have ruled out runs, which may take more timeouts than the others.
+    pub(crate) has_longer_runs: bool,
 }
 
 impl<'a> Recovery<'a> {
     pub(crate) fn new(scenario: &'a AnyScenario, invariant: &'a AnyInvariant) -> Recovery<'a> {
-        Recovery { graph: Graph::new(scenario, invariant), undecided: None }
+        Recovery {
+            graph: Graph::new(scenario, invariant),
+            undecided: None,
+            shifts_terms: false,
+            has_longer_runs: false,
+        }
     }
 
     /// Lets a large search expand its states in batches, on several threads.
@@ -137,62 +152,10 @@ impl<'a> Recovery<'a> {
         }
     }
 
-    /// Decides whether the system recovers from all origins, which stand for `main_states` states.
-    pub(crate) fn check(
-        &mut self,
-        main_states: usize,
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> RecoveryResult {
-        // Tests that force batches compare the graph with the fast path.
-        let is_forced = self.graph.batching.is_some_and(|batching| batching.is_forced);
-        if !is_forced && !self.graph.parts.rules.is_stability() {
-            let mut tables = self.graph.empty_like();
-            tables.parts.obsolete.are_flushed = self.graph.parts.obsolete.are_flushed;
-            match acyclic::longest_recovery(&mut tables, self.cases(), main_states, origins, limit)
-            {
-                Ok(Some(timeouts)) => {
-                    self.graph = tables;
-                    return RecoveryResult::Within(timeouts);
-                }
-                Ok(None) => {}
-                Err(reason) => return RecoveryResult::Unknown(reason),
-            }
-        }
-        match (self.search(self.cases(), origins, limit), self.undecided.take()) {
-            (Err(reason), _) => RecoveryResult::Unknown(reason),
-            (Ok((_, Analysis { lasso: Some(lasso), .. })), _) => RecoveryResult::Fails(lasso.start),
-            (Ok(_), Some((lasso, reason))) => {
-                RecoveryResult::Undecided { origin: lasso.start, reason }
-            }
-            (Ok((_, analysis)), None) => match self.obstacle(&analysis) {
-                None => RecoveryResult::Within(analysis.summary.timeouts()),
-                Some((reason, _)) => RecoveryResult::Unknown(reason),
-            },
-        }
-    }
-
-    /// Returns what prevents a proof although no run fails, and the state in which it does.
-    fn obstacle(&self, analysis: &Analysis) -> Option<(String, u32)> {
-        if let Some((reason, world)) = analysis.undecided {
-            return Some((reason.to_string(), world));
-        }
-        let (limit, world) = self.graph.cut_off?;
-        let rules = self.graph.parts.rules;
-        let (max, factor) = match limit {
-            CutOff::Timeouts => (pluralize(rules.config.timeouts, "timeout"), ""),
-            CutOff::Steps => (pluralize(rules.config.steps(), "step"), "100 times "),
-        };
-        let fails =
-            if rules.is_stability() { "still reaches new states" } else { "has not recovered" };
-        Some((format!("a run {fails} after {max} ({factor}RecoveryConfig::timeouts)"), world))
-    }
-
     /// Returns a run from a state that leaves the check undecided. Where there are too many states
     /// to try all runs, it is a sampled one.
     pub(crate) fn undecided_run(&mut self, origin: Origin<'_>) -> Option<UnfinishedRun> {
         for &fate in self.cases() {
-            self.graph.clear();
             let searched = self.search_from(&[fate], origin, FIRST_ANALYSIS * 8);
             let first = self.graph.parts.initial_key(origin, fate);
             let (run, keys) = match (searched, self.undecided.take()) {
@@ -200,7 +163,8 @@ impl<'a> Recovery<'a> {
                     (lasso.run(&mut self.graph, &analysis.summary, first), lasso.keys(&self.graph))
                 }
                 _ => {
-                    let Sample::CutOff(run, keys) = sample(&mut self.graph, &first) else {
+                    self.graph = self.graph.empty_like();
+                    let (Sample::CutOff(run, keys), _) = self.sample(&[fate], origin) else {
                         continue;
                     };
                     let normal = |key: Key| self.graph.parts.normal(&key).unwrap_or(key);
@@ -227,74 +191,6 @@ impl<'a> Recovery<'a> {
         Analysis::new(&mut self.graph).lasso.map(|lasso| lasso.start)
     }
 
-    /// Searches the cases in order until a run fails. Returns the last case and its analysis.
-    ///
-    /// # Errors
-    /// Returns the reason why the search ended without an answer.
-    fn search(
-        &mut self,
-        cases: &[InFlightFate],
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> Result<(InFlightFate, Analysis), String> {
-        let mut next = 0;
-        self.undecided = None;
-        loop {
-            let analysis = self.search_case(cases[next], origins, limit)?;
-            if self.graph.parts.terms.take_invalidated() {
-                self.graph.clear();
-                self.undecided = None;
-                next = 0;
-                continue;
-            }
-            if analysis.lasso.is_none()
-                && self.undecided.is_none()
-                && let Some((reason, world)) = self.obstacle(&analysis)
-            {
-                self.undecided = Lasso::through(&self.graph, world).map(|lasso| (lasso, reason));
-            }
-            if analysis.lasso.is_some() || next + 1 == cases.len() {
-                return Ok((cases[next], analysis));
-            }
-            next += 1;
-        }
-    }
-
-    fn search_case(
-        &mut self,
-        fate: InFlightFate,
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> Result<Analysis, String> {
-        let graph = &mut self.graph;
-        graph.set_origins(origins, fate, limit)?;
-        loop {
-            graph.expand(graph.expanded.max(FIRST_ANALYSIS), limit)?;
-            let analysis = Analysis::new(graph);
-            let mut cycle = analysis.lasso.iter().flat_map(|lasso| lasso.cycle());
-            if cycle.any(|world| graph.recovers_with_higher_terms(world)) {
-                graph.parts.terms.invariant_differs();
-            }
-            drop(cycle);
-            if graph.parts.rules.is_stability()
-                && analysis.lasso.is_none()
-                && graph.is_complete()
-                && graph.is_lost_with_higher_terms()
-            {
-                graph.parts.terms.invariant_differs();
-            }
-            let terms = &graph.parts.terms;
-            if let Some(reason) = terms.refuted.as_ref().filter(|_| !terms.merged_wrongly()) {
-                return Err(format!(
-                    "the protocol does more with terms than compare and increment them: {reason}"
-                ));
-            }
-            if analysis.lasso.is_some() || graph.is_complete() || terms.merged_wrongly() {
-                return Ok(analysis);
-            }
-        }
-    }
-
     /// Searches from one state.
     fn search_from(
         &mut self,
@@ -303,7 +199,12 @@ impl<'a> Recovery<'a> {
         max: usize,
     ) -> Result<(InFlightFate, Analysis), String> {
         let limit = &mut |size: RecoverySize| (size.states > max).then(String::new);
-        self.search(cases, &|visit| visit((0, 0), origin), limit)
+        loop {
+            let (fate, analysis) = self.search(cases, &|visit| visit((0, 0), origin), limit)?;
+            if analysis.lasso.is_some() || self.flushed_soundly() {
+                return Ok((fate, analysis));
+            }
+        }
     }
 
     /// Returns a short run that does not recover if faults stop in this state. Where there are too
@@ -321,13 +222,15 @@ impl<'a> Recovery<'a> {
         origin: Origin<'_>,
         max: usize,
     ) -> Result<Option<FailingRun>, Undecided> {
-        let mut found = self.search_from(self.cases(), origin, max).ok();
-        if matches!(found, Some((_, Analysis { lasso: None, .. }))) && !self.flushed_soundly() {
-            found = self.search_from(self.cases(), origin, max).ok();
-        }
+        let found = self.search_from(self.cases(), origin, max).ok();
         let Some((fate, Analysis { summary, lasso: Some(lasso), .. })) = found else {
             let is_decided = found.is_some() && self.graph.cut_off.is_none();
-            let sampled = if is_decided { None } else { self.sample(origin).ok().flatten() };
+            let mut sampled = if is_decided { None } else { self.sampled_failure(origin) };
+            if sampled.is_none() && (!is_decided || self.graph.parts.has_samples) {
+                // The schedules depend on the ids in the tables. These are those of a simulation.
+                self.graph = self.graph.empty_like();
+                sampled = self.sampled_failure(origin);
+            }
             return if sampled.is_some() || found.is_some() { Ok(sampled) } else { Err(Undecided) };
         };
         let first = self.graph.parts.initial_key(origin, fate);
@@ -335,21 +238,39 @@ impl<'a> Recovery<'a> {
         Ok(Some(self.with_drops(run, origin, fate)))
     }
 
-    /// Samples schedules from a state, and returns one that does not recover.
-    ///
-    /// # Errors
-    /// Fails if no schedule is a counterexample, but one was cut off.
-    fn sample(&mut self, origin: Origin<'_>) -> Result<Option<FailingRun>, Undecided> {
-        let mut result = Ok(None);
-        for &fate in self.cases() {
-            let first = self.graph.parts.initial_key(origin, fate);
-            match sample(&mut self.graph, &first) {
-                Sample::Recovers => {}
-                Sample::CutOff(..) => result = Err(Undecided),
-                Sample::Fails(run) => return Ok(Some(self.with_drops(run, origin, fate))),
+    /// Samples schedules from a state, and returns the most serious result. If overtake counts or the
+    /// samples of handlers matter in them, more schedules follow, with exact delays and random samples.
+    fn sample(&mut self, cases: &[InFlightFate], origin: Origin<'_>) -> (Sample, HandlerSamples) {
+        let mut result = (Sample::Recovers, HandlerSamples::Zero);
+        let first_model = TimerModel::first(self.graph.parts.rules);
+        for (model, samples) in
+            [(first_model, HandlerSamples::Zero), (TimerModel::Exact, HandlerSamples::Random)]
+        {
+            self.graph.restart(model);
+            for &fate in cases {
+                let first = self.graph.parts.initial_key(origin, fate);
+                match sample(&mut self.graph, &first, samples) {
+                    Sample::Recovers => {}
+                    cut_off @ Sample::CutOff(..) => result = (cut_off, samples),
+                    Sample::Fails(run) => {
+                        return (Sample::Fails(self.with_drops(run, origin, fate)), samples);
+                    }
+                }
+            }
+            // After a schedule that was cut off, a search tries the delays.
+            let needs_delays = self.graph.forced.len() > 0 && matches!(result.0, Sample::Recovers);
+            if !needs_delays && !self.graph.parts.has_samples {
+                break;
             }
         }
         result
+    }
+
+    fn sampled_failure(&mut self, origin: Origin<'_>) -> Option<FailingRun> {
+        match self.sample(self.cases(), origin).0 {
+            Sample::Fails(run) => Some(run),
+            Sample::Recovers | Sample::CutOff(..) => None,
+        }
     }
 
     /// Like [`Self::failing_run`], but searches only if a sampled schedule does not recover. If one
@@ -362,22 +283,23 @@ impl<'a> Recovery<'a> {
         origin: Origin<'_>,
         max: usize,
     ) -> Result<Option<FailingRun>, Undecided> {
-        let sampled = self.sample(origin);
+        let (sampled, samples) = self.sample(self.cases(), origin);
+        let is_beyond_search = samples == HandlerSamples::Random && self.graph.parts.has_samples;
         // The result must be the one that a replay finds, which starts with empty tables.
         self.graph = self.graph.empty_like();
         match sampled {
-            Ok(None) => Ok(None),
-            Ok(Some(_)) => self.failing_run_within(origin, max)?.map(Some).ok_or(Undecided),
-            Err(_) => match self.search_from(self.cases(), origin, FIRST_ANALYSIS * 2) {
-                Ok((_, Analysis { lasso: Some(_), .. })) => {
-                    self.graph = self.graph.empty_like();
-                    Ok(self.failing_run(origin))
+            Sample::Recovers => Ok(None),
+            Sample::Fails(_) => self.failing_run_within(origin, max)?.map(Some).ok_or(Undecided),
+            Sample::CutOff(..) => {
+                match self.search_from(self.cases(), origin, FIRST_ANALYSIS * 2) {
+                    Ok((_, Analysis { lasso: Some(_), .. })) => {
+                        self.graph = self.graph.empty_like();
+                        self.failing_run(origin).map(Some).ok_or(Undecided)
+                    }
+                    Ok((_, analysis)) if self.passes(&analysis) && !is_beyond_search => Ok(None),
+                    Ok(_) | Err(_) => Err(Undecided),
                 }
-                Ok((_, Analysis { undecided: None, .. })) if self.graph.cut_off.is_none() => {
-                    Ok(None)
-                }
-                Ok(_) | Err(_) => Err(Undecided),
-            },
+            }
         }
     }
 
@@ -391,6 +313,7 @@ impl<'a> Recovery<'a> {
         let world = match origin {
             Origin::World(world, _) | Origin::State(SearchState { world, .. }) => world,
             Origin::Packed { unpack, .. } => &unpack().world,
+            Origin::Interned(_) => unreachable!("only proofs start from such a state"),
         };
         run.after_dropping(self.drops(world, fate)).unblocked(self.graph.parts.scenario, world)
     }
@@ -445,6 +368,11 @@ impl<'a> Recovery<'a> {
         results.map(|(number, (status, _))| (self.graph.inputs.key(number), *status))
     }
 
+    /// Whether the invariant was false in any state.
+    pub(crate) fn has_pending_state(&self) -> bool {
+        self.graph.results.iter().any(|(status, _)| *status != RecoveryStatus::Recovered)
+    }
+
     /// Evaluates the invariant for the nodes with these ids.
     pub(crate) fn status(&self, nodes: &[u32]) -> RecoveryStatus {
         self.graph.status(nodes)
@@ -493,6 +421,13 @@ impl SearchState {
             analysis.lasso.is_some()
                 && analysis.summary.recoverability(0) == Recoverability::Unrecoverable
         })
+    }
+
+    /// Whether the system recovers from here if its timers keep their delays, although `recovers` or
+    /// `responds` is violated.
+    pub(crate) fn recovers_without_drift(&self, scenario: &AnyScenario, name: &str) -> bool {
+        self.recovery(scenario, name)
+            .is_some_and(|mut recovery| recovery.passes_without_drift(Origin::State(self)))
     }
 
     /// Returns a search for the named invariant, if that is about recovery.

@@ -41,12 +41,7 @@ impl InternedParts<'_> {
 
     fn does_nothing(&mut self, node: u32, message: u32) -> bool {
         self.call(node, RecoveryAction::Deliver(message)).iter().all(|outcome| {
-            outcome.node == node
-                && outcome.choices.is_empty()
-                && outcome.messages.is_empty()
-                && outcome.panicked.is_none()
-                && outcome.response.is_none()
-                && outcome.kept.iter().all(Option::is_some)
+            outcome.only_sends(node) && outcome.choices.is_empty() && outcome.messages.is_empty()
         })
     }
 
@@ -55,7 +50,8 @@ impl InternedParts<'_> {
         if let Some(known) = self.obsolete.known.get(node, message) {
             return known == 1;
         }
-        let flushed = self.is_obsolete(node, message)
+        let flushed = self.obsolete.are_flushed
+            && self.is_obsolete(node, message)
             && self.can_receive(node, message)
             && self.does_nothing(node, message);
         self.obsolete.known.insert(node, message, u32::from(flushed));

@@ -3,15 +3,12 @@
 use std::cell::LazyCell;
 use std::ops::Range;
 
-use crate::protocol::{ClientId, Links, NodeId};
-use crate::recovery::interned::{
-    InFlight, InFlightFate, InFlightPayload, InternedParts, Key, RecoveryAction,
-};
+use crate::protocol::{Links, NodeId};
+use crate::recovery::interned::{InFlightFate, InternedParts, Key, RecoveryAction};
 use crate::recovery::tables::PairMap;
 use crate::recovery::timing::{NO_TIMERS, TimerChange, TimerSource};
-use crate::scenario::InputGuard;
 use crate::system::SearchState;
-use crate::system::untyped::{AnyNode, AnyWatch, AnyWorld};
+use crate::system::untyped::{AnyWatch, AnyWorld};
 
 /// A state in which faults stop.
 #[derive(Clone, Copy)]
@@ -26,6 +23,8 @@ pub(crate) enum Origin<'s> {
         monitors: u32,
         unpack: &'s dyn Fn() -> SearchState,
     },
+    /// A state of this search, whose timers may have any part of their delays left.
+    Interned(&'s [u32]),
 }
 
 /// The ids in this search of what a slot holds, as far as they were needed.
@@ -42,6 +41,8 @@ const ALWAYS: u32 = u32::MAX;
 /// What was computed for earlier origins.
 #[derive(Default)]
 pub(super) struct OriginCache {
+    /// Whether the origins are all states of a search.
+    pub(super) are_exhaustive: bool,
     /// By node and slot.
     slots: Vec<Vec<Slot>>,
     mailboxes: Vec<u32>,
@@ -102,6 +103,7 @@ impl InternedParts<'_> {
                 key.extend(nodes.map(|(me, node)| self.intern_node(me, node)));
                 key.push(monitor.map_or(0, |monitor| self.responses.intern(monitor)));
             }
+            Origin::Interned(state) => key.extend(&state[..self.timing_index()]),
             Origin::State(state) => {
                 let monitor = self.responses.monitor.map(|index| &state.watches[index]);
                 self.begin_key(Origin::World(&state.world, monitor), key);
@@ -139,11 +141,14 @@ impl InternedParts<'_> {
             timing = self.timings.after(timing, change, &[]);
         }
         key.push(timing);
+        if let Origin::Interned(state) = origin {
+            return key.extend(self.in_flight(state));
+        }
         let mut messages = std::mem::take(&mut self.origins.messages);
         messages.clear();
         if fate == InFlightFate::Delivered {
             self.add_messages(origin, &mut messages);
-            if self.scenario.links == Links::Set {
+            if self.scenario.links == Links::Set && !self.may_lose_any(key) {
                 let sent = messages.clone();
                 messages.retain(|&message| self.has_effect(key, message, &sent));
             }
@@ -158,6 +163,7 @@ impl InternedParts<'_> {
             Origin::World(world, _) | Origin::State(SearchState { world, .. }) => {
                 (0..world.mail.len()).for_each(|to| self.add_mailbox(world, to, messages));
             }
+            Origin::Interned(state) => messages.extend(self.in_flight(state)),
             Origin::Packed { slots, unpack, .. } => {
                 let state = LazyCell::new(unpack);
                 for (to, &slot) in slots.iter().enumerate() {
@@ -201,15 +207,18 @@ impl InternedParts<'_> {
                 // The claim is checked wherever the reply can be delivered.
                 !(sent.contains(&reply)
                     || self.is_obsolete_in(key, reply)
-                        && (!self.node_of(to).1.up || self.is_flushed(to, reply)))
+                        && (self.misses_old_messages(to) || self.is_flushed(to, reply)))
             })
     }
 
-    /// Returns the messages that a delivery sends, unless it has another effect or is deferred.
+    /// Returns the messages that a delivery sends, unless it has another effect or must wait.
     fn only_replies(&mut self, node: u32, message: u32) -> Option<Vec<u32>> {
         let mut replies = Vec::new();
-        if !self.node_of(node).1.up || self.is_flushed(node, message) {
+        if self.misses_old_messages(node) || self.is_flushed(node, message) {
             return Some(replies);
+        }
+        if !self.node_of(node).1.up {
+            return None;
         }
         if self.defers(node, message) {
             self.waiting.insert((node, message));
@@ -224,6 +233,18 @@ impl InternedParts<'_> {
         Some(replies)
     }
 
+    /// Whether the old messages of a set link to this local state can be left out. That is so if it
+    /// stays down, or if the state after its restart is certainly an origin too.
+    fn misses_old_messages(&self, node: u32) -> bool {
+        let scenario = self.scenario;
+        let is_searched = self.origins.are_exhaustive
+            && scenario.faults.restarts >= scenario.faults.crashes
+            && scenario.allows_implicit_loss()
+            && scenario.depth.is_none()
+            && scenario.boundary.is_none();
+        !self.node_of(node).1.up && (scenario.faults.restarts == 0 || is_searched)
+    }
+
     fn is_obsolete_in(&mut self, key: &[u32], message: u32) -> bool {
         let node = key[self.receiver(message).index()];
         let claim = self.origins.obsolete.get(node, message).unwrap_or_else(|| {
@@ -231,29 +252,5 @@ impl InternedParts<'_> {
             self.origins.obsolete.insert(node, message, claim)
         });
         claim == 1
-    }
-
-    /// Adds the reports of a perfect failure detector about the nodes that are down.
-    fn add_reports(&mut self, key: &[u32], messages: &mut Vec<u32>) {
-        let scenario = self.scenario;
-        if !matches!(scenario.offered, Some(InputGuard::About(..))) {
-            return;
-        }
-        for (script, client) in scenario.lanes.iter().zip(0..) {
-            for (to, input) in &script.inputs {
-                let subject =
-                    scenario.input_subject(input).filter(|node| node.index() < scenario.nodes);
-                let applies =
-                    |node: &AnyNode| !node.up && scenario.rules().guard_allows_about(input, node);
-                if !subject.is_some_and(|subject| applies(self.node(key, subject.index()))) {
-                    continue;
-                }
-                for to in scenario.node_ids().filter(|me| to.admits(*me)) {
-                    let payload =
-                        InFlightPayload::Report { client: ClientId(client), input: input.clone() };
-                    messages.push(self.message_id(InFlight { to, payload }));
-                }
-            }
-        }
     }
 }

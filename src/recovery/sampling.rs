@@ -1,15 +1,17 @@
 //! Samples a few schedules after faults stop, where there are too many to try all.
 
 use indexmap::IndexMap;
+use rand_chacha::ChaCha8Rng;
 use rustc_hash::FxBuildHasher;
 use splitbrain_invariants::interrupt;
 
+use crate::protocol::Chooser;
 use crate::random::{Purpose, below, stream};
 use crate::recovery::clock::SampledClock;
 use crate::recovery::graph::{Graph, RecoveryStatus};
-use crate::recovery::interned::Key;
+use crate::recovery::interned::{InternedParts, Key, NodeAction, WorldStep};
 use crate::recovery::lasso::FailingRun;
-use crate::recovery::timing::UNTRACKED;
+use crate::recovery::timing::{TimerModel, UNTRACKED};
 
 /// How many schedules are sampled.
 const SAMPLES: u64 = 4;
@@ -24,51 +26,69 @@ pub(super) enum Sample {
     Fails(FailingRun),
 }
 
+/// What [`Outbox::sample`](crate::Outbox::sample) returns in a schedule.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum HandlerSamples {
+    /// As in a search.
+    Zero,
+    Random,
+}
+
 /// Samples schedules from a state, and returns the most serious result.
-pub(super) fn sample(graph: &mut Graph<'_>, first: &Key) -> Sample {
+pub(super) fn sample(graph: &mut Graph<'_>, first: &Key, samples: HandlerSamples) -> Sample {
     let mut result = Sample::Recovers;
     for run in 0..SAMPLES {
-        if graph.parts.rules.is_stability() {
+        if graph.parts.timings.model() == TimerModel::Exact {
             // Zones are costly, and only needed to find the loop of a schedule that does not pass.
             let mut first = first.clone();
             first[graph.parts.timing_index()] = UNTRACKED;
-            if matches!(sample_one(graph, &first, run), Sample::Recovers) {
+            if matches!(sample_one(graph, &first, run, samples), Sample::Recovers) {
                 continue;
             }
         }
-        let mut sampled = sample_one(graph, first, run);
-        if graph.parts.terms.take_invalidated() {
-            sampled = sample_one(graph, first, run);
+        let mut sampled = sample_one(graph, first, run, samples);
+        while graph.parts.terms.take_invalidated() {
+            sampled = sample_one(graph, first, run, samples);
         }
         match sampled {
             Sample::Recovers => {}
-            Sample::CutOff(..) => result = sampled,
-            Sample::Fails(_) => return sampled,
+            // Waiting for a long delay takes many steps, and a search follows in any case.
+            Sample::CutOff(..) if !only_confirms(graph) => result = sampled,
+            Sample::CutOff(..) | Sample::Fails(_) => return sampled,
         }
     }
     result
 }
 
-fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
+/// Whether the schedules follow exact delays for `recovers` or `responds`.
+fn only_confirms(graph: &Graph<'_>) -> bool {
+    graph.parts.timings.model() != TimerModel::first(graph.parts.rules)
+}
+
+fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamples) -> Sample {
     // Simulated clusters are larger than explored ones, so the limits apply to each node.
-    let config = graph.parts.rules.config;
+    let config = graph.config;
     let nodes = graph.parts.scenario.nodes;
-    let max_steps = config.steps() as usize * nodes;
+    let max_steps = graph.parts.rules.config.steps() as usize * nodes;
     let max_timeouts = usize::from(config.timeouts) * nodes;
     let mut rng = stream(SEED, run, Purpose::Run);
     let mut current = first.clone();
     let mut steps = Vec::new();
     let mut timeouts = 0;
     // The states in which a timer fired; a loop without a timeout may be unfair. Maps the normal
-    // form to the number of steps before the state, and the actual state.
-    let mut visited: IndexMap<Key, (usize, Key), FxBuildHasher> = IndexMap::default();
+    // form to the number of steps before the state, and the actual state's index in `keys`.
+    let mut visited: IndexMap<Key, (usize, usize), FxBuildHasher> = IndexMap::default();
     // By message: the last step that could have delivered it, and did not.
     let mut skipped: IndexMap<u32, usize, FxBuildHasher> = IndexMap::default();
-    // The last step that depended on the absolute values of terms.
+    // The last step that may have depended on the absolute values of terms.
     let mut absolute = None;
     let mut clock = SampledClock::new(&graph.parts, first, &mut rng);
     let finds_loops = first[graph.parts.timing_index()] != UNTRACKED;
-    let mut keys = Vec::new();
+    let mut keys: Vec<Key> = Vec::new();
+    // By report: the number of steps before it was last repeated, or would have had no effect.
+    let mut reports = Vec::new();
+    graph.parts.add_reports(first, &mut reports);
+    let mut reports = Vec::from_iter(reports.into_iter().map(|report| (report, None)));
     // The number of steps before the last state in which the predicate held, and the same for the
     // last one in which it did not, with its index in `keys`.
     let (mut held, mut failed) = (None, None);
@@ -77,13 +97,16 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
         interrupt::poll();
         let status = graph.cached_status(&current);
         match status {
-            RecoveryStatus::Recovered if clock.is_none() => return Sample::Recovers,
+            RecoveryStatus::Recovered if !graph.parts.rules.is_stability() => {
+                return Sample::Recovers;
+            }
             RecoveryStatus::Recovered => held = Some(steps.len()),
             RecoveryStatus::Pending => failed = Some((steps.len(), keys.len())),
             RecoveryStatus::Panics => return Sample::Fails(ending(steps, graph.reason(&current))),
         }
         let holds = status == RecoveryStatus::Recovered;
         let is_cut_off = match &clock {
+            Some(_) if finds_loops && only_confirms(graph) && steps.len() >= max_steps => true,
             Some(clock) => {
                 clock.is_stuck(max_steps) || !holds && clock.is_late() && timeouts > max_timeouts
             }
@@ -93,13 +116,22 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
             return Sample::CutOff(ending(steps, graph.reason(&current)), keys);
         }
         let mut actions = graph.parts.actions(&current);
+        let repeats = Vec::from_iter(
+            actions.extract_if(.., |(_, action)| graph.parts.is_repeat(&current, *action)),
+        );
+        let only_repeats = actions.is_empty() && !repeats.is_empty();
+        if only_repeats || !repeats.is_empty() && below(&mut rng, 2) == 0 {
+            actions.clone_from(&repeats);
+        }
+        if let Some(clock) = clock.as_mut().filter(|_| only_repeats) {
+            clock.wait_for_report();
+        }
         if clock.as_mut().is_some_and(|clock| clock.advance(holds, &mut actions)) {
             return Sample::Recovers;
         }
         if actions.is_empty() {
             return Sample::Fails(ending(steps, graph.reason(&current)));
         }
-        let mut outcomes = Vec::new();
         let action = actions[below(&mut rng, actions.len() as u64) as usize];
         if graph.parts.has_deferred() {
             let messages = actions.iter().filter_map(|(_, action)| action.message());
@@ -108,27 +140,39 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
                 skipped.swap_remove(&message);
             }
         }
-        graph.parts.take(&current, action, |step, next| outcomes.push((step, next)));
-        let (step, next) = outcomes.swap_remove(below(&mut rng, outcomes.len() as u64) as usize);
-        timeouts += usize::from(step.fires());
-        if step.fires() && finds_loops {
+        let (step, next, is_random) = take(&mut graph.parts, &current, action, samples, &mut rng);
+        if step.fires() {
+            graph.record_forced(&current);
+        }
+        let has_waited = step.fires() || only_repeats;
+        timeouts += usize::from(has_waited);
+        if has_waited && finds_loops {
             let normal = graph.parts.normal(&current).unwrap_or_else(|| current.clone());
-            if let Some((before, state)) = visited.insert(normal, (steps.len(), current.clone()))
-                && graph.parts.terms.refuted.is_none()
-                && (state == current || absolute < Some(before))
+            if let Some((before, index)) = visited.insert(normal, (steps.len(), keys.len()))
+                && (keys[index] == current || absolute < Some(before))
+                && reports.iter().all(|(_, served)| *served >= Some(before))
                 && graph.parts.in_flight(&current).iter().all(|id| skipped.get(id) < Some(&before))
                 && clock.as_ref().is_none_or(|clock| clock.are_set_since(before))
                 && let Some((_, failed)) = failed.filter(|(steps, _)| *steps >= before)
             {
+                if keys[index] != current {
+                    graph.check_higher_terms(&keys[index..]);
+                }
                 let run = ending(steps, graph.reason(keys.get(failed).unwrap_or(&current)));
                 let relapses = held >= Some(before);
                 return Sample::Fails(FailingRun { loop_start: Some(before), relapses, ..run });
             }
         }
+        for (report, served) in reports.iter_mut().filter(|_| has_waited || !repeats.is_empty()) {
+            let is_own = |(_, action): &NodeAction| action.message() == Some(*report);
+            if is_own(&action) || !repeats.iter().any(is_own) {
+                *served = Some(steps.len());
+            }
+        }
         if let (Some(clock), Some(change)) = (&mut clock, step.timers) {
             clock.apply(graph.parts.timings.change(change), steps.len(), &mut rng);
         }
-        if graph.parts.terms.is_absolute(step.before, step.action) {
+        if is_random || graph.parts.terms.is_absolute(step.before, step.action) {
             absolute = Some(steps.len());
         }
         steps.extend(graph.parts.steps_of(&step));
@@ -137,4 +181,22 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
         }
         keys.push(std::mem::replace(&mut current, next));
     }
+}
+
+/// Takes an action with a random outcome. Also returns whether its handler has random samples.
+fn take(
+    parts: &mut InternedParts<'_>,
+    key: &[u32],
+    (node, action): NodeAction,
+    samples: HandlerSamples,
+    rng: &mut ChaCha8Rng,
+) -> (WorldStep, Key, bool) {
+    let outcomes = parts.outcomes(key[node], action);
+    let outcome = &outcomes[below(rng, outcomes.len() as u64) as usize];
+    let random = (outcome.has_samples && samples == HandlerSamples::Random).then(|| {
+        let stream = stream(below(rng, u64::MAX), 0, Purpose::Run);
+        parts.call_with(key[node], action, Chooser::Random(Box::new(stream)))
+    });
+    let (step, next) = parts.take(key, (node, action), random.as_ref().unwrap_or(outcome));
+    (step, next, random.is_some())
 }

@@ -1,15 +1,14 @@
 //! Merges states that differ only in the absolute values of their terms, so that a run whose terms
-//! grow forever is recognised as a loop. Every handler call is repeated with higher terms to check
-//! that this is sound.
+//! grow forever is recognised as a loop. Handler calls are repeated with higher terms to test that
+//! this is sound, and a pass is confirmed without merging.
 
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use crate::lists::SharedSort;
 use crate::protocol::{Protocol, TermKind, Terms};
-use crate::recovery::interned::{
-    InFlightPayload, InternedParts, Key, RecoveryAction, RecoveryOutcome,
-};
+use crate::recovery::calls::RecoveryOutcome;
+use crate::recovery::interned::{InFlightPayload, InternedParts, Key, RecoveryAction};
 use crate::recovery::tables::PairMap;
 
 /// The highest term at which the invariant is tried on a loop. It fits every integer type.
@@ -33,10 +32,12 @@ pub(crate) struct TermTables {
     /// at term 1. No state may be merged from which one of them can be reached.
     absolute: IndexSet<(u32, RecoveryAction), FxBuildHasher>,
     merging: Merging,
+    /// Whether the current search keeps the actual terms, even if it could merge.
+    pub(super) keeps_actual: bool,
     /// Whether the obligations that some step closes may depend on its terms.
     are_in_responses: bool,
     /// Evidence that the protocol does more with terms than compare and increment them.
-    pub(crate) refuted: Option<String>,
+    refuted: Option<String>,
 }
 
 /// The terms of a part of a state were not needed yet.
@@ -47,7 +48,7 @@ struct UnknownTerms;
 enum Merging {
     #[default]
     On,
-    /// A merged state leads to an absolute call: the search must start again.
+    /// Absolute values have turned out to matter: the search must start again.
     Invalidated,
     Off,
 }
@@ -71,12 +72,8 @@ enum ZeroTerm {
 impl TermTables {
     /// Whether states were merged that must be distinguished.
     pub(crate) fn merged_wrongly(&self) -> bool {
-        self.zero == ZeroTerm::Invalidated || self.merging == Merging::Invalidated
-    }
-
-    /// Whether some node that was seen has terms.
-    pub(crate) fn are_declared(&self) -> bool {
-        self.node_terms.iter().flatten().any(|terms| !terms.is_empty())
+        !self.keeps_actual
+            && (self.zero == ZeroTerm::Invalidated || self.merging == Merging::Invalidated)
     }
 
     /// Returns what a term of 0 means once a state that has one needs lowering, and whether that
@@ -138,12 +135,25 @@ impl TermTables {
         if matches!(self.zero, ZeroTerm::Assumed | ZeroTerm::Invalidated) {
             return self.zero_is_first();
         }
-        self.refuted.get_or_insert_with(|| "the invariant depends on their absolute values".into());
+        self.refute("the invariant depends on their absolute values".into());
+    }
+
+    fn refute(&mut self, reason: String) {
+        self.refuted.get_or_insert(reason);
+        if self.merging == Merging::On {
+            self.merging = Merging::Invalidated;
+        }
     }
 
     /// Returns what may have kept the search from recognising a loop, to be appended to a reason.
-    pub(super) fn advice(&self) -> &'static str {
-        match self.zero {
+    pub(super) fn advice(&self) -> String {
+        if let Some(reason) = &self.refuted {
+            return format!(
+                "; states with higher terms were not merged, because the protocol does more with \
+                 terms than compare and increment them: {reason}"
+            );
+        }
+        let advice = match self.zero {
             _ if self.merging == Merging::Off && self.are_in_responses => {
                 "; states with higher terms were not merged, because a key of an obligation or a \
                  condition of Obligations::close_if may depend on a term"
@@ -157,7 +167,8 @@ impl TermTables {
                  handler increments 0: where 0 means none, do not pass it to Terms::current"
             }
             _ => "",
-        }
+        };
+        advice.to_string()
     }
 
     /// Returns every node and message that was needed with other terms.
@@ -174,6 +185,8 @@ enum TermChange {
     Down(u64, Vec<u64>),
     /// Adds one to this term and all higher ones.
     Up(u64),
+    /// Adds this amount to every term.
+    Add(u64),
 }
 
 impl TermChange {
@@ -184,6 +197,7 @@ impl TermChange {
             }
             TermChange::Down(_, below) => below.partition_point(|other| *other <= term) as u64,
             TermChange::Up(first) => term + u64::from(term >= *first),
+            TermChange::Add(amount) => term + amount,
         }
     }
 }
@@ -237,7 +251,7 @@ impl InternedParts<'_> {
     /// If a state has unused terms below its current ones, returns the change that removes them,
     /// and whether the state has a current term of 0.
     fn gap(&self, key: &[u32]) -> Result<Option<(TermChange, bool)>, UnknownTerms> {
-        if self.terms.merging != Merging::On {
+        if self.terms.merging != Merging::On || self.terms.keeps_actual {
             return Ok(None);
         }
         let parts = self.parts_of(key);
@@ -317,10 +331,30 @@ impl InternedParts<'_> {
             if self.terms.refuted.is_none()
                 && !self.commutes(before, action, outcomes, TermChange::Up(first))
             {
-                let state = &self.node_of(before).1.state;
-                let step = self.step_of(before, action).expect("a handler was called for it");
-                let reason = format!("`{step}` behaves differently in {state:?} with higher terms");
-                self.terms.refuted = Some(reason);
+                self.handler_differs(before, action);
+            }
+        }
+    }
+
+    fn handler_differs(&mut self, before: u32, action: RecoveryAction) {
+        let state = &self.node_of(before).1.state;
+        let step = self.step_of(before, action).expect("a handler was called for it");
+        self.terms.refute(format!("`{step}` behaves differently in {state:?} with higher terms"));
+    }
+
+    /// Checks the handlers that are enabled in a state with as many higher terms as a run has
+    /// timeouts, and with the highest.
+    pub(super) fn check_distant_terms(&mut self, key: &[u32]) {
+        let parts = self.parts_of(key);
+        let highest = |part| self.terms_in(part).iter().map(|(_, term)| *term).max();
+        let max = MAX_TERM.saturating_sub(1 + parts.filter_map(highest).max().unwrap_or(0));
+        let amounts = (2..max).take(self.rules.config.timeouts.into()).chain([max]);
+        for (node, action) in self.actions(key) {
+            let outcomes = self.outcomes(key[node], action);
+            let commutes =
+                |amount| self.commutes(key[node], action, &outcomes, TermChange::Add(amount));
+            if !amounts.clone().all(commutes) {
+                return self.handler_differs(key[node], action);
             }
         }
     }

@@ -1,9 +1,4 @@
 //! What a state records about its timers, and which of them may fire.
-//!
-//! For `recovers` and `responds`, that is how often each timer was overtaken. For `stabilizes`, it
-//! is a zone: a matrix of bounds on the differences between the times that the timers have left, as
-//! in the state classes of a time Petri net. A sequence of timeouts is possible in the zones exactly
-//! if the declared delays allow it.
 
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
@@ -21,6 +16,28 @@ const UNBOUNDED: i64 = i64::MAX / 4;
 pub(super) const NO_TIMERS: u32 = 0;
 /// Stands for a timing in a run that samples its delays itself. It lets every timer fire.
 pub(super) const UNTRACKED: u32 = u32::MAX;
+
+/// The rules for the order in which timers fire.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum TimerModel {
+    /// A timer fires after those that are certainly due before it, and before it is overtaken too
+    /// often. A state records how often each was overtaken. The count may force a timer to fire
+    /// before its delay has passed.
+    Counted,
+    /// The same with weak fairness in place of the count, so it includes the runs of both other
+    /// models. A state records which timers are certainly due before which.
+    Ordered,
+    /// Timers keep their declared delays. A state has a zone: a matrix of bounds on the differences
+    /// between the times that the timers have left, as in the state classes of a time Petri net.
+    Exact,
+}
+
+impl TimerModel {
+    /// Returns the model with which a check begins.
+    pub(super) fn first(rules: RecoveryRules) -> TimerModel {
+        if rules.is_stability() { TimerModel::Exact } else { TimerModel::Counted }
+    }
+}
 
 /// How a timer that is set after a step came to be set.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -42,12 +59,22 @@ pub(super) struct TimerChange {
     pub(super) timers: Vec<TimerSource>,
 }
 
+impl TimerChange {
+    fn delays(&self) -> impl Iterator<Item = Delay> + Clone {
+        self.timers.iter().filter_map(|source| match *source {
+            TimerSource::Kept(_) => None,
+            TimerSource::Set(delay) | TimerSource::Running(delay) => Some(delay),
+        })
+    }
+}
+
 #[derive(PartialEq, Eq, Hash)]
 struct Timing {
     /// The node of each timer, in increasing order. An index into this list is a *position*.
     owners: Box<[NodeId]>,
-    /// The overtake counts, or the rows of a zone. Its entry `(i, j)` is the most microseconds by
-    /// which timer `i` may be due after timer `j`. The last position stands for the present.
+    /// The overtake counts, or the rows of a matrix. In a zone, entry `(i, j)` is the most
+    /// microseconds by which timer `i` may be due after timer `j`. The last position stands for the
+    /// present. [`order_after`] describes the other matrix.
     values: Box<[i64]>,
 }
 
@@ -59,27 +86,60 @@ impl Timing {
 
 /// The interned timings, and the cached results of changing them.
 pub(super) struct Timings {
-    rules: RecoveryRules,
+    model: TimerModel,
+    overtaken: i64,
     timings: IndexSet<Timing, FxBuildHasher>,
     changes: IndexSet<TimerChange, FxBuildHasher>,
     results: PairMap,
     value_bytes: usize,
-    /// Whether a loop of zones can pass over a timer forever, because some delay may be zero or has
-    /// no upper bound.
-    pub(super) may_starve: bool,
+    /// Whether some delay may be zero or has no upper bound.
+    has_extreme_delay: bool,
 }
 
 impl Timings {
     pub(super) fn new(rules: RecoveryRules) -> Timings {
-        let values = vec![0; usize::from(rules.is_stability())].into();
-        Timings {
-            rules,
-            timings: IndexSet::from_iter([Timing { owners: Box::default(), values }]),
+        let mut timings = Timings {
+            model: TimerModel::first(rules),
+            overtaken: rules.config.overtaken.into(),
+            timings: IndexSet::default(),
             changes: IndexSet::default(),
             results: PairMap::default(),
             value_bytes: 0,
-            may_starve: false,
+            has_extreme_delay: false,
+        };
+        timings.set_model(timings.model);
+        timings
+    }
+
+    #[inline]
+    pub(super) fn model(&self) -> TimerModel {
+        self.model
+    }
+
+    /// Discards all timings. The ids of changes stay valid.
+    pub(super) fn set_model(&mut self, model: TimerModel) {
+        let values = vec![0; usize::from(model == TimerModel::Exact)].into();
+        self.model = model;
+        self.timings = IndexSet::from_iter([Timing { owners: Box::default(), values }]);
+        self.results = PairMap::default();
+        self.value_bytes = 0;
+    }
+
+    /// Whether a loop of timeouts can pass over another timer forever.
+    pub(super) fn may_starve(&self) -> bool {
+        match self.model {
+            TimerModel::Counted => false,
+            TimerModel::Ordered => true,
+            TimerModel::Exact => self.has_extreme_delay,
         }
+    }
+
+    /// Returns how often the shortest delay so far, other than zero, fits into the longest.
+    pub(super) fn spread(&self) -> u64 {
+        let delays = self.changes.iter().flat_map(TimerChange::delays);
+        let spans = delays.flat_map(|delay| [delay.least, delay.most]).map(Span::as_micros);
+        let spans = spans.filter(|span| *span > 0);
+        spans.clone().max().zip(spans.min()).map_or(1, |(max, min)| max.div_ceil(min))
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -87,13 +147,9 @@ impl Timings {
     }
 
     pub(super) fn intern_change(&mut self, change: TimerChange) -> u32 {
-        self.may_starve |= self.rules.is_stability()
-            && change.timers.iter().any(|source| match source {
-                TimerSource::Kept(_) => false,
-                TimerSource::Set(delay) | TimerSource::Running(delay) => {
-                    delay.least == Span::ZERO || micros(delay.most) == UNBOUNDED
-                }
-            });
+        self.has_extreme_delay |= change
+            .delays()
+            .any(|delay| delay.least == Span::ZERO || micros(delay.most) == UNBOUNDED);
         self.changes.insert_full(change).0 as u32
     }
 
@@ -138,51 +194,105 @@ impl Timings {
         sources.extend((own.end..before.owners.len()).map(kept));
         let owners =
             [&before.owners[..first], &vec![*node; timers.len()], &before.owners[own.end..]];
-        let values = if self.rules.is_stability() {
-            zone_after(before, fired.map(|index| first + index as usize), &sources, held)
-        } else {
-            let age = |source: &TimerSource| match *source {
-                TimerSource::Kept(old) => before.values[old as usize] + i64::from(fired.is_some()),
-                TimerSource::Set(_) => 0,
-                TimerSource::Running(_) => SET_BEFORE_RECOVERY,
-            };
-            sources.iter().map(age).collect()
+        let values = match self.model {
+            TimerModel::Exact => {
+                zone_after(before, fired.map(|index| first + index as usize), &sources, held)
+            }
+            TimerModel::Ordered => order_after(before, &sources),
+            TimerModel::Counted => {
+                let age = |source: &TimerSource| match *source {
+                    TimerSource::Kept(old) => {
+                        before.values[old as usize] + i64::from(fired.is_some())
+                    }
+                    TimerSource::Set(_) => 0,
+                    TimerSource::Running(_) => SET_BEFORE_RECOVERY,
+                };
+                sources.iter().map(age).collect()
+            }
         };
-        let bytes = size_of_val(&*values);
-        let (id, is_new) =
-            self.timings.insert_full(Timing { owners: owners.concat().into(), values });
+        self.intern(Timing { owners: owners.concat().into(), values })
+    }
+
+    fn intern(&mut self, timing: Timing) -> u32 {
+        let bytes = size_of_val(&*timing.values);
+        let (id, is_new) = self.timings.insert_full(timing);
         self.value_bytes += if is_new { bytes } else { 0 };
         id as u32
     }
 
-    /// Whether a timer may fire before all others that are `running`. Each is given by its position
-    /// and its delay.
+    /// Returns the timing after any time in which no timer fires.
+    pub(super) fn after_waiting(&mut self, timing: u32) -> u32 {
+        if timing == UNTRACKED || self.model != TimerModel::Exact {
+            return timing;
+        }
+        let zone = &self.timings[timing as usize];
+        let count = zone.owners.len();
+        let mut values = zone.values.clone();
+        // The present may move up to the earliest timer.
+        for column in 0..count {
+            let earliest = (0..count).map(|row| zone.bound(row, column)).min();
+            values[count * (count + 1) + column] = earliest.expect("a timer");
+        }
+        self.intern(Timing { owners: zone.owners.clone(), values })
+    }
+
+    /// Whether a timer has reached the limit of its overtake count.
+    #[inline]
+    pub(super) fn has_overtaken(&self, timing: u32) -> bool {
+        let is_overtaken = |age: &i64| age % SET_BEFORE_RECOVERY >= self.overtaken;
+        self.model == TimerModel::Counted
+            && self.timings[timing as usize].values.iter().any(is_overtaken)
+    }
+
+    /// Whether a timer is certainly due before another. Each is given by its position and its delay.
     ///
-    /// Without zones, a timer that was overtaken too often fires first. A timer also precedes
-    /// another if it was set no later and its longest delay is below the other's shortest. Messages
-    /// take no time, so a timer was set no later if it was overtaken at least as often.
-    pub(super) fn may_fire(
+    /// Without zones, it is if it was set no later and its longest delay is below the other's
+    /// shortest. Messages take no time, so it was set no later if it was overtaken at least as often.
+    pub(super) fn is_due_before(
         &self,
         timing: u32,
-        (position, delay): (usize, Delay),
-        mut running: impl Iterator<Item = (usize, Delay)>,
+        first: (usize, Delay),
+        second: (usize, Delay),
     ) -> bool {
-        if timing == UNTRACKED {
-            return true;
+        let Some(timing) = self.timings.get_index(timing as usize) else { return false };
+        if self.model != TimerModel::Counted {
+            return timing.bound(first.0, second.0) < 0;
         }
-        let timing = &self.timings[timing as usize];
-        if self.rules.is_stability() {
-            return running.all(|(other, _)| timing.bound(other, position) >= 0);
-        }
-        let age = timing.values[position];
-        !running.any(|(other, other_delay)| {
-            let other = timing.values[other];
-            let overtaken = other % SET_BEFORE_RECOVERY;
-            overtaken >= i64::from(self.rules.config.overtaken)
-                && overtaken > age % SET_BEFORE_RECOVERY
-                || age < SET_BEFORE_RECOVERY && other >= age && other_delay.most < delay.least
-        })
+        let age = timing.values[second.0];
+        age < SET_BEFORE_RECOVERY && timing.values[first.0] >= age && first.1.most < second.1.least
     }
+
+    /// Whether the timer at one position must fire before another, because it was overtaken too
+    /// often.
+    pub(super) fn is_forced_before(&self, timing: u32, first: usize, second: usize) -> bool {
+        let count =
+            |position: usize| self.timings[timing as usize].values[position] % SET_BEFORE_RECOVERY;
+        self.model == TimerModel::Counted
+            && count(first) >= self.overtaken
+            && count(first) > count(second)
+    }
+}
+
+/// Returns the order of the timers `sources`, which refer to positions in `order`. Entry `(i, j)` is
+/// -1 if timer `i` is certainly due before timer `j`, and 0 if not. A row ends with its timer's
+/// longest delay.
+fn order_after(order: &Timing, sources: &[TimerSource]) -> Box<[i64]> {
+    let mut values = Vec::new();
+    for &first in sources {
+        let longest = match first {
+            TimerSource::Kept(row) => order.bound(row as usize, order.owners.len()),
+            TimerSource::Set(delay) | TimerSource::Running(delay) => micros(delay.most),
+        };
+        values.extend(sources.iter().map(|&second| match (first, second) {
+            (TimerSource::Kept(row), TimerSource::Kept(column)) => {
+                order.bound(row as usize, column as usize)
+            }
+            (_, TimerSource::Set(delay)) => -i64::from(longest < micros(delay.least)),
+            _ => 0,
+        }));
+        values.push(longest);
+    }
+    values.into()
 }
 
 fn micros(span: Span) -> i64 {

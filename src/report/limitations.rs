@@ -2,16 +2,16 @@
 //! out by design.
 
 use crate::explain::liveness::render_undecided;
-use crate::explore::Exploration;
+use crate::explore::{Exploration, Found};
 use crate::facts::{Facts, Note};
 use crate::protocol::Protocol;
 use crate::scenario::InputGuard;
 use crate::scenario::{Faults, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::{Campaign, Simulation};
-use crate::system::CheckedBy;
-use crate::system::refinement::refinement_caveats;
+use crate::system::untested::caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::{CheckedBy, SearchState};
 use crate::verdict::Verdict;
 
 /// Returns the facts of an exploration.
@@ -20,6 +20,8 @@ pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> 
     facts.bounds = scenario.exploration_bounds();
     facts.bounds_hit = explored.cut.iter().map(|bound| scenario.assumption(*bound)).collect();
     facts.notes.extend(explored_notes(scenario, explored).into_iter().map(Note::Other));
+    let drift = |found: &Found| drift_note(scenario, &found.invariant, &found.trace);
+    facts.notes.extend(explored.found.iter().filter_map(drift));
     facts.omitted.clone_from(&explored.evidence.omitted);
     if !matches!(explored.verdict, Verdict::Holds { .. } | Verdict::Inconclusive { .. }) {
         facts.caveats.clear();
@@ -65,7 +67,7 @@ pub(crate) fn simulated_facts(
     };
     let mut notes = Vec::new();
     if simulated.verdict.holds() {
-        facts.caveats = refinement_caveats(scenario, CheckedBy::Simulation);
+        facts.caveats = caveats(scenario, CheckedBy::Simulation);
         notes.extend(scenario_notes(scenario));
         notes.extend(scenario.invariants.iter().filter_map(|invariant| {
             let time = invariant.recovery_rules()?.stable_for?;
@@ -107,6 +109,20 @@ pub(crate) fn guard_note(scenario: &AnyScenario, verdict: &Verdict) -> Option<St
     let note = "clients send nothing after faults stop; if the input guard models a failure \
                 detector, use Scenario::input_guard_about, whose reports continue";
     applies.then(|| note.to_string())
+}
+
+/// Returns a note if the declared delays rule out every run that fails to recover after `trace`.
+pub(crate) fn drift_note(
+    scenario: &AnyScenario,
+    invariant: &str,
+    trace: &[AnyStep],
+) -> Option<Note> {
+    let name = scenario
+        .find_invariant(invariant)
+        .filter(|one| one.kind() == InvariantKind::Recovers)?
+        .name;
+    let (state, _) = SearchState::after_trace(scenario, trace);
+    state.recovers_without_drift(scenario, name).then_some(Note::DriftingTimers(name))
 }
 
 /// Returns a note if a timing assumption may be the cause of a stall.

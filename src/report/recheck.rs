@@ -212,7 +212,7 @@ struct Rechecker<'a> {
     unproved: Option<String>,
     /// The runs and walks that were sampled.
     sampled: u64,
-    /// What the simulations left out.
+    /// What was left out, and no sample makes up for.
     omitted: Vec<Omission>,
     /// The goals that no complete search or simulation of the scenario reached, once there was one.
     unreached: Option<Vec<String>>,
@@ -420,6 +420,14 @@ impl<'a> Rechecker<'a> {
             return Break(masked_by(&other.invariant, &other.reason));
         }
         self.check_interrupt()?;
+        if !self.is_near_trace {
+            let has_undecided_run = !explored.searched.facts.undecided_runs.is_empty();
+            let omitted = explored.evidence.omitted.iter().filter(|omission| match omission {
+                Omission::Recovery { .. } => has_undecided_run,
+                omission => matches!(omission, Omission::FaultNotInjected(_)),
+            });
+            self.omitted.extend(omitted.cloned());
+        }
         // Near a trace only safety matters, and its timer bounds rule out a check of fairness.
         let is_complete = self.is_near_trace && explored.exhausted;
         if let Some(omission) = explored.evidence.omitted.first().filter(|_| !is_complete) {
@@ -472,6 +480,7 @@ impl<'a> Rechecker<'a> {
             for omission in simulated.evidence.omitted {
                 match omission {
                     Omission::Stopped(_) => return Break(RecheckEnd::Blocked(omission)),
+                    _ if self.omitted.contains(&omission) => {}
                     _ => self.omitted.push(omission),
                 }
             }
@@ -523,13 +532,13 @@ impl<'a> Rechecker<'a> {
         let covered = self.covered();
         let unreached = self.unreached.unwrap_or_default();
         let mut evidence = Evidence { covered, unreached, ..Evidence::default() };
-        let Some(why) = self.unproved else {
-            return (Some(FixStatus::Fixed { states: self.states }), evidence);
-        };
         if !self.omitted.is_empty() {
             evidence.omitted = self.omitted;
             return (None, evidence);
         }
+        let Some(why) = self.unproved else {
+            return (Some(FixStatus::Fixed { states: self.states }), evidence);
+        };
         if !self.effort.accepts_sample {
             let invariant = &self.file.invariant;
             let why = format!("only a sample says that `{invariant}` is fixed: {why}");

@@ -137,8 +137,8 @@ impl<P: Protocol> Scenario<P> {
     /// is about, which `subject` returns. This is cheaper to explore.
     ///
     /// Use it for a perfect failure detector, whose report on a node is possible only while that
-    /// node is down. Unlike other inputs, its reports continue after faults stop, so liveness may
-    /// depend on them.
+    /// node is down. Unlike other inputs, its reports are repeated after faults stop, so liveness may
+    /// depend on them. An input that `guard` would also admit if the node were up is not a report.
     ///
     /// # Panics
     /// If the scenario already has an input guard.
@@ -251,8 +251,9 @@ impl<P: Protocol> Scenario<P> {
 
     /// Sets the state constraint, like TLC's `CONSTRAINT`. `description` describes it in reports.
     ///
-    /// A global state for which `predicate` returns `false` is checked against the invariants, but is
-    /// neither counted nor expanded. A simulated run ends in such a state.
+    /// A global state for which `predicate` returns `false` is checked for safety, but is
+    /// neither counted nor expanded. A simulated run ends in such a state. As in TLC, liveness is not
+    /// checked from there, so an obligation that opens only there makes `responds` vacuous.
     ///
     /// # Panics
     /// If the scenario already has a state constraint. Join the conditions with `&&`.

@@ -251,7 +251,7 @@ impl<P: Protocol> Invariant<P> {
     /// After faults stop, the messages in flight are delivered in any order, no node crashes, and a
     /// timer fires only when no message can be delivered; [`RecoveryConfig`] sets the fairness among timers.
     /// Clients send nothing, nodes that are down restart if the scenario allows restarts, and a
-    /// [perfect failure detector](crate::Scenario::input_guard_about) reports.
+    /// [perfect failure detector](crate::Scenario::input_guard_about) keeps reporting.
     ///
     /// Messages are lost only as the scenario allows: by its [`drops`](crate::Faults::drops), on
     /// [set links](crate::Links::Set), or with
@@ -277,7 +277,8 @@ impl<P: Protocol> Invariant<P> {
     ///
     /// A message to a node that is down may be lost. So may all messages in flight at the moment
     /// when faults stop, unless the links are FIFO, timers wait for messages, or the scenario
-    /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down).
+    /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down). In the first two cases,
+    /// the check is inconclusive unless the scenario has drops or makes that assumption.
     pub fn recovers_despite_loss(
         name: &str,
         description: &str,

@@ -1,8 +1,9 @@
 //! The assumptions under which recovery is checked.
 
 use crate::facts::InFlightLoss;
-use crate::protocol::{Links, Protocol, Span};
+use crate::protocol::{Links, Node, NodeId, Protocol, Span};
 use crate::scenario::Scenario;
+use crate::verdict::Omission;
 
 /// The fairness assumptions and limits that apply after faults stop; see
 /// [`Invariant::recovers`](crate::Invariant::recovers).
@@ -14,8 +15,9 @@ use crate::scenario::Scenario;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecoveryConfig {
     /// A timer that stays set fires before more than this many timeouts of other timers have
-    /// overtaken it. Setting it again resets the count.
-    /// [`Invariant::stabilizes`](crate::Invariant::stabilizes) follows the delays instead.
+    /// overtaken it. Setting it again resets the count. A pass also covers the runs in which timers
+    /// keep their delays, however often they are overtaken.
+    /// [`Invariant::stabilizes`](crate::Invariant::stabilizes) follows only the delays.
     pub overtaken: u8,
     /// A run is followed for this many timeouts, and for 100 times as many steps. If it has not
     /// recovered by then, the check is inconclusive.
@@ -74,5 +76,41 @@ impl RecoveryRules {
             0 => InFlightLoss::Never,
             _ => InFlightLoss::WithinBudget,
         })
+    }
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Whether an input reports that `subject` is down: the guard admits it, and would not if that
+    /// node were up.
+    pub(crate) fn is_report(&self, input: &P::Input, subject: NodeId, node: &Node<P>) -> bool {
+        let admits = |node: &Node<P>| self.rules().guard_allows_about(input, node);
+        !node.up
+            && self.input_subject(input) == Some(subject)
+            && admits(node)
+            && !admits(&Node { up: true, ..node.clone() })
+    }
+
+    /// Returns an omission if the invariant `only`, or any, must hold despite a loss that only drops
+    /// can cause here. The caller knows that there are none.
+    pub(crate) fn impossible_loss(&self, only: Option<&str>) -> Option<Omission> {
+        // With `lost_only_when_down`, no loss between live nodes was requested.
+        if self.allows_implicit_loss() || self.lost_only_when_down || self.nodes == 1 {
+            return None;
+        }
+        let invariant = self.invariants.iter().find(|invariant| {
+            only.is_none_or(|only| only == invariant.name)
+                && invariant.recovery_rules().is_some_and(|rules| rules.despite_loss)
+        })?;
+        let cause =
+            if self.links == Links::Fifo { "on FIFO links" } else { "under timers_wait_for" };
+        let alternative = match self.faults.crashes {
+            0 => "",
+            _ => ", or `.lost_only_when_down()` if only a crash loses messages",
+        };
+        Some(Omission::FaultNotInjected(format!(
+            "despite_loss of `{}` loses no message between live nodes {cause}: add `drops: 1` to the \
+             faults{alternative}",
+            invariant.name
+        )))
     }
 }

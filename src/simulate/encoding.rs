@@ -2,8 +2,8 @@
 //! knows these encodings:
 //!
 //! - A [`ProgramFault`] is a slow link from a node to itself, which is otherwise invalid.
-//! - [`Counts`], and the numbers of paced and tail runs, are reserved entries among the marks of an
-//!   [`Outcome`] or a [`CampaignState`]. Saved campaigns have their names.
+//! - [`Counts`], [`Unaccepted`] requests and the numbers of paced and tail runs are reserved entries
+//!   among the marks of an [`Outcome`] or a [`CampaignState`]. Saved campaigns have their names.
 
 use std::num::NonZeroU8;
 
@@ -14,6 +14,7 @@ use crate::simulate::campaign::sampler::PacedRuns;
 use crate::simulate::campaign::totals::CampaignState;
 use crate::simulate::counts::{Count, Counter, Counts};
 use crate::simulate::{Fault, Outcome, ProgramFault};
+use crate::system::Unaccepted;
 
 const HOLD: u8 = b'h';
 const STALL: u8 = b's';
@@ -46,6 +47,8 @@ impl Fault {
 
 const PACED_RUNS: &str = "(paced runs)";
 const TAIL_RUNS: &str = "(tail runs)";
+/// Followed by the number of a client.
+const UNACCEPTED: &str = "(unaccepted requests) c";
 
 impl Counter {
     /// Returns every counter. Those that have a name get `name`.
@@ -130,6 +133,18 @@ impl CampaignState {
             self.marks.insert(counter.to_mark(), (count.rounds, count.total));
         }
         self
+    }
+
+    pub(super) fn with_unaccepted(mut self, unaccepted: &Unaccepted) -> CampaignState {
+        for (client, &count) in (0..).zip(&unaccepted.0).filter(|(_, count)| **count > 0) {
+            self.marks.insert(format!("{UNACCEPTED}{client}"), (0, count as u64));
+        }
+        self
+    }
+
+    pub(super) fn take_unaccepted(&mut self) -> Unaccepted {
+        let take = |client| self.marks.remove(&format!("{UNACCEPTED}{client}")).unwrap_or_default();
+        Unaccepted((0..=u8::MAX).map(take).map(|(_, count)| count as usize).collect())
     }
 
     pub(super) fn take_counts(&mut self) -> Counts {

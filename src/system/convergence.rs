@@ -12,8 +12,8 @@
 //!   on messages, only states without messages in flight are checked.
 //! - Nodes that are down restart if the scenario has restarts, and otherwise stay down. Messages
 //!   wait for the restart, unless they may be lost (`Scenario::delivers_after_restart`).
-//! - Byzantine nodes and clients are silent. A perfect failure detector (`InputGuard::About`) still
-//!   reports the nodes that are down.
+//! - Byzantine nodes and clients are silent. A perfect failure detector (`InputGuard::About`) keeps
+//!   reporting the nodes that are down, at intervals that double.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -231,17 +231,18 @@ impl<'a> Continuation<'a> {
     /// Schedules the reports of a perfect failure detector about the nodes that are down.
     fn schedule_reports(&mut self) {
         for (to, input) in self.scenario.lanes.iter().flat_map(|script| &script.inputs) {
-            let subject =
-                self.scenario.input_subject(input).and_then(|node| self.nodes.get(node.index()));
-            if !subject.is_some_and(|node| {
-                !node.up && self.scenario.rules().guard_allows_about(input, node)
-            }) {
+            if !self.is_report(input) {
                 continue;
             }
             for me in (0..self.nodes.len()).map(NodeId::at).filter(|me| to.admits(*me)) {
                 self.schedule(DETECTION_DELAY, me, ScheduledEvent::Report(input.clone()));
             }
         }
+    }
+
+    fn is_report(&self, input: &Value) -> bool {
+        let mut nodes = self.scenario.node_ids().zip(&self.nodes);
+        nodes.any(|(subject, node)| self.scenario.is_report(input, subject, node))
     }
 
     fn schedule(&mut self, after: Span, me: NodeId, event: ScheduledEvent) {
@@ -288,6 +289,12 @@ impl<'a> Continuation<'a> {
             return None;
         }
         self.now = time;
+        if let ScheduledEvent::Report(input) = &event
+            && self.scenario.faults.restarts == 0
+            && time <= end / 2
+        {
+            self.schedule(Span::micros(time), me, ScheduledEvent::Report(input.clone()));
+        }
         let node = &self.nodes[me.index()];
         let occurrence = match event {
             ScheduledEvent::Restart => Occurrence::Restart,

@@ -8,7 +8,8 @@
 //!   decides whether a trace is a lasso that violates a liveness property.
 //! - `handler_result` compares the results of two calls of a handler.
 //! - `growth` names what keeps growing along a run.
-//! - `untested` reports invariants that may hold vacuously.
+//! - `untested` reports invariants that may hold vacuously, and `requests` the requests that no run
+//!   accepted.
 //! - `search_tree` stores the states of a small search.
 //! - `replay` replays traces. `sent_messages` and `causality` find the causes of their steps.
 //! - `untyped` erases the protocol's type, so that the engines are compiled once.
@@ -24,6 +25,7 @@ pub(crate) mod labels;
 pub(crate) mod monitors;
 pub(crate) mod refinement;
 pub(crate) mod replay;
+pub(crate) mod requests;
 pub(crate) mod search_state;
 pub(crate) mod search_tree;
 pub(crate) mod sent_messages;
@@ -37,6 +39,7 @@ pub(crate) use labels::{ClaimLabels, Labeller};
 pub(crate) use monitors::{Dispatcher, Observations};
 pub(crate) use refinement::{CheckedBy, MappedStates};
 pub(crate) use replay::Replay;
+pub(crate) use requests::Unaccepted;
 pub(crate) use search_state::{CheckScope, MessageAction, SearchState};
 pub(crate) use search_tree::{ReachedBy, SearchTree};
 pub(crate) use starts::Start;

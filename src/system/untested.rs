@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use crate::facts::Note;
 use crate::protocol::Protocol;
-use crate::scenario::{InvariantKind, MonitorState, Scenario};
+use crate::scenario::{InvariantKind, MonitorState, RefinementKind, Scenario};
+use crate::system::refinement::is_safety_only;
 use crate::system::search_state::initial_monitors;
 use crate::system::search_tree::{ReachedBy, SearchTree};
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::system::{SearchState, Start};
+use crate::system::{CheckedBy, SearchState, Start};
+use crate::verdict::Evidence;
 
 /// Tracks the monitors that are still in their initial state, by index among the history
 /// invariants.
@@ -72,6 +74,48 @@ pub(crate) fn untested<P: Protocol>(
         scenario.quiescent_invariant().filter(|_| !was_quiescent).map(Note::NeverQuiescent),
     );
     untested
+}
+
+/// Adds the [`caveats`] to `evidence`. A refinement whose monitor is in `unchanged`
+/// never changed its abstract state, which makes the verdict vacuous. So does a `responds`
+/// invariant that never opened an obligation.
+pub(crate) fn qualify<P: Protocol>(
+    scenario: &Scenario<P>,
+    by: CheckedBy,
+    unchanged: &[usize],
+    evidence: &mut Evidence,
+) {
+    let monitors = scenario.invariants.iter().filter(|invariant| invariant.has_monitor());
+    for (index, invariant) in monitors.enumerate() {
+        let name = invariant.name;
+        if unchanged.contains(&index) && invariant.responses.is_some() {
+            evidence.unreached.push(format!("a step that opens an obligation of `{name}`"));
+        } else if unchanged.contains(&index) && invariant.refinement().is_some() {
+            evidence.unreached.push(format!("a step that changes the abstract state of `{name}`"));
+        }
+    }
+    for caveat in caveats(scenario, by) {
+        evidence.covered += &format!("; {caveat}");
+    }
+}
+
+/// Returns what a verdict must state about refinements and liveness.
+pub(crate) fn caveats<P: Protocol>(scenario: &Scenario<P>, by: CheckedBy) -> Vec<Note> {
+    let mut caveats = Vec::new();
+    for invariant in &scenario.invariants {
+        let name = invariant.name;
+        caveats.extend(is_safety_only(scenario, invariant, by).then_some(Note::SafetyOnly(name)));
+        let maps_states = invariant.refinement().is_some_and(RefinementKind::maps_states);
+        if by == CheckedBy::Exploration && maps_states && scenario.nodes > 1 {
+            let note = format!("`{name}`: its mapping turns off symmetry reduction and sleep sets");
+            caveats.push(Note::Other(note));
+        }
+    }
+    let recovers = scenario.has_invariant(InvariantKind::Recovers)
+        || scenario.has_invariant(InvariantKind::Converges);
+    let restarts = scenario.faults.crashes > 0 && scenario.faults.restarts > 0;
+    caveats.extend((recovers && restarts).then_some(Note::NodesRestart));
+    caveats
 }
 
 /// Names what a check has not reached if messages never stop, and an invariant needs them to.

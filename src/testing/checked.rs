@@ -12,7 +12,7 @@ use crate::explore::{Exploration, ExploreOptions, Limits};
 use crate::facts::{Facts, Note};
 use crate::protocol::{Protocol, Saved};
 use crate::report::limitations::{
-    blocked_timers, explored_facts, guard_note, simulated_facts, stall_note,
+    blocked_timers, drift_note, explored_facts, guard_note, simulated_facts, stall_note,
 };
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::audit::KnownViolation;
@@ -319,10 +319,11 @@ pub(super) fn from_simulation(
     }
     let verdict = simulated_verdict(scenario, &simulated);
     let mut facts = simulated_facts(scenario, campaign, &simulated);
-    if counterexample.is_some() {
+    if let Some((shrunk, file)) = &counterexample {
         // What the runs did not exercise is irrelevant next to a counterexample.
         facts.notes = Vec::from_iter(stall_note(scenario, &simulated).map(Note::Other));
         facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
+        facts.notes.extend(drift_note(shrunk, &file.invariant, &file.steps));
     }
     let mut system = scenario.describe_simulation(&campaign.plans, &simulated.tally);
     let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));

@@ -86,7 +86,10 @@ proptest! {
         prop_assert_eq!(before.map(summary), after.map(summary), "the change is harmless");
         prop_assert!(passes(&changed).is_err(), "the bug is still there");
 
-        let fixed = passes(&without_the_bug(changed));
-        prop_assert!(fixed.is_ok(), "{:?}", fixed);
+        // The file of a simulation is simulated again, and a run that is cut short rules out a pass.
+        let fixed = without_the_bug(changed);
+        let is_complete = !by_simulation || fixed.simulate(1_000, 1).facts().omitted.is_empty();
+        let result = passes(&fixed);
+        prop_assert_eq!(result.is_ok(), is_complete, "{:?}", result);
     }
 }

@@ -1,8 +1,10 @@
 //! `Invariant::recovers`: after faults stop, every fair schedule reaches a good state.
 
+mod accusations;
 mod assumptions;
 mod compare;
 mod in_flight;
+mod interactions;
 #[path = "../../examples/unfair_lock.rs"]
 mod lock;
 mod protocols;
@@ -135,7 +137,7 @@ fn elections_recover_or_loop_forever() {
         ),
         ("odd terms only", votes(Vote { odd_only: true, ..GOOD }, 2, Faults::NONE)),
     ];
-    let expected = [HOLDS, HOLDS, HOLDS, VIOLATED, HOLDS, VIOLATED, INCONCLUSIVE, INCONCLUSIVE];
+    let expected = [HOLDS, HOLDS, HOLDS, VIOLATED, HOLDS, VIOLATED, INCONCLUSIVE, HOLDS];
     assert_eq!(all.map(|(name, votes)| pin_verdict(name, &votes)), expected);
 }
 

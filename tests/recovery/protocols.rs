@@ -148,7 +148,7 @@ impl Protocol for Commit {
 /// An election with terms: a node that times out becomes a candidate in the next term.
 #[data(Saved)]
 pub struct Vote {
-    /// A bug: no node votes in even terms.
+    /// No node votes in even terms, so states with higher terms must not be merged.
     pub odd_only: bool,
     /// A bug: a candidate never retries.
     pub once: bool,

@@ -192,9 +192,7 @@ pub(super) fn views_converge(within: Span) -> Invariant<Swim> {
 /// allows.
 pub(super) fn views_converge_always() -> Invariant<Swim> {
     let Invariant { name, sentence: description, .. } = views_converge(Span::ZERO);
-    Invariant::recovers_despite_loss(name, description, RecoveryConfig::default(), |_, nodes| {
-        check_views(nodes)
-    })
+    Invariant::recovers(name, description, RecoveryConfig::default(), |_, nodes| check_views(nodes))
 }
 
 /// Checks that each running member considers exactly the running members alive.

@@ -19,10 +19,10 @@ use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{Origin, OriginVisitor, Recovery};
-use crate::scenario::{Bound, ConstraintPredicate, RefinementKind, Violation};
+use crate::scenario::{Bound, ConstraintPredicate, InvariantKind, RefinementKind, Violation};
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::system::{Replay, SearchState, Start, UnchangedMonitors};
+use crate::system::{Replay, SearchState, Start, Unaccepted, UnchangedMonitors};
 
 /// The fast search of one scenario.
 pub(super) struct Packed<'a> {
@@ -211,6 +211,37 @@ impl<'a> Search<'a> for Packed<'a> {
             let unpack = &|| self.values.unpack(ids, true);
             visit(start, Origin::Packed { slots: &ids[..nodes], monitors: ids[nodes + 1], unpack })
         })
+    }
+
+    fn unaccepted(&self) -> Unaccepted {
+        let Packed { scenario, values, core, .. } = self;
+        let accept = |unaccepted: &mut Unaccepted, usage: u32| {
+            for (client, &count) in values.usages[usage].0.lanes.iter().enumerate() {
+                let renamings = values.images.iter().flat_map(|images| images.group.renamings());
+                for client in
+                    renamings.map(|renaming| renaming.clients[client].into()).chain([client])
+                {
+                    unaccepted.accept(scenario, client, count.into());
+                }
+            }
+        };
+        // The tables also have the usage after steps that a bound has excluded. That is enough for a
+        // note if the states are gone or costly to read, but not for the verdict on `responds`.
+        let mut in_tables = Unaccepted::all(scenario);
+        let mut in_states = in_tables.clone();
+        (0..values.usages.len() as u32).for_each(|usage| accept(&mut in_tables, usage));
+        if core.on_disk && !scenario.has_invariant(InvariantKind::Recovers) {
+            return in_tables;
+        }
+        let mut is_seen = vec![false; values.usages.len()];
+        let scanned = core.for_each_world(&mut |_, ids| {
+            let usage = ids[scenario.nodes];
+            if !std::mem::replace(&mut is_seen[usage as usize], true) {
+                accept(&mut in_states, usage);
+            }
+            if in_states == in_tables { Err(String::new()) } else { Ok(()) }
+        });
+        if scanned.is_ok() { in_states } else { in_tables }
     }
 
     fn finish(mut self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats) {

@@ -125,6 +125,9 @@ impl CampaignTotals {
         let evidence = self.evidence(scenario, campaign, violation, stopped);
         let results = &mut self.results;
         let mut notes = untested(scenario, &results.unmoved, results.came_to_rest);
+        if violation.is_none() && results.runs > 0 {
+            notes.extend(self.unaccepted.notes(scenario));
+        }
         let mut add_note = |text| notes.push(Note::Other(text));
         if let Some(why) = cut_off {
             add_note(format!("the remaining runs were not made: {why}"));

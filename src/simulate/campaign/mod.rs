@@ -45,8 +45,7 @@ use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::simulate::run::recovery_check::{RecoveryCheck, UndecidedSample, unconverged};
 use crate::system::CheckedBy;
-use crate::system::refinement::qualify_refinements;
-use crate::system::untested::missed_by_livelock;
+use crate::system::untested::{missed_by_livelock, qualify};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 use crate::verdict::{Evidence, Omission, Verdict};
@@ -363,7 +362,8 @@ pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan
 
 impl CampaignTotals {
     /// Adds a round to the totals.
-    fn add(&mut self, Round { outcome, counts, first_digest, paced, tail, .. }: &Round) {
+    fn add(&mut self, round: &Round) {
+        let Round { outcome, counts, unaccepted, first_digest, paced, tail, .. } = round;
         if self.results.runs == 0 {
             self.first_digest = self.stamped(*first_digest);
         }
@@ -397,6 +397,7 @@ impl CampaignTotals {
             *all += times;
         }
         self.counts.add_round(counts);
+        self.unaccepted.intersect(unaccepted);
         results.measures.add(&outcome.measures);
         results.virtual_micros = (results.elapsed() + outcome.lasted).as_micros();
         self.digest = chain_digest(self.digest, outcome.digest);
@@ -445,6 +446,8 @@ impl CampaignTotals {
         if results.quiet > 0 && results.tally.delivered > 0 && !results.came_to_rest {
             missing.extend(missed_by_livelock(scenario));
         }
+        let only = campaign.only.as_deref();
+        missing.extend(self.unaccepted.unreached(scenario, only));
         if results.runs == 0 {
             missing.push("a single run".to_string());
         }
@@ -457,6 +460,8 @@ impl CampaignTotals {
             omitted.push(Omission::Unchecked("every run ended at a known violation".to_string()));
         }
         omitted.extend(not_injected(scenario, &campaign.plans));
+        let may_lose = scenario.allows_loss() || results.tally.lost + results.tally.cut > 0;
+        omitted.extend(scenario.impossible_loss(only).filter(|_| !may_lose));
         omitted.extend(self.counts.omission(&campaign.plans));
         let is_checked = |name: &str| campaign.only.as_ref().is_none_or(|only| only == name);
         if let Some(goal) = &scenario.storm.progress
@@ -498,17 +503,22 @@ impl CampaignTotals {
             }
             omitted.push(Omission::Recovery { invariant, why });
         }
-        for invariant in &scenario.invariants {
-            if is_checked(invariant.name) && invariant.kind() == InvariantKind::Temporal {
-                let why = "a simulation cannot check it; use exploration";
-                omitted.push(Omission::liveness(invariant.name, why));
-            }
-        }
+        omitted.extend(left_to_search(scenario, only));
         let violation = violated.cloned();
         let mut evidence = Evidence { violation, omitted, unreached: missing, covered };
-        qualify_refinements(scenario, CheckedBy::Simulation, &results.unmoved, &mut evidence);
+        qualify(scenario, CheckedBy::Simulation, &results.unmoved, &mut evidence);
         evidence
     }
+}
+
+/// Returns the omissions of the temporal property `only`, or of all.
+pub(crate) fn left_to_search(scenario: &AnyScenario, only: Option<&str>) -> Vec<Omission> {
+    let temporal = scenario.invariants.iter().filter(|invariant| {
+        invariant.kind() == InvariantKind::Temporal
+            && only.is_none_or(|only| only == invariant.name)
+    });
+    let why = "a simulation cannot check it; use exploration";
+    temporal.map(|invariant| Omission::liveness(invariant.name, why)).collect()
 }
 
 impl<P: Protocol> Failure<P> {

@@ -22,6 +22,7 @@ use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::{Plan, failover};
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::{Outcome, RunResult};
+use crate::system::Unaccepted;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 
@@ -61,6 +62,7 @@ pub(super) struct Round {
     /// The combined outcome.
     pub(super) outcome: Outcome,
     pub(super) counts: Counts,
+    pub(super) unaccepted: Unaccepted,
     /// The fingerprint of the requested run alone.
     pub(super) first_digest: u64,
     pub(super) paced: PacedRuns,
@@ -189,13 +191,14 @@ impl<'a> Runner<'a> {
             None => self.repeat(self.corpus[index as usize].clone()),
         };
         let known = Vec::from_iter(self.take_known(&entry, &mut result));
-        let RunResult { outcome, counts } = result;
+        let RunResult { outcome, counts, unaccepted } = result;
         let first_digest = outcome.digest;
         let steps = outcome.tally.steps;
         let undecided = outcome.recovery_undecided.then(|| entry.clone());
         let mut round = Round {
             outcome,
             counts,
+            unaccepted,
             undecided,
             first_digest,
             paced: PacedRuns::default(),
@@ -229,7 +232,7 @@ impl<'a> Runner<'a> {
     }
 
     fn take_known(&self, entry: &Entry, result: &mut RunResult) -> Option<KnownRun> {
-        let RunResult { outcome, counts } = result;
+        let RunResult { outcome, counts, .. } = result;
         let name = self.find_known(outcome.violation.as_ref()?)?.name();
         let violation = outcome.violation.take()?;
         counts.add(Counter::Known(name), 1);
@@ -298,7 +301,7 @@ impl<'a> Runner<'a> {
     /// Adds what a paced run or a tail run has found to its round.
     fn add_findings(&self, round: &mut Round, entry: Entry, mut result: RunResult) {
         round.known.extend(self.take_known(&entry, &mut result));
-        let RunResult { outcome, counts } = result;
+        let RunResult { outcome, counts, unaccepted } = result;
         if outcome.recovery_undecided {
             round.undecided.get_or_insert_with(|| entry.clone());
         }
@@ -307,6 +310,7 @@ impl<'a> Runner<'a> {
         }
         round.outcome.add_findings(outcome);
         round.counts.merge(&counts);
+        round.unaccepted.intersect(&unaccepted);
     }
 
     /// Executes the rounds `first..first + count` in parallel and returns them in order. Rounds

@@ -85,6 +85,7 @@ pub(crate) fn append(
     merged.digest = chain(merged.digest);
     merged.results.add(&CampaignState { goals: shard.goals.clone(), ..part.results });
     merged.counts.merge(&part.counts);
+    merged.unaccepted.intersect(&part.unaccepted);
     // Resuming has replaced the saved reasons, which another build may have worded differently.
     for failure in &shard_kinds.failures {
         kinds.record(failure.run, &failure.violation(), failure.alike);

@@ -19,8 +19,8 @@ use crate::simulate::plan::preset::Plans;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::Tally;
 use crate::simulate::run::recovery_check::RecoveryCheck;
-use crate::system::UnchangedMonitors;
 use crate::system::untyped::AnyScenario;
+use crate::system::{Unaccepted, UnchangedMonitors};
 use crate::verdict::Evidence;
 use crate::words::{pluralize, to_strings};
 
@@ -66,7 +66,8 @@ pub struct CampaignState {
     pub goals: Vec<(String, u64)>,
     /// For each marked line, the number of runs that executed it and the total count. Reserved
     /// entries, whose names start with a parenthesis, hold [`CampaignState::paced`],
-    /// [`CampaignState::tail`], and the counts of programs and of known violations.
+    /// [`CampaignState::tail`], and the counts of programs, of known violations and of requests
+    /// that no run has accepted.
     pub marks: BTreeMap<String, (u64, u64)>,
     /// Virtual time, in microseconds.
     pub virtual_micros: u64,
@@ -130,6 +131,7 @@ impl CampaignState {
 pub(in crate::simulate) struct CampaignTotals {
     pub(in crate::simulate) results: CampaignState,
     pub(super) counts: Counts,
+    pub(super) unaccepted: Unaccepted,
     pub(in crate::simulate) digest: u64,
     pub(in crate::simulate) first_digest: u64,
     /// How releases up to 0.1.1 simulated this campaign differently, if they did.
@@ -203,6 +205,7 @@ impl CampaignTotals {
         CampaignTotals {
             results,
             counts: Counts::default(),
+            unaccepted: Unaccepted::all(scenario),
             digest: 0,
             first_digest: 0,
             correction,
@@ -227,7 +230,7 @@ impl CampaignTotals {
             digest: format!("{:016x}", self.digest),
             first_digest: format!("{:016x}", self.first_digest),
             kept: kinds.failures.clone(),
-            ..self.results.clone().with_counts(&self.counts)
+            ..self.results.clone().with_counts(&self.counts).with_unaccepted(&self.unaccepted)
         }
     }
 
@@ -404,6 +407,7 @@ impl CampaignTotals {
         let CampaignState { goals, as_allowed, .. } = std::mem::take(&mut self.results);
         self.results = CampaignState { goals, as_allowed, ..results.clone() };
         self.counts = self.results.take_counts();
+        self.unaccepted = self.results.take_unaccepted();
         Ok(())
     }
 }

@@ -72,6 +72,9 @@ impl Run<'_> {
                 self.next_request(client);
             }
             self.deliver_request(client, node);
+            if !self.output.outside_constraint {
+                self.unaccepted.accept(self.scenario, client.0.into(), request as usize + 1);
+            }
         }
     }
 

@@ -8,6 +8,7 @@ use crate::protocol::Span;
 use crate::scenario::{FaultKinds, Violation};
 use crate::simulate::counts::Counts;
 use crate::simulate::run::measures::Measures;
+use crate::system::Unaccepted;
 
 /// The result of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -49,6 +50,7 @@ pub struct Outcome {
 pub(in crate::simulate) struct RunResult {
     pub(in crate::simulate) outcome: Outcome,
     pub(in crate::simulate) counts: Counts,
+    pub(in crate::simulate) unaccepted: Unaccepted,
 }
 
 /// Counts of steps, messages and faults.

@@ -10,13 +10,11 @@ use std::any::Any;
 
 use splitbrain_invariants::{InvariantError, InvariantResult};
 
-use crate::facts::Note;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Panicked, Protocol, World};
 use crate::scenario::invariant::panic_as_violation;
 use crate::scenario::{AbstractState, Invariant, MonitorState, RefinementKind, Scenario};
 use crate::system::untyped::Value;
-use crate::verdict::Evidence;
 
 /// The abstract states that one state maps to, by monitor. A monitor has none if it is not a
 /// mapping of states, or is already violated.
@@ -137,7 +135,7 @@ pub(crate) fn observe_action<P: Protocol>(monitors: &mut [MonitorState<P>], acti
     }
 }
 
-/// What produced some [`Evidence`].
+/// What produced some [`Evidence`](crate::verdict::Evidence).
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CheckedBy {
     Exploration,
@@ -158,42 +156,4 @@ pub(crate) fn is_safety_only<P: Protocol>(
         }
         Some(_) => true,
     }
-}
-
-/// States in `evidence` what was checked of each refinement. One whose monitor is in `unchanged`
-/// never changed its abstract state, which makes the verdict vacuous. So does a `responds`
-/// invariant that never opened an obligation.
-pub(crate) fn qualify_refinements<P: Protocol>(
-    scenario: &Scenario<P>,
-    by: CheckedBy,
-    unchanged: &[usize],
-    evidence: &mut Evidence,
-) {
-    let monitors = scenario.invariants.iter().filter(|invariant| invariant.has_monitor());
-    for (index, invariant) in monitors.enumerate() {
-        let name = invariant.name;
-        if unchanged.contains(&index) && invariant.responses.is_some() {
-            evidence.unreached.push(format!("a step that opens an obligation of `{name}`"));
-        } else if unchanged.contains(&index) && invariant.refinement().is_some() {
-            evidence.unreached.push(format!("a step that changes the abstract state of `{name}`"));
-        }
-    }
-    for caveat in refinement_caveats(scenario, by) {
-        evidence.covered += &format!("; {caveat}");
-    }
-}
-
-/// Returns what a verdict must state about the refinements.
-pub(crate) fn refinement_caveats<P: Protocol>(scenario: &Scenario<P>, by: CheckedBy) -> Vec<Note> {
-    let mut caveats = Vec::new();
-    for invariant in &scenario.invariants {
-        let name = invariant.name;
-        caveats.extend(is_safety_only(scenario, invariant, by).then_some(Note::SafetyOnly(name)));
-        let maps_states = invariant.refinement().is_some_and(RefinementKind::maps_states);
-        if by == CheckedBy::Exploration && maps_states && scenario.nodes > 1 {
-            let note = format!("`{name}`: its mapping turns off symmetry reduction and sleep sets");
-            caveats.push(Note::Other(note));
-        }
-    }
-    caveats
 }

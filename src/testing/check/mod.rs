@@ -67,7 +67,8 @@ impl<P: Saved> Scenario<P> {
     ///
     /// - It stops at the first **violation**. A simulated run may have more faults and timeouts than
     ///   the scenario's bounds allow a search, and the report then says so.
-    /// - It **holds** only if every property was searched to the end.
+    /// - It **holds** only if every property was searched to the end, every requested fault could be
+    ///   injected, and no simulated run was left undecided.
     /// - Otherwise it is **inconclusive**. It then says what was proved and what was only sampled,
     ///   what keeps growing, and which bounds let a trial search end.
     ///

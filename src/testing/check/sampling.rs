@@ -1,8 +1,11 @@
 //! The simulation of a check, which continues from turn to turn.
 
-use crate::facts::Note;
+use std::mem::discriminant;
+
+use crate::explain::liveness::render_undecided;
+use crate::facts::{Note, UndecidedRun};
 use crate::scenario::InvariantKind;
-use crate::simulate::campaign::simulate;
+use crate::simulate::campaign::{left_to_search, simulate};
 use crate::simulate::{Campaign, Sampler, Simulation};
 use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::AnyScenario;
@@ -35,8 +38,14 @@ pub(super) struct Sampling {
     series: Vec<Series>,
     /// The counts of all turns.
     pub(super) covered: CheckSize,
-    /// The omissions of the first campaign that had any.
+    /// The first omission of each kind. They rule out a pass.
     pub(super) omitted: Vec<Omission>,
+    /// The same for the runs that the check's own limits have ended, which do not.
+    pub(super) cut_off: Vec<Omission>,
+    /// The first run that left recovery undecided.
+    pub(super) undecided: Option<UndecidedRun>,
+    /// Whether the limit on steps is that of the check, and not of the scenario.
+    limits_steps: bool,
 }
 
 impl Sampling {
@@ -48,6 +57,7 @@ impl Sampling {
             // `fault_kinds` turns repeats on too, although the user has not asked for them.
             config.repeats = Some(config.repeats == Some(true) && !config.named);
         }
+        let limits_steps = config.steps > MAX_STEPS;
         config.steps = config.steps.min(MAX_STEPS);
         let mut safety = scenario.clone();
         safety.retain_invariants(|invariant| invariant.kind() != InvariantKind::Recovers);
@@ -55,7 +65,14 @@ impl Sampling {
         let new = |scenario, seed| Series { scenario, seed, next_run: 0, has_runs: false };
         let mut series = vec![new(scenario, seed)];
         series.extend(has_both.then(|| new(safety, seed.wrapping_add(SERIES_SEEDS))));
-        Sampling { series, covered: CheckSize::default(), omitted: Vec::new() }
+        Sampling {
+            series,
+            covered: CheckSize::default(),
+            omitted: Vec::new(),
+            cut_off: Vec::new(),
+            undecided: None,
+            limits_steps,
+        }
     }
 
     fn scenario(&self) -> &AnyScenario {
@@ -99,7 +116,7 @@ impl Sampling {
                 // The next turn repeats an interrupted run, unless that took all of this one.
                 series.next_run += simulated.runs.max(u64::from(count == 0));
                 series.has_runs |= simulated.runs > 0;
-                self.add(&simulated, turn.is_over());
+                self.add(&simulated, &turn);
                 if simulated.failure.is_some() {
                     return Ok(Some(self.violation(&campaign, simulated, observer)));
                 }
@@ -111,21 +128,29 @@ impl Sampling {
         Ok(None)
     }
 
-    fn add(&mut self, simulated: &Simulation, is_turn_over: bool) {
+    fn add(&mut self, simulated: &Simulation, turn: &SimulationTurn<'_>) {
         self.covered.runs += simulated.runs;
         self.covered.paced_runs += simulated.paced.runs;
         self.covered.tail_runs += simulated.tail.runs;
         self.covered.tail_steps += simulated.tail.steps;
         self.covered.steps += simulated.tally.steps;
         self.covered.requests += simulated.tally.requests;
-        if self.omitted.is_empty() {
-            self.omitted.clone_from(&simulated.evidence.omitted);
-            self.omitted.retain(|omission| match omission {
-                Omission::Stopped(_) => !is_turn_over,
-                // Liveness under fairness is left to the search.
-                Omission::Unchecked(_) => false,
-                _ => true,
-            });
+        let temporal = left_to_search(self.scenario(), None);
+        for omission in simulated.evidence.omitted.iter().filter(|one| !temporal.contains(one)) {
+            let list = match omission {
+                Omission::Stopped(_) if turn.is_over() => continue,
+                Omission::Stopped(_) if turn.is_out_of_time() => &mut self.cut_off,
+                Omission::TruncatedRuns { .. } if self.limits_steps => &mut self.cut_off,
+                _ => &mut self.omitted,
+            };
+            if list.iter().all(|known| discriminant(known) != discriminant(omission)) {
+                list.push(omission.clone());
+            }
+        }
+        if let (None, Some(sample)) = (&self.undecided, &simulated.undecided) {
+            let run = sample.continuation.clone();
+            self.undecided =
+                Some(render_undecided(self.scenario(), sample.invariant, &sample.trace, run));
         }
     }
 

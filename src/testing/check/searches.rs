@@ -119,11 +119,16 @@ impl Search {
     pub(super) fn proves(&self, invariant: &AnyInvariant) -> bool {
         let Some(Exploration { evidence, searched, .. }) = &self.result else { return false };
         // Recovery is checked after everything else, and for each invariant separately.
-        let is_recovery = |omission: &Omission| matches!(omission, Omission::Recovery { .. });
+        let is_unrelated = |omission: &Omission| match omission {
+            Omission::FaultNotInjected(_) => {
+                !invariant.recovery_rules().is_some_and(|rules| rules.despite_loss)
+            }
+            omission => matches!(omission, Omission::Recovery { .. }),
+        };
         let recovers = searched.facts.recovery.iter().any(|(name, _)| *name == invariant.name);
         self.scenario.find_invariant(invariant.name).is_some()
             && evidence.unreached.is_empty()
-            && evidence.omitted.iter().all(is_recovery)
+            && evidence.omitted.iter().all(is_unrelated)
             && (recovers || invariant.kind() != InvariantKind::Recovers)
     }
 }

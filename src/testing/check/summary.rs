@@ -45,6 +45,13 @@ impl Check<'_> {
             }
         }
         evidence.omitted.extend(self.unsearchable());
+        let mut in_simulation = self.sampling.omitted.clone();
+        let is_undecided = !explored.searched.facts.undecided_runs.is_empty();
+        in_simulation.retain(|omission| match omission {
+            Omission::Recovery { .. } => !is_undecided,
+            omission => !evidence.omitted.contains(omission),
+        });
+        evidence.omitted.extend(in_simulation);
         if explored.completed.is_none()
             && !explored.levels.is_empty()
             && !evidence.omitted.is_empty()
@@ -66,12 +73,15 @@ impl Check<'_> {
 
         let facts = &mut checked.facts;
         facts.properties = self.properties();
+        if facts.undecided_runs.is_empty() {
+            facts.undecided_runs.extend(self.sampling.undecided.take());
+        }
         let mut notes = Vec::new();
         if !facts.omitted.is_empty() {
             notes.extend(facts.properties.iter().map(describe_property));
         }
         notes.extend(
-            self.sampling.omitted.iter().map(|omission| format!("in simulation, {omission}")),
+            self.sampling.cut_off.iter().map(|omission| format!("in simulation, {omission}")),
         );
         if self.scenario.prefix.is_some() {
             notes.push("a scenario with a prefix is not simulated".to_string());

@@ -7,6 +7,7 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, Progress};
+use crate::testing::LimitReached;
 use crate::testing::progress::TestObserver;
 
 pub(super) const OUT_OF_BUDGET: &str = "the search did not end within the budget";
@@ -79,6 +80,11 @@ impl<'a> SimulationTurn<'a> {
 
     pub(super) fn is_over(&self) -> bool {
         self.done.load(Ordering::Relaxed) > self.work
+    }
+
+    /// Whether the time is up after which the whole budget counts as spent.
+    pub(super) fn is_out_of_time(&self) -> bool {
+        matches!(self.observer.limits.reached(), Some(LimitReached::Time(_)))
     }
 }
 

@@ -218,17 +218,17 @@ impl Case {
         }
     }
 
-    /// Returns the states in which faults can stop, and whether any step opens an obligation.
+    /// Returns the states in which faults can stop, and whether any has an open obligation.
     fn starts(&self) -> (Vec<World>, bool) {
         let down = World { budget: self.faults, ..World::default() };
         let mut work = vec![(0..self.nodes()).fold(down, |world, me| self.restarted(&world, me))];
         let (mut reached, mut starts, mut opens) = (BTreeSet::new(), BTreeSet::new(), false);
         while let Some(world) = work.pop() {
-            opens |= world.open != 0;
             let counts = world.mailbox.each_ref().map(Vec::len);
             if !has_few_messages(&counts[..self.nodes()]) || !reached.insert(world.clone()) {
                 continue;
             }
+            opens |= world.open != 0;
             work.extend(self.faulty_successors(&world));
             for key in 0..3 {
                 let start = World { budget: [0; 3], open: world.open & 1 << key, ..world.clone() };

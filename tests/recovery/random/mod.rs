@@ -3,6 +3,8 @@
 //! For more cases, run `THOROUGH=1 PROPTEST_CASES=100000 cargo test --release recovery::random`.
 
 mod brute_force;
+mod features;
+mod laws;
 mod tables;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -104,7 +106,9 @@ fn assert_agrees(
     let text =
         format!("case {number}: expected {expected:?}, found {}\n{case:?}", explored.verdict);
     match (&explored.verdict, expected) {
-        (Verdict::Holds { covered }, Outcome::Within(_) | Outcome::Stable) => {
+        (Verdict::Holds { covered }, Outcome::Within(_) | Outcome::Stable)
+            if !case.cannot_lose() =>
+        {
             let (_, bound) = explored.searched.facts.recovery[0];
             match bound {
                 RecoveryBound::Timeouts { max, .. } => {
@@ -127,6 +131,11 @@ fn assert_agrees(
                 if ends_in_loop(&rendered) { (loops, "loops") } else { (ends, "ends") };
             assert!(is_possible, "{text}");
             result
+        }
+        (Verdict::Inconclusive { .. }, _)
+            if case.cannot_lose() && !matches!(expected, Outcome::Never { .. }) =>
+        {
+            "no loss"
         }
         (Verdict::Inconclusive { .. }, Outcome::Unknown) => "unknown",
         (Verdict::Holds { .. } | Verdict::Inconclusive { .. }, Outcome::StableIfFair) => "either",

@@ -14,7 +14,7 @@ pub const CANCELLED_BY_CRASH: u8 = 1;
 pub const CANCELLED_BY_RESTART: u8 = 2;
 
 /// A ring of two or three nodes, each with three states and a timer.
-#[data]
+#[data(Saved)]
 pub struct Tables {
     /// The rules by node, state and trigger.
     pub rules: Vec<[[Rule; 3]; 3]>,
@@ -25,7 +25,7 @@ pub struct Tables {
 }
 
 /// A node's next state, its message to the next node, the change to its timer, and its event.
-#[data(Copy)]
+#[data(Saved, Copy)]
 pub struct Rule {
     pub state: u8,
     pub sends: Option<u8>,
@@ -33,7 +33,7 @@ pub struct Rule {
     pub emits: Option<Event>,
 }
 
-#[data(Copy)]
+#[data(Saved, Copy)]
 pub enum Event {
     Open(u8),
     Close(u8),
@@ -120,16 +120,35 @@ pub fn has_few_messages(counts: &[usize]) -> bool {
     }
 }
 
+/// A xorshift generator.
+pub struct Random(u64);
+
+impl Random {
+    pub fn new(seed: u64) -> Random {
+        Random(0x9e37_79b9_7f4a_7c15_u64.wrapping_mul(seed + 1))
+    }
+
+    pub fn below(&mut self, bound: usize) -> usize {
+        self.0 ^= self.0 << 13;
+        self.0 ^= self.0 >> 7;
+        self.0 ^= self.0 << 17;
+        (self.0 >> 32) as usize % bound
+    }
+
+    pub fn one_in(&mut self, count: usize) -> bool {
+        self.below(count) == 0
+    }
+
+    pub fn pick<T: Copy>(&mut self, values: &[T]) -> T {
+        values[self.below(values.len())]
+    }
+}
+
 impl Case {
     /// Returns the random case with this number.
     pub fn new(property: Property, number: u32) -> Case {
-        let mut seed = 0x9e37_79b9_7f4a_7c15_u64.wrapping_mul(u64::from(number) + 1);
-        let mut sample = |bound: usize| {
-            seed ^= seed << 13;
-            seed ^= seed >> 7;
-            seed ^= seed << 17;
-            (seed >> 32) as usize % bound
-        };
+        let mut random = Random::new(number.into());
+        let mut sample = |bound: usize| random.below(bound);
         let nodes = [2, 2, 2, 3][sample(4)];
         // Timers that are mostly set again give the endless runs in which delays matter.
         let timer_choices = [3, 8][sample(2)];
@@ -177,6 +196,11 @@ impl Case {
             overtaken: sample(4) as u8,
             despite_loss: sample(4) == 0,
         }
+    }
+
+    /// Whether it asks for a loss that its links rule out.
+    pub fn cannot_lose(&self) -> bool {
+        self.despite_loss && self.fifo && self.faults[2] == 0
     }
 
     pub fn scenario(&self) -> Scenario<Tables> {

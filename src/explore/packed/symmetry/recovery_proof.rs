@@ -14,7 +14,8 @@ use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
 use crate::protocol::NodeId;
 use crate::recovery::Recovery;
-use crate::recovery::interned::{InternedParts, RecoveryAction, RecoveryOutcome};
+use crate::recovery::calls::RecoveryOutcome;
+use crate::recovery::interned::{InternedParts, RecoveryAction};
 use crate::recovery::terms::PartId;
 
 const ASYMMETRIC_RESPONSES: &str = "nodes close different obligations after faults stop";
@@ -268,15 +269,10 @@ impl RecoveryImages<'_, '_> {
                 return Err("only one node ignores a message after faults stop".to_string());
             }
         }
-        match &self.parts.terms.refuted {
-            None if self.parts.terms.merged_wrongly() => {
-                Err("only one node increments the term 0".to_string())
-            }
-            Some(reason) => Err(format!(
-                "the protocol does more with terms than compare and increment them: {reason}"
-            )),
-            None => Ok(()),
+        if self.parts.terms.merged_wrongly() {
+            return Err("only one node depends on the absolute values of terms".to_string());
         }
+        Ok(())
     }
 
     /// Calls a handler under every renaming, and learns the images of its results.

@@ -1,0 +1,265 @@
+//! The searches that a verdict needs.
+//!
+//! The first one counts overtakes and merges states with higher terms, which keeps it small. Either
+//! can hide a run, so a pass that has used one of them is confirmed without it. All searches share
+//! their handler calls, so the proofs of symmetry and of obsolete messages cover them all.
+
+use crate::protocol::Protocol;
+use crate::recovery::acyclic::longest_recovery;
+use crate::recovery::graph::CutOff;
+use crate::recovery::interned::InFlightFate;
+use crate::recovery::lasso::{Analysis, Lasso};
+use crate::recovery::timing::TimerModel;
+use crate::recovery::{
+    FIRST_ANALYSIS, Origin, OriginVisitor, Origins, Recovery, RecoveryLimit, RecoveryResult,
+    RecoverySize,
+};
+use crate::words::pluralize;
+
+/// The last case that was searched and its analysis, or why the search ended without an answer.
+type Searched = Result<(InFlightFate, Analysis), String>;
+
+/// How many states each shortcut may have for each state from which it starts.
+const ORDERED_FACTOR: usize = 32;
+const EXACT_FACTOR: usize = 512;
+/// The number of states that a shortcut may always have.
+const MIN_SHORTCUT: usize = 1_024;
+
+impl Recovery<'_> {
+    /// Decides whether the system recovers from all origins, which stand for `main_states` states.
+    pub(crate) fn check(
+        &mut self,
+        main_states: usize,
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> RecoveryResult {
+        self.try_check(main_states, origins, limit).unwrap_or_else(RecoveryResult::Unknown)
+    }
+
+    fn try_check(
+        &mut self,
+        main_states: usize,
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Result<RecoveryResult, String> {
+        self.graph.parts.origins.are_exhaustive = true;
+        // Tests that force batches compare the graph with the fast path.
+        let is_forced = self.graph.batching.is_some_and(|batching| batching.is_forced);
+        if !is_forced && !self.graph.parts.rules.is_stability() {
+            let mut tables = self.graph.empty_like();
+            tables.parts.obsolete.are_flushed = self.graph.parts.obsolete.are_flushed;
+            tables.parts.origins.are_exhaustive = true;
+            if let Some(timeouts) =
+                longest_recovery(&mut tables, self.cases(), main_states, origins, limit)?
+            {
+                self.graph = tables;
+                let failure = self.failure_with_delays(self.cases(), origins, limit)?;
+                return Ok(failure.map_or(RecoveryResult::Within(timeouts), |(_, analysis)| {
+                    self.result(&analysis)
+                }));
+            }
+        }
+        let (_, analysis) = self.search(self.cases(), origins, limit)?;
+        Ok(self.result(&analysis))
+    }
+
+    fn result(&mut self, analysis: &Analysis) -> RecoveryResult {
+        match (&analysis.lasso, self.undecided.take(), self.obstacle(analysis)) {
+            (Some(lasso), ..) => RecoveryResult::Fails(lasso.start),
+            (None, Some((lasso, reason)), _) => {
+                RecoveryResult::Undecided { origin: lasso.start, reason }
+            }
+            (None, None, Some((reason, _))) => RecoveryResult::Unknown(reason),
+            (None, None, None) => RecoveryResult::Within(analysis.summary.timeouts()),
+        }
+    }
+
+    /// Whether the search that has just ended shows that every run recovers.
+    pub(super) fn passes(&self, analysis: &Analysis) -> bool {
+        analysis.lasso.is_none() && analysis.undecided.is_none() && self.graph.cut_off.is_none()
+    }
+
+    /// Returns what prevents a proof although no run fails, and the state in which it does.
+    fn obstacle(&self, analysis: &Analysis) -> Option<(String, u32)> {
+        if let Some((reason, world)) = analysis.undecided {
+            return Some((reason.to_string(), world));
+        }
+        let (limit, world) = self.graph.cut_off?;
+        let rules = self.graph.parts.rules;
+        let (max, factor) = match limit {
+            CutOff::Timeouts => (pluralize(self.graph.config.timeouts, "timeout"), ""),
+            CutOff::Steps => (pluralize(self.graph.config.steps(), "step"), "100 times "),
+        };
+        let fails =
+            if rules.is_stability() { "still reaches new states" } else { "has not recovered" };
+        Some((format!("a run {fails} after {max} ({factor}RecoveryConfig::timeouts)"), world))
+    }
+
+    /// Searches until a run fails. Unless the result is a pass, the graph is left as it was analysed.
+    pub(super) fn search(
+        &mut self,
+        cases: &[InFlightFate],
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Searched {
+        let first =
+            self.search_with(TimerModel::first(self.graph.parts.rules), cases, origins, limit)?;
+        if !self.passes(&first.1) {
+            return Ok(first);
+        }
+        Ok(self.failure_with_delays(cases, origins, limit)?.unwrap_or(first))
+    }
+
+    /// After a pass with overtake counts, returns the search with exact delays unless that passes too.
+    fn failure_with_delays(
+        &mut self,
+        cases: &[InFlightFate],
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Result<Option<(InFlightFate, Analysis)>, String> {
+        self.has_longer_runs = self.graph.forced.len() > 0;
+        if !self.has_longer_runs || self.recovers_where_forced(limit)? {
+            return Ok(None);
+        }
+        let exact = self.search_with(TimerModel::Exact, cases, origins, limit)?;
+        Ok((!self.passes(&exact.1)).then_some(exact))
+    }
+
+    /// Tries two shortcuts to a pass with exact delays. A run that the counts have ruled out passes
+    /// through a state in which they mattered, so it is enough to recover from those.
+    fn recovers_where_forced(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<bool, String> {
+        let graph = &mut self.graph;
+        let empty = graph.forced.empty_like();
+        let forced = std::mem::replace(&mut graph.forced, empty);
+        let origins = &|visit: &mut OriginVisitor<'_>| {
+            (0..forced.len()).try_for_each(|index| {
+                visit((index, 0), Origin::Interned(&forced.key(index as u32)))
+            })
+        };
+        // Weak fairness is often enough, and its cost does not depend on the ratios of delays.
+        graph.restart(TimerModel::Ordered);
+        graph.parts.terms.keeps_actual = true;
+        graph.set_origins(origins, InFlightFate::Delivered, limit)?;
+        graph.expand(MIN_SHORTCUT + ORDERED_FACTOR * forced.len(), limit)?;
+        let analysis =
+            (graph.is_complete() && graph.cut_off.is_none()).then(|| Analysis::new(graph));
+        if analysis.is_some_and(|analysis| self.passes(&analysis)) {
+            return Ok(true);
+        }
+        self.graph.restart(TimerModel::Exact);
+        let (cases, max) = (&[InFlightFate::Delivered], EXACT_FACTOR * forced.len());
+        Ok(longest_recovery(&mut self.graph, cases, max, origins, limit)?.is_some())
+    }
+
+    /// Whether a small search shows that only overtake counts let a run from `origin` fail.
+    pub(super) fn passes_without_drift(&mut self, origin: Origin<'_>) -> bool {
+        let parts = &self.graph.parts;
+        if parts.rules.is_stability() || parts.scenario.protocol.as_transitions().is_some() {
+            return false;
+        }
+        // The limits of the search depend on the delays that are known.
+        self.sample(self.cases(), origin);
+        let limit = &mut |size: RecoverySize| (size.states > FIRST_ANALYSIS).then(String::new);
+        let exact = self.search_with(
+            TimerModel::Exact,
+            self.cases(),
+            &|visit| visit((0, 0), origin),
+            limit,
+        );
+        exact.is_ok_and(|(_, analysis)| self.passes(&analysis)) && self.flushed_soundly()
+    }
+
+    /// Searches with one model of timers. If terms grow forever in a stable system, the actual ones
+    /// are followed only up to the limit on timeouts.
+    fn search_with(
+        &mut self,
+        model: TimerModel,
+        cases: &[InFlightFate],
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Searched {
+        self.graph.restart(model);
+        let merged = self.search_cases(cases, origins, limit)?;
+        if !self.passes(&merged.1) || !self.graph.is_merged.contains(&true) {
+            return Ok(merged);
+        }
+        let empty = self.graph.worlds.empty_like();
+        let normal_forms = std::mem::replace(&mut self.graph.worlds, empty);
+        self.graph.clear();
+        self.graph.parts.terms.keeps_actual = true;
+        let actual = self.search_cases(cases, origins, limit)?;
+        let Analysis { lasso, undecided, .. } = &actual.1;
+        let is_only_cut_off =
+            lasso.is_none() && undecided.is_none() && self.graph.cut_off.is_some();
+        if !is_only_cut_off
+            || !self.graph.parts.rules.is_stability()
+            || !self.graph.is_represented_by(&normal_forms)
+        {
+            return Ok(actual);
+        }
+        self.graph.clear();
+        self.graph.parts.terms.keeps_actual = false;
+        (self.undecided, self.shifts_terms) = (None, true);
+        Ok(merged)
+    }
+
+    /// Searches the cases in order until a run fails. Returns the last case and its analysis.
+    fn search_cases(
+        &mut self,
+        cases: &[InFlightFate],
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Searched {
+        let mut next = 0;
+        self.undecided = None;
+        loop {
+            let analysis = self.search_case(cases[next], origins, limit)?;
+            if self.graph.parts.terms.take_invalidated() {
+                self.graph.clear();
+                self.undecided = None;
+                next = 0;
+                continue;
+            }
+            if analysis.lasso.is_none()
+                && self.undecided.is_none()
+                && let Some((reason, world)) = self.obstacle(&analysis)
+            {
+                self.undecided = Lasso::through(&self.graph, world).map(|lasso| (lasso, reason));
+            }
+            if analysis.lasso.is_some() || next + 1 == cases.len() {
+                return Ok((cases[next], analysis));
+            }
+            next += 1;
+        }
+    }
+
+    fn search_case(
+        &mut self,
+        fate: InFlightFate,
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Result<Analysis, String> {
+        let graph = &mut self.graph;
+        graph.set_origins(origins, fate, limit)?;
+        loop {
+            graph.expand(graph.expanded.max(FIRST_ANALYSIS), limit)?;
+            let analysis = Analysis::new(graph);
+            if let Some(lasso) = &analysis.lasso
+                && !graph.parts.terms.merged_wrongly()
+            {
+                graph.check_higher_terms(&lasso.merged_keys(graph));
+            }
+            if graph.parts.rules.is_stability()
+                && analysis.lasso.is_none()
+                && graph.is_complete()
+                && graph.is_lost_with_higher_terms()
+            {
+                graph.parts.terms.invariant_differs();
+            }
+            if analysis.lasso.is_some() || graph.is_complete() || graph.parts.terms.merged_wrongly()
+            {
+                return Ok(analysis);
+            }
+        }
+    }
+}

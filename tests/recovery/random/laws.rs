@@ -1,0 +1,275 @@
+//! Laws that relate the verdicts of two checks, and so need no oracle. docs/verdicts.md states them
+//! with their exceptions.
+//!
+//! For other cases, run `FIRST_CASE=1000 PROPTEST_CASES=5000 cargo test laws -- --nocapture`. A single
+//! case is printed.
+
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use splitbrain::counterexample::Counterexample;
+use splitbrain::engine::Replay;
+use splitbrain::explore::{ExploreOptions, Limits};
+use splitbrain::report::Note;
+use splitbrain::simulate::Sampler;
+use splitbrain::testing::{CheckOptions, Checked, Recheck, SimulationOptions, assert_fixed_with};
+use splitbrain::{Links, Verdict};
+
+use super::features::{Jitter, PROPERTY, Ring, System, VIEWS};
+use super::tables::{Property, Random};
+use crate::support::run_search;
+
+/// The most states of a search that tunes a case, and of one that checks a law.
+const TUNING_STATES: usize = 2_000;
+const MAX_STATES: usize = 20_000;
+
+#[test]
+fn irrelevant_changes_keep_the_verdict() {
+    with_each_pair(|pair, random, laws| {
+        for (system, before) in pair.both() {
+            let mut keeps = |name, change: &dyn Fn(&mut System)| {
+                laws.keeps_verdict(name, before, &explore(&system.changed(change)));
+            };
+            // The exception: a run that needs timers to drift from their delays is tried only within
+            // `overtaken` timeouts, and those of the extra node count too.
+            if !before.facts().notes.contains(&Note::DriftingTimers(PROPERTY)) {
+                let period = random.pick(&[50, 100, 300, 2_000]);
+                keeps("a node that only ticks", &|system| system.ring.ticker = Some(period));
+            }
+            let limit = random.pick(&[2, u32::MAX]);
+            keeps("a counter", &|system| system.ring.counter_limit = limit);
+            keeps("a true invariant", &|system| system.has_true_invariant = true);
+            if system.prefix.is_empty() {
+                keeps("renamed nodes", &|system| system.ring.first = 1);
+                keeps("the subject of requests", &|system| system.request_subject = 1);
+            }
+        }
+    });
+}
+
+#[test]
+fn hints_keep_the_verdict() {
+    with_each_pair(|pair, random, laws| {
+        for (system, before) in pair.both() {
+            let terms = system.changed(|system| system.ring.declares_terms = true);
+            laws.keeps_verdict("declared terms", before, &explore(&terms));
+            let ignores = system.changed(|system| system.ring.declares_obsolete = true);
+            laws.keeps_verdict("ignores", before, &explore(&ignores));
+            let all = terms.changed(|system| system.ring.declares_obsolete = true);
+            let scenario = random.pick(&[system, &all]).scenario();
+            for (name, options) in [
+                ("symmetry", ExploreOptions::from(Limits { by_name: Some(0), ..limits() })),
+                ("reductions", ExploreOptions::from(limits()).reduce(true)),
+                ("the reference search", ExploreOptions::from(limits()).reference()),
+                ("threads", Limits { threads: 2, force_parallel: true, ..limits() }.into()),
+            ] {
+                laws.keeps_verdict(name, before, &scenario.explore_using(&options));
+            }
+        }
+    });
+}
+
+#[test]
+fn wider_bounds_keep_a_violation() {
+    with_each_pair(|Pair { buggy, violated, .. }, _, laws| {
+        let mut keeps = |name, change: fn(&mut System)| {
+            laws.keeps_verdict(name, violated, &explore(&buggy.changed(change)));
+        };
+        keeps("more timeouts", |system| system.timeouts += 1);
+        keeps("despite_loss", |system| system.despite_loss = true);
+        if buggy.links != Links::Set {
+            keeps("more drops", |system| system.faults.drops += 1);
+        }
+        // The exceptions: when faults stop, set links deliver all of their messages again or lose all.
+        // A state constraint can hide the cases in between, and the two assumptions forbid the loss.
+        let is_exempt = buggy.has_constraint || buggy.lost_only_when_down || buggy.timers_wait;
+        if buggy.links == Links::Unordered && buggy.prefix.is_empty() && !is_exempt {
+            keeps("set links", |system| {
+                (system.links, system.faults.drops, system.faults.duplicates) = (Links::Set, 0, 0);
+            });
+        }
+    });
+}
+
+#[test]
+fn a_combined_check_is_no_more_hopeful_than_its_parts() {
+    const RUNS: u64 = 3;
+    with_each_pair(|pair, random, laws| {
+        // The counter keeps a run that fails beyond the bounds from looping.
+        let limit = random.pick(&[0, u32::MAX, u32::MAX]);
+        let scenario = pair.correct.changed(|system| system.ring.counter_limit = limit).scenario();
+        if !pair.correct.prefix.is_empty() {
+            return;
+        }
+        let runs = SimulationOptions::new(RUNS, 1).shrink_tries(0);
+        if !matches!(scenario.simulate_using(&runs).verdict, Verdict::Inconclusive { .. }) {
+            return laws.record("the simulation is decided", true, &"");
+        }
+        let checked = scenario.check_using(&CheckOptions::new().budget(0.2).threads(1));
+        // A run that the budget of the check has ended does not count.
+        let is_hopeful = checked.verdict.holds() && checked.covered.runs >= RUNS;
+        laws.record("check", !is_hopeful, &checked.verdict);
+        if let Some((_, file)) = pair.buggy.scenario().simulate_using(&runs).counterexample {
+            let folder = tempfile::tempdir().unwrap();
+            file.save(&folder.path().join("bug.json")).unwrap();
+            let recheck = Recheck::QUICK.runs(RUNS);
+            let assert = || assert_fixed_with(folder.path(), &[scenario], recheck);
+            laws.record(
+                "assert_fixed",
+                catch_unwind(AssertUnwindSafe(assert)).is_err(),
+                &"it passes",
+            );
+        }
+    });
+}
+
+/// `accusations` tests the second half of this law for simulations. They exceed the bounds within
+/// which a random protocol is known to be correct.
+#[test]
+fn counterexamples_reproduce_and_accuse_only_the_bug() {
+    with_each_pair(|pair, random, laws| {
+        let file = pair.violated.assert_violates(PROPERTY);
+        // The exception: shrinking shortens a prefix, without which the protocol need not be correct.
+        if file.steps.starts_with(&pair.correct.prefix) {
+            let replay = file.replay(&pair.correct.scenario());
+            laws.record(
+                "a search accuses only the bug",
+                replay == Replay::RanToEnd,
+                &format_args!("{replay:?} after {:?}", file.steps),
+            );
+        }
+        laws.reproduces("a search reproduces", &pair.violated);
+        let jitter =
+            pair.buggy.ring.jitter.map(|_| random.pick(&[Jitter::Chosen, Jitter::Sampled]));
+        let scenario = pair.buggy.changed(|system| {
+            system.ring.jitter = jitter;
+            system.ring.declares_terms = true;
+            system.prefix.clear();
+        });
+        let scenario = scenario.scenario();
+        let kinds = scenario.simulated_faults();
+        let tail = (kinds.pauses || kinds.slow).then_some(Sampler::Tail);
+        for sampler in [Sampler::Timed, Sampler::Paced].into_iter().chain(tail) {
+            let options = SimulationOptions::new(3, 1).sampler(sampler).shrink_tries(300);
+            laws.reproduces("a simulation reproduces", &scenario.simulate_using(&options));
+        }
+    });
+}
+
+fn limits() -> Limits {
+    Limits { states: Some(MAX_STATES), ..Limits::default() }
+}
+
+fn explore(system: &System) -> Checked<Ring> {
+    system.scenario().explore_using(&limits().into())
+}
+
+/// Two systems that differ in one good view: one only just holds, and the other only just fails.
+struct Pair {
+    correct: System,
+    holds: Checked<Ring>,
+    buggy: System,
+    violated: Checked<Ring>,
+}
+
+impl Pair {
+    /// Removes good views in a random order, as long as the property holds.
+    fn new(number: u32, random: &mut Random) -> Option<Pair> {
+        let limits = Limits { states: Some(TUNING_STATES), ..Limits::default() };
+        let verdict = |system: &System| run_search(&system.scenario(), &limits).verdict;
+        let mut correct = System::new(number, random);
+        verdict(&correct).holds().then_some(())?;
+        let roles = correct.ring.roles();
+        let count = if correct.property == Property::Responds {
+            9 * roles
+        } else {
+            VIEWS >> (6 - 2 * roles)
+        };
+        let mut views = Vec::from_iter(0..count);
+        let mut needed = Vec::new();
+        while !views.is_empty() {
+            let view = views.swap_remove(random.below(views.len()));
+            let weaker = correct.changed(|system| system.ring.good &= !(1 << view));
+            match verdict(&weaker) {
+                Verdict::Holds { .. } => correct = weaker,
+                Verdict::Violated { .. } => needed.push(view),
+                Verdict::Inconclusive { .. } | Verdict::Vacuous { .. } => {}
+            }
+        }
+        let view = needed.pop()?;
+        let buggy = correct.changed(|system| system.ring.good &= !(1 << view));
+        let (holds, violated) = (explore(&correct), explore(&buggy));
+        assert!(!violated.verdict.holds(), "case {number} holds with fewer good views");
+        violated.counterexample.is_some().then_some(Pair { correct, holds, buggy, violated })
+    }
+
+    fn both(&self) -> [(&System, &Checked<Ring>); 2] {
+        [(&self.correct, &self.holds), (&self.buggy, &self.violated)]
+    }
+}
+
+/// The results of one test.
+#[derive(Default)]
+struct Laws {
+    case: u32,
+    checks: BTreeMap<&'static str, usize>,
+    /// The comparisons in which the second verdict is inconclusive or vacuous.
+    undecided: usize,
+    failures: Vec<String>,
+}
+
+impl Laws {
+    fn record(&mut self, law: &'static str, holds: bool, details: &dyn std::fmt::Display) {
+        *self.checks.entry(law).or_default() += 1;
+        self.failures.extend((!holds).then(|| format!("case {}, {law}: {details}", self.case)));
+    }
+
+    fn keeps_verdict(
+        &mut self,
+        change: &'static str,
+        before: &Checked<Ring>,
+        after: &Checked<Ring>,
+    ) {
+        let (before, after) = (&before.verdict, &after.verdict);
+        let is_decided = matches!(after, Verdict::Holds { .. } | Verdict::Violated { .. });
+        self.undecided += usize::from(!is_decided);
+        let details = format_args!("{before}\n  became {after}");
+        self.record(change, !is_decided || before.holds() == after.holds(), &details);
+    }
+
+    fn reproduces(&mut self, law: &'static str, checked: &Checked<Ring>) {
+        let Verdict::Violated { reason, .. } = &checked.verdict else { return };
+        let Some((scenario, file)) = &checked.counterexample else {
+            return self.record(law, false, &format_args!("no counterexample for {reason}"));
+        };
+        let file = Counterexample::<Ring>::parse(&file.to_json(), "a file").unwrap();
+        let replay = file.replay(scenario);
+        let is_same = matches!(&replay, Replay::Breaks { steps, violation } if file.is_as_recorded(*steps, violation));
+        self.record(law, is_same, &format_args!("{}\n  became {replay:?}", file.reason));
+    }
+}
+
+fn with_each_pair(check: impl Fn(&Pair, &mut Random, &mut Laws)) {
+    let first = std::env::var("FIRST_CASE").map_or(0, |first| first.parse().expect("a number"));
+    let count = crate::cases(match (crate::deep(), crate::thorough()) {
+        (true, _) => 2_000,
+        (false, true) => 50,
+        (false, false) => 12,
+    });
+    let mut laws = Laws::default();
+    for case in first..first + count {
+        laws.case = case;
+        // The tables use the seeds below 2^32.
+        let random = &mut Random::new(u64::from(case) + (1 << 32));
+        if let Some(pair) = Pair::new(case, random) {
+            check(&pair, random, &mut laws);
+            if count == 1 {
+                println!("{:?}\nis correct with {:#b}", pair.buggy, pair.correct.ring.good);
+            }
+        }
+    }
+    let Laws { checks, undecided, failures, .. } = laws;
+    println!("{checks:?}; {undecided} undecided");
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    assert!(4 * undecided < checks.values().sum(), "the laws hold only because checks give up");
+}
