@@ -24,6 +24,12 @@ pub struct RuntimeProfile {
     /// Set if the nodes may have long timeouts. Faults then grow with the fault phase up to this
     /// length, a failover run follows some `paced_runs`, and long faults leave more time to recover.
     pub longest_fault: Option<Span>,
+    /// Whether half of a campaign's failover runs count as odd. Otherwise none does, as in the runs
+    /// that earlier releases have saved.
+    pub alternates_failovers: bool,
+    /// Enters the fingerprint of each run with `servers`. A campaign then cannot continue on another
+    /// version of the runtime, even if the few runs that it repeats are the same on both.
+    pub fingerprint_salt: u64,
     /// Set if the nodes depend on the times of steps and are slow to start.
     pub timed_shrinking: Option<TimedShrinking>,
 }
@@ -57,6 +63,8 @@ impl RuntimeProfile {
             paced_runs: None,
             dense_period: 2,
             longest_fault: None,
+            alternates_failovers: false,
+            fingerprint_salt: 0,
             timed_shrinking: None,
         }
     }

@@ -123,3 +123,13 @@ fn an_announced_failure_can_be_repeated_after_a_kill() {
     let command = line.as_ref().and_then(|line| line.split('`').nth(1)?.split_once(' ')).unwrap().1;
     project.expect(exit::VIOLATED, &format!("{command} --no-shrink"));
 }
+
+#[test]
+fn half_of_the_failover_runs_go_straight_to_the_final_check() {
+    let project = project("longest_fault = '3s'\n[final]\ncommand = 'true'", &[]);
+    let shortened = [0, 2, 4, 6].map(|timed| {
+        let report = project.printed(&format!("{RUN} --first-run {timed}.6 --json"));
+        serde_json::from_str::<Value>(&report).unwrap()["programs"]["shortened_runs"].take()
+    });
+    assert_eq!(shortened, [0, 1, 1, 0]);
+}

@@ -2,6 +2,7 @@
 
 use clap::ValueEnum;
 use splitbrain::{NodeId, Span, data};
+use splitbrain_process::KernelVersion;
 
 use crate::consistency;
 use crate::message::{Address, Message};
@@ -79,21 +80,16 @@ pub(crate) struct ScheduledRequest {
     pub request: Request,
 }
 
-/// The version of the simulated kernel, on which the outcome of a case depends.
-#[data(Copy, Saved, Default)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum KernelModel {
-    /// The version of files that name none.
-    #[default]
-    V2,
-    V3,
+/// Returns the kernel of files that name none.
+fn first_kernel() -> KernelVersion {
+    KernelVersion::V2
 }
 
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Case {
-    #[serde(default)]
-    pub kernel: KernelModel,
+    #[serde(default = "first_kernel")]
+    pub kernel: KernelVersion,
     pub workload: Workload,
     pub consistency_models: Vec<String>,
     /// The fraction of operations that must succeed, in millionths.
@@ -118,6 +114,15 @@ pub(crate) struct Case {
 }
 
 impl Case {
+    /// Returns the cases that a saved one may stand for, the latest first. One release ran on V4,
+    /// but wrote `v3` like the one before it.
+    pub fn candidates(self) -> Vec<Case> {
+        match self.kernel {
+            KernelVersion::V3 => vec![Case { kernel: KernelVersion::V4, ..self.clone() }, self],
+            _ => vec![self],
+        }
+    }
+
     /// Returns when requests and faults stop.
     pub fn end(&self) -> Span {
         self.start + self.duration
@@ -185,6 +190,7 @@ impl Case {
     /// Checks a case that flags or a file describe.
     pub fn validate(&self) -> Result<(), String> {
         let require = |holds: bool, error: &str| holds.then_some(()).ok_or(error.to_string());
+        require(self.kernel >= first_kernel(), "its kernel cannot run executables")?;
         let nodes = self.nodes.len();
         require((1..=MAX_NODES).contains(&nodes), &format!("a test has 1 to {MAX_NODES} nodes"))?;
         for (index, name) in self.nodes.iter().enumerate() {

@@ -112,11 +112,21 @@ pub fn replay(
     node: &NodeOptions,
     observer: &mut dyn Observer,
 ) -> Result<Report, Error> {
-    let case = store::load(file)?;
-    let mut campaign = Campaign::new(node.runner()?, &case, observer);
-    campaign.run(case, 1);
-    campaign.require_coverage(&[]);
-    let mut report = campaign.finish(0, Default::default());
+    let mut reports = Vec::new();
+    for case in store::load(file)?.candidates() {
+        let mut campaign = Campaign::new(node.runner()?, &case, observer);
+        campaign.run(case, 1);
+        campaign.require_coverage(&[]);
+        reports.push(campaign.finish(0, Default::default()));
+    }
+    // A file does not record its failure, so any violation counts, and a pass needs every kernel.
+    reports.sort_by_key(|report| (report.counterexample.is_none(), report.result.holds()));
+    let mut report = reports.remove(0);
+    for Report { result, .. } in reports.iter().filter(|other| other.result != report.result) {
+        report.notes.push(format!(
+            "the file may belong to either of two versions of the kernel; on the other: {result}"
+        ));
+    }
     if report.result.holds() {
         report
             .notes
@@ -132,5 +142,10 @@ pub fn replay(
 pub fn play(file: &Path, node: &NodeOptions) -> Result<Play, Error> {
     let case = store::load(file)?;
     let runner = node.runner()?;
-    Interrupt::default().run(|| runner.play(&runner.run(case))).map_err(Error::Abandoned)
+    let execute = |case| Interrupt::default().run(|| runner.run(case));
+    let runs = case.candidates().into_iter().map(execute);
+    let run = runs.min_by_key(|run| !run.as_ref().is_ok_and(|run| run.journal.failure.is_some()));
+    run.expect("a case has a candidate")
+        .and_then(|run| Interrupt::default().run(|| runner.play(&run)))
+        .map_err(Error::Abandoned)
 }

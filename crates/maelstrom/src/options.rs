@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, FromArgMatches, ValueEnum, value_parser};
 use splitbrain::{Span, counterexample, shell};
+use splitbrain_process::KernelVersion;
 use splitbrain_process::executable::{Command, ResolveError};
 
-use crate::case::{Case, KernelModel, MAX_CLIENTS, MAX_DURATION, MILLION, Workload};
+use crate::case::{Case, MAX_CLIENTS, MAX_DURATION, MILLION, Workload};
 use crate::generator::Generator;
 use crate::nemesis::{self, Distribution, FaultKind, Nemesis, Network, ScheduledFault};
 use crate::protocol::REQUEST_TIMEOUT;
@@ -369,7 +370,7 @@ impl Options {
         let nodes = self.node_names()?;
         let models = self.consistency_models.iter().map(|model| model.trim().to_string());
         let mut case = Case {
-            kernel: KernelModel::V3,
+            kernel: KernelVersion::LATEST,
             workload: self.workload,
             consistency_models: models.collect(),
             availability: self.availability,

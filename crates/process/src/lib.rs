@@ -117,6 +117,8 @@ pub use program::{Host, Output, Program};
 pub use protocol::Process;
 pub use settings::FileSystem;
 pub use timer::Timer;
+#[doc(hidden)]
+pub use versions::Model as KernelVersion;
 
 /// Whether nodes can run on this target: Linux on x86-64, dynamically linked with glibc.
 pub const IS_SUPPORTED: bool = cfg!(supported);

@@ -315,6 +315,8 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
     fn profile(&self) -> RuntimeProfile {
         let mut profile = RuntimeProfile::of(self);
         profile.longest_fault = self.settings.longest_fault;
+        profile.alternates_failovers = self.settings.model.alternates_failovers();
+        profile.fingerprint_salt = self.settings.model.fingerprint_salt();
         P::tune(&mut profile);
         profile
     }

@@ -76,7 +76,7 @@ impl Settings {
     pub fn new(hosts: Vec<String>) -> Settings {
         Settings {
             hosts,
-            model: Model::V4,
+            model: Model::LATEST,
             sector_size: 512,
             lost_sectors: 1,
             crash_points: 8,

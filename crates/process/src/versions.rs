@@ -6,7 +6,8 @@ use splitbrain::data;
 /// The version of the kernel model. It gives the choices in a saved trace their meaning.
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Model {
+#[non_exhaustive]
+pub enum Model {
     /// The version of files that name none. Writes survive in order and are torn at any byte, a
     /// crash never cuts a step, and a spinning thread never yields.
     V1,
@@ -16,7 +17,20 @@ pub(crate) enum Model {
     /// Healthchecks run on another host and only in setup, the file for events is no terminal, a
     /// closed UDP port is silent, and restarts have no backoff.
     V3,
+    /// Traces misread HTTP/2 after a `PUSH_PROMISE`.
     V4,
+    /// The latest version.
+    V5,
+}
+
+impl Model {
+    /// The version of new runs.
+    pub const LATEST: Model = Model::V5;
+
+    /// Returns what distinguishes the campaigns of this version from those of others.
+    pub fn fingerprint_salt(self) -> u64 {
+        if self >= Model::V5 { self as u64 } else { 0 }
+    }
 }
 
 /// Disks.
@@ -190,6 +204,11 @@ impl Model {
         self >= Model::V4
     }
 
+    /// Returns whether the descriptions in packets take the headers of a `PUSH_PROMISE` into account.
+    pub fn decodes_push_promises(self) -> bool {
+        self >= Model::V5
+    }
+
     /// Returns whether the segments that real TCP lacks neither reset nor stall a connection.
     pub fn hides_internal_segments(self) -> bool {
         self >= Model::V4
@@ -340,6 +359,11 @@ impl Model {
     /// Returns whether a simulation has failover runs, and more time to recover after long faults.
     pub fn has_long_faults(self) -> bool {
         self >= Model::V4
+    }
+
+    /// Returns whether half of a campaign's failover runs go straight to the final check.
+    pub fn alternates_failovers(self) -> bool {
+        self >= Model::V5
     }
 
     /// Returns whether setup waits for jobs to complete.

@@ -13,6 +13,7 @@ use crate::simulate::plan::failover::Failover;
 use crate::simulate::plan::nemesis::Nemesis;
 use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::run::Run;
+use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::Cluster;
 
 /// Clients start with new random seeds after this many timed runs.
@@ -26,6 +27,8 @@ pub(super) struct Programs<'a> {
     holds: Vec<Hold>,
     /// The number of holds that have delayed data.
     held: u64,
+    /// The `fingerprint_salt` of the profile.
+    salt: u64,
     /// Whether a failover run has run out of steps before its first outage was over.
     is_cut_off: bool,
     /// Whether the run may end as soon as operations succeed after its faults.
@@ -47,26 +50,40 @@ struct Hold {
 }
 
 impl Programs<'_> {
-    pub(super) fn new(cluster: &mut dyn Cluster, nodes: usize, (seed, run): (u64, u64)) -> Self {
+    /// Returns `None` unless the nodes take part in pacing.
+    pub(super) fn new(
+        scenario: &AnyScenario,
+        cluster: &mut dyn Cluster,
+        (seed, run): (u64, u64),
+    ) -> Option<Self> {
+        let profile = scenario.profile();
+        profile.servers.as_ref()?;
         let run = RunId::of(run);
         let starts = |period| stream(seed, period, Purpose::Starts).next_u32();
         *cluster.pacing() = Pacing {
-            stalls: vec![None; nodes],
+            stalls: vec![None; scenario.nodes],
             server_starts: starts(0),
             client_starts: starts(run.timed() / RUNS_PER_CLIENT_START),
             ..Pacing::default()
         };
         let index = if let RunId::Paced(_, index) = run { index } else { 0 };
-        let is_odd = (run.timed() ^ index) % 2 == 1;
-        Programs {
+        let is_odd = if profile.alternates_failovers && profile.paced_runs == Some(index) {
+            // Failover runs follow only even runs, and their first outages rotate. Unlike the last
+            // bit, the parity of all bits has no period that could match either.
+            run.timed().count_ones() % 2 == 1
+        } else {
+            (run.timed() ^ index) % 2 == 1
+        };
+        Some(Programs {
             source: None,
             backoff: Span::ZERO,
             holds: Vec::new(),
             held: 0,
+            salt: profile.fingerprint_salt,
             is_cut_off: false,
             may_end_early: false,
             is_odd,
-        }
+        })
     }
 }
 
@@ -126,6 +143,10 @@ impl Run<'_> {
             programs.backoff = backoff;
             self.recovery_phase = self.recovery_phase + backoff;
         }
+    }
+
+    pub(super) fn salt_fingerprint(&mut self) {
+        self.outcome.digest ^= self.programs.as_ref().map_or(0, |programs| programs.salt);
     }
 
     pub(super) fn count_for_programs(&mut self) -> Counts {

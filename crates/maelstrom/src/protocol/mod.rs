@@ -12,7 +12,7 @@ use splitbrain_process::{Executable, Machine, Output, Process};
 
 use self::clients::{ClientTimer, Clients};
 use self::server::{NodeOutput, NodeProgram, Server};
-use crate::case::{Case, KernelModel};
+use crate::case::Case;
 use crate::check::Property;
 use crate::failure::{Cause, Failure};
 use crate::history::Operation;
@@ -90,9 +90,7 @@ impl Cluster {
         let hosts = Vec::from_iter(hosts.iter().map(String::as_str));
         let mut process = Process::new(NodeProgram(executable.clone()), &hosts);
         process.snapshots(SNAPSHOTS).disk_latency(DISK_LATENCY).cpu_seconds(cpu_seconds);
-        if case.kernel == KernelModel::V2 {
-            process.kernel_v2();
-        }
+        process.kernel(case.kernel);
         if case.faults.iter().all(|due| due.fault.kind != FaultKind::Kill) {
             // A stall at a crash point would add to the measured latencies.
             process.crash_points(0);

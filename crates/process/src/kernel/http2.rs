@@ -6,10 +6,13 @@ mod hpack;
 use self::hpack::Decoder;
 use crate::compact::{HTTP2_FRAME_HEADER as FRAME_HEADER, HTTP2_PARTIAL, HTTP2_PREFACE as PREFACE};
 use crate::payload;
+use crate::versions::Model;
 
 const END_HEADERS: u8 = 0x4;
 const PADDED: u8 = 0x8;
 const PRIORITY: u8 = 0x20;
+const PRIORITY_LENGTH: usize = 5;
+const STREAM_ID_LENGTH: usize = 4;
 /// The number of hash maps that older kernels created for each Huffman-coded string.
 const MAPS_PER_STRING: usize = 22;
 
@@ -21,17 +24,24 @@ pub(super) struct Http2 {
     /// An incomplete header block.
     block: Vec<u8>,
     decoder: Decoder,
+    model: Model,
 }
 
 impl Http2 {
     /// Recognises the first bytes of a client (the preface) or of a server (`SETTINGS`).
-    pub fn detect(first: &[u8]) -> Option<Http2> {
+    pub fn detect(first: &[u8], model: Model) -> Option<Http2> {
         let preface = match first {
             _ if first.starts_with(PREFACE) => PREFACE.len(),
             [0, 0, length, 4, 0, 0, 0, 0, 0, ..] if length % 6 == 0 => 0,
             _ => return None,
         };
-        Some(Http2 { preface, frame: Vec::new(), block: Vec::new(), decoder: Decoder::new() })
+        Some(Http2 {
+            preface,
+            frame: Vec::new(),
+            block: Vec::new(),
+            decoder: Decoder::new(),
+            model,
+        })
     }
 
     /// Describes the frames that `bytes` completes. Control frames are listed only on their own.
@@ -51,9 +61,16 @@ impl Http2 {
             match kind {
                 0 if !payload.is_empty() => messages.push(payload::raw(unpadded(payload, flags))),
                 0 => control.push("END_STREAM"),
-                1 | 9 => messages.extend(self.headers(payload, flags)),
+                1 | 9 => {
+                    let priority = if flags & PRIORITY == 0 { 0 } else { PRIORITY_LENGTH };
+                    messages.extend(self.headers(payload, flags, priority));
+                }
                 3 => messages.push("RST_STREAM".to_string()),
                 4 => control.push("SETTINGS"),
+                5 if self.model.decodes_push_promises() => {
+                    messages.push("PUSH_PROMISE".to_string());
+                    messages.extend(self.headers(payload, flags, STREAM_ID_LENGTH));
+                }
                 6 => control.push("PING"),
                 7 => messages.push("GOAWAY".to_string()),
                 8 => control.push("WINDOW_UPDATE"),
@@ -78,9 +95,9 @@ impl Http2 {
         }
     }
 
-    fn headers(&mut self, payload: &[u8], flags: u8) -> Option<String> {
-        let priority = if flags & PRIORITY == 0 { 0 } else { 5 };
-        self.block.extend(unpadded(payload, flags).get(priority..).unwrap_or_default());
+    /// Reads a part of a header block, which follows `prefix` bytes of other fields.
+    fn headers(&mut self, payload: &[u8], flags: u8, prefix: usize) -> Option<String> {
+        self.block.extend(unpadded(payload, flags).get(prefix..).unwrap_or_default());
         if flags & END_HEADERS == 0 {
             return None;
         }
@@ -121,7 +138,7 @@ mod tests {
         for seed in 0..5000 {
             let mut random = Random::from_seeds([seed, 0, 0]);
             let bytes = [PREFACE, &random.damaged(&frames)].concat();
-            let mut http2 = Http2::detect(&bytes).expect("the preface");
+            let mut http2 = Http2::detect(&bytes, Model::LATEST).expect("the preface");
             for segment in bytes.chunks(1 + random.below(bytes.len())) {
                 assert!(http2.describe(segment).starts_with("h2 "), "seed {seed}");
             }
@@ -130,12 +147,28 @@ mod tests {
 
     #[test]
     fn a_grpc_response_is_described_across_segments() {
-        let mut http2 = Http2::detect(&[0, 0, 0, 4, 0, 0, 0, 0, 0]).expect("SETTINGS");
+        let mut http2 =
+            Http2::detect(&[0, 0, 0, 4, 0, 0, 0, 0, 0], Model::LATEST).expect("SETTINGS");
         assert_eq!(http2.describe(&[0, 0, 1, 1, END_HEADERS, 0, 0, 0, 1]), "h2 part of a frame");
         let trailers = [&[0, 0, 15, 1, END_HEADERS, 0, 0, 0, 1, 0, 11][..], b"grpc-status\x015"];
         assert_eq!(
             http2.describe(&[&[0x88], &trailers.concat()[..]].concat()),
             "h2 200 grpc-status 5"
         );
+    }
+
+    #[test]
+    fn a_push_promise_adds_to_the_table_of_headers() {
+        for (model, last) in [(Model::V4, "h2 201"), (Model::V5, "h2 503")] {
+            let mut http2 = Http2::detect(&[0, 0, 0, 4, 0, 0, 0, 0, 0], model).expect("SETTINGS");
+            let mut describe = |kind, payload: &[u8]| {
+                let header = [0, 0, payload.len() as u8, kind, END_HEADERS, 0, 0, 0, 1];
+                http2.describe(&[&header, payload].concat())
+            };
+            describe(1, b"H\x03201");
+            describe(1, b"H\x03503");
+            describe(5, b"\0\0\0\x02\x82\x86D\x06/a.css");
+            assert_eq!(describe(1, b"\xbf"), last);
+        }
     }
 }

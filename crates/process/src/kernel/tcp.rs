@@ -547,7 +547,7 @@ impl Kernel {
             };
             let rest = self.split_point(bytes.0.len());
             let decoder = self.net.decoders.entry(connection);
-            let decoder = decoder.or_insert_with(|| Http2::detect(&bytes.0));
+            let decoder = decoder.or_insert_with(|| Http2::detect(&bytes.0, self.model));
             let rest = rest.map(|at| Bytes(bytes.0.split_off(at)));
             for bytes in std::iter::once(bytes).chain(rest) {
                 let note = decoder.as_mut().map(|decoder| decoder.describe(&bytes.0));

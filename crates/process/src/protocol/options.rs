@@ -16,7 +16,13 @@ impl<P: Program> Process<P> {
     /// Selects the kernel model V2, to replay a file that does not contain these settings.
     #[doc(hidden)]
     pub fn kernel_v2(&mut self) -> &mut Self {
-        self.settings.model = Model::V2;
+        self.kernel(Model::V2)
+    }
+
+    /// Selects a version of the kernel, to replay a file that does not contain these settings.
+    #[doc(hidden)]
+    pub fn kernel(&mut self, version: Model) -> &mut Self {
+        self.settings.model = version;
         self
     }
 

@@ -45,8 +45,35 @@ fn a_counterexample_keeps_its_kernel_model() {
     let file = test(&bin, ONE_ECHO).save(root.path()).unwrap().join(COUNTEREXAMPLE);
     let node = NodeOptions::parse(&["--bin", &bin]).unwrap();
     assert_violates(&replay(&file, &node, &mut NoObserver).unwrap(), Property::NoCrash);
-    fs::write(&file, fs::read_to_string(&file).unwrap().replace(r#""kernel": "v3","#, "")).unwrap();
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace(r#""kernel": "v5","#, "")).unwrap();
     assert_holds(&replay(&file, &node, &mut NoObserver).unwrap());
+}
+
+#[test]
+fn a_file_that_says_v3_replays_on_the_kernel_that_reproduces_it() {
+    let root = tempdir().unwrap();
+    let crashes = write(&root, "crashes", &shell_node("exit 3"));
+    let file = test(&crashes, ONE_ECHO).save(root.path()).unwrap().join(COUNTEREXAMPLE);
+    let text = fs::read_to_string(&file).unwrap();
+    // Only from V4 on does the limit apply to `dup2`.
+    let is_v3 = "bash -c 'ulimit -n 5; exec 9>&2'";
+    for (operator, kernel, holds) in
+        [("&&", "v3", false), ("||", "v3", false), ("&&", "v4", true), ("||", "v4", false)]
+    {
+        let bin = write(
+            &root,
+            &format!("main-{kernel}{operator}"),
+            &shell_node(&format!("{is_v3} {operator} exit 3")),
+        );
+        fs::write(&file, text.replace("v5", kernel)).unwrap();
+        let node = NodeOptions::parse(&["--bin", &bin]).unwrap();
+        let report = replay(&file, &node, &mut NoObserver).unwrap();
+        if holds {
+            assert_holds(&report);
+        } else {
+            assert_violates(&report, Property::NoCrash);
+        }
+    }
 }
 
 #[test]
