@@ -14,7 +14,7 @@ pub(super) enum Counter {
     Stalls,
     FullRuns,
     ShortenedRuns,
-    /// Failover runs that ran out of steps before their first outage was over.
+    /// Failover runs that ran out of steps before their outages were over.
     CutOffFailovers,
     /// These two are maxima, in microseconds.
     LongestOutage,
@@ -106,8 +106,8 @@ impl Counts {
         }
         if let runs @ 1.. = self.get(Counter::CutOffFailovers).total {
             return Some(Omission::Unchecked(format!(
-                "{} had too many steps to finish a long fault; let clients sleep longer, or lower \
-                 `longest_fault`",
+                "{} had too many steps to finish the long faults; let clients sleep longer, or \
+                 lower `longest_fault`",
                 pluralize(runs, "failover run")
             )));
         }

@@ -10,7 +10,7 @@ use super::{FEW_RUNS, Project, exit};
 const UNCHECKED: (&str, &str) = ("linearizable = \"register\"\ninitial = \"0\"", "");
 const FORGET: (&str, &str) = ("SERVER_BUG", "FORGET");
 /// Defines `check TYPE MESSAGE CONDITION`.
-const CHECK: &str = r#"check() {
+pub(super) const CHECK: &str = r#"check() {
     printf '{"antithesis_assert": {"assert_type": "%s", "message": "%s", "condition": %s, ' "$@"
     echo '"details": {"n": 1}, "location": {"file": "/app/start", "begin_line": 7}}}'
 } >> "$ANTITHESIS_SDK_LOCAL_OUTPUT""#;

@@ -5,8 +5,9 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
-use splitbrain::Units;
-use splitbrain::simulate::{Plans, Preset, plan_under};
+use splitbrain::engine::NoObserver;
+use splitbrain::simulate::{Campaign, Plans, Preset, RunId, plan_under, simulate};
+use splitbrain::{Units, Verdict};
 use splitbrain_cluster::Cluster;
 
 use super::{Project, exit};
@@ -82,6 +83,24 @@ fn a_failover_run_equals_the_run_of_its_printed_plan() {
             serde_json::from_str::<Value>(&report).unwrap()["digest"].take()
         });
         assert!(paced.is_string() && paced == planned && plan.contains("lasts"), "{plan}");
+    }
+}
+
+#[test]
+fn a_failover_run_that_is_cut_off_at_any_point_is_inconclusive() {
+    let project = project("duration = '1s'\nlongest_fault = '20s'", &[]);
+    let cluster = Cluster::load(&project.path("cluster.toml")).unwrap();
+    for timed in [0, 2, 4] {
+        let campaign = Campaign { first: RunId::Paced(timed, 6).number(), ..Campaign::new(1, 1) };
+        let mut scenario = cluster.scenario().clone();
+        let whole = simulate(&scenario, &campaign, &mut NoObserver).unwrap();
+        // Faults may use a quarter of the limit.
+        for eighths in 1..8 {
+            scenario.storm.steps = 4 * whole.tally.steps * eighths / 8;
+            let part = simulate(&scenario, &campaign, &mut NoObserver).unwrap();
+            let is_inconclusive = matches!(part.verdict, Verdict::Inconclusive { .. });
+            assert_eq!(is_inconclusive, part.digest != whole.digest, "{timed}, {eighths}");
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 
 mod applications;
 mod checks;
+mod compose;
 mod evidence;
 mod failover;
 mod failures;

@@ -94,6 +94,8 @@ fn a_restart_policy_excuses_an_exit_and_not_a_crash() {
         ("on-failure", "exit 1", exit::HOLDS),
         ("on-failure", "exit 0", exit::VIOLATED),
         ("always", "exit 0", exit::HOLDS),
+        ("always", "kill -TERM $$", exit::HOLDS),
+        ("no", "kill -TERM $$", exit::VIOLATED),
         ("always", "kill -SEGV $$", exit::VIOLATED),
     ] {
         let command =
@@ -225,13 +227,4 @@ fn a_node_that_keeps_failing_is_restarted_less_and_less_often() {
     // At a constant rate, it would start 120 times before setup times out.
     assert!((20..40).contains(&text.matches("setup  broken").count()), "{text}");
     assert_eq!(text.matches("`broken`").count(), 1, "{text}");
-}
-
-#[test]
-fn a_variable_that_compose_would_substitute_gets_a_warning() {
-    for (value, warns) in [("${MODE:-test}", true), ("{name}", false)] {
-        let project = Project::new(&[("[[nodes]]", &format!("[[nodes]]\nenv.MODE = '{value}'"))]);
-        let stderr = project.command("run cluster.toml --logs").output().unwrap().stderr;
-        assert_eq!(String::from_utf8_lossy(&stderr).contains("{env.NAME}"), warns);
-    }
 }

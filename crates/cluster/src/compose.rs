@@ -8,7 +8,7 @@ use splitbrain_process::supervision::Restart;
 use toml::{Table, Value};
 
 use crate::command::CommandLine;
-use crate::file::ClusterFile;
+use crate::file::{ClusterFile, Duration};
 
 /// The keys of a service that a cluster file lacks, with what to do instead.
 const OTHER_KEYS: [(&[&str], &str); 9] = [
@@ -40,6 +40,14 @@ pub(crate) enum Condition {
     Completed,
 }
 
+#[derive(Debug)]
+pub(crate) struct Healthcheck {
+    pub test: CommandLine,
+    /// The time for one attempt.
+    pub timeout: Option<Duration>,
+    warning: Option<String>,
+}
+
 pub(crate) type Dependencies = Vec<(String, Option<Condition>)>;
 
 /// Returns advice on each key of the file that only Compose has.
@@ -59,17 +67,56 @@ pub(crate) fn advice(text: &str) -> Option<String> {
     lines.reduce(|all, line| format!("{all}\n{line}"))
 }
 
-/// Returns a warning for each value that Compose would substitute. A program may want it as it is.
-pub(crate) fn warnings(file: &ClusterFile) -> Vec<String> {
+fn variables(file: &ClusterFile) -> impl Iterator<Item = (&String, &String)> {
     let groups = file.nodes.iter().chain(&file.clients).flat_map(|group| &group.env);
-    let scripts = file.setup.iter().chain(&file.final_check).flat_map(|script| &script.env);
-    let variables = groups.chain(scripts).filter(|(_, value)| value.contains("${"));
-    Vec::from_iter(BTreeSet::from_iter(variables.map(|(name, _)| {
+    groups.chain(file.setup.iter().chain(&file.final_check).flat_map(|script| &script.env))
+}
+
+/// Refuses `$$NAME` in any command or variable. Compose turns it into `$NAME`, but a shell would
+/// take the `$$` for its pid, and a check could then pass without testing anything.
+pub(crate) fn refuse_escaped_dollars(file: &ClusterFile) -> Result<(), String> {
+    let groups = file.nodes.iter().chain(&file.clients).flat_map(|group| {
+        let probe = group.healthcheck.iter().map(|it| &it.test);
+        probe.chain(&group.prepare).chain([&group.command])
+    });
+    let scripts = file.setup.iter().chain(&file.final_check).map(|script| &script.command);
+    let words = groups.chain(scripts).flat_map(|line| match line {
+        CommandLine::Text(text) => std::slice::from_ref(text),
+        CommandLine::Words(words) => words,
+    });
+    let is_variable =
+        |rest: &str| rest.starts_with(|it: char| it.is_alphanumeric() || "{(_?!#@*".contains(it));
+    let mut texts = words.chain(variables(file).map(|(_, value)| value));
+    texts.find(|text| text.split("$$").skip(1).any(is_variable)).map_or(Ok(()), |text| {
+        Err(format!(
+            "write `$` in place of Compose's `$$` in {text:?}; if you do mean two dollar signs, \
+             move them to a script"
+        ))
+    })
+}
+
+/// Returns a warning for each valid spelling that means something else in Compose.
+pub(crate) fn warnings(file: &ClusterFile) -> Vec<String> {
+    let variables = variables(file).filter(|(_, value)| value.contains("${"));
+    let mut warnings = BTreeSet::from_iter(variables.map(|(name, _)| {
         format!(
             "the `${{…}}` in `env.{name}` is not substituted; to pass on a variable, write \
              {{env.NAME}}"
         )
-    })))
+    }));
+    for group in &file.nodes {
+        warnings.extend(group.healthcheck.as_ref().and_then(|it| it.warning.clone()));
+        for (name, condition) in &group.depends_on {
+            if condition.is_none() && file.has_healthcheck(name) {
+                warnings.insert(format!(
+                    "unlike in Compose, `depends_on` waits until {name} is healthy; write \
+                     depends_on.{name}.condition = \"service_healthy\" to confirm that, or \
+                     \"service_started\" to wait only for its start"
+                ));
+            }
+        }
+    }
+    Vec::from_iter(warnings)
 }
 
 pub(crate) fn environment<'de, D: Deserializer<'de>>(
@@ -104,8 +151,10 @@ pub(crate) fn restart<'de, D: Deserializer<'de>>(from: D) -> Result<Restart, D::
 
 pub(crate) fn dependencies<'de, D: Deserializer<'de>>(from: D) -> Result<Dependencies, D::Error> {
     let entry = |(name, value): (String, Value)| {
-        let condition = value.as_table().filter(|table| table.len() == 1)?.get("condition")?;
-        Some((name, Some(condition.clone().try_into().ok()?)))
+        let Value::Table(mut table) = value else { return None };
+        let condition = table.remove("condition")?.try_into().ok()?;
+        let is_required = table.remove("required").is_none_or(|it| it == Value::Boolean(true));
+        (is_required && table.is_empty()).then_some((name, Some(condition)))
     };
     let plain = |name: &Value| Some((name.as_str()?.to_string(), None));
     let dependencies = match Value::deserialize(from)? {
@@ -120,16 +169,18 @@ pub(crate) fn dependencies<'de, D: Deserializer<'de>>(from: D) -> Result<Depende
 
 pub(crate) fn healthcheck<'de, D: Deserializer<'de>>(
     from: D,
-) -> Result<Option<CommandLine>, D::Error> {
+) -> Result<Option<Healthcheck>, D::Error> {
     parse_healthcheck(Value::deserialize(from)?).map_err(Error::custom)
 }
 
-fn parse_healthcheck(mut value: Value) -> Result<Option<CommandLine>, String> {
+fn parse_healthcheck(mut value: Value) -> Result<Option<Healthcheck>, String> {
+    let mut timeout = None;
     if let Value::Table(mut table) = value {
         if table.remove("disable") == Some(Value::Boolean(true)) {
             return Ok(None);
         }
         value = table.remove("test").ok_or("expected the command in `test`")?;
+        timeout = table.remove("timeout").map(Duration::try_from).transpose()?;
         if !table.is_empty() {
             return Err(format!(
                 "remove `{}`: a healthcheck is repeated until it succeeds, within `setup_timeout` \
@@ -138,21 +189,39 @@ fn parse_healthcheck(mut value: Value) -> Result<Option<CommandLine>, String> {
             ));
         }
     }
-    let is_variable =
-        |rest: &str| rest.starts_with(|it: char| it.is_alphabetic() || "{(_".contains(it));
-    if value.to_string().split("$$").skip(1).any(is_variable) {
-        return Err("write `$` in place of Compose's `$$`, which a shell takes for its pid".into());
-    }
     let line: CommandLine = value.try_into().map_err(|error| error.message().to_string())?;
     let is_builtin = |word: &String| BUILTINS.contains(&word.as_str());
     let needs_shell = line.words().map_or(true, |words| words.first().is_some_and(is_builtin));
-    Ok(match line {
-        CommandLine::Words(words) if words == ["NONE"] => None,
+    let warning = match &line {
+        CommandLine::Text(text) => shell_warning(text, needs_shell),
+        CommandLine::Words(_) => None,
+    };
+    let test = match line {
+        CommandLine::Words(words) if words == ["NONE"] => return Ok(None),
         CommandLine::Text(text) if needs_shell => {
-            Some(CommandLine::Words(vec!["sh".into(), "-ec".into(), text]))
+            CommandLine::Words(vec!["sh".into(), "-ec".into(), text])
         }
-        line => Some(line),
-    })
+        line => line,
+    };
+    Ok(Some(Healthcheck { test, timeout, warning }))
+}
+
+/// Describes how a healthcheck differs from the `sh -c` in which Compose runs every string.
+fn shell_warning(text: &str, has_shell: bool) -> Option<String> {
+    let unquoted: String = text.trim().split(['\'', '"']).step_by(2).collect();
+    let is_pattern = |word: &str| {
+        word.starts_with('~')
+            || word.contains(['*', '?', '[']) && word != "[" && !word.contains("://")
+    };
+    let difference = if has_shell {
+        unquoted.contains([';', '\n']).then_some("fails as soon as one of its commands does")
+    } else {
+        unquoted.split_whitespace().any(is_pattern).then_some("does not expand patterns")
+    }?;
+    Some(format!(
+        "unlike in Compose, a healthcheck that is a string {difference}; for Compose's meaning, \
+         write healthcheck.test = [\"CMD-SHELL\", {text:?}]"
+    ))
 }
 
 #[cfg(test)]
@@ -176,6 +245,10 @@ mod tests {
             ["environment = { A = 80, B = true }", "env = { A = '80', B = 'true' }"],
             ["restart = false", ""],
             ["depends_on = 'db'", "depends_on = ['db']"],
+            [
+                "depends_on.db = { condition = 'service_healthy', required = true }",
+                "depends_on.db.condition = 'service_healthy'",
+            ],
             ["healthcheck = ['NONE']", ""],
             ["healthcheck.disable = true", ""],
             ["healthcheck.test = 'a b'", "healthcheck = 'a b'"],
@@ -196,7 +269,7 @@ mod tests {
             ("environment = ['A']", "{env.NAME}"),
             ("healthcheck = { test = 'a', retries = 3 }", "remove `retries`"),
             ("healthcheck = 'a $$B'", "write `$`"),
-            ("depends_on.db.condition = 'service_started'", "service_healthy"),
+            ("depends_on.db = { condition = 'service_healthy', required = false }", "only a"),
             ("depends_on.job.condition = 'service_healthy'", "`healthcheck`"),
             ("image = 'postgres'", "install the program"),
             ("image = 'postgres'\nvolumes = []", "`prepare`"),

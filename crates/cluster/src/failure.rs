@@ -12,7 +12,7 @@ use splitbrain_process::executable::{Failure, LogTail, date_advice};
 use splitbrain_process::supervision::Restart;
 use splitbrain_process::{Machine, Output, Timer};
 
-use crate::nodes::{Event, Nodes, Role};
+use crate::nodes::{Event, Role};
 use crate::operation::Type;
 use crate::scenario::{Cluster, assertion};
 
@@ -33,11 +33,13 @@ struct Host {
     has_operated: bool,
     has_restart_policy: bool,
     is_tester: bool,
+    job_advice: Option<String>,
 }
 
 impl Crashes {
-    pub fn new(names: &[&'static str], cluster: &Nodes) -> Crashes {
-        let hosts = cluster.nodes.iter().map(|node| Host {
+    pub fn new(names: &[&'static str], cluster: &Cluster) -> Crashes {
+        let hosts = cluster.program.nodes.iter().enumerate().map(|(id, node)| Host {
+            job_advice: cluster.job_advice(NodeId::at(id)),
             has_restart_policy: node.lifecycle.restart != Restart::No,
             is_tester: node.role == Role::Tester,
             ..Host::default()
@@ -60,7 +62,7 @@ impl Crashes {
             Output::Event(Event::Failed(_)) if !host.is_tester => {
                 let failure = state.failure().expect("the event reports a failure");
                 let is_allowed = state.may_stop() && is_deliberate(failure)
-                    || host.has_restart_policy && matches!(failure, Failure::Code(_));
+                    || host.has_restart_policy && state.has_quit();
                 if !is_allowed {
                     return violated(self.reason(node, failure, state));
                 }
@@ -71,7 +73,7 @@ impl Crashes {
     }
 
     fn reason(&self, node: NodeId, failure: Failure, machine: &Machine) -> String {
-        let (name, Host { log, has_operated, .. }) =
+        let (name, Host { log, has_operated, job_advice, .. }) =
             (self.names[node.index()], &self.hosts[node.index()]);
         let mut text = if machine.is_starting() && !has_operated && !self.has_begun {
             let log = log.quote().map(|lines| format!("its log ends with {lines}"));
@@ -86,6 +88,8 @@ impl Crashes {
         if machine.disk_errors() > 0 && machine.restarts() == 0 && is_deliberate(failure) {
             text += "; if it may stop after a disk error, set may_exit = true";
         }
+        // A monitor does not see whether the job has exited, but a first process can race with it.
+        text.extend(job_advice.as_deref().filter(|_| machine.restarts() == 0));
         // A line before a segmentation fault is unrelated to it.
         let cause = is_deliberate(failure).then(|| log.signature(machine.clock(), &self.names));
         signed_reason(&text, &(failure, cause))

@@ -11,7 +11,7 @@ use splitbrain_process::FileSystem;
 use splitbrain_process::supervision::Restart;
 
 use crate::command::CommandLine;
-use crate::compose::{self, Condition, Dependencies};
+use crate::compose::{self, Condition, Dependencies, Healthcheck};
 use crate::history::Check;
 
 /// The number of addresses in the simulated network.
@@ -62,7 +62,7 @@ pub(crate) struct Group {
     #[serde(default, deserialize_with = "compose::dependencies")]
     pub depends_on: Dependencies,
     #[serde(default, deserialize_with = "compose::healthcheck")]
-    pub healthcheck: Option<CommandLine>,
+    pub healthcheck: Option<Healthcheck>,
     #[serde(default, deserialize_with = "compose::restart")]
     pub restart: Restart,
 }
@@ -307,6 +307,7 @@ impl ClusterFile {
             toml::from_str(&text.replace("\r\n", "\n")).map_err(|error| {
                 compose::advice(text).unwrap_or_else(|| error.to_string().trim_end().into())
             })?;
+        compose::refuse_escaped_dollars(&file)?;
         file.validate_hosts()?;
         file.validate_services()?;
         file.apply_conditions()?;
@@ -342,6 +343,20 @@ impl ClusterFile {
         if self.final_check.is_some() { Some("final") } else { has_setup.then_some("setup") }
     }
 
+    pub fn has_healthcheck(&self, name: &String) -> bool {
+        self.nodes.iter().any(|group| group.names.contains(name) && group.healthcheck.is_some())
+    }
+
+    /// Returns the nodes that may exit, but are ready as soon as they start.
+    pub fn unawaited_jobs(&self) -> Vec<&str> {
+        let groups = self
+            .nodes
+            .iter()
+            .filter(|it| it.may_exit && it.healthcheck.is_none() && it.restart != Restart::Always);
+        let (names, jobs) = (groups.flat_map(|group| &group.names), self.jobs());
+        names.map(String::as_str).filter(|name| !jobs.contains(name)).collect()
+    }
+
     fn dependencies(&self) -> impl Iterator<Item = &(String, Option<Condition>)> {
         self.nodes.iter().chain(&self.clients).flat_map(|group| &group.depends_on)
     }
@@ -362,7 +377,7 @@ impl ClusterFile {
         self.dependencies().filter(is_job).map(|(name, _)| name.as_str()).collect()
     }
 
-    /// Lets each job exit, and checks that each condition is the one on which its node is ready.
+    /// Lets each job exit, and checks that each condition suits its node.
     fn apply_conditions(&mut self) -> Result<(), String> {
         for (name, condition) in Vec::from_iter(self.dependencies().cloned()) {
             let is_job = self.jobs().contains(&name.as_str());
@@ -378,9 +393,8 @@ impl ClusterFile {
                     continue;
                 }
                 _ if is_job => r#"is a job; write "service_completed_successfully""#,
-                (Condition::Started, true) => r#"has a healthcheck; write "service_healthy""#,
                 (Condition::Healthy, false) => "has no `healthcheck`; give it one",
-                (Condition::Started, false) | (Condition::Healthy, true) => continue,
+                (Condition::Started, _) | (Condition::Healthy, true) => continue,
             };
             return Err(format!(
                 "a `condition` in `depends_on` does not suit {name}, which {problem}"
@@ -400,11 +414,13 @@ impl ClusterFile {
         let mut names = BTreeSet::new();
         for name in self.nodes.iter().chain(&self.clients).flat_map(|group| &group.names) {
             let is_valid = name.starts_with(|first: char| first.is_ascii_lowercase())
-                && name.chars().all(|letter| matches!(letter, 'a'..='z' | '0'..='9' | '-' | '.'));
+                && name
+                    .chars()
+                    .all(|letter| matches!(letter, 'a'..='z' | '0'..='9' | '-' | '_' | '.'));
             if !is_valid || name == "localhost" {
                 return Err(format!(
-                    "`{name}` cannot be a host name: start with a letter, use only a-z, 0-9, `-` \
-                     and `.`, and avoid `localhost`"
+                    "`{name}` cannot be a host name: start with a letter, use only a-z, 0-9, `-`, \
+                     `_` and `.`, and avoid `localhost`"
                 ));
             }
             if !names.insert(name.as_str()) {

@@ -93,7 +93,7 @@ fn resolve_node(
         lifecycle: Lifecycle {
             depends_on: group.depends_on.iter().filter_map(|(name, _)| id(name)).collect(),
             prepare: optional("prepare", group.prepare.as_ref())?,
-            healthcheck: optional("healthcheck", group.healthcheck.as_ref())?,
+            healthcheck: optional("healthcheck", group.healthcheck.as_ref().map(|it| &it.test))?,
             restart: group.restart,
         },
     })

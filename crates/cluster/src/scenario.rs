@@ -13,6 +13,7 @@ use splitbrain_process::{Machine, Output, Process};
 
 use crate::assertion::{Assertion, Outcome};
 use crate::audit;
+use crate::compose::Condition;
 use crate::failure::{
     Crashes, FinalExit, check_assertion, check_clean_exit, check_log, check_server,
 };
@@ -50,9 +51,7 @@ pub(crate) fn build(name: &str, mut nodes: Nodes, file: &ClusterFile) -> Scenari
     if let Some(seconds) = simulation.cpu_seconds {
         scenario.protocol.cpu_seconds(seconds.get());
     }
-    if let Some(supervision) = scenario.protocol.program.supervision(simulation.setup_timeout.0) {
-        scenario.protocol.supervise(supervision).await_jobs(&file.jobs());
-    }
+    supervise(&mut scenario.protocol, file);
     let scenario = with_assertions(scenario, &policy.known);
     let knows_crashes = policy.known.iter().any(|known| known.invariant == NO_CRASH);
     let mut scenario =
@@ -73,6 +72,25 @@ pub(crate) fn build(name: &str, mut nodes: Nodes, file: &ClusterFile) -> Scenari
         scenario.goals[0] = goal;
     }
     scenario
+}
+
+fn supervise(cluster: &mut Cluster, file: &ClusterFile) {
+    let Some(supervision) = cluster.program.supervision(file.simulation.setup_timeout.0) else {
+        return;
+    };
+    cluster.supervise(supervision).await_jobs(&file.jobs()).suggest_jobs(&file.unawaited_jobs());
+    for group in file.nodes.iter().chain(&file.clients) {
+        for host in &group.names {
+            if let Some(Duration(timeout)) = group.healthcheck.as_ref().and_then(|it| it.timeout) {
+                cluster.healthcheck_timeout(host, timeout);
+            }
+            for (other, condition) in &group.depends_on {
+                if *condition == Some(Condition::Started) && file.has_healthcheck(other) {
+                    cluster.await_only_start(host, other);
+                }
+            }
+        }
+    }
 }
 
 fn failure_policy(cluster: &Nodes, known: Vec<Known>) -> FailurePolicy {
@@ -287,13 +305,9 @@ fn with_checks(
     let hosts = scenario.names.clone();
     let description = "No process exits with an error or dies of a signal that was not injected.";
     let cluster = scenario.protocol.program.clone();
+    let crashes = Crashes::new(&hosts, &scenario.protocol);
     scenario = scenario
-        .invariant(Invariant::history(
-            NO_CRASH,
-            description,
-            Crashes::new(&hosts, &cluster),
-            Crashes::observe,
-        ))
+        .invariant(Invariant::history(NO_CRASH, description, crashes, Crashes::observe))
         .goal(successful_operation(&cluster));
     scenario.goals.extend(audit::goals(&cluster));
     if let Some(host) = cluster.final_host() {

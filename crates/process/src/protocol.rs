@@ -163,11 +163,11 @@ fn check_hosts(hosts: &[&str]) {
     for (index, host) in hosts.iter().enumerate() {
         let is_letter = |it: char| it.is_ascii_lowercase();
         let is_valid = host.starts_with(is_letter)
-            && host.chars().all(|it| is_letter(it) || it.is_ascii_digit() || "-.".contains(it));
+            && host.chars().all(|it| is_letter(it) || it.is_ascii_digit() || "-_.".contains(it));
         assert!(
             is_valid && *host != "localhost",
-            "`{host}` cannot be a host name: start with a letter, use only a-z, 0-9, `-` and `.`, \
-             and avoid `localhost`"
+            "`{host}` cannot be a host name: start with a letter, use only a-z, 0-9, `-`, `_` and \
+             `.`, and avoid `localhost`"
         );
         assert!(!hosts[..index].contains(host), "two hosts are called `{host}`");
     }

@@ -5,7 +5,7 @@ use splitbrain::{NodeId, Span, data};
 use crate::executable::Uncompared;
 use crate::executable::hashes::RealFiles;
 use crate::files::Timestamp;
-use crate::supervision::{Service, Supervision};
+use crate::supervision::{PROBE_TIMEOUT, Service, Supervision};
 use crate::versions::Model;
 
 /// What a disk guarantees in a power failure; see
@@ -68,6 +68,14 @@ pub(crate) struct Settings {
     /// The hosts that are ready only when their process has exited with 0.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub jobs: Vec<NodeId>,
+    /// The hosts that may be jobs too. They affect only messages.
+    #[serde(skip)]
+    pub unawaited_jobs: Uncompared<Vec<NodeId>>,
+    /// Each host that does not wait for the healthcheck of a dependency, with that dependency.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub early_starts: Vec<(NodeId, NodeId)>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub probe_timeouts: Vec<(NodeId, Span)>,
     #[serde(skip_serializing_if = "Uncompared::is_none")]
     pub real_files: Uncompared<Option<RealFiles>>,
 }
@@ -114,6 +122,9 @@ impl Settings {
             snapshots: 0,
             supervision: None,
             jobs: Vec::new(),
+            unawaited_jobs: Uncompared::default(),
+            early_starts: Vec::new(),
+            probe_timeouts: Vec::new(),
         }
     }
 
@@ -124,6 +135,21 @@ impl Settings {
 
     pub fn service(&self, node: NodeId) -> Option<&Service> {
         self.supervision.as_ref()?.services.get(node.index())
+    }
+
+    pub fn probe_timeout(&self, node: NodeId) -> Span {
+        let own = self.probe_timeouts.iter().find(|(host, _)| *host == node);
+        own.map_or(PROBE_TIMEOUT, |(_, timeout)| *timeout)
+    }
+
+    /// Returns the advice to append to a failure of `node`, if it has not waited for a job.
+    pub fn job_advice(&self, node: NodeId, is_running: impl Fn(NodeId) -> bool) -> Option<String> {
+        let mut dependencies = self.service(node)?.depends_on.iter();
+        let job = dependencies.find(|id| self.unawaited_jobs.0.contains(id) && is_running(**id))?;
+        let (name, condition) = (&self.hosts[job.index()], "service_completed_successfully");
+        Some(format!(
+            "; if {name} must finish first, write depends_on.{name}.condition = {condition:?}"
+        ))
     }
 
     /// Returns the node with this name, and panics if there is none.

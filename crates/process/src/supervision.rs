@@ -9,7 +9,7 @@ use crate::executable::{Failure, LogTail};
 
 /// The least time between two attempts of a healthcheck. It grows to a quarter of the time so far.
 pub(crate) const PROBE_INTERVAL: Span = Span::millis(100);
-/// The time after which an attempt is killed.
+/// The default time after which an attempt is killed.
 pub(crate) const PROBE_TIMEOUT: Span = Span::millis(10_000);
 
 /// The services of a cluster, and its setup.
@@ -119,12 +119,22 @@ pub struct FailedProbe {
     /// `None` if it has timed out.
     pub(crate) failure: Option<Failure>,
     pub(crate) log: LogTail,
+    pub(crate) timeout: Span,
 }
 
 impl fmt::Display for FailedProbe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let end = self.failure.map_or(format!("hung for {PROBE_TIMEOUT}"), |it| it.to_string());
-        write!(f, "{end}, and logged {}", self.log.quote().as_deref().unwrap_or("nothing"))
+        let log = self.log.quote().unwrap_or_else(|| "nothing".to_string());
+        match self.failure {
+            Some(failure) => write!(f, "{failure}, and logged {log}"),
+            None => write!(
+                f,
+                "hung for {}, and logged {log}; if it is only slow, write \
+                 healthcheck = {{ test = …, timeout = \"{}\" }}",
+                self.timeout,
+                self.timeout * 3
+            ),
+        }
     }
 }
 

@@ -17,7 +17,7 @@ pub enum Model {
     /// Healthchecks run on another host and only in setup, the file for events is no terminal, a
     /// closed UDP port is silent, and restarts have no backoff.
     V3,
-    /// Traces misread HTTP/2 after a `PUSH_PROMISE`.
+    /// Traces misread HTTP/2 after a `PUSH_PROMISE`, and a healthcheck that fails loses its events.
     V4,
     /// The latest version.
     V5,
@@ -349,6 +349,16 @@ impl Model {
     /// Returns whether a healthcheck is a process of its node, which a run can start again.
     pub fn has_local_healthchecks(self) -> bool {
         self >= Model::V4
+    }
+
+    /// Returns whether the events of a healthcheck count even if it fails.
+    pub fn keeps_events_of_probes(self) -> bool {
+        self >= Model::V5
+    }
+
+    /// Returns whether a restart policy covers a process that ends itself with a signal.
+    pub fn restarts_after_signals(self) -> bool {
+        self >= Model::V5
     }
 
     /// Returns whether a SYN is no longer retransmitted once its socket is closed.

@@ -46,6 +46,8 @@ pub(crate) struct Boot {
     pub is_shared: bool,
     /// Whether it starts as if after [`Stimulus::CheckHealth`].
     pub checks_health: bool,
+    /// The time for one attempt of the healthcheck, in microseconds.
+    pub probe_timeout: u64,
 }
 
 #[derive(Serialize, Deserialize, Debug)]

@@ -121,10 +121,6 @@ impl Failover<'_> {
         matches!(self.state, State::Resting(_)) && (self.kinds.is_empty() || at > horizon)
     }
 
-    pub(in crate::simulate) fn has_finished_outage(&self) -> bool {
-        self.kinds.len() + usize::from(matches!(self.state, State::Active(_))) < MAX_OUTAGES
-    }
-
     /// Appends the faults, usually none, that begin at `at` after a step of `node`. Returns the
     /// indices of the earlier faults that now end sooner.
     pub(in crate::simulate) fn after_step(

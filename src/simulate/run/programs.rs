@@ -29,7 +29,7 @@ pub(super) struct Programs<'a> {
     held: u64,
     /// The `fingerprint_salt` of the profile.
     salt: u64,
-    /// Whether a failover run has run out of steps before its first outage was over.
+    /// Whether a failover run has run out of steps before its outages were over.
     is_cut_off: bool,
     /// Whether the run may end as soon as operations succeed after its faults.
     pub(super) may_end_early: bool,
@@ -194,7 +194,7 @@ impl Run<'_> {
             FaultSource::Failover(failover)
                 if failover.is_over(at) || self.outcome.tally.steps > self.step_limit / 4 =>
             {
-                programs.is_cut_off = !failover.is_over(at) && !failover.has_finished_outage();
+                programs.is_cut_off = !failover.is_over(at);
                 return self.end_fault_phase(at);
             }
             FaultSource::Failover(failover) => failover.after_step(me, at, &step, faults),

@@ -9,7 +9,7 @@ use super::threads::Registers;
 use super::{Kernel, Result};
 use crate::executable::Failure;
 use crate::executable::launch::Launch;
-use crate::supervision::{PROBE_INTERVAL, PROBE_TIMEOUT};
+use crate::supervision::PROBE_INTERVAL;
 use crate::wire::Probe;
 
 /// The number of bytes of an attempt's output that are kept.
@@ -23,6 +23,7 @@ pub(crate) struct Healthcheck {
     pub command: Option<(Launch, NewThread)>,
     /// When it was requested.
     since: u64,
+    timeout: u64,
     attempt: Option<Attempt>,
     /// The attempt that has ended in this step.
     pub(super) ended: Option<Probe>,
@@ -34,20 +35,20 @@ struct Attempt {
     id: usize,
     has_timed_out: bool,
     output: Vec<u8>,
-    /// What it has written to the file for events, which counts only if it succeeds.
+    /// What it has written to the file for events, and has yet to be decoded.
     events: Vec<u8>,
 }
 
 impl Healthcheck {
+    pub(super) fn new(timeout: u64) -> Healthcheck {
+        Healthcheck { timeout, ..Healthcheck::default() }
+    }
+
     pub(super) fn print(&mut self, bytes: &[u8]) {
         if let Some(Attempt { output, .. }) = &mut self.attempt {
             output.extend(bytes);
             output.drain(..output.len().saturating_sub(KEPT_OUTPUT));
         }
-    }
-
-    pub(super) fn defer_events(&mut self, bytes: &[u8]) {
-        self.attempt.iter_mut().for_each(|attempt| attempt.events.extend(bytes));
     }
 }
 
@@ -56,6 +57,16 @@ impl Kernel {
         if self.threads.next_probe.is_none() {
             self.healthcheck.since = self.now;
             self.schedule_probe();
+        }
+    }
+
+    /// Decodes only whole lines, because the node's own processes write to the same file.
+    pub(super) fn write_probe_events(&mut self, bytes: &[u8]) {
+        let Some(Attempt { events, .. }) = &mut self.healthcheck.attempt else { return };
+        events.extend(bytes);
+        if self.model.keeps_events_of_probes() && events.ends_with(b"\n") {
+            let lines = std::mem::take(events);
+            self.decode_events(&lines);
         }
     }
 
@@ -88,7 +99,7 @@ impl Kernel {
         self.processes.all.push(process);
         self.table.open_standard_streams(id);
         self.healthcheck.attempt = Some(Attempt { id, ..Attempt::default() });
-        self.threads.next_probe = Some(self.now + PROBE_TIMEOUT.as_micros());
+        self.threads.next_probe = Some(self.now + self.healthcheck.timeout);
     }
 
     fn kill_healthcheck(&mut self) {
@@ -106,6 +117,8 @@ impl Kernel {
             self.schedule_probe();
         } else {
             self.threads.next_probe = None;
+        }
+        if failure.is_none() || self.model.keeps_events_of_probes() {
             self.decode_events(&attempt.events);
         }
         let output = String::from_utf8_lossy(&attempt.output).into();

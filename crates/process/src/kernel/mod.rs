@@ -157,7 +157,7 @@ impl Kernel {
             processes: processes::Processes::new(),
             launches: boot.launches,
             guest: None,
-            healthcheck: Default::default(),
+            healthcheck: healthcheck::Healthcheck::new(boot.probe_timeout),
             event_writes: None,
             model: boot.model,
             restarts: boot.restarts,

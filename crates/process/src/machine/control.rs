@@ -8,14 +8,32 @@ use splitbrain::invariants::interrupt::abandon;
 use super::shutdown::Signal;
 use super::{Action, Context, Machine};
 use crate::disk::Files;
-use crate::executable::LogTail;
+use crate::executable::{Failure, LogTail};
 use crate::exit::CANNOT_START;
 use crate::packet::Packet;
 use crate::supervision::{Control, FailedProbe, Health, Restart, Task};
 use crate::timer::Timer;
+use crate::versions::Model;
 use crate::wire::{Probe, Reply, Stimulus};
 
+/// The signals that ask a process to end: `SIGHUP`, `SIGINT`, `SIGKILL` and `SIGTERM`.
+const QUIT_SIGNALS: [i32; 4] = [1, 2, 9, 15];
+
+pub(super) fn is_quit(failure: Failure, model: Model) -> bool {
+    match failure {
+        Failure::Code(_) => true,
+        Failure::Signal(signal) => model.restarts_after_signals() && QUIT_SIGNALS.contains(&signal),
+        Failure::ChildSignal(_) => false,
+    }
+}
+
 impl Machine {
+    /// Returns whether the last failure was an exit that a restart policy excuses, and no crash.
+    #[doc(hidden)]
+    pub fn has_quit(&self) -> bool {
+        self.has_quit
+    }
+
     /// Returns whether the node has been stopped, or waits to be started.
     #[doc(hidden)]
     pub fn is_stopped(&self) -> bool {
@@ -58,7 +76,8 @@ impl Machine {
         };
         let mut log = LogTail::default();
         output.lines().for_each(|line| log.push(self.clock(), line));
-        let probe = FailedProbe { failure: (!has_timed_out).then_some(failure), log };
+        let timeout = context.settings.probe_timeout(context.me);
+        let probe = FailedProbe { failure: (!has_timed_out).then_some(failure), log, timeout };
         if CANNOT_START.contains(&failure) {
             let host = self.label(context);
             abandon(format!(

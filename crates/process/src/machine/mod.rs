@@ -92,6 +92,7 @@ pub struct Machine {
     task: Task,
     /// Whether the latest process has failed.
     has_failed: bool,
+    has_quit: bool,
     backoff: shutdown::Backoff,
     /// Whether no process may start.
     pub(crate) is_stopped: bool,
@@ -234,6 +235,7 @@ impl Machine {
             next_seed: None,
             task: Task::Main,
             has_failed: false,
+            has_quit: false,
             is_stopped: false,
             backoff: shutdown::Backoff::default(),
             have_faults_ended: false,
@@ -291,6 +293,7 @@ impl Machine {
             task: self.task,
             is_shared: shared_seed.is_some(),
             checks_health: self.health != Health::Unchecked,
+            probe_timeout: context.settings.probe_timeout(context.me).as_micros(),
         };
         if self.is_timed && model.has_restart_backoff() {
             self.backoff.started = Some(self.now);
@@ -533,6 +536,7 @@ impl Machine {
         self.supervise(&reply, context);
         if let Some(ExitReason::Guest(GuestExit::Failed { failure, .. })) = reply.end {
             (self.failure, self.has_failed) = (Some(failure), true);
+            self.has_quit = control::is_quit(failure, context.settings.model);
         }
         self.resets = reply.resets;
         self.transport.connecting = reply.connecting;

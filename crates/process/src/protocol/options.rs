@@ -1,6 +1,6 @@
 //! The methods that change the settings of a [`Process`].
 
-use splitbrain::Span;
+use splitbrain::{NodeId, Span};
 
 use super::Process;
 use crate::clock::MILLION;
@@ -234,6 +234,31 @@ impl<P: Program> Process<P> {
     #[doc(hidden)]
     pub fn await_jobs(&mut self, hosts: &[&str]) -> &mut Self {
         self.settings.jobs = hosts.iter().map(|host| self.settings.node(host)).collect();
+        self
+    }
+
+    /// Names the hosts that may be jobs, although setup does not wait for them.
+    pub fn suggest_jobs(&mut self, hosts: &[&str]) -> &mut Self {
+        self.settings.unawaited_jobs.0 =
+            hosts.iter().map(|host| self.settings.node(host)).collect();
+        self
+    }
+
+    /// Returns the advice to append to a failure of `node`, if it depends on such a host.
+    pub fn job_advice(&self, node: NodeId) -> Option<String> {
+        self.settings.job_advice(node, |_| true)
+    }
+
+    /// Lets `host` start before the healthcheck of its `dependency` has succeeded.
+    pub fn await_only_start(&mut self, host: &str, dependency: &str) -> &mut Self {
+        let pair = (self.settings.node(host), self.settings.node(dependency));
+        self.settings.early_starts.push(pair);
+        self
+    }
+
+    /// Sets the time after which an attempt of a host's healthcheck is killed.
+    pub fn healthcheck_timeout(&mut self, host: &str, timeout: Span) -> &mut Self {
+        self.settings.probe_timeouts.push((self.settings.node(host), timeout));
         self
     }
 

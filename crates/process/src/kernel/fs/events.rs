@@ -40,7 +40,7 @@ impl Kernel {
     pub(super) fn write_events(&mut self, bytes: &[u8]) {
         self.output_bytes += bytes.len();
         if self.process().is_healthcheck {
-            return self.healthcheck.defer_events(bytes);
+            return self.write_probe_events(bytes);
         }
         let Some((last, rest)) = bytes.split_last() else { return };
         let greeting = self.guest().converters.file.as_ref().and_then(|file| file.greeting);

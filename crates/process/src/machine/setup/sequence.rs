@@ -10,9 +10,7 @@ use super::Snapshot;
 use super::simulator::{Host, Simulator};
 use crate::disk::Files;
 use crate::executable::{Failure, LogTail};
-use crate::supervision::{
-    FailedProbe, Health, PROBE_INTERVAL, PROBE_TIMEOUT, Start, Supervision, Task,
-};
+use crate::supervision::{FailedProbe, Health, PROBE_INTERVAL, Start, Supervision, Task};
 
 /// Setup lasts for a multiple of this, so that most snapshots can share the starts of clients.
 const GRANULARITY: Span = Span::millis(1_000);
@@ -74,12 +72,16 @@ impl Sequence<'_> {
         let copy = Arc::new(Files::new(self.host(target).machine.files.current.clone()));
         let own = std::mem::replace(&mut self.simulator.hosts[tester.index()].machine.files, copy);
         let earlier_output = self.host(tester).output.len();
-        self.run_task(Task::Healthcheck(target), self.simulator.now + PROBE_TIMEOUT);
+        let settings = &self.simulator.key.settings;
+        let timeout = settings.probe_timeout(target);
+        self.run_task(Task::Healthcheck(target), self.simulator.now + timeout);
         let (now, Host { machine, log, .. }) = (self.simulator.now, self.host(tester));
         self.stages[target.index()] = if machine.is_running() || machine.has_failed {
-            let last_probe = Some(FailedProbe { failure: self.failure(tester), log: log.clone() });
-            // Only the assertions of the successful probe count.
-            self.simulator.hosts[tester.index()].output.truncate(earlier_output);
+            let last_probe =
+                Some(FailedProbe { failure: self.failure(tester), log: log.clone(), timeout });
+            if !settings.model.keeps_events_of_probes() {
+                self.simulator.hosts[tester.index()].output.truncate(earlier_output);
+            }
             Stage::Probed { next_probe: now + PROBE_INTERVAL.max(now / 4), last_probe }
         } else {
             Stage::Ready
@@ -119,7 +121,13 @@ impl Sequence<'_> {
     /// Takes a host to its next stage, and returns whether it could.
     fn advance(&mut self, id: NodeId) -> bool {
         let service = &self.supervision.services[id.index()];
-        let is_ready = |other: &NodeId| self.stages[other.index()] == Stage::Ready;
+        let is_ready = |other: &NodeId| match self.stages[other.index()] {
+            Stage::Ready => true,
+            Stage::Waiting | Stage::Preparing | Stage::Completing => false,
+            Stage::Starting | Stage::Probed { .. } => {
+                self.simulator.key.settings.early_starts.contains(&(id, *other))
+            }
+        };
         self.stages[id.index()] = match self.stages[id.index()] {
             Stage::Waiting if !service.depends_on.iter().all(is_ready) => return false,
             Stage::Waiting if service.prepares => {
@@ -145,7 +153,7 @@ impl Sequence<'_> {
                 self.probe_from_outside(id)
             }
             Stage::Starting | Stage::Completing | Stage::Probed { .. } | Stage::Ready => {
-                let is_exit = matches!(self.failure(id), Some(Failure::Code(_)));
+                let is_exit = self.host(id).machine.has_quit;
                 if service.start == Start::InSetup && !(is_exit && self.simulator.will_restart(id))
                 {
                     self.require_success(id);
@@ -186,7 +194,9 @@ impl Sequence<'_> {
 
     fn require_success(&self, id: NodeId) {
         if let Some(failure) = self.failure(id) {
-            abandon(self.describe(id, &failure.to_string()));
+            let is_running = |job| self.host(job).machine.is_running();
+            let advice = self.simulator.key.settings.job_advice(id, is_running);
+            abandon(self.describe(id, &failure.to_string()) + &advice.unwrap_or_default());
         }
     }
 
