@@ -90,3 +90,13 @@ fn a_certificate_from_the_future_suggests_a_start_date() {
         project(&format!("start_date = {date}")).run(exit::ERROR);
     }
 }
+
+#[test]
+fn localhost_has_an_address_of_each_family() {
+    let script = "import socket as s
+assert s.getaddrinfo('localhost', 1)[0][4][0] == '127.0.0.1'
+assert s.getaddrinfo('localhost', 1, s.AF_INET6)[0][4][0] == '::1'";
+    let node = format!("[[nodes]]\nprepare = ['python3', '-Sc', {script:?}]");
+    Project::new(&[("[[nodes]]", &node)])
+        .expect(exit::HOLDS, "run cluster.toml --runs 1 --preset calm");
+}

@@ -31,6 +31,8 @@ struct Endpoint {
     /// Whether this end has sent its FIN.
     is_finished: bool,
     is_reset: bool,
+    /// Whether its last segment was a reset that is repeated only in answer to the peer's segments.
+    has_aborted: bool,
 }
 
 #[data]
@@ -47,6 +49,9 @@ pub(crate) type ReadySegments = Vec<Segment>;
 #[data(Default)]
 pub(crate) struct Transport {
     retransmits: bool,
+    sends_resets_once: bool,
+    /// The default number of bytes that a connection buffers in each direction.
+    buffer: u32,
     /// Closed connections stay, so that a late duplicate cannot open them again.
     endpoints: BTreeMap<Connection, Endpoint>,
     /// The segments that overtook an earlier one.
@@ -63,13 +68,15 @@ pub(crate) struct Transport {
 }
 
 impl Transport {
-    pub fn new(retransmits: bool) -> Transport {
-        Transport { retransmits, ..Transport::default() }
+    pub fn new(retransmits: bool, model: Model, buffer: u32) -> Transport {
+        let sends_resets_once = retransmits && model.sends_resets_once();
+        Transport { retransmits, sends_resets_once, buffer, ..Transport::default() }
     }
 
     pub fn send(&mut self, peer: NodeId, connection: Connection, segment: Segment) {
+        let is_single_reset = segment == Segment::Abort && self.may_lose_reset(connection);
         let end = self.endpoints.entry(connection).or_insert_with(|| Endpoint::new(peer, None));
-        if end.is_reset {
+        if end.is_reset || end.has_aborted {
             return;
         }
         let position = end.sent;
@@ -80,11 +87,47 @@ impl Transport {
             Segment::Buffers(sizes) => end.own_sizes = sizes,
             _ => {}
         }
-        if self.retransmits {
+        if is_single_reset {
+            end.has_aborted = true;
+            // A segment that causes a reset is not acknowledged, so the peer will repeat it.
+            self.owed.remove(&connection);
+        } else if self.retransmits {
             let segment = segment.clone();
             self.unacknowledged.push(Unacknowledged { connection, position, segment, ticks: 0 });
         }
         self.outgoing.push(end.packet(connection, Tcp::Segment(position, segment)));
+    }
+
+    /// Forgets a connection that has timed out, with the data that it has yet to deliver.
+    pub fn give_up(&mut self, connection: Connection) {
+        if self.may_lose_reset(connection)
+            && let Some(end) = self.endpoints.get_mut(&connection)
+        {
+            end.is_reset = true;
+            self.outgoing.push(end.packet(connection, Tcp::Reset));
+            self.unacknowledged.retain(|it| it.connection != connection);
+            self.owed.remove(&connection);
+        }
+    }
+
+    fn may_lose_reset(&self, connection: Connection) -> bool {
+        self.sends_resets_once && !self.may_block_peer(connection)
+    }
+
+    /// Returns whether the peer may have no window left, in which case a reset is retransmitted.
+    ///
+    /// Such a peer sends nothing that would get a reset. Linux would send zero-window probes, but
+    /// with a timer for those, two writers that block each other would never be quiescent.
+    fn may_block_peer(&self, connection: Connection) -> bool {
+        let is_update = |it: &Unacknowledged| {
+            it.connection == connection
+                && matches!(it.segment, Segment::Window(_) | Segment::Buffers(_))
+        };
+        self.endpoints.get(&connection).is_some_and(|end| {
+            let capacity = end.peer_sizes.capacity_to(end.own_sizes, self.buffer);
+            !end.is_reset
+                && (end.window_used >= capacity || self.unacknowledged.iter().any(is_update))
+        })
     }
 
     /// Returns whether a packet has overtaken an earlier one of its connection.
@@ -119,6 +162,7 @@ impl Transport {
         let mut ready = ReadySegments::new();
         match (tcp, end) {
             (Tcp::Segment(position, segment), Some(end)) if end.accepts(server) => {
+                let is_abort = segment == Segment::Abort;
                 if position > end.received {
                     self.early.insert((connection, server, position), segment);
                 } else if position == end.received {
@@ -140,7 +184,15 @@ impl Transport {
                         }
                     }
                 }
-                if self.retransmits {
+                let is_peer_gone =
+                    is_abort && position < end.received || ready.contains(&Segment::Abort);
+                if self.sends_resets_once && is_peer_gone {
+                    self.unacknowledged.retain(|it| it.connection != connection);
+                }
+                if end.has_aborted && !is_abort {
+                    let reset = Tcp::Segment(end.sent - 1, Segment::Abort);
+                    self.outgoing.push(end.packet(connection, reset));
+                } else if self.retransmits {
                     self.owed.insert(connection);
                 }
             }
@@ -261,19 +313,10 @@ impl Transport {
     }
 
     /// Forgets all connections, except that it resets those whose peer may have no window left.
-    ///
-    /// Such a peer sends nothing that would get a reset. Linux would send zero-window probes, but
-    /// with a timer for those, two writers that block each other would never be quiescent.
-    pub fn lose_power(&mut self, buffer: u32) {
-        self.endpoints.retain(|connection, end| {
-            let is_update = |it: &Unacknowledged| {
-                it.connection == *connection
-                    && matches!(it.segment, Segment::Window(_) | Segment::Buffers(_))
-            };
-            let capacity = end.peer_sizes.capacity_to(end.own_sizes, buffer);
-            !end.is_reset
-                && (end.window_used >= capacity || self.unacknowledged.iter().any(is_update))
-        });
+    pub fn lose_power(&mut self) {
+        let mut blocked = BTreeSet::from_iter(self.endpoints.keys().copied());
+        blocked.retain(|connection| self.may_block_peer(*connection));
+        self.endpoints.retain(|connection, _| blocked.contains(connection));
         self.unacknowledged.retain(|it| self.endpoints.contains_key(&it.connection));
         self.early.clear();
         self.owed.clear();
@@ -293,6 +336,7 @@ impl Endpoint {
             peer_sizes: BufferSizes::default(),
             is_finished: false,
             is_reset: false,
+            has_aborted: false,
         }
     }
 
@@ -309,7 +353,9 @@ impl Endpoint {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::packet::Bytes;
 
+    const BUFFER: u32 = 8;
     const CLIENT: NodeId = NodeId(0);
     const SERVER: NodeId = NodeId(1);
     const CONNECTION: Connection =
@@ -317,7 +363,7 @@ mod tests {
 
     #[test]
     fn only_the_later_copies_of_a_segment_are_retransmissions() {
-        let mut client = Transport::new(true);
+        let mut client = Transport::new(true, Model::LATEST, BUFFER);
         client.send(SERVER, CONNECTION, Segment::Connect { from_port: 1 });
         assert!(!client.is_retransmission(&client.outgoing[0].1));
         (0..4).for_each(|_| client.tick());
@@ -329,7 +375,8 @@ mod tests {
     #[test]
     fn a_syn_is_retransmitted_only_while_its_socket_is_open() {
         for (connecting, syns) in [(vec![CONNECTION], 3), (vec![], 1)] {
-            let mut client = Transport { connecting, ..Transport::new(true) };
+            let mut client =
+                Transport { connecting, ..Transport::new(true, Model::LATEST, BUFFER) };
             client.send(SERVER, CONNECTION, Segment::Connect { from_port: 1 });
             for _ in 0..8 {
                 client.abandon_connects();
@@ -347,7 +394,7 @@ mod tests {
     fn a_client_connects_although_a_power_failure_separates_buffer_sizes_from_their_syn_ack() {
         let sizes = Segment::Buffers(BufferSizes::default());
         for (model, connects) in [(Model::V3, false), (Model::V4, true)] {
-            let mut client = Transport::new(true);
+            let mut client = Transport::new(true, Model::LATEST, BUFFER);
             client.send(SERVER, CONNECTION, Segment::Connect { from_port: 1 });
             let mut receive =
                 |server, tcp| client.receive(0, (SERVER, CONNECTION, Some(server)), tcp, model);
@@ -358,5 +405,97 @@ mod tests {
             assert_eq!(ready == [sizes.clone(), Segment::Accept], connects);
             assert_eq!(client.unacknowledged.len(), usize::from(connects));
         }
+    }
+
+    fn data(length: u32) -> Segment {
+        Segment::Data { bytes: Bytes(vec![0; length as usize]), note: None }
+    }
+
+    /// The two ends of an open connection.
+    struct Link {
+        client: Transport,
+        server: Transport,
+        model: Model,
+    }
+
+    impl Link {
+        fn open(model: Model) -> Link {
+            let [client, server] = [(); 2].map(|()| Transport::new(true, model, BUFFER));
+            let mut link = Link { client, server, model };
+            link.client.send(SERVER, CONNECTION, Segment::Connect { from_port: 1 });
+            link.exchange();
+            link.server.send(CLIENT, CONNECTION, Segment::Accept);
+            assert_eq!(link.settle(), [Segment::Accept]);
+            link
+        }
+
+        /// Delivers the packets of each end, and returns what the client's process gets.
+        fn exchange(&mut self) -> ReadySegments {
+            let deliver = |from, sender: &mut Transport, receiver: &mut Transport| {
+                sender.tick();
+                Vec::from_iter(sender.outgoing.drain(..).flat_map(|(_, body)| {
+                    let Body::Tcp { connection, server, tcp } = body else { unreachable!() };
+                    receiver.receive(0, (from, connection, server), tcp, self.model)
+                }))
+            };
+            deliver(CLIENT, &mut self.client, &mut self.server);
+            deliver(SERVER, &mut self.server, &mut self.client)
+        }
+
+        fn settle(&mut self) -> ReadySegments {
+            let ready = (0..3 * MAX_BACKOFF).flat_map(|_| self.exchange()).collect();
+            assert!(!self.client.is_busy() && !self.server.is_busy());
+            ready
+        }
+
+        fn lose_reset(&mut self) {
+            self.server.send(CLIENT, CONNECTION, Segment::Abort);
+            self.server.outgoing.clear();
+        }
+    }
+
+    #[test]
+    fn a_lost_reset_is_repeated_only_if_the_peer_sends() {
+        for (model, is_half_open) in [(Model::V4, false), (Model::V5, true)] {
+            let mut link = Link::open(model);
+            link.lose_reset();
+            assert_eq!(link.settle().is_empty(), is_half_open);
+            link.client.send(SERVER, CONNECTION, Segment::Probe);
+            assert_eq!(link.settle() == [Segment::Abort], is_half_open);
+            link.client.close_all(&[]);
+            assert_eq!(link.settle(), []);
+        }
+    }
+
+    #[test]
+    fn a_connection_that_times_out_drops_its_data() {
+        let mut link = Link::open(Model::V5);
+        link.server.send(CLIENT, CONNECTION, data(1));
+        link.server.give_up(CONNECTION);
+        link.lose_reset();
+        assert_eq!(link.settle(), []);
+        link.client.send(SERVER, CONNECTION, data(1));
+        assert_eq!(link.settle(), [Segment::Abort]);
+    }
+
+    #[test]
+    fn a_peer_without_a_window_gets_its_reset() {
+        let mut link = Link::open(Model::V5);
+        link.client.send(SERVER, CONNECTION, data(BUFFER));
+        link.settle();
+        link.server.give_up(CONNECTION);
+        link.lose_reset();
+        assert_eq!(link.settle(), [Segment::Abort]);
+    }
+
+    #[test]
+    fn two_ends_that_reset_at_once_stop_retransmitting() {
+        let mut link = Link::open(Model::V5);
+        link.client.send(SERVER, CONNECTION, data(1));
+        link.client.send(SERVER, CONNECTION, Segment::Abort);
+        link.client.outgoing.clear();
+        link.server.send(CLIENT, CONNECTION, data(1));
+        link.lose_reset();
+        assert_eq!(link.settle(), [data(1), Segment::Abort]);
     }
 }

@@ -17,7 +17,8 @@ pub enum Model {
     /// Healthchecks run on another host and only in setup, the file for events is no terminal, a
     /// closed UDP port is silent, and restarts have no backoff.
     V3,
-    /// Traces misread HTTP/2 after a `PUSH_PROMISE`, and a healthcheck that fails loses its events.
+    /// Resets are retransmitted, traces misread HTTP/2 after a `PUSH_PROMISE`, and a healthcheck
+    /// that fails loses its events.
     V4,
     /// The latest version.
     V5,
@@ -217,6 +218,16 @@ impl Model {
     /// Returns whether a closed UDP port refuses the datagrams of a connected socket.
     pub fn refuses_datagrams(self) -> bool {
         self >= Model::V4
+    }
+
+    /// Returns whether a reset is sent only once, and a connection that times out drops its data.
+    pub fn sends_resets_once(self) -> bool {
+        self >= Model::V5
+    }
+
+    /// Returns whether `/etc/hosts` gives `localhost` an IPv6 address too.
+    pub fn has_ipv6_localhost(self) -> bool {
+        self >= Model::V5
     }
 
     /// Returns whether keepalive and `TCP_USER_TIMEOUT` take effect.

@@ -221,6 +221,8 @@ pub(crate) struct Reply {
     pub resets: Vec<Connection>,
     /// The `TCP_USER_TIMEOUT` of each connection that has one, in microseconds.
     pub user_timeouts: Vec<(Connection, u64)>,
+    /// The open connections that have timed out in this step.
+    pub timed_out: Vec<Connection>,
     /// What this step has shown that the program can do without.
     pub survived: Vec<Refused>,
     /// The path of the file that got the error of [`Request::write_error`], if any did.

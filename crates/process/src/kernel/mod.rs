@@ -284,6 +284,7 @@ impl Kernel {
             resets,
             connecting: self.connecting(),
             user_timeouts: self.user_timeouts(),
+            timed_out: std::mem::take(&mut self.net.timed_out),
             survived: std::mem::take(&mut self.refusals.survived),
             failed_write,
             stalled: self.stalls.begun.take(),

@@ -60,6 +60,8 @@ pub(super) struct Network {
     /// Whether an `epoll` set has ever been added to another.
     pub has_nested_sets: bool,
     pub has_stale_timeouts: bool,
+    /// The open connections that have timed out in this step.
+    pub timed_out: Vec<Connection>,
     /// The number of ephemeral ports tried so far.
     pub ports: usize,
     /// For each connection that has sent data, its decoder if it speaks HTTP/2.

@@ -210,7 +210,7 @@ impl Machine {
         let mut machine = Machine {
             history: None,
             files: Arc::new(Files::new(image)),
-            transport: Transport::new(is_timed),
+            transport: Transport::new(is_timed, settings.model, settings.buffer),
             resets: Vec::new(),
             survived: Arc::default(),
             incarnation: 0,
@@ -341,7 +341,7 @@ impl Machine {
 
     /// Applies a power failure: connections vanish, and unsynced writes may be lost.
     pub(crate) fn lose_power(&mut self, recovery: &mut dyn Recovery, settings: &Settings) {
-        self.transport.lose_power(settings.buffer);
+        self.transport.lose_power();
         self.powered_on = self.clock.to_local(self.now);
         let mut failure = PowerFailure::new(recovery, settings, self.is_timed);
         Arc::make_mut(&mut self.files).lose_power(&mut failure);
@@ -541,6 +541,7 @@ impl Machine {
         self.resets = reply.resets;
         self.transport.connecting = reply.connecting;
         self.transport.user_timeouts = reply.user_timeouts;
+        reply.timed_out.into_iter().for_each(|connection| self.transport.give_up(connection));
         if !reply.survived.is_empty() {
             Arc::make_mut(&mut self.survived).extend(reply.survived);
         }

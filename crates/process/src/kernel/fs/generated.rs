@@ -64,6 +64,9 @@ const MEMORY: [(&str, u64); 14] = [
 impl Kernel {
     pub(in crate::kernel) fn generated_files(&self) -> BTreeMap<String, String> {
         let mut hosts = "127.0.0.1 localhost\n".to_string();
+        if self.model.has_ipv6_localhost() {
+            hosts += "::1 localhost ip6-localhost ip6-loopback\n";
+        }
         for (index, name) in self.names.iter().enumerate() {
             hosts += &format!("{} {name}\n", address(NodeId::at(index)));
         }

@@ -139,6 +139,7 @@ impl Kernel {
         };
         if matches!(&socket.state, State::Stream(stream) if stream.phase == Phase::Open) {
             self.transmit(end, Segment::Abort);
+            self.net.timed_out.push(connection);
         }
         self.handle_segment(end, Segment::Abort);
         self.socket_at(id).error = ETIMEDOUT;
