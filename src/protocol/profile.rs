@@ -30,6 +30,8 @@ pub struct RuntimeProfile {
     /// Enters the fingerprint of each run with `servers`. A campaign then cannot continue on another
     /// version of the runtime, even if the few runs that it repeats are the same on both.
     pub fingerprint_salt: u64,
+    /// The node that runs a final check, which waits longer after long faults.
+    pub final_node: Option<NodeId>,
     /// Set if the nodes depend on the times of steps and are slow to start.
     pub timed_shrinking: Option<TimedShrinking>,
 }
@@ -65,6 +67,7 @@ impl RuntimeProfile {
             longest_fault: None,
             alternates_failovers: false,
             fingerprint_salt: 0,
+            final_node: None,
             timed_shrinking: None,
         }
     }

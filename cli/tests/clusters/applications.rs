@@ -152,3 +152,46 @@ fn a_known_crash_violates_nothing_else() {
     let clean = asserting(&script.replace("exit 3", "exit 0"), known);
     assert_eq!(clean.run(exit::VIOLATED)["invariant"], "servers-run");
 }
+
+#[test]
+fn a_final_check_that_fails_only_after_the_wait_for_backoff_is_inconclusive() {
+    let run = "run cluster.toml --plan plan.toml --runs 1 --no-shrink";
+    let plan = "duration = '6s'\nfaults = [{ at = '1s', lasts = '5s', fault.pause = 'n1' }]";
+    let expires = "[ $(date +%S) -lt 14 ]";
+    let asserts = format!("{CHECK}\n{expires} || check always fresh false");
+    for (script, settle, code) in [
+        (expires, "1s", exit::INCONCLUSIVE),
+        (&asserts, "1s", exit::INCONCLUSIVE),
+        (expires, "10s", exit::VIOLATED),
+        ("false", "1s", exit::VIOLATED),
+    ] {
+        let settle = format!("settle = '{settle}'");
+        let faults = (r#"["kill"]"#, "['pause']\nlongest_fault = '5s'");
+        let project = with_final(script, &[faults, (r#"settle = "1s""#, &settle)]);
+        fs::write(project.path("plan.toml"), plan).unwrap();
+        let report = project.expect(code, run);
+        if code == exit::INCONCLUSIVE {
+            pin(&report["why"]);
+        }
+    }
+}
+
+#[test]
+fn an_operation_that_may_fail_need_not_work_again() {
+    let edits =
+        [("CLIENT_BUG", "SHOP"), ("SERVER_BUG", "SOLD_OUT"), (UNCHECKED.0, "may_fail = ['order']")];
+    let project = Project::new(&edits);
+    project.run(exit::HOLDS);
+    project.edit("cluster.toml", "SOLD_OUT", "NO_REJOIN");
+    project.run(exit::VIOLATED);
+}
+
+#[test]
+fn a_worker_that_keeps_exiting_must_declare_that() {
+    let worker =
+        "[[nodes]]\nnames = ['worker']\ncommand = './register call n1 0'\nrestart = 'always'";
+    for (key, code) in [("", exit::INCONCLUSIVE), ("may_exit = true", exit::HOLDS)] {
+        let hosts = format!("{worker}\n{key}\n[[clients]]");
+        Project::new(&[("[[clients]]", &hosts), (r#""kill""#, "")]).run(code);
+    }
+}

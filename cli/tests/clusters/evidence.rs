@@ -88,6 +88,20 @@ fn a_permanent_follower_holds_and_a_cluster_without_a_leader_does_not() {
 }
 
 #[test]
+fn a_host_that_must_serve_may_not_only_refuse() {
+    let project = with_follower("");
+    project.edit("cluster.toml", "['c2']", "['c2']\nmust_serve = true");
+    stalls(&project);
+    project.edit("cluster.toml", "request follower", "request n1");
+    project.edit("cluster.toml", r#""kill""#, "");
+    project.run(exit::HOLDS);
+    project.edit("cluster.toml", "[checks]", "[checks]\nprogress = 'exit'");
+    project.run(exit::ERROR);
+    pin(&with_follower("must_serve = true").run(exit::INCONCLUSIVE)["why"]);
+    with_follower("must_serve = true\nmay_be_silent = true").run(exit::ERROR);
+}
+
+#[test]
 fn each_server_that_is_asked_must_answer() {
     stalls(&with_follower("env.NO_REJOIN = '1'"));
     with_follower("env.NO_REJOIN = '1'\nmay_be_silent = true").run(exit::HOLDS);

@@ -58,6 +58,8 @@ pub(crate) struct Group {
     pub may_exit: bool,
     #[serde(default)]
     pub may_be_silent: bool,
+    #[serde(default)]
+    pub must_serve: bool,
     pub prepare: Option<CommandLine>,
     #[serde(default, deserialize_with = "compose::dependencies")]
     pub depends_on: Dependencies,
@@ -175,6 +177,9 @@ pub(crate) struct Checks {
     pub local_operations: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub required_assertions: Vec<String>,
+    /// The kinds of operation that need not succeed after the faults.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub may_fail: Vec<String>,
     /// They are taken out before the checks are saved, so that listing one keeps its file valid.
     #[serde(skip_serializing)]
     pub known_violations: Vec<Known>,
@@ -218,6 +223,7 @@ impl Default for Checks {
             recovery: Duration(Span::millis(20_000)),
             local_operations: false,
             required_assertions: Vec::new(),
+            may_fail: Vec::new(),
             known_violations: Vec::new(),
         }
     }
@@ -316,6 +322,7 @@ impl ClusterFile {
         {
             return Err(r#"progress = "final" needs a [final] command"#.into());
         }
+        file.validate_declarations()?;
         file.validate_faults()?;
         let has_duration = toml::from_str::<toml::Table>(text)
             .is_ok_and(|table| table.get("faults").is_some_and(|it| it.get("duration").is_some()));
@@ -470,6 +477,19 @@ impl ClusterFile {
             };
             if checked.insert(name) {
                 self.validate_dependencies(other, &longer, checked)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn validate_declarations(&self) -> Result<(), String> {
+        for group in self.nodes.iter().chain(&self.clients).filter(|group| group.must_serve) {
+            let name = &group.names[0];
+            if group.may_be_silent {
+                return Err(format!("{name}: `must_serve` contradicts `may_be_silent`"));
+            }
+            if !self.checks.awaits_operations() {
+                return Err(format!(r#"{name}: `must_serve` needs progress = "operations""#));
             }
         }
         Ok(())

@@ -34,6 +34,8 @@ pub(crate) struct Node {
     pub may_exit: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_be_silent: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_serve: bool,
     /// Only a tester without a final check has none.
     pub executable: Option<Executable>,
     pub files: BTreeMap<String, String>,

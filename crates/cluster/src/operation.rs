@@ -130,7 +130,7 @@ pub struct Operation {
     pub(crate) key: Option<String>,
     value: Option<String>,
     error: Option<String>,
-    server: Option<String>,
+    pub(crate) server: Option<String>,
 }
 
 impl Operation {

@@ -44,6 +44,7 @@ pub(crate) fn resolve(file: &ClusterFile, folder: &Path) -> Result<Nodes, String
             role: Role::Tester,
             may_exit: true,
             may_be_silent: true,
+            must_serve: false,
             executable: resolve("final", &file.final_check)?,
             files: BTreeMap::new(),
             lifecycle: Lifecycle::default(),
@@ -88,6 +89,7 @@ fn resolve_node(
         role,
         may_exit: group.may_exit || role == Role::Client,
         may_be_silent: group.may_be_silent,
+        must_serve: group.must_serve,
         executable: Some(resolve(&group.command, &group.env)?),
         files: files(group, placeholders)?,
         lifecycle: Lifecycle {

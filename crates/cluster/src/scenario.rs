@@ -254,12 +254,22 @@ fn successful_operation(cluster: &Nodes) -> Goal<Cluster> {
     let servers = Vec::from_iter(
         cluster.nodes.iter().filter(|node| matches!(node.role, Role::Server { .. })),
     );
-    if servers.len() > 1 && servers.iter().any(|node| node.lifecycle.healthcheck.is_none()) {
+    let is_unchecked = |node: &&Node| node.lifecycle.healthcheck.is_none() && !node.must_serve;
+    if servers.len() > 1 && servers.iter().any(is_unchecked) {
         goal = goal.with_note(|counts| {
             let [successful, attempted, ..] = *counts else { return None };
-            let note = "a server without a `healthcheck` counts as recovered even if it only \
-                refuses requests";
+            let note = "a server without `must_serve` or a `healthcheck` counts as recovered even \
+                if it only refuses requests";
             (successful < attempted).then(|| note.into())
+        });
+    }
+    goal = goal.with_note(|counts| {
+        let [_, _, 1..=u64::MAX, _] = *counts else { return None };
+        Some("assertions that a program does not flush are not checked".into())
+    });
+    if !checks.may_fail.is_empty() {
+        goal = goal.with_note(|_| {
+            Some("the operations in `may_fail` need not succeed after the faults".into())
         });
     }
     if checks.is_queue() {

@@ -317,6 +317,7 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
         profile.longest_fault = self.settings.longest_fault;
         profile.alternates_failovers = self.settings.model.alternates_failovers();
         profile.fingerprint_salt = self.settings.model.fingerprint_salt();
+        profile.final_node = self.settings.supervision.as_ref().and_then(|it| it.tester());
         P::tune(&mut profile);
         profile
     }

@@ -150,6 +150,11 @@ impl fmt::Debug for Control {
 }
 
 impl Supervision {
+    /// Returns the host for the setup command and the final check.
+    pub(crate) fn tester(&self) -> Option<NodeId> {
+        self.services.iter().position(|it| it.start == Start::OnRequest).map(NodeId::at)
+    }
+
     /// Returns whether anything has to happen before a run.
     pub fn needs_setup(&self) -> bool {
         let waits = |it: &Service| it.prepares || it.has_healthcheck || !it.depends_on.is_empty();

@@ -387,6 +387,11 @@ impl Model {
         self >= Model::V5
     }
 
+    /// Returns whether a cluster file must declare lasting refusals and repeated clean exits.
+    pub fn requires_declarations(self) -> bool {
+        self >= Model::V5
+    }
+
     /// Returns whether setup waits for jobs to complete.
     pub fn awaits_jobs(self) -> bool {
         self >= Model::V4

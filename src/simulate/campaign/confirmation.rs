@@ -6,11 +6,12 @@
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::facts::Note;
+use crate::reason_format::without_signature;
 use crate::scenario::audit::Required;
 use crate::scenario::{DETERMINISTIC, FaultKinds};
 use crate::simulate::campaign::{Failure, Simulation};
 use crate::simulate::run::PreparedScenario;
-use crate::simulate::{Plan, Plans};
+use crate::simulate::{Plan, Plans, RunId};
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Omission;
 use crate::words::to_strings;
@@ -24,6 +25,9 @@ impl Simulation {
                 self.evidence.omitted.push(Omission::Unchecked(failure.violation.reason));
             } else if let Ok(Some(goals)) = interrupt.run(|| missed_premises(prepared, &failure)) {
                 self.evidence.unreached = goals;
+                self.failures -= failure.alike;
+            } else if let Ok(Some(why)) = interrupt.run(|| blame_wait(prepared, &failure)) {
+                self.evidence.omitted.push(Omission::Unchecked(why));
                 self.failures -= failure.alike;
             } else {
                 confirmed.push(failure);
@@ -53,6 +57,26 @@ fn missed_premises(prepared: &PreparedScenario<'_>, failure: &Failure) -> Option
     let missed = missed.filter(|(goal, reached)| is_premise(goal.required) && !reached);
     Some(Vec::from_iter(missed.map(|(goal, _)| goal.name.to_string())))
         .filter(|all| !all.is_empty())
+}
+
+/// Describes a failure of the final check that occurs only after the extra time for long faults.
+fn blame_wait(prepared: &PreparedScenario<'_>, failure: &Failure) -> Option<String> {
+    let Failure { seed, run, plan, violation, trace, stalls, .. } = failure;
+    let profile = prepared.scenario.profile();
+    if *stalls || profile.longest_fault.is_none() || trace.last()?.node != profile.final_node? {
+        return None;
+    }
+    let wait = prepared.passes_without_wait(plan, (*seed, *run), Some(&violation.invariant))?;
+    let seconds = wait.as_micros().div_ceil(1_000_000);
+    Some(format!(
+        "in {}, the final check passes after `settle`, but not after twice the longest fault ({}); \
+         if data may expire within {seconds}s, set longest_fault = \"{}s\" or less in [faults], and \
+         otherwise settle = \"{seconds}s\" in [checks]",
+        RunId::of(*run),
+        prepared.scenario.with_node_names(without_signature(&violation.reason)),
+        // This halves the wait.
+        seconds.div_ceil(4)
+    ))
 }
 
 /// Returns whether a simulation with these plans is vacuous unless it reaches the goal `name`.

@@ -8,13 +8,13 @@ use crate::random::{Purpose, stream};
 use crate::scenario::text::intern;
 use crate::simulate::RunId;
 use crate::simulate::counts::{Counter, Counts};
-use crate::simulate::plan::Fault;
 use crate::simulate::plan::failover::Failover;
 use crate::simulate::plan::nemesis::Nemesis;
 use crate::simulate::plan::program_fault::ProgramFault;
-use crate::simulate::run::Run;
+use crate::simulate::plan::{Fault, Plan};
+use crate::simulate::run::{PreparedScenario, Run};
 use crate::system::untyped::AnyScenario;
-use crate::system::untyped::numbered_cluster::Cluster;
+use crate::system::untyped::numbered_cluster::{Cluster, RecordLevel};
 
 /// Clients start with new random seeds after this many timed runs.
 const RUNS_PER_CLIENT_START: u64 = 4;
@@ -23,7 +23,9 @@ pub(super) struct Programs<'a> {
     /// Set while a paced run samples its faults.
     pub(super) source: Option<FaultSource<'a>>,
     /// The extra time that the nodes get after their faults.
-    pub(super) backoff: Span,
+    backoff: Span,
+    /// Whether the final check starts without waiting for that time.
+    is_prompt: bool,
     holds: Vec<Hold>,
     /// The number of holds that have delayed data.
     held: u64,
@@ -77,6 +79,7 @@ impl Programs<'_> {
         Some(Programs {
             source: None,
             backoff: Span::ZERO,
+            is_prompt: false,
             holds: Vec::new(),
             held: 0,
             salt: profile.fingerprint_salt,
@@ -84,6 +87,29 @@ impl Programs<'_> {
             may_end_early: false,
             is_odd,
         })
+    }
+
+    /// Returns the least time for which the final check waits.
+    pub(super) fn final_wait(&self) -> Span {
+        if self.is_prompt { Span::ZERO } else { self.backoff }
+    }
+}
+
+impl PreparedScenario<'_> {
+    /// Repeats a run, but starts its final check without the extra time after long faults. Returns
+    /// that time if the run then passes.
+    pub(in crate::simulate) fn passes_without_wait(
+        &self,
+        plan: &Plan,
+        streams: (u64, u64),
+        only: Option<&str>,
+    ) -> Option<Span> {
+        let mut cluster = self.clusters.create(streams, only, RecordLevel::Nothing, None);
+        let mut run = Run::new(self.scenario, &mut *cluster, plan, streams, only);
+        run.programs.as_mut()?.is_prompt = true;
+        run.execute();
+        let has_passed = run.outcome.violation.is_none() && run.progressed();
+        has_passed.then_some(run.programs.as_ref()?.backoff)
     }
 }
 

@@ -70,7 +70,7 @@ impl Run<'_> {
                 + slowed
                 + self.program_faults(),
             may_end_early: self.programs.as_ref().is_some_and(|programs| programs.may_end_early),
-            backoff: self.programs.as_ref().map_or(Span::ZERO, |programs| programs.backoff),
+            backoff: self.programs.as_ref().map_or(Span::ZERO, |programs| programs.final_wait()),
             is_odd: self.programs.as_ref().is_some_and(|programs| programs.is_odd),
         }
     }

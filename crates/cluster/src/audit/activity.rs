@@ -38,6 +38,8 @@ pub(super) struct Host {
     /// The open operation of each process, and the accesses that they have ever begun.
     pub open: BTreeMap<String, Invocation>,
     pub used: BTreeSet<Access>,
+    /// Those of them that belong to an operation which is not in `may_fail`.
+    pub required: BTreeSet<Access>,
     /// The kinds of operation whose last attempt has failed.
     pub failing: BTreeSet<String>,
     /// The processes whose last line is a failure, each with its kind of operation.
@@ -89,9 +91,12 @@ impl Activity {
             host.heard = Some(step.now);
             host.failed.remove(&operation.process);
             self.operations.push((operation.clone(), host.open.remove(&operation.process)));
+            let may_fail = cluster.checks.may_fail.contains(&operation.f);
             match operation.kind {
                 Type::Invoke => {
-                    host.used.extend(operation.accesses());
+                    let accesses = operation.accesses();
+                    host.required.extend(accesses.iter().filter(|_| !may_fail));
+                    host.used.extend(accesses);
                     host.open.insert(operation.process.clone(), (self.now, operation.clone()));
                 }
                 Type::Ok => (self.has_succeeded, self.was_server_reached) = (true, true),
@@ -102,8 +107,10 @@ impl Activity {
                 host.failing.remove(&operation.f);
             } else if operation.kind != Type::Invoke && !cluster.nodes[step.host].may_be_silent {
                 self.kinds.entry(operation.f.clone()).or_default();
-                host.failing.insert(operation.f.clone());
-                host.failed.insert(operation.process.clone(), operation.f.clone());
+                if !may_fail {
+                    host.failing.insert(operation.f.clone());
+                    host.failed.insert(operation.process.clone(), operation.f.clone());
+                }
             }
         }
     }

@@ -35,13 +35,15 @@ struct Life {
 /// The processes of one host.
 #[derive(Default)]
 pub(super) struct Restarts {
+    /// Whether a process that exits with 0 needs `may_exit`, even if it has been active.
+    requires_declaration: bool,
     life: Life,
     /// The hashes of the messages with which they have begun.
     messages: BTreeSet<u64>,
     /// Whether it has restarted and not worked since, so that it may be in a slow crash loop.
     pub owes_work: bool,
     /// The uptime of each process in a row that has exited without certain work since faults
-    /// stopped, and whether it was busy.
+    /// stopped, and whether it may have worked.
     exits: Vec<(Span, bool)>,
     stall: Option<Stall>,
     /// For a client, the hosts that have answered since its last operation ended.
@@ -73,6 +75,10 @@ pub(super) fn record_answers(
 }
 
 impl Restarts {
+    pub fn new(requires_declaration: bool) -> Restarts {
+        Restarts { requires_declaration, ..Restarts::default() }
+    }
+
     /// Returns whether it has exited without work, and has not stayed up for much longer since.
     pub fn may_be_looping(&self, now: Span) -> bool {
         let Some((longest, _)) = self.exits.iter().rev().take(LOOP_LENGTH).max() else {
@@ -131,22 +137,23 @@ impl Restarts {
         let start = life.started.max(step.healed.filter(|_| life.was_busy));
         let uptime = now.saturating_sub(start.unwrap_or(now));
         let was_active = life.first_message.is_some() || life.has_asserted;
-        let is_recycled = failure.is_none() && (was_active || *may_exit);
+        let is_recycled =
+            failure.is_none() && (*may_exit || was_active && !self.requires_declaration);
         // Once the clients are stopped, a node may have nothing to do.
         let is_idle = !has_clients && uptime >= HANDSHAKE * 2 && !life.was_busy;
         self.owes_work = !(life.has_served || is_recycled || is_idle);
         if !self.owes_work {
             return self.exits.clear();
         }
-        self.exits.push((uptime, life.was_busy));
+        self.exits.push((uptime, life.was_busy || was_active && failure.is_none()));
         let names = Vec::from_iter(cluster.nodes.iter().map(|node| &node.name));
-        let (is, cause) = match self.exits.iter().rev().take(LOOP_LENGTH).any(|(_, busy)| *busy) {
-            true => ("sends new messages, but may be", Cause::Undecided),
+        let (is, cause) = match self.exits.iter().rev().take(LOOP_LENGTH).any(|(_, works)| *works) {
+            true => ("is active, but may be", Cause::Undecided),
             false => ("is", Cause::CrashLoop((failure, life.log.signature(now, &names)))),
         };
         let (end, key) = match failure {
             Some(_) => ("fail", "may_be_silent"),
-            None => ("exit without any work", "may_exit"),
+            None => ("exit with 0", "may_exit"),
         };
         let line = life.log.cause(now).map(|line| format!(" ({line})")).unwrap_or_default();
         let text = format!(

@@ -51,7 +51,7 @@ pub(crate) fn goals(cluster: &Nodes) -> Vec<Goal<Cluster>> {
         `longest_fault` in [faults].";
     add(checks.progress == Some(Progress::Operations), CLIENT_REMAINS, For(CLIENTS_RUN), text);
     let text = "Without faults, no operation ends in `fail` forever. Record a correct refusal, \
-        such as \"sold out\", as `ok`.";
+        such as \"sold out\", as `ok`, or list its `f` in `may_fail` in [checks].";
     add(checks.awaits_operations() && !checks.checks_answers(), WORK_REMAINS, For(PROGRESS), text);
     let text = "An operation reads a key after a successful update of it. Let clients both update \
         and read, on a few keys.";

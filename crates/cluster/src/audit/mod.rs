@@ -1,12 +1,14 @@
 //! The rules for a verdict, as `docs/clusters.md` states them. An [`Audit`] is a pure function of the
 //! plain [`Step`]s of one run: it decides when each phase ends, whether the cluster has recovered
-//! (`progress` and `crash_loops`), and what the run has tested (`goals` and `coverage`).
+//! (`progress`, `obligations` and `crash_loops`), and what the run has tested (`goals` and
+//! `coverage`).
 
 mod activity;
 mod availability;
 mod coverage;
 mod crash_loops;
 mod goals;
+mod obligations;
 mod progress;
 mod refusals;
 mod step;
@@ -50,6 +52,7 @@ enum Cause {
     Hangs,
     Unanswered,
     Unavailable,
+    NotServed,
     Unhealthy,
     CrashLoop((Option<Failure>, CrashSignature)),
     FinalCheck,
@@ -82,11 +85,15 @@ struct Audit {
 
 /// Starts the audit of a run.
 pub(crate) fn start(cluster: &Cluster) -> Box<dyn RunAudit<Cluster>> {
-    Box::new(Audit::new(cluster.program.clone(), cluster.can_check_health()))
+    Box::new(Audit::new(
+        cluster.program.clone(),
+        cluster.can_check_health(),
+        cluster.requires_declarations(),
+    ))
 }
 
 impl Audit {
-    fn new(mut cluster: Nodes, checks_health: bool) -> Audit {
+    fn new(mut cluster: Nodes, checks_health: bool, requires_declarations: bool) -> Audit {
         if !checks_health {
             cluster.checks.progress.get_or_insert(Progress::Final);
             cluster.nodes.iter_mut().for_each(|node| node.lifecycle.healthcheck = None);
@@ -94,6 +101,7 @@ impl Audit {
         // No later phase may be skipped, and `SIGTERM` does not stop with the faults of the plan.
         let may_end_early = cluster.nodes.iter().all(|node| node.role != Role::Tester)
             && !cluster.faults.kinds.contains(&FaultKind::Sigterm);
+        let recovery = || Recovery::new(&cluster, requires_declarations);
         let hosts = vec![Host::default(); cluster.nodes.len()];
         Audit {
             checks_health,
@@ -102,9 +110,9 @@ impl Audit {
             extensions: 0,
             coverage: Coverage::default(),
             activity: Activity { hosts, ..Activity::default() },
-            restarts: cluster.nodes.iter().map(|_| Restarts::default()).collect(),
-            recovery: Recovery::default(),
-            early_recovery: may_end_early.then(Recovery::default),
+            restarts: cluster.nodes.iter().map(|_| Restarts::new(requires_declarations)).collect(),
+            recovery: recovery(),
+            early_recovery: may_end_early.then(recovery),
             has_recovered: false,
             client_remains: false,
             is_shortened: false,
@@ -152,6 +160,7 @@ impl Audit {
         let is_optional = cluster.checks.progress.is_none();
         self.has_recovered |= is_optional
             && activity.have_clients_ended(cluster)
+            && recovery.unmet_obligation(cluster, activity).is_none()
             && recovery.find_failing(recovery.late(cluster), UNLIKELY).is_none();
         if let Some(early) = self.early_recovery.as_mut().filter(|_| step.may_end_early) {
             early.settled = step.healed;
@@ -183,8 +192,13 @@ impl Audit {
         let asked = activity.now.time.saturating_sub(cluster.checks.recovery.0 / 2);
         let advice = "; that is too few attempts to tell, so raise `recovery` in [checks]";
         let failing = recovery.find_failing(asked, chance).map(|text| text + advice);
-        let is_open = self.phase == Phase::Progress && !self.has_recovered;
-        failing.or_else(|| recovery.find_stopped(cluster, activity)).filter(|_| is_open)
+        let unmet = recovery.unmet_obligation(cluster, activity).map(|(_, text)| text);
+        let suspect = unmet.or(failing).or_else(|| recovery.find_stopped(cluster, activity));
+        suspect.filter(|_| self.awaits_recovery())
+    }
+
+    fn awaits_recovery(&self) -> bool {
+        self.phase == Phase::Progress && !self.has_recovered
     }
 
     fn has_progressed(&self) -> bool {
@@ -237,7 +251,9 @@ impl Audit {
         let loops = self.restarts.iter().filter_map(|it| it.crash_loop(self.activity.now.time));
         let suspect = self.suspect(UNLIKELY).filter(|_| self.extensions == MAX_EXTENSIONS);
         let suspect = suspect.map(|text| (Cause::Undecided, text));
-        let stalls = loops.chain(self.stall_of_phase()).chain(suspect);
+        let unmet = self.recovery.unmet_obligation(&self.cluster, &self.activity);
+        let unmet = unmet.filter(|(cause, _)| *cause != Cause::Undecided && self.awaits_recovery());
+        let stalls = loops.chain(self.stall_of_phase()).chain(unmet).chain(suspect);
         stalls.min_by_key(|(cause, _)| *cause == Cause::Undecided)
     }
 

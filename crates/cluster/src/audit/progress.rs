@@ -8,6 +8,7 @@ use splitbrain::Span;
 
 use super::activity::{Activity, Host};
 use super::availability::{Availability, UNAVAILABLE};
+use super::obligations::Obligations;
 use super::refusals::Refusals;
 use super::step::Step;
 use super::{Cause, Stall};
@@ -36,6 +37,8 @@ pub(super) struct Recovery {
     succeeded: BTreeMap<usize, BTreeSet<Access>>,
     availability: Availability,
     refusals: Refusals,
+    /// `None` if operations are not awaited, and in the runs that earlier releases have saved.
+    obligations: Option<Obligations>,
     /// When each client first and last asked each server, or `None` after an answer.
     requests: BTreeMap<(usize, usize), Option<(Span, Span)>>,
     /// When a read and an update had both succeeded.
@@ -43,6 +46,16 @@ pub(super) struct Recovery {
 }
 
 impl Recovery {
+    pub fn new(cluster: &Nodes, requires_declarations: bool) -> Recovery {
+        let has_obligations = requires_declarations && cluster.checks.awaits_operations();
+        let obligations = has_obligations.then(|| Obligations::new(cluster));
+        Recovery { obligations, ..Recovery::default() }
+    }
+
+    pub fn unmet_obligation(&self, cluster: &Nodes, activity: &Activity) -> Option<Stall> {
+        self.obligations.as_ref()?.stall(cluster, activity.have_clients_ended(cluster))
+    }
+
     fn is_settled(&self, time: Span) -> bool {
         self.settled.is_some_and(|settled| time >= settled)
     }
@@ -58,16 +71,24 @@ impl Recovery {
                 continue;
             };
             let start = Some(start.time).filter(|start| self.is_settled(*start));
-            if !cluster.nodes[me].may_be_silent && cluster.checks.awaits_operations() {
+            if let Some(obligations) = &mut self.obligations {
+                obligations.record(cluster, me, [invocation, operation], start.is_some());
+            }
+            let may_fail = cluster.checks.may_fail.contains(&invocation.f);
+            if !cluster.nodes[me].may_be_silent && !may_fail && cluster.checks.awaits_operations() {
                 let is_wrong = start.is_some()
                     && checks_answers
                     && self.refusals.record(invocation, operation);
                 self.availability.record(invocation, start, operation.works() && !is_wrong);
             }
             let succeeded = start.map(|_| self.succeeded.entry(me).or_default());
-            if let (Some(succeeded), Type::Ok) = (succeeded, operation.kind) {
+            let is_ok = operation.kind == Type::Ok;
+            if let Some(succeeded) = succeeded.filter(|_| is_ok || may_fail) {
                 // A transaction may list its reads only when it ends.
-                succeeded.extend([invocation.accesses(), operation.accesses()].concat());
+                let mut accesses = [invocation.accesses(), operation.accesses()].concat();
+                // What may fail does not stand for the client's other operations.
+                accesses.retain(|access| is_ok || !activity.hosts[me].required.contains(access));
+                succeeded.extend(accesses);
                 self.recovered = self.recovered.or(self.suffices(cluster, activity).then_some(now));
             }
         }
@@ -89,6 +110,7 @@ impl Recovery {
         let is_done = |id| self.succeeded.contains_key(&id) || cluster.nodes[id].may_be_silent;
         self.settled.is_some()
             && activity.running_clients(cluster).filter(prints).all(is_done)
+            && self.obligations.as_ref().is_none_or(Obligations::are_met)
             // Unlike keys, the kinds of operation are few enough to wait for each.
             && self.availability.pending_kinds().next().is_none()
             && self.find_stall(cluster, activity, self.recovered, None).is_none()

@@ -121,6 +121,7 @@ impl RunAudit<Cluster> for Audit {
             Cause::Hangs => "hangs",
             Cause::Unanswered => "unanswered",
             Cause::Unavailable => "unavailable",
+            Cause::NotServed => "not served",
             Cause::Unhealthy => "unhealthy",
             Cause::FinalCheck => "final check",
         };

@@ -42,6 +42,8 @@ const NEVER: u64 = u64::MAX;
 
 #[derive(Clone, Copy, Debug)]
 struct Script {
+    /// A host, and a key that is true for it.
+    declaration: (&'static str, &'static str),
     is_odd: bool,
     /// When both nodes are killed.
     crash: u64,
@@ -64,6 +66,7 @@ struct Script {
 }
 
 const GOOD: Script = Script {
+    declaration: ("", ""),
     is_odd: false,
     crash: 20,
     tries: |time| if time.is_multiple_of(2) { "add" } else { "read" },
@@ -103,8 +106,10 @@ struct Run {
 impl Run {
     /// Plays a script as the simulator would.
     fn new(check: &str, script: Script) -> Run {
-        let file = ClusterFile::parse(&format!("{FILE}{check}")).unwrap();
-        let audit = Audit::new(resolve(&file, ".".as_ref()).unwrap(), true);
+        let (host, key) = script.declaration;
+        let hosts = FILE.replace(&format!("['{host}']"), &format!("['{host}'], {key} = true"));
+        let file = ClusterFile::parse(&format!("{hosts}{check}")).unwrap();
+        let audit = Audit::new(resolve(&file, ".".as_ref()).unwrap(), true, true);
         let hosts = [(); 5].map(|()| Status { process: Process::Running, ..Status::default() });
         let mut run =
             Run { audit, script, time: 0, hosts, has_passed: false, stopped: None, checked: None };
@@ -323,7 +328,7 @@ fn no_key_may_keep_failing() {
 }
 
 #[test]
-fn a_register_may_refuse_each_cas_that_expects_another_value() {
+fn a_register_that_refuses_each_cas_must_declare_that() {
     let written_once = Script {
         tries: |time| if time % 2 == 1 { "cas" } else { "read" },
         // Only one of the keys is ever read.
@@ -335,11 +340,49 @@ fn a_register_may_refuse_each_cas_that_expects_another_value() {
         ..MIXED
     };
     let table = [
-        (written_once, Holds),
+        (written_once, Stalls(Cause::Undecided)),
         (Script { refuses: false, ..written_once }, Stalls(Cause::NoSuccess)),
         (Script { fields: MIXED.fields, ..written_once }, Stalls(Cause::NoSuccess)),
     ];
     expect(&[HISTORY], &table);
+    let dead = Script { serves: |_, time| time < 20, ..written_once };
+    let read_only = Script { serves: |f, time| f == "read" || time < 20, ..MIXED };
+    let table = [
+        (written_once, Holds),
+        (dead, Stalls(Cause::NoSuccess)),
+        (read_only, Stalls(Cause::NoSuccess)),
+    ];
+    expect(&[&format!("{HISTORY}\nchecks.may_fail = ['cas']")], &table);
+}
+
+#[test]
+fn a_host_that_must_serve_does_not_hide_behind_another() {
+    let both = Script {
+        declaration: ("worker", "must_serve"),
+        fields: |_, time| json!({"node": if time % 4 < 2 { "web" } else { "worker" }, "value": 0}),
+        refuses: true,
+        ..GOOD
+    };
+    let broken = Script { serves: |_, time| time < 20 || time % 4 < 2, ..both };
+    let read_only = Script { serves: |_, time| time < 20 || time % 4 != 2, ..both };
+    let table = [
+        (both, Holds),
+        (broken, Stalls(Cause::NotServed)),
+        (read_only, Stalls(Cause::NotServed)),
+        (Script { declaration: ("web", "must_serve"), ..broken }, Holds),
+        (Script { declaration: ("client", "must_serve"), ..broken }, Holds),
+        // It has never served anything, or has only ever served reads.
+        (Script { serves: |_, time| time % 4 < 2, ..both }, Stalls(Cause::NotServed)),
+        (Script { serves: |_, time| time % 4 != 2, ..both }, Holds),
+        // No operation names it.
+        (Script { fields: GOOD.fields, ..both }, Stalls(Cause::Undecided)),
+    ];
+    expect(&[HISTORY, ASSERTIONS, FINAL], &table);
+    expect(
+        &["checks.may_fail = ['add']"],
+        &[(read_only, Holds), (broken, Stalls(Cause::NotServed))],
+    );
+    expect(&[FINAL], &[(Script { client_exit: 50, ..broken }, Stalls(Cause::Undecided))]);
 }
 
 #[test]
@@ -426,9 +469,11 @@ fn restarts_without_work_are_a_crash_loop() {
         // Its messages may be work, or heartbeats with a timestamp.
         (worker((15, 1), |time| Some((WEB, time))), Stalls(Cause::Undecided)),
         (worker((15, 1), |time| Some((WEB, time.min(50)))), Loops),
-        // It recycles itself.
-        (worker((5, 0), |_| Some((WEB, 0))), Holds),
-        (worker((30, 0), |time| Some((WEB, time))), Holds),
+        // It may recycle itself, or only say goodbye.
+        (worker((5, 0), |_| Some((WEB, 0))), Stalls(Cause::Undecided)),
+        (worker((15, 0), |time| Some((WEB, time))), Stalls(Cause::Undecided)),
+        (Script { declaration: ("worker", "may_exit"), ..worker((5, 0), |_| None) }, Holds),
+        (Script { declaration: ("worker", "may_exit"), ..worker((5, 1), |_| None) }, Loops),
         (worker((5, 1), |_| Some((CLIENT, 0))), Holds),
         // It fails only until another node is back.
         (worker((5, 1), |time| (time > 80).then_some((CLIENT, 0))), Holds),

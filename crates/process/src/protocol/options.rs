@@ -262,6 +262,12 @@ impl<P: Program> Process<P> {
         self
     }
 
+    /// Returns whether lasting refusals and repeated clean exits must be declared. The runs that
+    /// earlier releases saved accept both.
+    pub fn requires_declarations(&self) -> bool {
+        self.settings.model.requires_declarations()
+    }
+
     /// Returns whether a run can repeat healthchecks. Those that earlier releases saved cannot.
     #[doc(hidden)]
     pub fn can_check_health(&self) -> bool {

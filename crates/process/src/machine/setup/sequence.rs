@@ -238,8 +238,7 @@ impl Sequence<'_> {
 
     /// Returns the host for healthchecks and the setup command.
     fn tester(&self) -> NodeId {
-        let is_idle = |id: &NodeId| self.supervision.services[id.index()].start == Start::OnRequest;
-        self.ids().find(is_idle).expect("a host starts on request")
+        self.supervision.tester().expect("a host starts on request")
     }
 
     fn host(&self, id: NodeId) -> &Host {
