@@ -476,15 +476,20 @@ fn format_remaining(states: usize, levels: &[usize], max_depth: Option<u32>, rat
     let ends = levels.get(1..).unwrap_or_default();
     match estimate(ends, max_depth).filter(|total| *total > states as u64) {
         Some(total) => {
-            let more = match (total - states as u64).checked_div(rate) {
-                None => String::new(),
-                Some(seconds @ ..100) => format!(" and {} s more", seconds + 1),
-                Some(seconds @ ..6_000) => format!(" and {} min more", seconds.div_ceil(60)),
-                Some(seconds) => format!(" and {} h more", count(seconds.div_ceil(3_600))),
-            };
+            let seconds = (total - states as u64).checked_div(rate);
+            let more = seconds.map_or(String::new(), |it| format!(" and {} more", format_wait(it)));
             format!(", perhaps {} in all{more}", format_estimate(total))
         }
         None => String::new(),
+    }
+}
+
+/// Formats a number of seconds, rounded up to a suitable unit.
+fn format_wait(seconds: u64) -> String {
+    match seconds {
+        ..100 => format!("{} s", seconds + 1),
+        100..6_000 => format!("{} min", seconds.div_ceil(60)),
+        _ => format!("{} h", count(seconds.div_ceil(3_600))),
     }
 }
 
@@ -537,6 +542,10 @@ fn format_progress(
             shown: _,
         } => {
             let s = if faults == 1 { "" } else { "s" };
+            let left = of.filter(|of| (1..*of).contains(&runs)).map_or(String::new(), |of| {
+                let seconds = elapsed.as_secs_f64() / runs as f64 * (of - runs) as f64;
+                format!(", about {} left", format_wait(seconds as u64))
+            });
             let of = of.map_or(String::new(), |of| format!(" of {}", count(of)));
             let target_time = target_time.map_or(String::new(), |time| {
                 format!(" of {}", format_virtual_time(time.as_micros()))
@@ -551,8 +560,8 @@ fn format_progress(
                 format!("{} runs/s", rate(runs))
             };
             format!(
-                "{}{of} runs{failed}, {} steps/s, {}{target_time} of virtual time, {reached} of {goals} \
-                 goals, {faults} kind{s} of fault, {speed}{memory}, {seconds} s",
+                "{}{of} runs{failed}{left}, {} steps/s, {}{target_time} of virtual time, \
+                 {reached} of {goals} goals, {faults} kind{s} of fault, {speed}{memory}, {seconds} s",
                 count(runs),
                 rate(steps),
                 format_virtual_time(virtual_time.as_micros())

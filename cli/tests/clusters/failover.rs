@@ -152,3 +152,13 @@ fn half_of_the_failover_runs_go_straight_to_the_final_check() {
     });
     assert_eq!(shortened, [0, 1, 1, 0]);
 }
+
+#[test]
+fn a_confirmed_failure_is_shown_before_it_is_shrunk() {
+    let stalls = Project::new(&[("SERVER_BUG", "NO_REJOIN")]);
+    for (project, row) in [(project("", &[ASYNC]), "log: promoted"), (stalls, "↻ restart")] {
+        let output = project.command("run cluster.toml --threads 1 --shrink-tries 1").output();
+        let stderr = String::from_utf8(output.unwrap().stderr).unwrap();
+        assert!(stderr.contains(row), "{stderr}");
+    }
+}

@@ -19,7 +19,7 @@ use crate::explain::stall::describe_plan;
 use crate::observer::{GRACE, NoObserver, Observer};
 use crate::protocol::{NodeId, Protocol, Span};
 use crate::scenario::Scenario;
-use crate::simulate::{Fault, Plan, Rerun, plan_of, record};
+use crate::simulate::{Failure, Fault, Plan, Rerun, plan_of, record};
 use crate::system::Replay;
 use crate::system::replay::replay;
 use crate::system::starts::initial_step_count;
@@ -141,6 +141,15 @@ impl Timeline {
         let taken = steps_taken(&outcome, trace);
         let ending = ending(scenario, outcome, initial_step_count(trace));
         Timeline::new(scenario, &trace[..taken], ending)
+    }
+
+    /// Shows the recorded steps of a failed run, without checking them again.
+    pub(crate) fn from_failure(scenario: &AnyScenario, failure: &Failure) -> Timeline {
+        let Failure { plan, trace, violation, .. } = failure;
+        let result = Replay::Breaks { steps: trace.len(), violation: violation.clone() };
+        let mut timeline = Timeline::new(scenario, trace, ending(scenario, result, 0));
+        timeline.insert_faults(scenario, plan);
+        timeline
     }
 
     /// Repeats a run that has missed the progress goal `goal`.
