@@ -238,8 +238,8 @@ impl<'a> Recovery<'a> {
         Ok(Some(self.with_drops(run, origin, fate)))
     }
 
-    /// Samples schedules from a state, and returns the most serious result. If overtake counts or the
-    /// samples of handlers matter in them, more schedules follow, with exact delays and random samples.
+    /// Samples schedules from a state, and returns the most serious result. If overtake counts or
+    /// the samples of handlers matter in them, more follow, with exact delays and random samples.
     fn sample(&mut self, cases: &[InFlightFate], origin: Origin<'_>) -> (Sample, HandlerSamples) {
         let mut result = (Sample::Recovers, HandlerSamples::Zero);
         let first_model = TimerModel::first(self.graph.parts.rules);

@@ -110,7 +110,7 @@ impl Recovery<'_> {
         Ok(self.failure_with_delays(cases, origins, limit)?.unwrap_or(first))
     }
 
-    /// After a pass with overtake counts, returns the search with exact delays unless that passes too.
+    /// After a pass with overtake counts, returns the search with exact delays unless it passes.
     fn failure_with_delays(
         &mut self,
         cases: &[InFlightFate],

@@ -72,8 +72,8 @@ impl Unaccepted {
                     )
                 })?;
                 Some(format!(
-                    "request {number} of {client} (`{input:?}`), so `{name}` was not checked for it: its \
-                     node may stay busy, or the runs end too soon"
+                    "request {number} of {client} (`{input:?}`), so `{name}` was not checked for \
+                     it: its node may stay busy, or the runs end too soon"
                 ))
             }));
         }

@@ -62,7 +62,7 @@ fn assert_no_pass<P: Saved>(checked: Checked<P>) {
     );
 }
 
-/// n0 forwards one request at a time to n1, or to n2 after a failover. The failover loses the request.
+/// n0 forwards one request at a time to n1, or to n2 after a failover, which loses the request.
 #[data(Saved)]
 struct Proxy;
 
@@ -526,7 +526,10 @@ fn a_request_that_no_run_accepts_is_named() {
         let reference = scenario.explore_using(&ExploreOptions::new().reference());
         for checked in [scenario.check(), reference, scenario.simulate(5, 1)] {
             assert_eq!(checked.verdict.exit_code(), exit_code, "{}", checked.verdict);
-            let is_named = |note: &Note| matches!(note, Note::NeverAccepted { first: 1, inputs, .. } if *inputs == [format!("{input:?}")]);
+            let is_named = |note: &Note| match note {
+                Note::NeverAccepted { first: 1, inputs, .. } => *inputs == [format!("{input:?}")],
+                _ => false,
+            };
             assert!(checked.facts().notes.iter().any(is_named), "{:?}", checked.facts().notes);
         }
     }
@@ -815,7 +818,7 @@ fn a_shrunk_counterexample_reproduces() {
     assert_reproduces(&folder, &[scenario]);
 }
 
-/// n0 tells n1 to stop, once. That is harmless unless n1 has restarted twice.
+/// n0 asks n1 to stop, once. That is harmless unless n1 has restarted twice.
 #[data(Saved)]
 struct Stale;
 

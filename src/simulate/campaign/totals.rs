@@ -155,7 +155,7 @@ pub(super) enum Resumed {
 /// Returns how releases up to 0.1.1 simulated a campaign differently, if they did.
 fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
     if scenario.profile().servers.is_some() {
-        return Some("sampled other faults and start seeds for programs");
+        return Some("had another kernel, or sampled other faults and start seeds");
     }
     let kinds = scenario.simulated_faults();
     let (crashes, loses, duplicates) = match plans {

@@ -1,8 +1,8 @@
 //! Laws that relate the verdicts of two checks, and so need no oracle. docs/verdicts.md states them
 //! with their exceptions.
 //!
-//! For other cases, run `FIRST_CASE=1000 PROPTEST_CASES=5000 cargo test laws -- --nocapture`. A single
-//! case is printed.
+//! For other cases, run `FIRST_CASE=1000 PROPTEST_CASES=5000 cargo test laws -- --nocapture`.
+//! With `PROPTEST_CASES=1`, that prints the case.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -80,7 +80,7 @@ fn wider_bounds_keep_a_violation() {
         if buggy.links != Links::Set {
             keeps("more drops", |system| system.faults.drops += 1);
         }
-        // The exceptions: when faults stop, set links deliver all of their messages again or lose all.
+        // The exceptions: when faults stop, set links deliver all messages again or lose all.
         // A state constraint can hide the cases in between, and the two assumptions forbid the loss.
         let is_exempt = buggy.has_constraint || buggy.lost_only_when_down || buggy.timers_wait;
         if buggy.links == Links::Unordered && buggy.prefix.is_empty() && !is_exempt {
@@ -244,7 +244,10 @@ impl Laws {
         };
         let file = Counterexample::<Ring>::parse(&file.to_json(), "a file").unwrap();
         let replay = file.replay(scenario);
-        let is_same = matches!(&replay, Replay::Breaks { steps, violation } if file.is_as_recorded(*steps, violation));
+        let is_same = match &replay {
+            Replay::Breaks { steps, violation } => file.is_as_recorded(*steps, violation),
+            _ => false,
+        };
         self.record(law, is_same, &format_args!("{}\n  became {replay:?}", file.reason));
     }
 }
