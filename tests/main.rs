@@ -53,6 +53,7 @@ mod recovery {
 }
 mod reductions;
 mod refinement;
+mod released;
 mod support;
 #[cfg(thorough)]
 mod symmetry;

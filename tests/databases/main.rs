@@ -20,6 +20,8 @@ mod files;
 mod golden;
 #[path = "../models/mod.rs"]
 mod models;
+#[path = "../released/databases.rs"]
+mod released;
 #[path = "../support.rs"]
 #[expect(dead_code, reason = "the other program uses the rest")]
 mod support;

@@ -14,6 +14,8 @@ mod order;
 mod real;
 mod recheck;
 mod refinement;
+#[path = "../../../tests/released/async.rs"]
+mod released;
 mod saved;
 mod tasks;
 mod tickets;

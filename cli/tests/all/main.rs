@@ -34,6 +34,8 @@ mod parameters;
 mod play;
 mod process;
 mod recorded;
+#[path = "../../../tests/released/cli.rs"]
+mod released;
 mod saved;
 mod scenarios;
 mod shards;

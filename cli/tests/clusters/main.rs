@@ -14,6 +14,8 @@ mod golden;
 mod histories;
 mod kernel;
 mod layout;
+#[path = "../../../tests/released/cluster.rs"]
+mod released;
 mod sampler;
 mod saved;
 mod setup;

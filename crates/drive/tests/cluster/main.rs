@@ -4,6 +4,8 @@ mod buggy;
 #[path = "../../../../tests/golden.rs"]
 mod golden;
 mod logs;
+#[path = "../../../../tests/released/drive.rs"]
+mod released;
 mod saved;
 
 use std::io::{Read, Write};

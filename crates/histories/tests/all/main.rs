@@ -8,6 +8,8 @@ mod golden;
 mod linearize;
 #[cfg(feature = "online")]
 mod online;
+#[path = "../../../../tests/released/histories.rs"]
+mod released;
 mod transactions;
 mod workloads;
 

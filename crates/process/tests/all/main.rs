@@ -22,6 +22,8 @@ mod power_failures;
 mod real_kernel;
 mod real_network;
 mod real_sockets;
+#[path = "../../../../tests/released/process.rs"]
+mod released;
 mod saved;
 #[path = "../linux/schedules.rs"]
 mod schedules;

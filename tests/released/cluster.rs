@@ -1,0 +1,14 @@
+//! The released items of `splitbrain-cluster`.
+
+mod maelstrom;
+
+include!("macro.rs");
+
+released! {
+    mod splitbrain_cluster: Assertion Cluster Error Event LogLine Nodes Operation collect_logs;
+        enum Error: File Invalid;
+        enum Event: Operation Malformed Failed Assertion;
+        impl[] Cluster: changes_since changes_since_counterexample counterexample for_retry
+            has_faults load load_without_faults model path record scenario warnings;
+        impl[] Operation: to_json;
+}
