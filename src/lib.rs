@@ -160,6 +160,7 @@ pub mod testing;
 pub mod guide;
 
 mod changes;
+mod compat;
 #[doc(hidden)]
 pub mod exact;
 // Shared with `splitbrain-drive`.
@@ -219,6 +220,9 @@ pub use scenario::temporal::Temporal;
 pub use scenario::{Scenario, To};
 pub use verdict::{Evidence, Omission, Verdict};
 
+#[doc(hidden, no_inline)]
+pub use compat::root::*;
+
 // Used by the code that `#[data(Compact)]` generates.
 #[doc(hidden)]
 pub mod compact {
@@ -232,36 +236,29 @@ pub mod compact {
 /// in [`Replayed`](adapters::Replayed). [`log_invariants`](adapters::log_invariants) checks a
 /// replicated log, and [`documents`](adapters::documents) a CRDT.
 pub mod adapters {
+    #[doc(hidden, no_inline)]
+    pub use crate::compat::adapters::*;
     pub use crate::protocol::adapters::{Keyed, Machine, Replayed};
     pub use crate::scenario::append_only_log::{AppendOnlyLog, Commit};
     pub use crate::scenario::document::{Document, Documents, documents};
     pub use crate::scenario::replica::{
         AsReplica, Replica, ReplicaEvent, log_invariants, something_committed, state_machine_safety,
     };
-    // The old name. A deprecated type alias would break `use Progress::*`.
-    #[doc(hidden)]
-    pub use crate::scenario::replica::ReplicaEvent as Progress;
-
-    // Former names.
-    #[doc(hidden)]
-    pub use self::AsReplica as Shows;
 }
 
 /// Byzantine nodes; see [`Scenario::with_byzantine`].
 #[doc(alias = "liars")]
 pub mod byzantine {
+    #[doc(hidden, no_inline)]
+    pub use crate::compat::byzantine::*;
     pub use crate::protocol::byzantine::{ByzantineState, TimerOrForgery, WithByzantine, honest};
-
-    // Former names.
-    #[doc(hidden)]
-    pub use self::{
-        ByzantineState as Conduct, TimerOrForgery as TimerOrLie, WithByzantine as WithLiars,
-    };
 }
 
 /// Types for the less common settings of a [`Scenario`]: timer bounds, clocks, client scripts and
 /// state constraints.
 pub mod settings {
+    #[doc(hidden, no_inline)]
+    pub use crate::compat::settings::*;
     pub use crate::protocol::time::Delay;
     pub use crate::scenario::budget::{Bound, TimerBound};
     pub use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC};
@@ -269,17 +266,12 @@ pub mod settings {
         ClientScript, Clocks, ConstraintPredicate, InputGuard, StateConstraint, TimerRule, Timers,
         TimingAssumption, Waypoint,
     };
-
-    // Former names.
-    #[doc(hidden)]
-    pub use self::{
-        ClientScript as Lane, ConstraintPredicate as Within, InputGuard as Offered,
-        StateConstraint as Boundary, TimerBound as Firing, TimingAssumption as Patience,
-    };
 }
 
 /// Lower-level types: global states, messages in flight, replay, and progress observers.
 pub mod engine {
+    #[doc(hidden, no_inline)]
+    pub use crate::compat::engine::*;
     pub use crate::observer::{DiskUse, NoObserver, Observer, Progress};
     #[doc(hidden)]
     pub use crate::protocol::activity::{Activity, Transfer};
@@ -305,31 +297,4 @@ pub mod engine {
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;
     pub use splitbrain_invariants::interrupt::Interrupt;
-
-    // Former names.
-    #[doc(hidden)]
-    pub use self::{
-        BudgetUsage as Ledger, Envelope as Letter, InFlightRef as Flight,
-        NoObserver as Undisturbed, ReplayDivergence as Detour, SearchState as Situation,
-        replay_all as follow_all,
-    };
 }
-
-// Former names and paths. A re-export cannot be deprecated, and a type alias would break `use Firing::*` and
-// make `use splitbrain::*` conflict with `use splitbrain::engine::*`.
-#[doc(hidden)]
-pub use {
-    adapters as foreign, byzantine as liars,
-    engine::{
-        Choice, Choices, Data, Detour, DiskUse, Embeds, Flight, Ledger, Letter, Mailbox, Observer,
-        Occurrence, Panicked, Progress, Replay, Saved, Shared, Situation, Undisturbed, World,
-        Written, follow_all, panicked_at, replay, walk,
-    },
-    invariants::{Broken, Held, broken},
-    scenario::invariant::Observed as Sight,
-    scenario::recovery::RecoveryConfig as Calm,
-    settings::{
-        Bound, Boundary, Clocks, DETERMINISTIC, Delay, Firing, Lane, NO_PANIC, Offered, Patience,
-        TimerRule, Timers, Waypoint, Within,
-    },
-};

@@ -83,9 +83,19 @@ fn no_folder_of_the_engine_uses_a_later_one() {
 #[test]
 fn files_outside_the_folders_use_no_engine() {
     let mut files = sources("src");
-    files.retain(|(path, _)| path.matches('/').count() == 1 && path != "src/lib.rs");
+    let exempt = ["src/lib.rs", "src/compat.rs"];
+    files.retain(|(path, _)| path.matches('/').count() == 1 && !exempt.contains(&path.as_str()));
     for folder in FOLDERS.iter().skip_while(|folder| **folder != "recovery") {
         assert_eq!(with_parts(&files, &[&format!("crate::{folder}")]), [""; 0], "{folder}");
+    }
+}
+
+#[test]
+fn the_engine_only_re_exports_its_former_names() {
+    for (path, code) in sources("src") {
+        for line in code.lines().filter(|line| line.contains("compat::")) {
+            assert!(line.trim_start().starts_with("pub use "), "{path}: {line}");
+        }
     }
 }
 

@@ -67,6 +67,7 @@
 mod backtrace;
 mod blocking;
 mod budget;
+mod compat;
 mod deviations;
 mod isolate;
 mod locations;
@@ -88,6 +89,8 @@ mod watchdog;
 
 #[doc(hidden)]
 pub use ::tokio as its;
+#[doc(hidden, no_inline)]
+pub use compat::*;
 pub use merge::MergeTable;
 pub use process::Process;
 pub use protocol::{Async, Ends};
@@ -98,7 +101,3 @@ pub use service::{Net, Service};
 pub fn random() -> u64 {
     shared::current_node().map_or_else(tokio::random, |node| node.random())
 }
-
-// Former names.
-#[doc(hidden)]
-pub use self::MergeTable as Alike;

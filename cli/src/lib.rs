@@ -28,6 +28,7 @@ mod arguments;
 pub mod benchmarks;
 mod campaign_file;
 mod commands;
+mod compat;
 mod files;
 #[cfg(test)]
 #[path = "../../tests/golden.rs"]
@@ -42,11 +43,6 @@ mod shard;
 mod turn;
 mod values;
 
-// The former name.
-#[cfg(feature = "dev-tools")]
-#[doc(hidden)]
-pub use benchmarks as workshop;
-
 use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -55,6 +51,8 @@ use splitbrain::Scenario;
 use splitbrain::catalog::{Catalog, Scenarios};
 use splitbrain::engine::Saved;
 
+#[doc(hidden, no_inline)]
+pub use compat::root::*;
 use session::Session;
 
 /// The flags and output helpers that the repository's benchmarks share.
@@ -132,10 +130,6 @@ pub fn run_with_args(
     invocation.warnings.iter().for_each(|warning| session.eprintln(warning));
     session.run(invocation.common.verbose, |session| commands::dispatch(session, &invocation))
 }
-
-// Former names.
-#[doc(hidden)]
-pub use self::run_with_args as answer;
 
 #[cfg(test)]
 mod tests {

@@ -37,9 +37,8 @@ pub mod exit {
         if severity(a) >= severity(b) { a } else { b }
     }
 
-    // Former names.
-    #[doc(hidden)]
-    pub use self::{ERROR as MISTAKEN, most_severe as graver};
+    #[doc(hidden, no_inline)]
+    pub use crate::compat::exit::*;
 }
 
 /// Returns the exit code of a verdict. A check that misses an enabled bug is inconclusive.

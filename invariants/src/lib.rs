@@ -104,6 +104,7 @@
 
 mod agreement;
 mod causal_order;
+mod compat;
 mod durability;
 #[cfg(test)]
 #[path = "../../tests/golden.rs"]
@@ -124,6 +125,8 @@ mod validity;
 
 pub use agreement::Agreement;
 pub use causal_order::CausalOrder;
+#[doc(hidden, no_inline)]
+pub use compat::root::*;
 pub use durability::Durability;
 pub use happened_before::HappenedBefore;
 pub use isolation::{
@@ -152,10 +155,3 @@ pub use validity::Validity;
 /// Whether this crate was compiled with optimisation.
 #[doc(hidden)]
 pub const IS_OPTIMISED: bool = option_env!("SPLITBRAIN_INVARIANTS_UNOPTIMISED").is_none();
-
-// Former names.
-#[doc(hidden)]
-pub use self::{
-    InvalidHistory as Unfit, InvariantError as Broken, InvariantResult as Held,
-    OperationRef as Told, TransactionOutcome as Fate, violated as broken,
-};

@@ -23,6 +23,8 @@ use crate::play::Highlights;
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
 
+#[doc(hidden, no_inline)]
+pub use crate::compat::catalog::*;
 pub use crate::names::choose_among;
 pub use crate::system::untyped::Adapter;
 pub use any::{AnyModel, Catalog, Error, Request};
@@ -299,7 +301,3 @@ pub(crate) fn find<'a, T>(
         RequestError(format!("{owner} has no {kind} `{name}`; {hint}"))
     })
 }
-
-// Former names.
-#[doc(hidden)]
-pub use self::{RequestError as Misfit, ScenarioRequest as Ask};

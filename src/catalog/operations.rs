@@ -522,25 +522,3 @@ fn restore(
     file.validate(&scenario, file_name)?;
     Ok((file, scenario))
 }
-
-// Former names.
-#[doc(hidden)]
-impl dyn AnyModel + '_ {
-    pub fn follow(
-        &self,
-        request: &Request,
-        log: &Log,
-        on_progress: ProgressCallback<'_>,
-    ) -> Result<LogReport, Error> {
-        self.check_log(request, log, on_progress)
-    }
-
-    pub fn cover(
-        &self,
-        requests: &[Request],
-        states: usize,
-        on_progress: ProgressCallback<'_>,
-    ) -> Result<GeneratedTests, Error> {
-        self.generate_tests(requests, states, on_progress)
-    }
-}

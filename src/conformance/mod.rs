@@ -19,6 +19,8 @@ mod type_mismatch;
 // Re-exported so that users can build stimuli and responses without their own dependency.
 pub use serde_json;
 
+#[doc(hidden, no_inline)]
+pub use crate::compat::conformance::*;
 pub use exchange::{Outgoing, Response, Stimulus, log_of};
 pub use fields::Difference;
 pub use log_check::check_log;
@@ -38,11 +40,3 @@ pub(crate) use test_generation::generate_untyped;
 /// reason to stop early, or `None` to continue.
 #[doc(alias("progress callback"))]
 pub type ProgressCallback<'a> = &'a mut dyn FnMut(usize, usize) -> Option<String>;
-
-// Former names.
-#[doc(hidden)]
-pub use self::{
-    ArmCoverage as ArmCover, GeneratedTests as Covering, LateCoverage as LateCover,
-    LogReport as Followed, ProgressCallback as Oversight, ScenarioCoverage as ScenarioCover,
-    check_log as follow, generate_tests as cover,
-};

@@ -16,7 +16,6 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::exact;
-use crate::explain::RenderedTrace;
 use crate::protocol::{Embeds, Links, Protocol, Saved, Step};
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::Minimality;
@@ -255,13 +254,5 @@ fn with_protocol<P: Protocol, Q: Protocol>(
         minimality: file.minimality,
         run: file.run,
         steps,
-    }
-}
-
-// Former names.
-#[doc(hidden)]
-impl<P: Protocol> Counterexample<P> {
-    pub fn story(&self, scenario: &Scenario<P>) -> RenderedTrace {
-        self.render(scenario)
     }
 }

@@ -37,6 +37,8 @@ use crate::scenario::Scenario;
 use crate::simulate::Rerun;
 use crate::system::untyped::untyped_steps;
 
+#[doc(hidden, no_inline)]
+pub use crate::compat::explain::*;
 pub use compact::CompactDiagram;
 pub use highlights::Highlights;
 pub(crate) use itf::unrecovered_to_itf;
@@ -45,10 +47,6 @@ pub use rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 pub use shiviz::SHIVIZ;
 pub(crate) use stall::describe_plan;
 pub use timeline::{Row, RowKind, Timeline};
-
-// The former name.
-#[doc(hidden)]
-pub use rendered::StepKind as Kind;
 
 /// Replays `trace` until it violates `invariant` (any invariant, if `None`), and records what each
 /// step did: how its node changed, what it sent and emitted, and which earlier step sent the
@@ -85,9 +83,3 @@ pub fn to_itf<P: Protocol>(scenario: &Scenario<P>, trace: &[Step<P>]) -> String 
 pub fn run_to_itf<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> String {
     stall::to_itf(&scenario.erased(), run, goal)
 }
-
-// Former names.
-#[doc(hidden)]
-pub use self::{
-    RenderedStep as Moment, RenderedTrace as Story, render as tell, render_run as tell_run,
-};

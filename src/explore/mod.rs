@@ -55,6 +55,8 @@ use crate::verdict::{Evidence, Omission, Verdict};
 pub(crate) use distinct::add_counterexamples;
 pub(crate) use reduction::reducible_part;
 
+#[doc(hidden, no_inline)]
+pub use crate::compat::explore::*;
 pub use estimate::estimate;
 pub use options::ExploreOptions;
 pub use packed::large::identity::has_checkpoint;
@@ -653,10 +655,3 @@ impl<P: Protocol> Exploration<P> {
         }
     }
 }
-
-// Former names.
-#[doc(hidden)]
-pub use self::{
-    ObsoleteMessages as DeadMail, SearchStats as Searched, distinct_counterexamples as ways,
-    path_to as way,
-};

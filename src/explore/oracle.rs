@@ -20,6 +20,9 @@ use crate::protocol::{Protocol, Step};
 use crate::scenario::Scenario;
 use crate::system::{SearchState, Start, replay};
 
+#[doc(hidden, no_inline)]
+pub use crate::compat::oracle::*;
+
 /// The name of the property under which Stateright reports a violation.
 const INVARIANTS: &str = "every invariant holds";
 
@@ -206,7 +209,3 @@ pub fn serve<P: Protocol>(
     Bounded(Oracle::new(scenario)?).checker().serve(address);
     Ok(())
 }
-
-// Former names.
-#[doc(hidden)]
-pub use self::OracleCounts as Counted;

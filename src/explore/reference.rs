@@ -17,6 +17,9 @@ use crate::scenario::{Bound, DETERMINISTIC, Scenario, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
 use crate::system::{Answer, Observations, SearchState, Start, Unaccepted, UnchangedMonitors};
 
+#[doc(hidden, no_inline)]
+pub use crate::compat::reference::*;
+
 /// Checks a scenario on every schedule within its bounds, without any reduction.
 ///
 /// The counterexample for each invariant is a shortest one. States are stored whole and compared
@@ -301,7 +304,3 @@ pub(super) fn state_bytes(scenario: &AnyScenario) -> usize {
     let pointers = 2 * scenario.nodes * size_of::<usize>();
     size_of::<SearchState>() + 24 + pointers + size_of::<AnyNode>() + node + 2 * (message + 64)
 }
-
-// Former names.
-#[doc(hidden)]
-pub use self::path_to as way;

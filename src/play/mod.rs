@@ -40,11 +40,10 @@ pub use self::long_run::RunWindow;
 pub use self::view::{
     BlockedMessage, BuggyStep, Card, Effect, FoundPath, Menu, PossibleStep, Recording, View,
 };
+#[doc(hidden, no_inline)]
+pub use crate::compat::play::*;
 pub use crate::explain::Highlights;
 pub use crate::protocol::state_view::{LogView, StateView};
-// Old names, kept for compatibility.
-#[doc(hidden)]
-pub use self::{FoundPath as Found, PossibleStep as Choice};
 
 /// The self-contained HTML page. Without an embedded recording, it queries a server.
 #[doc(hidden)]
@@ -557,10 +556,6 @@ impl<'a> PlayPosition<'a> {
             .collect()
     }
 }
-
-// Former names.
-#[doc(hidden)]
-pub use self::{BlockedMessage as Held, BuggyStep as Mistake, FoundPath as WayFound};
 
 #[cfg(test)]
 mod tests {

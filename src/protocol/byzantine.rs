@@ -356,11 +356,3 @@ impl<P: Protocol> Embeds<P> for WithByzantine<P> {
         Some(Shared::new(Node { state, timers: own.collect(), up, clock: *clock }))
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<S> ByzantineState<S> {
-    pub fn is_liar(&self) -> bool {
-        self.is_byzantine()
-    }
-}

@@ -160,14 +160,6 @@ pub(crate) struct LostWrites {
     pub(crate) torn: u64,
 }
 
-// Former names.
-#[doc(hidden)]
-impl<R: Data> Disk<R> {
-    pub fn let_go(&mut self, records: usize) {
-        self.discard_prefix(records)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -211,14 +211,6 @@ impl<T> Deferred<T> {
     }
 }
 
-// Former names.
-#[doc(hidden)]
-impl<M: Data> Mailbox<M> {
-    pub fn letters(&self) -> &[Envelope<M>] {
-        self.envelopes()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

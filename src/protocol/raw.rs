@@ -177,14 +177,6 @@ impl<P: Protocol> RawNode<P> {
     }
 }
 
-// Former names.
-#[doc(hidden)]
-impl<P: Protocol> RawNode<P> {
-    pub fn draw_choices(&mut self, seed: u64) {
-        self.sample_choices(seed)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

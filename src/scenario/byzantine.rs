@@ -210,23 +210,3 @@ fn lift_simulation<P: Protocol>(config: SimulationConfig<P>) -> SimulationConfig
         counts: config.counts,
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<P: Protocol> Scenario<P> {
-    #[track_caller]
-    pub fn with_liars(
-        self,
-        liars: impl IntoIterator<Item = (NodeId, Vec<P::Message>)>,
-    ) -> Scenario<WithByzantine<P>> {
-        self.with_byzantine(liars)
-    }
-}
-
-// Former names.
-#[doc(hidden)]
-impl<P: Protocol> Scenario<WithByzantine<P>> {
-    pub fn lies_at_most(self, lies: u16) -> Self {
-        self.max_forgeries(lies)
-    }
-}

@@ -108,18 +108,3 @@ impl<P: Protocol> Debug for CheckFactory<P> {
         f.write_str("Begins")
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<P: Protocol> Invariant<P> {
-    pub fn still(self, check: fn(&P, &Nodes<P>, NodeId) -> bool) -> Invariant<P> {
-        self.incremental(check)
-    }
-
-    pub fn still_noting<N: Default + Send + 'static>(
-        self,
-        check: fn(&mut N, &P, &Nodes<P>, NodeId) -> bool,
-    ) -> Invariant<P> {
-        self.incremental_with(check)
-    }
-}

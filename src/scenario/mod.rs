@@ -22,7 +22,6 @@ pub(crate) mod bounds;
 pub(crate) mod budget;
 pub(crate) mod byzantine;
 pub(crate) mod capturing;
-mod deprecated;
 pub(crate) mod document;
 pub(crate) mod function_id;
 mod goal;
@@ -450,25 +449,5 @@ impl<P: Protocol> Scenario<P> {
             Some(pair) => Err(format!("two invariants are called `{}`: rename one", pair[0])),
             None => Ok(()),
         }
-    }
-}
-
-// Former names.
-#[doc(hidden)]
-impl<P: Protocol> Scenario<P> {
-    pub fn storm(self, storm: SimulationConfig<P>) -> Self {
-        self.simulation(storm)
-    }
-
-    pub fn sentence_of(&self, name: &str) -> Option<&'static str> {
-        self.description_of(name)
-    }
-}
-
-// Former names.
-#[doc(hidden)]
-impl<P: Protocol> Scenario<P> {
-    pub fn promises(&self) -> Vec<&'static str> {
-        self.property_names()
     }
 }

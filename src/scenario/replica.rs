@@ -185,18 +185,6 @@ pub fn something_committed<P: Protocol<Event = ReplicaEvent>>() -> Goal<P> {
     })
 }
 
-// Former names.
-#[doc(hidden)]
-impl Replica {
-    pub fn tell<P: Protocol<Event = ReplicaEvent>>(&self, before: &Replica, out: &mut Outbox<P>) {
-        self.emit_changes(before, out)
-    }
-}
-
-// Former names.
-#[doc(hidden)]
-pub use self::AsReplica as Shows;
-
 #[cfg(test)]
 mod tests {
     use super::*;

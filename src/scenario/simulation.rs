@@ -404,11 +404,3 @@ impl<P: Protocol> Scenario<P> {
             && config.repeats.unwrap_or(!self.asked_once && !self.has_explicit_kinds())
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<P: Protocol> Scenario<P> {
-    pub fn storm_kinds(&self) -> FaultKinds {
-        self.simulated_faults()
-    }
-}

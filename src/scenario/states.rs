@@ -117,16 +117,3 @@ fn state_invariant<T: Transitions>(
         check(system, &node.state)
     })
 }
-
-// Former names.
-#[doc(hidden)]
-impl<T: Transitions> Scenario<T> {
-    pub fn always_held(
-        self,
-        name: &str,
-        description: &str,
-        check: fn(&T, &T::State) -> InvariantResult,
-    ) -> Scenario<T> {
-        self.always_ok(name, description, check)
-    }
-}

@@ -38,6 +38,8 @@ mod targets;
 mod ticks;
 mod windows;
 
+#[doc(hidden, no_inline)]
+pub use crate::compat::shrink::*;
 pub use fix_status::FixStatus;
 pub use run::ShrunkRun;
 
@@ -663,15 +665,3 @@ impl ShrunkRun {
         }
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl Origin {
-    pub fn drawn<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Origin {
-        Self::sampled(scenario, seed, run)
-    }
-}
-
-// Former names.
-#[doc(hidden)]
-pub use self::FixStatus as Standing;

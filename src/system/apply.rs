@@ -215,11 +215,3 @@ impl<P: Protocol> World<P> {
 fn ensure(holds: bool, error: impl FnOnce() -> String) -> Result<(), String> {
     if holds { Ok(()) } else { Err(error()) }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<P: Protocol> World<P> {
-    pub fn is_quiet(&self) -> bool {
-        self.is_quiescent()
-    }
-}

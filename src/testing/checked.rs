@@ -171,18 +171,6 @@ impl<P: Saved> Scenario<P> {
         self.simulate_using(&SimulationOptions::new(runs, seed).time_limit(time))
     }
 
-    /// Like [`simulate`](Scenario::simulate), but makes only the kinds of run that `sampler`
-    /// selects.
-    ///
-    /// # Panics
-    /// When the scenario is invalid.
-    #[doc(hidden)]
-    #[deprecated(since = "0.1.1", note = "use `simulate_using` with `SimulationOptions::sampler`")]
-    #[track_caller]
-    pub fn simulate_with(&self, runs: u64, seed: u64, sampler: Sampler) -> Checked<P> {
-        self.simulate_using(&SimulationOptions::new(runs, seed).sampler(sampler))
-    }
-
     /// Like [`simulate`](Scenario::simulate), with settings such as the budget for shrinking and
     /// the violations to continue past.
     ///
@@ -555,13 +543,5 @@ impl<P: Saved> Checked<P> {
     fn failure_message(&self) -> String {
         let Some((scenario, file)) = &self.counterexample else { return String::new() };
         failure_message(&scenario.erased_saved(), &file.untyped())
-    }
-}
-
-// Former names.
-#[doc(hidden)]
-impl<P: Saved> Checked<P> {
-    pub fn story(&self) -> Option<RenderedTrace> {
-        self.render()
     }
 }

@@ -32,8 +32,6 @@ pub use regression::{assert_fixed, assert_fixed_with, assert_reproduces};
 #[doc(hidden)]
 pub use watch::{LimitReached, LimitWatcher};
 
+#[doc(hidden, no_inline)]
+pub use crate::compat::testing::*;
 pub use crate::report::Recheck;
-
-// Former names.
-#[doc(hidden)]
-pub use self::CheckSize as Covered;

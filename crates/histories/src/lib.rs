@@ -32,6 +32,7 @@ macro_rules! err_at {
 }
 
 pub mod calls;
+mod compat;
 mod datum;
 mod edn;
 mod function;
@@ -52,6 +53,8 @@ pub mod transactions;
 
 use std::fmt;
 
+#[doc(hidden, no_inline)]
+pub use compat::root::*;
 pub use datum::Datum;
 
 /// The depth to which values may be nested in any format. An event is at depth 1, and in EDN each
@@ -160,7 +163,3 @@ impl fmt::Display for ParseError {
 }
 
 impl std::error::Error for ParseError {}
-
-// Former names.
-#[doc(hidden)]
-pub use self::{ParseError as Misread, Position as Place};

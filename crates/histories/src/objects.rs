@@ -15,6 +15,8 @@ use super::datum::Datum;
 use super::function::Function;
 use super::record::{Record, Records, Type};
 
+#[doc(hidden, no_inline)]
+pub use crate::compat::objects::*;
 pub use check::{Checked, Options, check, check_owned};
 pub use report::{
     Answers, HistoryReport, HistoryVerdict, Operation, PossibleState, check_calls,
@@ -204,18 +206,3 @@ fn unknown_operation(object: Object, call: &Call) -> ParseError {
         names.join(", ")
     ))
 }
-
-// Former names.
-#[doc(hidden)]
-impl Object {
-    pub fn alike(self) -> Option<Object> {
-        self.alternative()
-    }
-}
-
-// Former names.
-#[doc(hidden)]
-pub use self::{
-    HistoryReport as Looked, HistoryVerdict as Told, PossibleState as Situation,
-    check_calls as look,
-};

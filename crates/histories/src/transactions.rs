@@ -626,15 +626,3 @@ fn same_operations(invoked: &[Operation], completed: &[Operation]) -> bool {
     };
     invoked.len() == completed.len() && invoked.iter().zip(completed).all(matches)
 }
-
-// Former names.
-#[doc(hidden)]
-impl Transactions {
-    pub fn judge(
-        &self,
-        level: Isolation,
-        may_go_on: &mut dyn FnMut(u64) -> bool,
-    ) -> Result<Serialization, ParseError> {
-        self.check_level(level, may_go_on)
-    }
-}

@@ -168,6 +168,5 @@ fn scenario<R: Rules>(bug: Option<&str>) -> Scenario<Bank<R>> {
         }))
 }
 
-// Former names.
-#[doc(hidden)]
-pub use Bug as Mistake;
+#[doc(hidden, no_inline)]
+pub use crate::compat::lesson_8::*;

@@ -144,6 +144,5 @@ fn scenario<V: View>(bug: Option<&str>) -> Scenario<Bank<V>> {
     )
 }
 
-// Former names.
-#[doc(hidden)]
-pub use Bug as Mistake;
+#[doc(hidden, no_inline)]
+pub use crate::compat::lesson_9::*;

@@ -4,6 +4,7 @@
 // The incomplete functions do not use their arguments yet.
 #![allow(unused_variables)]
 
+mod compat;
 pub mod lesson_1;
 pub mod lesson_2;
 pub mod lesson_3;
@@ -221,20 +222,4 @@ fn quoted(text: &str) -> String {
         }
     }
     quoted + "\""
-}
-
-// Former names.
-#[doc(hidden)]
-impl Grade {
-    pub fn is_right(&self) -> bool {
-        self.is_correct()
-    }
-
-    pub fn sentence(&self) -> String {
-        self.description()
-    }
-
-    pub fn assert_right(&self) {
-        self.assert_correct();
-    }
 }

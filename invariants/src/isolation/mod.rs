@@ -388,11 +388,3 @@ impl<N: Value, K: Value, V: Value> Isolated<N, K, V> {
         }
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<N: Value, K: Value, V: Value> Isolated<N, K, V> {
-    pub fn tell(&mut self, transaction: Transaction<N, K, V>) -> InvariantResult {
-        self.record(transaction)
-    }
-}

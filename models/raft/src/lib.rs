@@ -52,6 +52,7 @@
 #![warn(missing_docs)]
 
 mod bugs;
+mod compat;
 mod election;
 pub mod extensions;
 pub mod figure_3;
@@ -76,6 +77,8 @@ use self::replication::{on_rejected, send_heartbeats};
 use crate::parts::machine::{Applied, Request, Seen, StateMachine};
 
 pub use bugs::Bug;
+#[doc(hidden, no_inline)]
+pub use compat::root::*;
 pub use extensions::{
     Pending, RaftExtensionsModel, Reads, Round, Rounds, mutual_block, no_unheard_leader,
     snapshot_matching,
@@ -456,10 +459,3 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 }
-
-// Former names.
-#[doc(hidden)]
-pub use self::{
-    check_log_matching as is_stored_alike, eventual_leader as leader_in_the_end,
-    leader_after_recovery as leader_once_calm,
-};

@@ -240,19 +240,3 @@ impl<C: Clone> Default for Log<C> {
         Log::new()
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<C: Clone> Log<C> {
-    pub fn behind(&self, index: Index) -> impl DoubleEndedIterator<Item = &Entry<C>> + Clone {
-        self.after(index)
-    }
-
-    pub fn agreeing_behind(&self, index: Index, sent: &Segments<Entry<C>>) -> usize {
-        self.matching_after(index, sent)
-    }
-
-    pub fn members_behind(&self, index: Index) -> bool {
-        self.has_config_after(index)
-    }
-}

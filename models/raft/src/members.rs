@@ -143,11 +143,3 @@ fn count(voters: &[NodeId], nodes: &[NodeId]) -> usize {
 pub(super) fn sorted(nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
     nodes.into_iter().collect::<BTreeSet<_>>().into_iter().collect()
 }
-
-// Former names.
-#[doc(hidden)]
-impl Configuration {
-    pub fn held_by_majority(&self, held: impl Fn(NodeId) -> Index) -> Index {
-        self.quorum_index(held)
-    }
-}

@@ -272,15 +272,3 @@ pub(super) fn repaired() -> Goal<MultiLeader> {
         matches!(event, Event::Sees { repaired: true, .. })
     })
 }
-
-// Former names.
-#[doc(hidden)]
-impl Accounts {
-    pub fn shows(&mut self, user: (NodeId, u8), shown: Shown) {
-        self.record_open(user, shown)
-    }
-
-    pub fn tells(&mut self, dot: Dot) {
-        self.record_loss(dot)
-    }
-}

@@ -353,11 +353,3 @@ pub enum Event<S: StateMachine> {
         output: S::Output,
     },
 }
-
-// Former names.
-#[doc(hidden)]
-impl<C> Message<C> {
-    pub fn asks_under(&self) -> Option<Ballot> {
-        self.request_ballot()
-    }
-}

@@ -412,11 +412,3 @@ impl fmt::Debug for DotContext {
         write!(f, "{{{self}}}")
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl ReplicaId {
-    pub const fn in_life(node: NodeId, life: u8) -> ReplicaId {
-        Self::with_incarnation(node, life)
-    }
-}

@@ -117,11 +117,3 @@ impl fmt::Display for Record {
 }
 
 debug_as_display!(Record);
-
-// Former names.
-#[doc(hidden)]
-impl Record {
-    pub fn but(self, status: Status) -> Record {
-        self.with_status(status)
-    }
-}

@@ -214,17 +214,3 @@ impl fmt::Display for LogReport {
         self.rows().iter().try_for_each(|(label, text)| writeln!(f, "  {label:<14}{text}"))
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl LogReport {
-    #[track_caller]
-    pub fn assert_fits(&self) {
-        self.assert_conforms()
-    }
-
-    #[track_caller]
-    pub fn assert_does_not_fit(&self) -> &Mismatch {
-        self.assert_does_not_conform()
-    }
-}

@@ -9,14 +9,13 @@
 pub(crate) mod debug_fields;
 pub(super) mod parts;
 
-// The former name, kept for compatibility.
-#[doc(hidden)]
-pub use self::KindCount as Kind;
-
 use serde::Serialize;
 
 use crate::lists::SharedSort;
 use crate::protocol::NodeId;
+
+#[doc(hidden, no_inline)]
+pub use crate::compat::coverage::*;
 
 /// The coverage of an exploration, derived from the tables of the fast search.
 ///
@@ -294,21 +293,6 @@ impl Coverage {
 fn ratio((_, with, without): &(Option<NodeId>, usize, usize)) -> f64 {
     *with as f64 / (*without).max(1) as f64
 }
-
-// Former names.
-#[doc(hidden)]
-impl Coverage {
-    pub fn levers(&self) -> Vec<BoundHint> {
-        self.bound_hints()
-    }
-}
-
-// Former names.
-#[doc(hidden)]
-pub use self::{
-    BoundHint as Lever, BoundTarget as LeverOf, Category as Sort, NodeStates as NodeForms,
-    Unreached as Never, ValueSummary as Forms,
-};
 
 #[cfg(test)]
 mod tests {

@@ -133,14 +133,6 @@ impl TimedFault {
     }
 }
 
-// Former names.
-#[doc(hidden)]
-impl Plan {
-    pub fn calm(stormy: Span) -> Plan {
-        Self::fault_free(stormy)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -357,14 +357,6 @@ impl fmt::Display for Network {
     }
 }
 
-// Former names.
-#[doc(hidden)]
-impl Link {
-    pub fn taking(latency: Latency) -> Link {
-        Self::with_latency(latency)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

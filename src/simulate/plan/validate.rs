@@ -288,11 +288,3 @@ fn forbidden_loss<P: Protocol>(scenario: &Scenario<P>, loses: bool) -> Option<St
             .to_string()
     })
 }
-
-// Former names.
-#[doc(hidden)]
-impl Plan {
-    pub fn fits<P: Protocol>(&self, scenario: &Scenario<P>) -> Result<(), PlanError> {
-        self.validate_for(scenario)
-    }
-}

@@ -236,11 +236,3 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Segments<T> {
         Vec::deserialize(deserializer).map(Segments::from_iter)
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<T: Clone> Segments<T> {
-    pub fn behind(&self, many: usize) -> Segments<T> {
-        self.skip(many)
-    }
-}

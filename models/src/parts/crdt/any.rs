@@ -336,11 +336,3 @@ impl AnyCrdt {
         }
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl AnyCrdt {
-    pub fn knows_as_much_as(&self, other: &AnyCrdt) -> bool {
-        self.includes(other)
-    }
-}

@@ -103,11 +103,3 @@ impl<D> DeltaBuffer<D> {
         DeltaBuffer { next: self.next, ..DeltaBuffer::new() }
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<D> DeltaBuffer<D> {
-    pub fn has_told(&self, to: NodeId) -> bool {
-        self.is_acknowledged_by(to)
-    }
-}
