@@ -133,6 +133,11 @@
 
 #![warn(missing_docs)]
 
+// Rustdoc lists methods in the order of their modules. It should start with `Scenario::new` and
+// `Scenario::check`, and end with the methods of `capturing`.
+mod constructors;
+pub mod testing;
+
 // In dependency order.
 mod protocol;
 mod scenario;
@@ -152,13 +157,13 @@ pub mod counterexample;
 pub mod report;
 
 pub mod catalog;
-pub mod testing;
 
 // Only rustdoc sees the guide, so editing a page does not rebuild the crate. Its code blocks build
 // on each other, so they are not doctests.
 #[cfg(all(doc, not(doctest)))]
 pub mod guide;
 
+mod capturing;
 mod changes;
 mod compat;
 #[doc(hidden)]

@@ -1,7 +1,5 @@
 //! The builder methods of a scenario, in the groups that its documentation shows.
 
-use std::collections::BTreeMap;
-
 use crate::protocol::{InFlightRef, Links, Node, NodeId, Nodes, Protocol, Step, World};
 use crate::scenario::invariant::Goal;
 use crate::scenario::text::intern;
@@ -12,43 +10,6 @@ use crate::scenario::{
 
 /// # The cluster
 impl<P: Protocol> Scenario<P> {
-    /// Creates a scenario of `nodes` nodes on unordered links, without inputs, faults or
-    /// invariants.
-    ///
-    /// # Panics
-    /// If `nodes` is 0 or above 255.
-    pub fn new(name: &str, protocol: P, nodes: usize) -> Scenario<P> {
-        assert!((1..=255).contains(&nodes), "a cluster has 1 to 255 nodes, not {nodes}");
-        Scenario {
-            model: name.to_string(),
-            name: name.to_string(),
-            bug: None,
-            parameters: BTreeMap::new(),
-            protocol,
-            nodes,
-            least_nodes: nodes,
-            names: Vec::new(),
-            links: Links::Unordered,
-            lengths_told: false,
-            timers: Vec::new(),
-            patience: Vec::new(),
-            lanes: Vec::new(),
-            asked_once: false,
-            offered: None,
-            faults: Faults::NONE,
-            may_crash: None,
-            lost_only_when_down: false,
-            clocks: Clocks::none(),
-            invariants: Vec::new(),
-            goals: Vec::new(),
-            depth: None,
-            boundary: None,
-            prefix: None,
-            waypoints: Vec::new(),
-            storm: SimulationConfig::default(),
-        }
-    }
-
     /// Sets the delivery guarantees of the network. The default is [`Links::Unordered`].
     pub fn links(mut self, links: Links) -> Self {
         self.links = links;

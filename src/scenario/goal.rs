@@ -57,7 +57,7 @@ impl<P: Protocol> Debug for GoalCondition<P> {
 }
 
 impl<P: Protocol> Goal<P> {
-    pub(super) fn new(
+    pub(crate) fn new(
         name: &str,
         description: &str,
         condition: GoalCondition<P>,

@@ -163,7 +163,7 @@ impl<P: Protocol> Invariant<P> {
     }
 
     /// Records the id of the user's predicate.
-    pub(super) fn with_id(self, predicate: FunctionId) -> Invariant<P> {
+    pub(crate) fn with_id(self, predicate: FunctionId) -> Invariant<P> {
         Invariant { predicate, ..self }
     }
 
@@ -374,7 +374,7 @@ impl<P: Protocol> Invariant<P> {
     }
 
     /// Creates an invariant of the history. `project` is cloned with each state of the monitor.
-    pub(super) fn of_monitor<M: Data>(
+    pub(crate) fn of_monitor<M: Data>(
         name: &str,
         description: &str,
         monitor: M,

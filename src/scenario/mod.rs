@@ -4,7 +4,7 @@
 //! - `rules`: timer bounds, input guards, clocks and state constraints.
 //! - `budget`: how many faults and timeouts exploration allows.
 //! - `bounds`: the bounds and assumptions, as reports state them.
-//! - `invariant`, `goal`: what must hold and be reached; `capturing`: the same for closures.
+//! - `invariant`, `goal`: what must hold and be reached; `capturing`: whether they capture values.
 //! - `monitor`: the state of history invariants; `incremental`: faster checks for simulation.
 //! - `refinement`: mappings to a specification; `append_only_log`: a ready-made specification.
 //! - `recovery`: the assumptions after faults stop; `responses`: the obligations to meet then.
@@ -13,8 +13,9 @@
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties.
 
-// Rustdoc lists methods in the order of their modules, and `Scenario::new` should come first.
+// Rustdoc lists methods in the order of their modules.
 mod builder;
+pub(crate) mod invariant;
 
 pub(crate) mod append_only_log;
 pub(crate) mod audit;
@@ -26,7 +27,6 @@ pub(crate) mod document;
 pub(crate) mod function_id;
 mod goal;
 pub(crate) mod incremental;
-pub(crate) mod invariant;
 mod monitor;
 pub(crate) mod recovery;
 pub(crate) mod refinement;

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use splitbrain_invariants::{InvariantResult, violated};
 
 use crate::protocol::{Data, Protocol};
+use crate::scenario::Invariant;
 use crate::scenario::monitor::{Monitor, Observed, downcast};
 use crate::scenario::recovery::RecoveryConfig;
-use crate::scenario::{FunctionId, Invariant, RecoveryRules, Scope};
 
 /// The most keys that a violation lists.
 const MAX_LISTED: usize = 3;
@@ -55,23 +55,6 @@ impl<P: Protocol> Invariant<P> {
     ) -> Invariant<P> {
         Invariant::responds_capturing(name, description, config, track)
             .with_predicate(track as usize)
-    }
-
-    /// Like [`responds`](Self::responds), for closures that [capture](crate::Invariant#capturing-variables).
-    pub fn responds_capturing<K: Data>(
-        name: &str,
-        description: &str,
-        config: RecoveryConfig,
-        track: impl Fn(&mut Obligations<K>, &Observed<'_, P>) + Send + Sync + 'static,
-    ) -> Invariant<P> {
-        let id = FunctionId::of(&track);
-        let obligations =
-            Obligations { keys: BTreeSet::new(), mode: Tracking::All, has_opened: false };
-        let monitor = ResponseMonitor { obligations, track: Arc::new(track) };
-        Invariant {
-            responses: Some(RecoveryRules::new(config)),
-            ..Invariant::new(name, description, Scope::History(Box::new(monitor))).with_id(id)
-        }
     }
 }
 
@@ -161,9 +144,16 @@ impl<K: Data> AnyObligations for Obligations<K> {
 type TrackFn<P, K> = dyn Fn(&mut Obligations<K>, &Observed<'_, P>) + Send + Sync;
 
 #[derive(Clone)]
-struct ResponseMonitor<P: Protocol, K> {
+pub(crate) struct ResponseMonitor<P: Protocol, K> {
     obligations: Obligations<K>,
     track: Arc<TrackFn<P, K>>,
+}
+
+impl<P: Protocol, K> ResponseMonitor<P, K> {
+    pub(crate) fn new(track: Arc<TrackFn<P, K>>) -> Self {
+        let keys = BTreeSet::new();
+        Self { obligations: Obligations { keys, mode: Tracking::All, has_opened: false }, track }
+    }
 }
 
 impl<P: Protocol, K: Data> Debug for ResponseMonitor<P, K> {

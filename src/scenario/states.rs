@@ -5,18 +5,10 @@ use splitbrain_invariants::{InvariantResult, violated};
 use crate::protocol::Transitions;
 use crate::reason_format::DEADLOCK;
 use crate::scenario::invariant::Goal;
-use crate::scenario::{FaultKinds, Invariant, Scenario};
+use crate::scenario::{Invariant, Scenario};
 
 /// # Transition systems
 impl<T: Transitions> Scenario<T> {
-    /// Creates a scenario of a transition system. Its simulated runs have no faults: each step is a
-    /// random enabled action.
-    pub fn of(name: &str, system: T) -> Scenario<T> {
-        let mut scenario = Scenario::new(name, system, 1).names(&[""]);
-        scenario.storm.kinds = FaultKinds::NONE;
-        scenario
-    }
-
     /// Adds an invariant: `holds` must return `true` in every reachable state.
     pub fn always(
         self,
@@ -25,16 +17,6 @@ impl<T: Transitions> Scenario<T> {
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
         self.invariant(predicate_invariant(name, description, holds).with_predicate(holds as usize))
-    }
-
-    /// Like [`always`](Self::always), for closures that [capture](crate::Invariant#capturing-variables).
-    pub fn always_capturing(
-        self,
-        name: &str,
-        description: &str,
-        holds: impl Fn(&T, &T::State) -> bool + Send + Sync + 'static,
-    ) -> Scenario<T> {
-        self.invariant(predicate_invariant(name, description, holds))
     }
 
     /// Like [`always`](Scenario::always), but `check` gives a reason for a violation: `violated("the
@@ -58,16 +40,6 @@ impl<T: Transitions> Scenario<T> {
         self.goal(state_goal(name, description, reached).with_predicate(reached as usize))
     }
 
-    /// Like [`sometimes`](Self::sometimes), for closures that [capture](crate::Invariant#capturing-variables).
-    pub fn sometimes_capturing(
-        self,
-        name: &str,
-        description: &str,
-        reached: impl Fn(&T, &T::State) -> bool + Send + Sync + 'static,
-    ) -> Scenario<T> {
-        self.goal(state_goal(name, description, reached))
-    }
-
     /// Adds the invariant `no-deadlock`: some action is enabled in every state. As in TLC, states
     /// outside the state constraint are exempt.
     ///
@@ -88,7 +60,7 @@ impl<T: Transitions> Scenario<T> {
     }
 }
 
-fn state_goal<T: Transitions>(
+pub(crate) fn state_goal<T: Transitions>(
     name: &str,
     description: &str,
     reached: impl Fn(&T, &T::State) -> bool + Send + Sync + 'static,
@@ -98,7 +70,7 @@ fn state_goal<T: Transitions>(
     })
 }
 
-fn predicate_invariant<T: Transitions>(
+pub(crate) fn predicate_invariant<T: Transitions>(
     name: &str,
     description: &str,
     holds: impl Fn(&T, &T::State) -> bool + Send + Sync + 'static,

@@ -224,21 +224,6 @@ impl<T: Transitions> Scenario<T> {
             values.iter().map(labelled).collect()
         })
     }
-
-    /// Like [`temporal`](Self::temporal), for a closure that captures variables.
-    pub fn temporal_capturing(
-        self,
-        name: &str,
-        description: &str,
-        formulas: impl Fn(&T) -> Vec<Temporal<'_, T>> + Send + Sync + 'static,
-    ) -> Scenario<T> {
-        // No checkpoint or campaign holds the result of a liveness check, so this needs no id.
-        self.invariant(Invariant::new(
-            name,
-            description,
-            Scope::Temporal(Arc::new(Formulas(formulas))),
-        ))
-    }
 }
 
 impl<P: Protocol> Scenario<P> {
@@ -344,7 +329,7 @@ pub(crate) fn state_of<P: Protocol>(state: &dyn Any) -> &P::State {
     state.downcast_ref().expect("a state of this system")
 }
 
-struct Formulas<F>(F);
+pub(crate) struct Formulas<F>(pub(crate) F);
 
 impl<T: Transitions, F> LivenessProperty<T> for Formulas<F>
 where

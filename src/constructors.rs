@@ -1,0 +1,56 @@
+//! The constructors of a scenario, which its documentation lists first.
+
+use std::collections::BTreeMap;
+
+use crate::protocol::{Links, Protocol, Transitions};
+use crate::scenario::{Clocks, FaultKinds, Faults, Scenario, SimulationConfig};
+
+/// # Creating a scenario
+impl<P: Protocol> Scenario<P> {
+    /// Creates a scenario of `nodes` nodes on unordered links, without inputs, faults or
+    /// invariants.
+    ///
+    /// # Panics
+    /// If `nodes` is 0 or above 255.
+    pub fn new(name: &str, protocol: P, nodes: usize) -> Scenario<P> {
+        assert!((1..=255).contains(&nodes), "a cluster has 1 to 255 nodes, not {nodes}");
+        Scenario {
+            model: name.to_string(),
+            name: name.to_string(),
+            bug: None,
+            parameters: BTreeMap::new(),
+            protocol,
+            nodes,
+            least_nodes: nodes,
+            names: Vec::new(),
+            links: Links::Unordered,
+            lengths_told: false,
+            timers: Vec::new(),
+            patience: Vec::new(),
+            lanes: Vec::new(),
+            asked_once: false,
+            offered: None,
+            faults: Faults::NONE,
+            may_crash: None,
+            lost_only_when_down: false,
+            clocks: Clocks::none(),
+            invariants: Vec::new(),
+            goals: Vec::new(),
+            depth: None,
+            boundary: None,
+            prefix: None,
+            waypoints: Vec::new(),
+            storm: SimulationConfig::default(),
+        }
+    }
+}
+
+impl<T: Transitions> Scenario<T> {
+    /// Creates a scenario of a transition system. Its simulated runs have no faults: each step is a
+    /// random enabled action.
+    pub fn of(name: &str, system: T) -> Scenario<T> {
+        let mut scenario = Scenario::new(name, system, 1).names(&[""]);
+        scenario.storm.kinds = FaultKinds::NONE;
+        scenario
+    }
+}
