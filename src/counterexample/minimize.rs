@@ -12,7 +12,7 @@ use crate::shrink::search::{is_recovery, proves_shortest};
 use crate::shrink::{
     Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink_run, shrink_trace,
 };
-use crate::simulate::{Failure, Rerun, RunId, StallKind};
+use crate::simulate::{Failure, Rerun, RunId, RunKey, StallKind};
 use crate::system::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
@@ -182,10 +182,10 @@ fn unshrunk(
     let violation = failure.violation.clone();
     let minimality = Minimality::AsFound;
     let file = if failure.stalls {
-        let streams = (failure.seed, failure.run);
+        let key = RunKey::decode(failure.seed, failure.run);
         let goal = &violation.invariant;
         let repeated = observer.interrupt(GRACE).run(|| {
-            let (rerun, _) = Rerun::failing(scenario, &failure.plan, streams, goal)?;
+            let (rerun, _) = Rerun::failing(scenario, &failure.plan, key, goal)?;
             Some(Rerun { later: rerun.later(scenario, goal), ..rerun })
         });
         let rerun = repeated.unwrap_or_else(|_| {

@@ -12,7 +12,7 @@ use crate::scenario::{Scenario, Violation};
 use crate::shrink::costly;
 use crate::shrink::step_budget::StepBudget;
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, Shrinkable, Shrinker, Stage};
-use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, StallKind, TimedFault};
+use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, RunKey, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 
 /// A shrunk run, with statistics.
@@ -43,7 +43,7 @@ pub(super) fn shrink(
     observer: &mut dyn Observer,
 ) -> Result<ShrunkRun, String> {
     let Origin { seed, run, plan } = origin;
-    let rerun = || Rerun::failing(scenario, plan, (*seed, *run), invariant);
+    let rerun = || Rerun::failing(scenario, plan, RunKey::decode(*seed, *run), invariant);
     let rerun = observer.interrupt(GRACE).run(rerun);
     let Some((run, violation)) = rerun.map_err(|why| format!("its run was interrupted: {why}"))?
     else {
@@ -105,8 +105,12 @@ impl Shrinkable for Rerun {
     }
 
     fn take(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: Failure) -> bool {
-        let streams = (run.seed, run.run);
-        let failing = Rerun::failing(smaller, &run.plan, streams, &shrinker.violation.invariant);
+        let failing = Rerun::failing(
+            smaller,
+            &run.plan,
+            RunKey::decode(run.seed, run.run),
+            &shrinker.violation.invariant,
+        );
         failing.is_some_and(|failing| shrinker.keep(smaller, failing))
     }
 }
@@ -173,12 +177,11 @@ impl Shrinker<'_, Rerun> {
         {
             return false;
         }
-        let Rerun { seed, run, .. } = self.failing;
+        let run = self.failing.key();
         let others = self.failing.similar_runs(OTHER_STREAMS).filter(|other| *other != run);
         for run in std::iter::once(run).chain(others) {
             self.tries += 1;
-            let (run, violation) =
-                Rerun::execute(scenario, &plan, (seed, run), &self.violation.invariant);
+            let (run, violation) = Rerun::execute(scenario, &plan, run, &self.violation.invariant);
             self.step_budget.count_run(run.steps);
             if violation.is_some_and(|violation| self.keep(scenario, (run, violation))) {
                 return true;

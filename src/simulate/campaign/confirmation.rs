@@ -11,7 +11,7 @@ use crate::scenario::audit::Required;
 use crate::scenario::{DETERMINISTIC, FaultKinds};
 use crate::simulate::campaign::{Failure, Simulation};
 use crate::simulate::run::PreparedScenario;
-use crate::simulate::{Plan, Plans, RunId};
+use crate::simulate::{Plan, Plans, RunId, RunKey};
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Omission;
 use crate::words::to_strings;
@@ -51,7 +51,7 @@ fn missed_premises(prepared: &PreparedScenario<'_>, failure: &Failure) -> Option
     let is_premise = |required| matches!(required, Some(Required::For(name)) if name == property);
     goals.iter().find(|goal| is_premise(goal.required))?;
     let plan = Plan::fault_free(failure.plan.stormy);
-    let control = prepared.run(&plan, (failure.seed, failure.run), Some(property));
+    let control = prepared.run(&plan, RunKey::decode(failure.seed, failure.run), Some(property));
     control.violation?;
     let missed = goals.iter().zip(control.goals);
     let missed = missed.filter(|(goal, reached)| is_premise(goal.required) && !reached);
@@ -66,7 +66,11 @@ fn blame_wait(prepared: &PreparedScenario<'_>, failure: &Failure) -> Option<Stri
     if *stalls || profile.longest_fault.is_none() || trace.last()?.node != profile.final_node? {
         return None;
     }
-    let wait = prepared.passes_without_wait(plan, (*seed, *run), Some(&violation.invariant))?;
+    let wait = prepared.passes_without_wait(
+        plan,
+        RunKey::decode(*seed, *run),
+        Some(&violation.invariant),
+    )?;
     let seconds = wait.as_micros().div_ceil(1_000_000);
     Some(format!(
         "in {}, the final check passes after `settle`, but not after twice the longest fault ({}); \

@@ -5,6 +5,7 @@ use thiserror::Error;
 
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
+use crate::simulate::RunKey;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::validate::PlanError;
 
@@ -31,6 +32,14 @@ pub enum EntryError {
 }
 
 impl Entry {
+    pub(super) fn new(key: RunKey, plan: Plan) -> Entry {
+        Entry { seed: key.seed, run: key.id.number(), plan }
+    }
+
+    pub(super) fn key(&self) -> RunKey {
+        RunKey::decode(self.seed, self.run)
+    }
+
     /// Returns the entry in TOML: a comment that identifies the run, and the plan as
     /// `simulate --plan` reads it.
     #[inline]

@@ -6,7 +6,7 @@ use rustc_hash::FxHasher;
 
 use crate::protocol::NodeId;
 use crate::scenario::{DETERMINISTIC, Violation};
-use crate::simulate::campaign::sampler::RunId;
+use crate::simulate::RunKey;
 use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::system::untyped::numbered_cluster::{DynHash, HandlerOutput, Listener};
 use crate::words::pluralize;
@@ -35,7 +35,7 @@ impl Listener for HashingListener {
 
 /// Executes a run twice. It fails if the executions differ.
 pub(super) fn run_twice(
-    (seed, run): (u64, u64),
+    key: RunKey,
     execute: impl Fn(Option<&mut dyn Listener>) -> RunResult,
 ) -> RunResult {
     let mut first = HashingListener::default();
@@ -43,19 +43,18 @@ pub(super) fn run_twice(
     let mut result = execute(Some(&mut first));
     let repeated = execute(Some(&mut second));
     if repeated != result || first.0.finish() != second.0.finish() {
-        result.outcome.violation =
-            Some(nondeterminism(seed, run, &result.outcome, &repeated.outcome));
+        result.outcome.violation = Some(nondeterminism(key, &result.outcome, &repeated.outcome));
     }
     result
 }
 
 /// Describes how two executions differ: in their steps, or only in their contents.
-fn nondeterminism(seed: u64, run: u64, first: &Outcome, second: &Outcome) -> Violation {
+fn nondeterminism(key: RunKey, first: &Outcome, second: &Outcome) -> Violation {
     let describe = |outcome: &Outcome| {
         let Outcome { tally, digest, .. } = outcome;
         format!("{} with the fingerprint {digest:016x}", pluralize(tally.steps, "step"))
     };
-    let run = format!("{} of seed {seed}", RunId::of(run));
+    let run = format!("{} of seed {}", key.id, key.seed);
     let reason = if first == second {
         format!(
             "{run} had the same steps when it was made again, and its nodes said something else"

@@ -34,7 +34,7 @@ use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
 use crate::simulate::campaign::runner::{KnownRun, Round, Runner, paced_plan};
-use crate::simulate::campaign::sampler::{PacedRuns, RunId, Sampler};
+use crate::simulate::campaign::sampler::{PacedRuns, RunId, RunKey, Sampler};
 use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, Resumed, chain_digest};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::injectable::not_injected;
@@ -254,7 +254,7 @@ pub(crate) fn simulate(
     let mut undecided = None;
     let interrupt = observer.interrupt(grace_for(scenario));
     for failure in &kinds.failures {
-        let entry = runner.entry_within(failure.run, &interrupt);
+        let entry = runner.entry_within(RunKey::decode(campaign.seed, failure.run), &interrupt);
         failures.push(record_failure(&runner, &entry, &failure.violation(), &interrupt));
     }
     let on_round = &mut |round: Round, is_new_failure: bool| {
@@ -288,9 +288,9 @@ pub(crate) fn simulate(
         simulation.confirm(&runner.prepared, &interrupt);
         announcement.correct(&simulation, observer);
     }
-    if let Some(Entry { seed, run, plan }) = undecided.filter(|_| simulation.failure.is_none()) {
+    if let Some(entry) = undecided.filter(|_| simulation.failure.is_none()) {
         let record =
-            || runner.prepared.record_undecided(&plan, (seed, run), campaign.only.as_deref());
+            || runner.prepared.record_undecided(&entry.plan, entry.key(), campaign.only.as_deref());
         simulation.undecided = interrupt.run(record).ok().flatten();
         for omission in &mut simulation.evidence.omitted {
             if let (Omission::Recovery { why, .. }, Some(sample)) =
@@ -333,8 +333,13 @@ fn report_legacy_campaign(
 
 /// Implements [`run`](crate::simulate::run()).
 pub(in crate::simulate) fn run(scenario: &AnyScenario, plan: &Plan, seed: u64) -> Outcome {
-    let (result, _) =
-        PreparedScenario::new(scenario).execute(plan, (seed, 0), None, RecordLevel::Nothing, None);
+    let (result, _) = PreparedScenario::new(scenario).execute(
+        plan,
+        RunKey::decode(seed, 0),
+        None,
+        RecordLevel::Nothing,
+        None,
+    );
     result.outcome.with_counts(&result.counts)
 }
 
@@ -345,8 +350,13 @@ pub(in crate::simulate) fn record(
     (seed, run): (u64, u64),
     only: Option<&str>,
 ) -> (Outcome, Vec<AnyStep>) {
-    let (result, journal) =
-        PreparedScenario::new(scenario).execute(plan, (seed, run), only, RecordLevel::All, None);
+    let (result, journal) = PreparedScenario::new(scenario).execute(
+        plan,
+        RunKey::decode(seed, run),
+        only,
+        RecordLevel::All,
+        None,
+    );
     (result.outcome.with_counts(&result.counts), journal.steps)
 }
 
@@ -354,9 +364,10 @@ pub(in crate::simulate) fn record(
 /// executed to record its faults.
 pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan {
     let strategy = PlanStrategy::of(scenario);
-    match RunId::of(run) {
-        RunId::Timed(_) | RunId::Tail(..) => strategy.sample_run(seed, run),
-        RunId::Paced(..) => paced_plan(&scenario.erased(), &strategy, (seed, run)),
+    let key = RunKey::decode(seed, run);
+    match key.id {
+        RunId::Timed(_) | RunId::Tail(..) => strategy.sample_run(key),
+        RunId::Paced(..) => paced_plan(&scenario.erased(), &strategy, key),
     }
 }
 

@@ -9,7 +9,7 @@ use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::runner::Runner;
-use crate::simulate::campaign::sampler::RunId;
+use crate::simulate::campaign::sampler::{RunId, RunKey};
 use crate::system::Replay;
 use crate::system::replay::{replay, replay_all, without_monitors};
 use crate::system::untyped::AnyScenario;
@@ -59,12 +59,13 @@ fn record_and_confirm(
     failed: &Violation,
 ) -> Failure {
     let scenario = runner.prepared.scenario;
-    let record = |only| runner.prepared.run_recorded(&plan, (seed, run), only, RecordLevel::All);
+    let key = RunKey::decode(seed, run);
+    let record = |only| runner.prepared.run_recorded(&plan, key, only, RecordLevel::All);
     let (mut outcome, mut journal) = record(runner.campaign.only.as_deref());
     if outcome.violation.as_ref().is_some_and(|found| runner.find_known(found).is_some()) {
         (outcome, journal) = record(Some(&failed.invariant));
     }
-    let name = format!("{} of seed {seed}", RunId::of(run));
+    let name = format!("{} of seed {seed}", key.id);
     let mut trace = journal.steps;
     let nondeterministic =
         |reason: String| Violation { invariant: DETERMINISTIC.to_string(), reason };

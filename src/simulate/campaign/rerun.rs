@@ -9,7 +9,7 @@ use crate::simulate::plan::strategy::shortest_fault_phase;
 use crate::simulate::plan::tail::has_tail;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
-use crate::simulate::{Latency, Plan, RunId};
+use crate::simulate::{Latency, Plan, RunKey};
 use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
 use crate::system::untyped::AnyScenario;
@@ -71,10 +71,10 @@ impl Rerun {
     pub(crate) fn failing(
         scenario: &AnyScenario,
         plan: &Plan,
-        streams: (u64, u64),
+        key: RunKey,
         goal: &str,
     ) -> Option<(Rerun, Violation)> {
-        let (rerun, violation) = Rerun::execute(scenario, plan, streams, goal);
+        let (rerun, violation) = Rerun::execute(scenario, plan, key, goal);
         Some((rerun, violation?))
     }
 
@@ -82,10 +82,10 @@ impl Rerun {
     pub(crate) fn execute(
         scenario: &AnyScenario,
         plan: &Plan,
-        (seed, run): (u64, u64),
+        key: RunKey,
         goal: &str,
     ) -> (Rerun, Option<Violation>) {
-        let later = StallKind::Unknown;
+        let ((seed, run), later) = (key.streams(), StallKind::Unknown);
         let mut rerun = Rerun { seed, run, plan: plan.clone(), steps: 0, later };
         let (outcome, journal) = rerun.count(scenario, goal);
         rerun.steps = journal.count;
@@ -101,8 +101,7 @@ impl Rerun {
     pub(crate) fn later(&self, scenario: &AnyScenario, goal: &str) -> StallKind {
         let mut extended = scenario.clone();
         extended.storm.healed = scenario.storm.healed * TIMEOUT_FACTOR;
-        let streams = (self.seed, self.run);
-        let outcome = PreparedScenario::new(&extended).run(&self.plan, streams, Some(goal));
+        let outcome = PreparedScenario::new(&extended).run(&self.plan, self.key(), Some(goal));
         match outcome.violation {
             Some(found) if found.invariant == goal => StallKind::Stuck,
             None if !outcome.cut_short && !outcome.at_boundary => StallKind::Slow,
@@ -156,10 +155,14 @@ impl Rerun {
             && outcome.violation.is_some_and(|violation| violation.invariant == goal)
     }
 
-    /// Returns the numbers of `count` runs of the same kind, for other random streams.
-    pub(crate) fn similar_runs(&self, count: u64) -> impl Iterator<Item = u64> + use<> {
-        let own = RunId::of(self.run);
-        (0..count).map(move |timed| own.with_timed(timed).number())
+    pub(crate) fn key(&self) -> RunKey {
+        RunKey::decode(self.seed, self.run)
+    }
+
+    /// Returns `count` runs of the same kind, for other random streams.
+    pub(crate) fn similar_runs(&self, count: u64) -> impl Iterator<Item = RunKey> + use<> {
+        let own = self.key();
+        (0..count).map(move |timed| RunKey { id: own.id.with_timed(timed), ..own })
     }
 
     /// Returns whether a correct protocol could miss `goal` under a simpler plan: its scripts run out
@@ -170,7 +173,7 @@ impl Rerun {
             return true;
         }
         // These runs wait for that time in any case.
-        let run = RunId::of(self.run);
+        let run = self.key().id;
         let waits = |plan| run.is_paced() || has_tail(run, plan);
         let is_no_shorter = simpler.stormy >= self.plan.stormy && !waits(&self.plan);
         if waits(simpler)
@@ -182,7 +185,7 @@ impl Rerun {
         let latency = Latency::Constant(Span::millis(1));
         let workload = simpler.workload.clone();
         let fault_free = Plan { latency, workload, ..Plan::fault_free(simpler.stormy) };
-        Rerun::failing(scenario, &fault_free, (self.seed, self.run), goal).is_some()
+        Rerun::failing(scenario, &fault_free, self.key(), goal).is_some()
     }
 
     /// Tries the plan with other random streams, and returns the first run that misses `goal`.
@@ -192,19 +195,27 @@ impl Rerun {
         goal: &str,
     ) -> Option<(Rerun, Violation)> {
         self.similar_runs(Rerun::REPETITIONS)
-            .find_map(|run| Rerun::failing(scenario, &self.plan, (self.seed, run), goal))
+            .find_map(|run| Rerun::failing(scenario, &self.plan, run, goal))
     }
 
     /// Repeats the run, recording only the number of steps and the last one.
     pub(crate) fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
-        let streams = (self.seed, self.run);
         let only = Some(goal);
-        PreparedScenario::new(scenario).run_recorded(&self.plan, streams, only, RecordLevel::Last)
+        PreparedScenario::new(scenario).run_recorded(
+            &self.plan,
+            self.key(),
+            only,
+            RecordLevel::Last,
+        )
     }
 
     /// Repeats the run and records every step.
     pub(crate) fn record(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
-        let (prepared, streams) = (PreparedScenario::new(scenario), (self.seed, self.run));
-        prepared.run_recorded(&self.plan, streams, Some(goal), RecordLevel::All)
+        PreparedScenario::new(scenario).run_recorded(
+            &self.plan,
+            self.key(),
+            Some(goal),
+            RecordLevel::All,
+        )
     }
 }

@@ -14,7 +14,7 @@ use crate::scenario::{NO_PANIC, Violation};
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::determinism::run_twice;
-use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, Sampler};
+use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, RunKey, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
 use crate::simulate::counts::{Counter, Counts};
 use crate::simulate::plan::pace::Profile;
@@ -105,7 +105,7 @@ impl<'a> Runner<'a> {
         let corpus = campaign.guided.as_ref().map_or(&[][..], |guidance| &guidance.corpus);
         // Continue after the last run in the corpus.
         let own = corpus.iter().filter(|entry| entry.seed == campaign.seed);
-        let after = own.map(|entry| RunId::of(entry.run).timed().saturating_add(1)).max();
+        let after = own.map(|entry| entry.key().id.timed().saturating_add(1)).max();
         let after = after.unwrap_or(0).min(u64::MAX - campaign.runs);
         let first = campaign.first.max(sampler.run_number(after));
         let prepared = PreparedScenario::new(scenario);
@@ -125,46 +125,38 @@ impl<'a> Runner<'a> {
     }
 
     /// Returns whether this run samples its faults while it executes.
-    fn is_paced(&self, run: u64) -> bool {
-        RunId::of(run).is_paced() && self.campaign.plans.allow_pacing()
+    fn is_paced(&self, key: RunKey) -> bool {
+        key.id.is_paced() && self.campaign.plans.allow_pacing()
     }
 
     /// Returns the inputs that reproduce a run. A paced run has to be executed for that; if it is
     /// interrupted, the plan is empty.
-    pub(super) fn entry_within(&self, run: u64, interrupt: &Interrupt) -> Entry {
-        let unknown =
-            |_| Entry { seed: self.campaign.seed, run, plan: Plan::fault_free(Span::ZERO) };
-        if self.is_paced(run) {
-            interrupt.run(|| self.execute(run).0).unwrap_or_else(unknown)
+    pub(super) fn entry_within(&self, key: RunKey, interrupt: &Interrupt) -> Entry {
+        let unknown = |_| Entry::new(key, Plan::fault_free(Span::ZERO));
+        if self.is_paced(key) {
+            interrupt.run(|| self.execute(key).0).unwrap_or_else(unknown)
         } else {
-            self.timed_entry(run)
+            Entry::new(key, self.strategy.sample_run(key))
         }
-    }
-
-    fn timed_entry(&self, run: u64) -> Entry {
-        let seed = self.campaign.seed;
-        Entry { seed, run, plan: self.strategy.sample_run(seed, run) }
     }
 
     /// Executes one run, and returns the inputs that reproduce it.
-    pub(super) fn execute(&self, run: u64) -> (Entry, RunResult) {
-        if !self.is_paced(run) {
-            return self.repeat(self.timed_entry(run));
+    pub(super) fn execute(&self, key: RunKey) -> (Entry, RunResult) {
+        if !self.is_paced(key) {
+            return self.repeat(key, self.strategy.sample_run(key));
         }
-        self.execute_paced(run, false)
+        self.execute_paced(key, false)
     }
 
-    fn execute_paced(&self, run: u64, may_end_early: bool) -> (Entry, RunResult) {
-        let seed = self.campaign.seed;
+    fn execute_paced(&self, key: RunKey, may_end_early: bool) -> (Entry, RunResult) {
         let only = self.campaign.only.as_deref();
         let profile = || *self.profile.get_or_init(|| self.prepared.profile(&self.strategy));
         let (plan, result) =
-            self.prepared.paced(&self.strategy, &profile, (seed, run), only, may_end_early);
-        let entry = Entry { seed, run, plan };
+            self.prepared.paced(&self.strategy, &profile, key, only, may_end_early);
         if !self.campaign.twice || result.outcome.violation.is_some() {
-            return (entry, result);
+            return (Entry::new(key, plan), result);
         }
-        let (entry, mut repeated) = self.repeat(entry);
+        let (entry, mut repeated) = self.repeat(key, plan);
         // The recorded plan does not show that its sampling was cut off.
         let cut_off = Counter::CutOffFailovers;
         repeated.counts.add(cut_off, result.counts.get(cut_off).total);
@@ -172,23 +164,26 @@ impl<'a> Runner<'a> {
     }
 
     /// Executes a run whose plan is known.
-    fn repeat(&self, entry: Entry) -> (Entry, RunResult) {
-        let streams = (entry.seed, entry.run);
+    fn repeat(&self, key: RunKey, plan: Plan) -> (Entry, RunResult) {
         let only = self.campaign.only.as_deref();
         let once = |listener: Option<&mut dyn Listener>| {
-            self.prepared.execute(&entry.plan, streams, only, RecordLevel::Nothing, listener).0
+            self.prepared.execute(&plan, key, only, RecordLevel::Nothing, listener).0
         };
-        let result = if self.campaign.twice { run_twice(streams, once) } else { once(None) };
-        (entry, result)
+        let result = if self.campaign.twice { run_twice(key, once) } else { once(None) };
+        (Entry::new(key, plan), result)
     }
 
     /// Executes the campaign's requested run `index`, from 0, and the runs that follow it.
     fn round(&self, index: u64) -> Round {
         let sampled = index.checked_sub(self.corpus.len() as u64);
-        let sampled = sampled.map(|offset| self.first.wrapping_add(offset));
+        let nth = |offset| RunKey::decode(self.campaign.seed, self.first.wrapping_add(offset));
+        let sampled = sampled.map(nth);
         let (entry, mut result) = match sampled {
             Some(run) => self.execute(run),
-            None => self.repeat(self.corpus[index as usize].clone()),
+            None => {
+                let saved = &self.corpus[index as usize];
+                self.repeat(saved.key(), saved.plan.clone())
+            }
         };
         let known = Vec::from_iter(self.take_known(&entry, &mut result));
         let RunResult { outcome, counts, unaccepted } = result;
@@ -207,10 +202,10 @@ impl<'a> Runner<'a> {
             known,
         };
         match sampled {
-            _ if self.is_paced(sampled.unwrap_or(self.first)) => {
+            _ if self.is_paced(sampled.unwrap_or(nth(0))) => {
                 round.paced = PacedRuns { runs: 1, steps }
             }
-            Some(run) if !RunId::of(run).is_tail() => {
+            Some(run) if !run.id.is_tail() => {
                 if self.adds_paced && round.outcome.violation.is_none() {
                     self.add_paced(&mut round, run);
                 }
@@ -239,7 +234,7 @@ impl<'a> Runner<'a> {
         outcome.violation = self.hidden_by(&violation, entry, outcome.tally.steps);
         // As for any failed run, a check of convergence is not missing.
         outcome.asked_to_settle = 1;
-        Some(KnownRun { id: RunId::of(entry.run), name, violation })
+        Some(KnownRun { id: entry.key().id, name, violation })
     }
 
     /// Returns a new violation in the same step as a known one, since a run reports only the first.
@@ -250,17 +245,17 @@ impl<'a> Runner<'a> {
         while self.find_known(&found).is_some() {
             scenario.find_invariant(&found.invariant).filter(|_| self.campaign.only.is_none())?;
             scenario.invariants.retain(|other| other.name != found.invariant);
-            let streams = (entry.seed, entry.run);
-            found = PreparedScenario::new(&scenario).run(&entry.plan, streams, None).violation?;
+            found =
+                PreparedScenario::new(&scenario).run(&entry.plan, entry.key(), None).violation?;
         }
         Some(found)
     }
 
     /// Adds paced runs, at least one, until they have about as many steps as the timed run, unless
     /// the runtime has a fixed number.
-    fn add_paced(&self, round: &mut Round, timed: u64) {
+    fn add_paced(&self, round: &mut Round, timed: RunKey) {
         let has_failover =
-            self.strategy.has_failover_runs() && timed.is_multiple_of(failover::PERIOD);
+            self.strategy.has_failover_runs() && timed.id.timed().is_multiple_of(failover::PERIOD);
         let (runs, budget) = match self.prepared.scenario.profile().paced_runs {
             Some(runs) => (runs + u64::from(has_failover), u64::MAX),
             None => (PACED_PER_TIMED, round.outcome.tally.steps),
@@ -268,7 +263,7 @@ impl<'a> Runner<'a> {
         let mut spent = 0;
         for index in 0..runs {
             let (entry, result) =
-                self.execute_paced(RunId::Paced(timed, index).number(), index > 0);
+                self.execute_paced(timed.followed_by(RunId::Paced, index), index > 0);
             let outcome = &result.outcome;
             round.paced.runs += 1;
             round.paced.steps += outcome.tally.steps;
@@ -288,10 +283,10 @@ impl<'a> Runner<'a> {
     }
 
     /// Adds tail runs until they have used their budget of steps.
-    fn add_tail(&self, round: &mut Round, timed: u64) {
-        let budget = self.strategy.tail_budget(timed, round.outcome.tally.steps);
+    fn add_tail(&self, round: &mut Round, timed: RunKey) {
+        let budget = self.strategy.tail_budget(timed.id.timed(), round.outcome.tally.steps);
         while round.tail.need_more(budget) && round.outcome.violation.is_none() {
-            let (entry, result) = self.execute(RunId::Tail(timed, round.tail.runs).number());
+            let (entry, result) = self.execute(timed.followed_by(RunId::Tail, round.tail.runs));
             round.tail.runs += 1;
             round.tail.steps += result.outcome.tally.steps;
             self.add_findings(round, entry, result);
@@ -386,10 +381,10 @@ fn cancel_past(end: &Arc<AtomicU64>, index: u64, interrupt: &Interrupt) -> Inter
 pub(in crate::simulate) fn paced_plan(
     scenario: &AnyScenario,
     strategy: &PlanStrategy,
-    streams: (u64, u64),
+    key: RunKey,
 ) -> Plan {
     let prepared = PreparedScenario::new(scenario);
-    prepared.paced(strategy, &|| prepared.profile(strategy), streams, Some(NO_PANIC), false).0
+    prepared.paced(strategy, &|| prepared.profile(strategy), key, Some(NO_PANIC), false).0
 }
 
 impl Outcome {

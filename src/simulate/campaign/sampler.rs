@@ -3,8 +3,10 @@
 use std::fmt;
 use std::str::FromStr;
 
+use rand_chacha::ChaCha8Rng;
 use serde::Serialize;
 
+use crate::random::{Purpose, stream};
 use crate::words::pluralize;
 
 /// Selects the kinds of run that a simulation makes.
@@ -134,6 +136,34 @@ impl RunId {
         match self {
             RunId::Timed(run) | RunId::Paced(run, _) | RunId::Tail(run, _) => run,
         }
+    }
+}
+
+/// The identity of a run inside the engine: its seed, its kind and its place in a campaign.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct RunKey {
+    pub(crate) seed: u64,
+    pub(crate) id: RunId,
+}
+
+impl RunKey {
+    /// Decodes the run number of a file or of a public type.
+    pub(crate) fn decode(seed: u64, number: u64) -> RunKey {
+        RunKey { seed, id: RunId::of(number) }
+    }
+
+    /// Returns the paced or the tail run `index` that follows this timed run.
+    pub(crate) fn followed_by(self, kind: fn(u64, u64) -> RunId, index: u64) -> RunKey {
+        RunKey { id: kind(self.id.timed() % STRIDE, index), ..self }
+    }
+
+    /// Returns the seed and the run number, which select the run's random streams.
+    pub(crate) fn streams(self) -> (u64, u64) {
+        (self.seed, self.id.number())
+    }
+
+    pub(crate) fn stream(self, purpose: Purpose) -> ChaCha8Rng {
+        stream(self.seed, self.id.number(), purpose)
     }
 }
 

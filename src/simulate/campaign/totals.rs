@@ -12,7 +12,7 @@ use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
 use crate::simulate::campaign::runner::Runner;
-use crate::simulate::campaign::sampler::RunId;
+use crate::simulate::campaign::sampler::{RunId, RunKey};
 use crate::simulate::campaign::{Campaign, Simulation};
 use crate::simulate::counts::Counts;
 use crate::simulate::plan::preset::Plans;
@@ -336,7 +336,7 @@ impl CampaignTotals {
         failures: &mut [DistinctFailure],
     ) -> Result<(), String> {
         let campaign = runner.campaign;
-        let repeat = |run| runner.execute(run).1.outcome;
+        let repeat = |run| runner.execute(RunKey::decode(campaign.seed, run)).1.outcome;
         let changed = |run| {
             let run = RunId::of(run);
             format!(

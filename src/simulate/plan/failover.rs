@@ -10,8 +10,8 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::pacing::StepSummary;
 use crate::protocol::{NodeId, Span};
-use crate::random::{Purpose, below, between, stream};
-use crate::simulate::RunId;
+use crate::random::{Purpose, below, between};
+use crate::simulate::RunKey;
 use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 
@@ -83,10 +83,10 @@ impl PlanStrategy {
     pub(in crate::simulate) fn sample_failover(
         &self,
         servers: Vec<NodeId>,
-        (seed, run): (u64, u64),
+        key: RunKey,
     ) -> (Plan, Failover<'_>) {
         let longest = self.longest_fault.expect("the scenario has failover runs");
-        let mut stream = stream(seed, run, Purpose::Plan);
+        let mut stream = key.stream(Purpose::Plan);
         let (plan, _) = self.sample_conditions(&mut stream, None);
         let (cuts, crashes) =
             (self.kinds.partitions && servers.len() > 1, !self.crash_choices().is_empty());
@@ -98,7 +98,7 @@ impl PlanStrategy {
             Kind::Crash => crashes,
         }));
         let mut kinds = Vec::from_iter((1..MAX_OUTAGES).map(|_| pick(&mut stream, &allowed)));
-        kinds.push(allowed[(RunId::of(run).timed() / PERIOD) as usize % allowed.len()]);
+        kinds.push(allowed[(key.id.timed() / PERIOD) as usize % allowed.len()]);
         let failover = Failover {
             strategy: self,
             servers,

@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use crate::protocol::Protocol;
 use crate::scenario::{FaultKinds, Scenario};
+use crate::simulate::RunKey;
 use crate::simulate::campaign::runner::paced_plan;
-use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::strategy::PlanStrategy;
 
@@ -160,10 +160,11 @@ pub fn plan_under<P: Protocol>(
     run: u64,
 ) -> Result<Plan, String> {
     let strategy = PlanStrategy::of(scenario).under(plans, scenario)?;
-    if RunId::of(run).is_paced() && plans.allow_pacing() {
-        return Ok(paced_plan(&scenario.erased(), &strategy, (seed, run)));
+    let key = RunKey::decode(seed, run);
+    if key.id.is_paced() && plans.allow_pacing() {
+        return Ok(paced_plan(&scenario.erased(), &strategy, key));
     }
-    Ok(strategy.sample_run(seed, run))
+    Ok(strategy.sample_run(key))
 }
 
 #[cfg(test)]

@@ -6,10 +6,10 @@
 
 use crate::facts::TailRuns;
 use crate::protocol::{Protocol, Span, Units};
-use crate::random::{Purpose, stream};
+use crate::random::Purpose;
 use crate::scenario::Scenario;
 use crate::simulate::plan::strategy::{PlanStrategy, pick};
-use crate::simulate::{Latency, Plan, Plans, RunId};
+use crate::simulate::{Latency, Plan, Plans, RunId, RunKey};
 
 /// The median latencies in milliseconds. Each run samples one.
 const MEDIANS: [u64; 4] = [2, 10, 50, 250];
@@ -65,10 +65,10 @@ impl PlanStrategy {
     }
 
     /// Samples the plan of a timed run or a tail run.
-    pub(in crate::simulate) fn sample_run(&self, seed: u64, run: u64) -> Plan {
-        let stream = &mut stream(seed, run, Purpose::Plan);
+    pub(in crate::simulate) fn sample_run(&self, key: RunKey) -> Plan {
+        let stream = &mut key.stream(Purpose::Plan);
         let mut plan = self.sample(stream);
-        if RunId::of(run).is_tail() && self.has_tail_runs() {
+        if key.id.is_tail() && self.has_tail_runs() {
             let median = pick(stream, &MEDIANS).ms();
             plan.latency = Latency::LogNormal { median, spread: SPREAD };
             plan.network = None;

@@ -6,9 +6,8 @@
 
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::{NodeId, Protocol, Span};
-use crate::random::{Purpose, stream};
+use crate::random::Purpose;
 use crate::scenario::NO_PANIC;
-use crate::simulate::RunId;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::pace::{Pace, Profile};
@@ -16,6 +15,7 @@ use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::run::outcome::RunResult;
 use crate::simulate::run::programs::FaultSource;
 use crate::simulate::run::{PreparedScenario, Run};
+use crate::simulate::{RunId, RunKey};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 
 /// The number of runs that measure a [`Profile`], and the most steps in each.
@@ -34,11 +34,11 @@ impl PreparedScenario<'_> {
     pub(in crate::simulate) fn profile(&self, strategy: &PlanStrategy) -> Profile {
         let Profile { mut scales, mut steps } = Profile::default();
         for number in 0..PILOT_RUNS {
-            let streams = (0, number);
+            let key = RunKey { seed: 0, id: RunId::Timed(number) };
             let only = Some(NO_PANIC);
-            let plan = strategy.sample(&mut stream(0, number, Purpose::Plan));
-            let mut cluster = self.clusters.create(streams, only, RecordLevel::Nothing, None);
-            let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
+            let plan = strategy.sample(&mut key.stream(Purpose::Plan));
+            let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
+            let mut run = Run::new(self.scenario, &mut *cluster, &plan, key, only);
             run.step_limit = PILOT_STEPS;
             run.recovery_phase = Span::ZERO;
             run.scales = scales;
@@ -58,12 +58,12 @@ impl PreparedScenario<'_> {
         &self,
         strategy: &PlanStrategy,
         profile: &dyn Fn() -> Profile,
-        streams: (u64, u64),
+        key: RunKey,
         only: Option<&str>,
         may_end_early: bool,
     ) -> (Plan, RunResult) {
         let RuntimeProfile { servers, paced_runs, dense_period, .. } = self.scenario.profile();
-        let id = RunId::of(streams.1);
+        let id = key.id;
         let is_failover = strategy.has_failover_runs()
             && paced_runs.is_some_and(|index| id == RunId::Paced(id.timed(), index));
         // Some runs of programs are paced like those of models, because only faults every few steps
@@ -71,21 +71,21 @@ impl PreparedScenario<'_> {
         let is_dense = id.timed() % dense_period == dense_period - 1;
         let (mut plan, pace, source) = match servers {
             Some(servers) if is_failover => {
-                let (plan, failover) = strategy.sample_failover(servers, streams);
+                let (plan, failover) = strategy.sample_failover(servers, key);
                 (plan, None, Some(FaultSource::Failover(Box::new(failover))))
             }
             Some(servers) if !is_dense => {
-                let (plan, nemesis) = strategy.sample_nemesis(servers, streams);
+                let (plan, nemesis) = strategy.sample_nemesis(servers, key);
                 (plan, None, Some(FaultSource::Nemesis(Box::new(nemesis))))
             }
             Some(_) | None => {
-                let stream = stream(streams.0, streams.1, Purpose::Plan);
+                let stream = key.stream(Purpose::Plan);
                 let (plan, pace) = strategy.sample_paced(stream, profile());
                 (plan, Some(pace), None)
             }
         };
-        let mut cluster = self.clusters.create(streams, only, RecordLevel::Nothing, None);
-        let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
+        let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
+        let mut run = Run::new(self.scenario, &mut *cluster, &plan, key, only);
         run.pacer = pace.map(|pace| Box::new(Pacer { filter: strategy.fault_filter(&plan), pace }));
         if let Some(programs) = &mut run.programs {
             programs.source = source;
@@ -101,7 +101,7 @@ impl PreparedScenario<'_> {
             &mut result.outcome,
             recovery,
             &plan,
-            streams,
+            key,
             only,
             RecordLevel::Nothing,
         );

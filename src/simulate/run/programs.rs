@@ -6,13 +6,13 @@ use crate::protocol::pacing::{Pacing, ThreadStall};
 use crate::protocol::{Links, NodeId, Span};
 use crate::random::{Purpose, stream};
 use crate::scenario::text::intern;
-use crate::simulate::RunId;
 use crate::simulate::counts::{Counter, Counts};
 use crate::simulate::plan::failover::Failover;
 use crate::simulate::plan::nemesis::Nemesis;
 use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::{Fault, Plan};
 use crate::simulate::run::{PreparedScenario, Run};
+use crate::simulate::{RunId, RunKey};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Cluster, RecordLevel};
 
@@ -56,11 +56,10 @@ impl Programs<'_> {
     pub(super) fn new(
         scenario: &AnyScenario,
         cluster: &mut dyn Cluster,
-        (seed, run): (u64, u64),
+        RunKey { seed, id: run }: RunKey,
     ) -> Option<Self> {
         let profile = scenario.profile();
         profile.servers.as_ref()?;
-        let run = RunId::of(run);
         let starts = |period| stream(seed, period, Purpose::Starts).next_u32();
         *cluster.pacing() = Pacing {
             stalls: vec![None; scenario.nodes],
@@ -101,11 +100,11 @@ impl PreparedScenario<'_> {
     pub(in crate::simulate) fn passes_without_wait(
         &self,
         plan: &Plan,
-        streams: (u64, u64),
+        key: RunKey,
         only: Option<&str>,
     ) -> Option<Span> {
-        let mut cluster = self.clusters.create(streams, only, RecordLevel::Nothing, None);
-        let mut run = Run::new(self.scenario, &mut *cluster, plan, streams, only);
+        let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
+        let mut run = Run::new(self.scenario, &mut *cluster, plan, key, only);
         run.programs.as_mut()?.is_prompt = true;
         run.execute();
         let has_passed = run.outcome.violation.is_none() && run.progressed();

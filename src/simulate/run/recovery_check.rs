@@ -7,7 +7,7 @@ use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun};
 use crate::scenario::{Faults, InvariantKind, Scope, Violation};
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
 use crate::simulate::run::{PreparedScenario, Run};
-use crate::simulate::{Plan, RunId};
+use crate::simulate::{Plan, RunId, RunKey};
 use crate::system::SearchState;
 use crate::system::checks::check_invariant;
 use crate::system::convergence::converges_with_messages;
@@ -44,8 +44,8 @@ impl RecoveryCheck {
 
 /// Returns how many states run number `run` may search for a short counterexample, once a sampled
 /// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
-pub(super) fn state_limit(run: u64) -> usize {
-    if matches!(RunId::of(run), RunId::Timed(_)) { SHORTENING_STATES } else { 2_000 }
+pub(super) fn state_limit(run: RunId) -> usize {
+    if matches!(run, RunId::Timed(_)) { SHORTENING_STATES } else { 2_000 }
 }
 
 /// A simulated run that left an invariant undecided.
@@ -66,11 +66,11 @@ impl PreparedScenario<'_> {
     pub(in crate::simulate) fn record_undecided(
         &self,
         plan: &Plan,
-        streams: (u64, u64),
+        key: RunKey,
         only: Option<&str>,
     ) -> Option<UndecidedSample> {
-        let mut cluster = self.clusters.create(streams, only, RecordLevel::All, None);
-        let mut run = Run::new(self.scenario, &mut *cluster, plan, streams, only);
+        let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::All, None);
+        let mut run = Run::new(self.scenario, &mut *cluster, plan, key, only);
         run.ends_if_undecided = true;
         run.execute();
         let invariant =

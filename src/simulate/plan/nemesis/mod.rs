@@ -17,12 +17,12 @@ use self::traffic::{Occasion, Traffic};
 use self::triggers::TriggerState;
 use crate::protocol::pacing::StepSummary;
 use crate::protocol::{NodeId, Span};
-use crate::random::{Purpose, below, between, stream};
-use crate::simulate::RunId;
+use crate::random::{Purpose, below, between};
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
+use crate::simulate::{RunId, RunKey};
 
 /// The number of places by which each timed run advances the rotation of tactics.
 const ROTATION_STRIDE: u64 = 6;
@@ -59,9 +59,9 @@ impl PlanStrategy {
     pub(in crate::simulate) fn sample_nemesis(
         &self,
         servers: Vec<NodeId>,
-        (seed, run): (u64, u64),
+        key: RunKey,
     ) -> (Plan, Nemesis<'_>) {
-        let mut stream = stream(seed, run, Purpose::Plan);
+        let mut stream = key.stream(Purpose::Plan);
         let (mut plan, _) = self.sample_conditions(&mut stream, None);
         if self.clients == 0 {
             plan.stormy = self.fault_phase;
@@ -79,7 +79,7 @@ impl PlanStrategy {
             unit: (scale / 1_000).max(Span::micros(1)),
             waits_until: scale / 1_000 * PATIENCE,
         };
-        nemesis.tactics = nemesis.tactics_of(seed, RunId::of(run));
+        nemesis.tactics = nemesis.tactics_of(key.seed, key.id);
         (plan, nemesis)
     }
 }
