@@ -198,6 +198,12 @@ renamed! {
         fn cover(self: &Self, requests: &[Request], states: usize,
             on_progress: ProgressCallback<'_>) -> Result<GeneratedTests, Error> = generate_tests;
     }
+    impl[P: Saved] Scenario<P> {
+        #[track_caller]
+        fn follow(self: &Self, log: &Log) -> LogReport = check_log;
+        #[track_caller]
+        fn cover(self: &Self) -> GeneratedTests = generate_tests;
+    }
     impl[P: Saved] Checked<P> { fn story(self: &Self) -> Option<RenderedTrace> = render; }
 }
 

@@ -157,6 +157,9 @@ pub mod counterexample;
 pub mod report;
 
 pub mod catalog;
+// Shared with the command line and `check-raft`.
+#[doc(hidden)]
+pub mod check;
 
 // Only rustdoc sees the guide, so editing a page does not rebuild the crate. Its code blocks build
 // on each other, so they are not doctests.

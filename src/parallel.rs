@@ -2,7 +2,8 @@
 //!
 //! All searches of a process share one thread pool, which starts when it is first needed. A search
 //! that is called from a rayon pool uses that instead. Each function takes
-//! the name of the search's `phase`, for tracing.
+//! the name of the search's `phase`, for tracing. Parallel phases only read the shared tables, and
+//! list what is missing, so that one thread can add it in order.
 
 use std::cell::Cell;
 use std::collections::VecDeque;

@@ -41,7 +41,7 @@ fn with_parts(sources: &[(String, String)], parts: &[&str]) -> Vec<String> {
 }
 
 /// The engine's folders, in dependency order.
-const FOLDERS: [&str; 14] = [
+const FOLDERS: [&str; 15] = [
     "protocol",
     "scenario",
     "system",
@@ -55,6 +55,7 @@ const FOLDERS: [&str; 14] = [
     "conformance",
     "report",
     "catalog",
+    "check",
     "testing",
 ];
 
@@ -268,9 +269,7 @@ fn the_engine_treats_a_runtime_as_its_profile_says() {
     let engine = sources("src");
     let mut users = with_words(&engine, &["affordable_states", "timeline_rows", "paced_servers"]);
     // Searches read two hooks that no profile changes.
-    users.retain(|path| {
-        !path.starts_with("src/explore/") && !path.starts_with("src/testing/check/")
-    });
+    users.retain(|path| !path.starts_with("src/explore/") && !path.starts_with("src/check/"));
     assert_eq!(users, ["src/protocol/profile.rs", "src/protocol/runtime.rs"]);
     let users = with_words(&engine, &["failure_policy"]);
     assert_eq!(users, ["src/scenario/audit.rs", "src/shrink/costly/plan.rs"]);

@@ -1,5 +1,10 @@
 //! `Scenario::check` on drafts without bounds.
 
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use splitbrain::catalog::{Request, Scenarios};
+use splitbrain::check::{CheckRequest, ModelCheck, ModelReport};
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::ExploreOptions;
 use splitbrain::report::Assumption;
 use splitbrain::report::PropertyStatus::{Proved, Sampled, Unproved};
@@ -187,6 +192,107 @@ fn inputs_repeat_only_on_request() {
     let check = |config| draft(Retry::Plain).simulation(config).check();
     check(SimulationConfig::default().fault_kinds(FaultKinds::NONE)).assert_holds();
     check(SimulationConfig::default().repeats(true)).assert_violates("once");
+}
+
+#[test]
+fn a_pass_says_how_to_repeat_inputs_and_a_counterexample_that_it_does() {
+    let both = SimulationConfig::default().fault_kinds(FaultKinds::NONE).repeats(true);
+    pin(&draft(Retry::Plain).simulation(both.clone()).check().verdict);
+    for config in [both, SimulationConfig::default().repeats(false)] {
+        let scenario = draft(Retry::Plain).simulation(config);
+        let checked = scenario.check_using(&CheckOptions::new().repeats(true));
+        checked.assert_violates("once");
+        assert!(failure(&checked).contains("c0 repeats its inputs"));
+    }
+}
+
+#[test]
+fn requested_runs_are_those_of_simulate() {
+    let options = CheckOptions::new().runs(30).seed(5);
+    draft(Retry::Plain).check_using(&options).assert_violates("once");
+    let once = draft(Retry::Plain).simulation(SimulationConfig::default().repeats(false));
+    let (checked, simulated) = (once.check_using(&options), once.simulate(30, 5));
+    checked.assert_holds();
+    assert_eq!((checked.covered.runs, checked.covered.steps), (30, simulated.covered.steps));
+    let without_time = once.check_using(&options.time(std::time::Duration::ZERO));
+    assert_eq!(without_time.verdict.exit_code(), 3);
+}
+
+/// Returns the findings of the command line at its budget, if there are any before the first result.
+fn findings(model: Scenarios<Retry>) -> Option<report::Facts> {
+    let mut request = CheckRequest::default();
+    (request.budget, request.reduce, request.runs) = (0.01, false, Some(5));
+    request.repeats = Some(false);
+    let mut check = ModelCheck::new(&model, &Request::default(), &request).unwrap();
+    while check.next_turn(false).is_some() {
+        if let Some(ModelReport::Unfinished(facts)) = check.take_turn(&mut NoObserver).unwrap() {
+            return Some(facts);
+        }
+    }
+    None
+}
+
+#[test]
+fn the_command_line_has_the_findings_and_the_advice_of_the_library() {
+    let model = || Scenarios::new("retry");
+    for scenario in [draft(Retry::Counting), draft(Retry::Plain).invariant(answered())] {
+        let checked = scenario.check_using(&brief());
+        let found = findings(model().check(scenario)).expect("findings");
+        assert_eq!(found.properties, checked.facts().properties);
+        assert_eq!(found.notes, checked.facts().notes);
+        assert!(!found.suggested_bounds.is_empty());
+    }
+    let reducible = findings(model().explore(draft(Retry::Plain))).expect("findings");
+    assert_eq!(reducible.properties, [("once", Proved)]);
+    pin(&reducible.notes[1]);
+    assert_eq!(findings(model().simulate(draft(Retry::Counting))), None);
+}
+
+/// Two counters that stop at a limit.
+#[data(Saved)]
+struct Grid(u16);
+
+/// The number of calls of `next` for the grid whose limit is `COUNTED`.
+static EXPANSIONS: AtomicU64 = AtomicU64::new(0);
+const COUNTED: u16 = 400;
+
+impl Transitions for Grid {
+    type State = [u16; 2];
+    type Action = usize;
+
+    fn first(&self) -> Vec<[u16; 2]> {
+        vec![[0, 0]]
+    }
+
+    fn next(&self, state: &[u16; 2], enabled: &mut Enabled<'_, Self>) {
+        EXPANSIONS.fetch_add(u64::from(self.0 == COUNTED), Relaxed);
+        for axis in (0..2).filter(|axis| state[*axis] < self.0) {
+            enabled.add(axis, |state| state[axis] += 1);
+        }
+    }
+}
+
+fn grid(limit: u16) -> Scenario<Grid> {
+    Scenario::of("grid", Grid(limit))
+        .always("in-range", "Both are in range.", |grid, state| state[0].max(state[1]) <= grid.0)
+        .sometimes("moves", "A counter moves.", |_, state| state[0] > 0)
+}
+
+#[test]
+fn a_deep_finite_system_is_proved() {
+    let checked = grid(500).check();
+    checked.assert_holds();
+    assert_eq!(checked.covered.states, 251_001);
+    pin(&failure(&grid(500).check_using(&brief())));
+}
+
+#[test]
+fn a_search_continues_in_its_next_turn() {
+    grid(COUNTED).explore().assert_holds();
+    let once = EXPANSIONS.swap(0, Relaxed);
+    grid(COUNTED).check_using(&CheckOptions::new().no_simulation()).assert_holds();
+    let in_turns = EXPANSIONS.load(Relaxed);
+    assert!(in_turns < once + once / 4, "{in_turns} expansions, against {once}");
 }
 
 #[test]

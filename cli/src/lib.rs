@@ -40,7 +40,6 @@ mod programs;
 mod progress;
 mod session;
 mod shard;
-mod turn;
 mod values;
 
 use std::ffi::OsString;

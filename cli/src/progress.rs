@@ -1,7 +1,6 @@
 //! Shows the engines' progress, and stops them at a time or memory limit or on a signal. This is
 //! the only module that reads a clock.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -19,7 +18,6 @@ use crate::campaign_file::CampaignFile;
 use crate::print::metrics::format_virtual_time;
 use crate::print::{count, format_bytes, format_estimate, format_tries, quantity};
 use crate::session::{CliError, to_stderr};
-use crate::turn::{Length, Turn};
 
 #[expect(clippy::disallowed_types, reason = "the one clock: limits and progress, never a verdict")]
 type Clock = std::time::Instant;
@@ -120,7 +118,6 @@ pub(crate) const MORE_MEMORY: &str = "; give it more memory (--memory)";
 pub(crate) struct Watcher {
     /// Enforces `--time` and `--memory`, and knows which limit stopped the work.
     pub(crate) limits: LimitWatcher,
-    turn: Option<Arc<Turn>>,
     display: Display,
     /// The duration requested with `--for`, and the time spent before resuming.
     target_duration: Option<Duration>,
@@ -136,6 +133,8 @@ pub(crate) struct Watcher {
     /// The title of announcements, if they are printed even without progress.
     pub(crate) announces_as: Option<String>,
     pub(crate) announced_plan: Option<AnnouncedPlan>,
+    /// Whether a violation gets a line of its own before it is shrunk.
+    pub(crate) announces_shrinking: bool,
     /// Whether the command has `--reduce`, and whether to suggest it once the search is slow.
     has_reduce_flag: bool,
     suggests_reduce: bool,
@@ -227,7 +226,6 @@ impl Watcher {
                 interrupted,
                 describe,
             ),
-            turn: resources.turn.clone(),
             display: if show_progress { Display::new(title) } else { Display::Hidden },
             target_duration: None,
             prior_elapsed: Duration::ZERO,
@@ -238,6 +236,7 @@ impl Watcher {
             threads: cores(),
             announces_as: None,
             announced_plan: None,
+            announces_shrinking: false,
             has_reduce_flag: false,
             suggests_reduce: false,
         })
@@ -317,15 +316,13 @@ impl Watcher {
 
 impl Observer for Watcher {
     fn threads(&self) -> usize {
-        let is_brief = self.turn.as_ref().is_some_and(|turn| turn.length == Length::Brief);
-        if is_brief { 1 } else { self.threads }
+        self.threads
     }
 
     /// Shows a violation at once, because shrinking it may take a while.
     fn found(&mut self, violation: &str) {
         self.suggests_reduce = false;
-        if let Some(turn) = &self.turn {
-            turn.found_violation();
+        if self.announces_shrinking {
             self.display.say(&format!("{violation}; shrinking"));
         }
         match &mut self.display {
@@ -357,9 +354,6 @@ impl Observer for Watcher {
         if self.campaign.as_ref().is_some_and(|open| open.error.is_some()) {
             return Some("the campaign file cannot be written (--campaign)".to_string());
         }
-        if let Some(reason) = self.turn.as_deref().and_then(Turn::stop) {
-            return Some(reason);
-        }
         self.limits.poll(|elapsed, recovery| {
             if elapsed >= SLOW_SEARCH && std::mem::take(&mut self.suggests_reduce) {
                 self.display.say("--reduce gives the same verdict, and may be much faster");
@@ -373,21 +367,11 @@ impl Observer for Watcher {
     }
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
-        let limits = self.limits.interrupt(grace);
-        match &self.turn {
-            Some(turn) => Arc::clone(turn).interrupt(limits, grace),
-            None => limits,
-        }
+        self.limits.interrupt(grace)
     }
 
-    fn wants_growth_hint(&self) -> bool {
-        !self.turn.as_deref().is_some_and(Turn::was_cut_off)
-    }
-
-    fn worked(&mut self, units: u64, _: usize) {
-        if let Some(turn) = &self.turn {
-            turn.count(units);
-        }
+    fn reached_limit(&self) -> Option<(LimitReached, String)> {
+        self.limits.reached_with_reason()
     }
 
     fn recovering(&mut self, invariant: &str, states: usize) {

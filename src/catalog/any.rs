@@ -200,6 +200,12 @@ pub trait AnyModel: Send + Sync {
         Vec::new()
     }
 
+    /// Returns the requested scenario, with the full name of its protocol's type of timers.
+    #[doc(hidden)]
+    fn erased(&self, _: &Request) -> Option<(AnyScenario, &'static str)> {
+        None
+    }
+
     /// Returns the omission that a simulation will report if no run can inject a requested fault.
     #[doc(hidden)]
     fn omitted_fault(&self, _: &Request, _: &Plans) -> Option<Omission> {
@@ -367,6 +373,10 @@ impl<M: Model> AnyModel for M {
     }
     fn reduced_scenarios(&self) -> &'static [&'static str] {
         Model::reduced_scenarios(self)
+    }
+    fn erased(&self, request: &Request) -> Option<(AnyScenario, &'static str)> {
+        let timer_type = std::any::type_name::<<M::Protocol as crate::Protocol>::Timer>();
+        Some((operations::build_requested(self, request).ok()?, timer_type))
     }
     fn omitted_fault(&self, request: &Request, plans: &Plans) -> Option<Omission> {
         let scenario = operations::build_requested(self, request).ok()?;

@@ -1,6 +1,6 @@
 //! Hints for counterexamples that the scenario may have caused.
 
-use super::Counterexample;
+use super::{Counterexample, FoundBy};
 use crate::protocol::{Act, ClientId, Protocol};
 use crate::scenario::{InvariantKind, Scenario};
 use crate::shape::simplified_debug;
@@ -62,10 +62,16 @@ impl<P: Protocol> Counterexample<P> {
         let clients =
             scenario.lanes.iter().zip(0..).map(|(script, client)| (script, ClientId(client)));
         let mut repeating = clients.filter(|(script, client)| sent(*client) > script.inputs.len());
-        let (_, client) = repeating.next().filter(|_| scenario.repeats())?;
+        // The options of a check may have overridden the scenario.
+        let may_repeat = scenario.repeats()
+            || matches!(self.found_by, FoundBy::Simulate { .. })
+                && !scenario.storm.generates_requests();
+        let (_, client) = repeating.next().filter(|_| may_repeat)?;
+        let setting =
+            if scenario.repeats() || !scenario.retries() { "repeats" } else { "answered" };
         Some(format!(
             "{client} repeats its inputs, as clients do in simulation; if each input may be sent \
-             only once, turn that off (SimulationConfig::repeats)"
+             only once, turn that off (SimulationConfig::{setting})"
         ))
     }
 }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::explore::Exploration;
+use crate::explore::paused::TAKEN_OVER;
 use crate::observer::{DiskUse, GRACE, Observer, Progress};
 use crate::verdict::{Evidence, Omission};
 use crate::words::pluralize;
@@ -104,7 +105,7 @@ impl Observer for StopWhen<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         match *progress {
             Progress::Exploring { states, .. } if (self.stops)(states) => {
-                Some("another search takes over".to_string())
+                Some(TAKEN_OVER.to_string())
             }
             _ => self.observer.look(progress),
         }

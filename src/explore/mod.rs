@@ -24,6 +24,7 @@ mod options;
 pub mod oracle;
 pub(crate) mod order;
 mod packed;
+pub(crate) mod paused;
 mod peers;
 mod reach;
 mod recovery;

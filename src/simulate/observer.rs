@@ -80,6 +80,17 @@ pub enum DiskUse {
     Spilled,
 }
 
+/// The limit at which an observer has stopped the work.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LimitReached {
+    /// The user cancelled the work, for example with Ctrl-C.
+    Cancelled,
+    /// This time limit has passed.
+    Time(Duration),
+    /// The process and its simulated hosts use at least this limit, in bytes.
+    Memory(u64),
+}
+
 /// Receives the progress of an engine, and can stop it. Engines never read a clock or the memory
 /// usage themselves, so such limits belong here.
 pub trait Observer {
@@ -160,6 +171,12 @@ pub trait Observer {
     #[doc(hidden)]
     fn worked(&mut self, units: u64, bytes: usize) {
         let _ = (units, bytes);
+    }
+
+    /// Returns the limit at which this observer has stopped an engine, with the reason that it gave.
+    #[doc(hidden)]
+    fn reached_limit(&self) -> Option<(LimitReached, String)> {
+        None
     }
 
     /// Returns whether a search that this observer has stopped should analyse what makes it large.

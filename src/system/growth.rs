@@ -20,6 +20,8 @@ type Maxima = [u128; SECTIONS];
 pub(crate) struct Growth {
     /// By field and node, where messages come after all nodes.
     fields: BTreeMap<(String, usize), Maxima>,
+    /// The length of a state's text without its digits, which stands for its size in memory.
+    size: Maxima,
     /// By kind of message: the number in flight.
     in_flight: BTreeMap<String, Maxima>,
 }
@@ -27,7 +29,9 @@ pub(crate) struct Growth {
 impl Growth {
     /// Records a state of the run.
     pub(crate) fn record(&mut self, section: usize, nodes: &[&AnyNode], messages: &[&Value]) {
+        let mut length = messages.len();
         let mut record = |owner: usize, value: &str| {
+            length += value.bytes().filter(|byte| !byte.is_ascii_digit()).count();
             measure(&Shape::parse(value), "", &mut |field, size| {
                 let maxima = self.fields.entry((field.to_string(), owner)).or_default();
                 maxima[section] = size.max(maxima[section]);
@@ -44,15 +48,16 @@ impl Growth {
                 record(nodes.len(), &text);
             }
         }
+        self.size[section] = self.size[section].max(length as u128);
         for (kind, count) in counts {
             let maxima = self.in_flight.entry(kind).or_default();
             maxima[section] = count.max(maxima[section]);
         }
     }
 
-    /// Returns whether a value in a node or in a message grows.
-    pub(crate) fn has_growing_value(&self) -> bool {
-        self.fields.values().any(grows)
+    /// Returns whether states get larger, and not only their numbers.
+    pub(crate) fn has_growing_size(&self) -> bool {
+        grows(&self.size)
     }
 
     /// Describes what grows. A field that grows at several nodes is listed for the first.
@@ -67,6 +72,9 @@ impl Growth {
         let describe = |(field, owner): &(String, usize)| {
             let node = scenario.node_ids().nth(*owner).map(|node| scenario.node_name(node));
             match (field.trim_start_matches('.'), node) {
+                // The one node of a transition system has no name.
+                ("", Some(node)) if node.is_empty() => "the state".to_string(),
+                (field, Some(node)) if node.is_empty() => format!("`{field}` of the state"),
                 ("", Some(node)) => format!("the state of {node}"),
                 ("", None) => "a value in a message".to_string(),
                 (field, Some(node)) => format!("`{field}` of {node}"),

@@ -8,7 +8,7 @@ use crate::counterexample::Counterexample;
 use crate::counterexample::minimize::{from_failure, from_violation};
 use crate::explain::{CompactDiagram, RenderedTrace};
 use crate::explore::coverage::Coverage;
-use crate::explore::{Exploration, ExploreOptions, Limits};
+use crate::explore::{Exploration, ExploreOptions};
 use crate::facts::{Facts, Note};
 use crate::protocol::{Protocol, Saved};
 use crate::report::limitations::{
@@ -27,37 +27,13 @@ use crate::testing::coverage::describe_coverage;
 use crate::testing::failure::{failure_message, list_bounds};
 use crate::testing::memory::cores;
 use crate::testing::progress::TestObserver;
-use crate::testing::{LimitReached, SimulationOptions};
+use crate::testing::{CheckSize, LimitReached, SimulationOptions};
 use crate::verdict::Verdict;
 
 /// The most states of a search for a shorter trace, unless the protocol has its own limit.
 const SHRINK_STATES: usize = 50_000;
 /// The time limit for shrinking if steps are costly. The default budget ends long before it.
 const COSTLY_SHRINK_LIMIT: Duration = Duration::from_secs(600);
-
-/// How much of a scenario a check covered.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
-pub struct CheckSize {
-    /// The number of distinct states; 0 for a simulation.
-    pub states: usize,
-    /// The number of transitions; 0 for a simulation.
-    pub transitions: u64,
-    /// The greatest depth reached; 0 for a simulation.
-    pub depth: u32,
-    /// The number of requested runs that were executed; 0 for an exploration.
-    pub runs: u64,
-    /// The number of paced runs; see [`Sampler`].
-    pub paced_runs: u64,
-    /// The number of added tail runs.
-    pub tail_runs: u64,
-    /// The number of their steps.
-    pub tail_steps: u64,
-    /// The number of steps in the requested and the paced runs; 0 for an exploration.
-    pub steps: u64,
-    /// The number of requests that nodes accepted in those runs; 0 for an exploration.
-    pub requests: u64,
-}
 
 /// The result of [`Scenario::check`], [`Scenario::explore`] or [`Scenario::simulate`]. Call
 /// [`assert_holds`](Checked::assert_holds) or [`assert_violates`](Checked::assert_violates) on it,
@@ -186,17 +162,17 @@ impl<P: Saved> Scenario<P> {
 
 fn run_exploration(scenario: &AnyScenario, mut options: ExploreOptions) -> Result<Checked, String> {
     let mut observer = TestObserver::with_time_limit(&scenario.name, options.time);
-    use_this_machine(&mut options.limits);
+    use_this_machine(&mut options.limits.threads, &mut options.limits.bytes);
     let explored =
         options.explore(scenario, &mut observer).map_err(|why| scenario.invalid(&why))?;
     Ok(from_exploration(scenario, &explored, options.limits.only.as_deref(), &mut observer))
 }
 
 /// Gives a search all cores and the available memory, unless it has its own limits.
-pub(super) fn use_this_machine(limits: &mut Limits) {
-    limits.bytes = limits.bytes.or(TestObserver::memory_limit().map(|bytes| bytes as usize));
-    if limits.threads == 0 {
-        limits.threads = cores();
+pub(super) fn use_this_machine(threads: &mut usize, memory: &mut Option<usize>) {
+    *memory = memory.or(TestObserver::memory_limit().map(|bytes| bytes as usize));
+    if *threads == 0 {
+        *threads = cores();
     }
 }
 
@@ -291,16 +267,8 @@ pub(super) fn from_simulation(
         _ => None,
     };
     let preempted = preempted.map(|sampler| options.clone().sampler(sampler));
-    let Tally { steps, requests, .. } = simulated.tally;
-    let covered = CheckSize {
-        runs: simulated.runs,
-        paced_runs: simulated.paced.runs,
-        tail_runs: simulated.tail.runs,
-        tail_steps: simulated.tail.steps,
-        steps,
-        requests,
-        ..CheckSize::default()
-    };
+    let mut covered = CheckSize::default();
+    covered.add_runs(&simulated);
     let verdict_except_known = simulated_verdict(scenario, &simulated);
     if let Some(first) = simulated.known.first() {
         simulated.evidence.violation.get_or_insert_with(|| first.violation.clone());

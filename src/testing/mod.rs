@@ -24,14 +24,17 @@ mod regression;
 mod watch;
 
 pub use check::CheckOptions;
-pub use checked::{CheckSize, Checked};
+pub use checked::Checked;
 pub use options::SimulationOptions;
 #[doc(hidden)]
 pub use profile::profile_advice;
 pub use regression::{assert_fixed, assert_fixed_with, assert_reproduces};
 #[doc(hidden)]
-pub use watch::{LimitReached, LimitWatcher};
+pub use watch::LimitWatcher;
 
+pub use crate::check::report::CheckSize;
 #[doc(hidden, no_inline)]
 pub use crate::compat::testing::*;
+#[doc(hidden)]
+pub use crate::observer::LimitReached;
 pub use crate::report::Recheck;

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::observer::{Observer, Progress};
+use crate::observer::{LimitReached, Observer, Progress};
 use crate::testing::memory::{self, cores};
 use crate::testing::profile::profile_advice;
-use crate::testing::watch::{LimitReached, LimitWatcher};
+use crate::testing::watch::LimitWatcher;
 use crate::words::pluralize;
 
 /// On a terminal, the status line appears after this time.
@@ -57,11 +57,6 @@ impl TestObserver {
         }
     }
 
-    /// Sets the name with which progress is shown.
-    pub(super) fn rename(&mut self, name: &str) {
-        self.status.name = name.to_string();
-    }
-
     /// Returns the memory limit in bytes, which all checks of this process share.
     pub(super) fn memory_limit() -> Option<u64> {
         static ALLOWED: OnceLock<Option<u64>> = OnceLock::new();
@@ -100,6 +95,10 @@ impl Observer for TestObserver {
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
         self.limits.interrupt(grace)
+    }
+
+    fn reached_limit(&self) -> Option<(LimitReached, String)> {
+        self.limits.reached_with_reason()
     }
 
     fn threads(&self) -> usize {
@@ -143,7 +142,7 @@ impl Drop for StatusLine {
     }
 }
 
-pub(super) fn describe_limit(limit: LimitReached) -> String {
+fn describe_limit(limit: LimitReached) -> String {
     match limit {
         LimitReached::Cancelled => "cancelled".to_string(),
         LimitReached::Time(time) => format!("out of time: the limit is {time:?}"),

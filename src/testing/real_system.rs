@@ -44,17 +44,3 @@ impl<P: Saved> Scenario<P> {
         }
     }
 }
-
-// Former names.
-#[doc(hidden)]
-impl<P: Saved> Scenario<P> {
-    #[track_caller]
-    pub fn follow(&self, log: &Log) -> LogReport {
-        self.check_log(log)
-    }
-
-    #[track_caller]
-    pub fn cover(&self) -> GeneratedTests {
-        self.generate_tests()
-    }
-}

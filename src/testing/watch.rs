@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::observer::LimitReached;
 use crate::testing::memory::{has_reached, resident};
 
 #[expect(clippy::disallowed_types, reason = "only for progress and limits")]
@@ -19,17 +20,6 @@ const INTERRUPT_INTERVAL: Duration = Duration::from_millis(50);
 /// Work that starts above its memory limit is stopped at its first progress report. It is
 /// interrupted before that only if it grows by this many bytes.
 const GROWTH_ALLOWANCE: u64 = 256 << 20;
-
-/// The reason for which a [`LimitWatcher`] stopped the work.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum LimitReached {
-    /// The user cancelled the work, for example with Ctrl-C.
-    Cancelled,
-    /// This time limit has passed.
-    Time(Duration),
-    /// The process and its simulated hosts use at least this limit, in bytes.
-    Memory(u64),
-}
 
 /// The part of an [`Observer`](crate::engine::Observer) that decides when to stop the work and when
 /// to show its progress.
@@ -96,6 +86,11 @@ impl LimitWatcher {
     /// Returns the limit that a poll or an interrupt last reported, if any.
     pub fn reached(&self) -> Option<LimitReached> {
         *lock(&self.shared.reached)
+    }
+
+    /// Implements [`Observer::reached_limit`](crate::engine::Observer::reached_limit).
+    pub fn reached_with_reason(&self) -> Option<(LimitReached, String)> {
+        self.reached().map(|limit| (limit, (self.shared.describe)(limit)))
     }
 
     /// Records that the next poll belongs to the recovery search for `invariant`.

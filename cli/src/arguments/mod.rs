@@ -199,9 +199,6 @@ pub(crate) struct ResourceLimits {
     /// The memory limit, such as 512M or 8G [default: three quarters of the available memory]
     #[arg(long, value_name = "SIZE", value_parser = values::bytes)]
     pub(crate) memory: Option<u64>,
-    /// The limit on work with which `check` shares its time among scenarios.
-    #[arg(skip)]
-    pub(crate) turn: Option<std::sync::Arc<crate::turn::Turn>>,
 }
 
 #[derive(Args, Debug)]

@@ -1,258 +1,144 @@
 //! `check`: checks every scenario of a model with its engine, or looks for one bug with both.
-//!
-//! A change to a model can make any scenario slow or infinite, so each gets a brief turn first.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use serde_json::{Value, json};
 use splitbrain::Evidence;
-use splitbrain::catalog::{AnyModel, BugInfo, Engine};
-use splitbrain::explore::{ExploreOptions, Limits};
-use splitbrain::shrink::Effort;
-use splitbrain::simulate::Campaign;
+use splitbrain::catalog::{AnyModel, Request};
+use splitbrain::check::{CheckRequest, ModelCheck, ModelReport};
+use splitbrain::report::Facts;
 use splitbrain::testing::memory::cores;
 use splitbrain_summary::{Overview, Summary};
 
-use super::{CheckOutput, explore, simulate};
-use crate::arguments::{CampaignFlags, Check, Invocation, ResourceLimits};
+use super::{CheckOutput, explore, simulate, title};
+use crate::arguments::{Check, Invocation};
 use crate::print::{Page, Tone, quantity};
-use crate::progress::{Stopwatch, interrupted};
+use crate::progress::{Stopwatch, Watcher, interrupted};
 use crate::session::{CliError, Session, exit};
-use crate::turn::{Length, Turn};
-
-/// One scenario and the engine that checks it.
-struct Task<'a> {
-    model: &'a dyn AnyModel,
-    scenario: &'static str,
-    engine: Engine,
-    bug: Option<&'static BugInfo>,
-}
 
 /// Checks a model, a bug or everything.
 pub(super) fn check(
     session: &mut Session<'_>,
     invocation: &Invocation,
-    check: &Check,
+    flags: &Check,
 ) -> Result<u8, CliError> {
-    let catalog = session.catalog;
-    let models: Vec<&dyn AnyModel> = match &check.model {
-        Some(name) => vec![catalog.model(name)?],
-        None => catalog.models().collect(),
+    let mut request = CheckRequest::default();
+    request.threads = flags.threads.map_or_else(cores, usize::from);
+    (request.seed, request.runs) = (flags.seed, flags.runs);
+    (request.reduce, request.deep) = (flags.reduce, flags.deep);
+    request.keep_going = session.details || session.json || flags.bug.is_some();
+    let models: Vec<&dyn AnyModel> = match &flags.model {
+        Some(name) => vec![session.catalog.model(name)?],
+        None => session.catalog.models().collect(),
     };
-    let mut tasks = Vec::new();
-    let mut skipped_deep = 0;
-    for model in models {
-        match &check.bug {
-            Some(bug) => tasks.extend(bug_tasks(model, model.bug(bug)?)),
-            None => skipped_deep += add_model_tasks(model, check.deep, &mut tasks),
-        }
-    }
     // Reject an invalid request before any check takes time.
-    let mut systems = Vec::new();
-    for task in &tasks {
-        let request = invocation.request(task.scenario, task.bug.map(|bug| bug.name));
-        let bounds = task.model.bounds(&request, task.engine)?;
-        systems.push((task.model.describe(&request)?, task.engine, bounds));
-    }
+    let selection = invocation.request("", flags.bug.as_deref());
+    let checks = models.iter().map(|model| ModelCheck::new(*model, &selection, &request));
+    let checks: Vec<ModelCheck<'_>> = checks.collect::<Result<_, _>>()?;
+    let skipped_deep = checks.iter().map(|check| check.skipped_deep).sum();
     let mut totals = Totals::default();
-    if let (Some(bug), Some(name)) = (&check.bug, &check.model)
-        && let Some(reason) = catalog.model(name)?.why_only_explored(bug)
-    {
-        session.eprintln(&format!("`{bug}` is not simulated: {reason}"));
-    }
-    for systems in systems.chunk_by(|first, next| first.0.model == next.0.model) {
-        let tasks = Vec::from_iter(tasks.drain(..systems.len()));
-        let overview = Overview::new(systems);
-        let results = BTreeMap::new();
-        ModelCheck { session, invocation, check, tasks: &tasks, overview, results }
-            .run(&mut totals)?;
+    for (model, check) in models.into_iter().zip(checks) {
+        if let Some(bug) = &flags.bug
+            && let Some(reason) = model.why_only_explored(bug)
+        {
+            session.eprintln(&format!("`{bug}` is not simulated: {reason}"));
+        }
+        check_model(session, flags, model, check, &mut totals)?;
     }
     totals.report(session, skipped_deep)
 }
 
-/// A task that has its verdict.
-struct Finished {
-    output: CheckOutput,
-    /// Taken when the result is printed.
-    summary: Option<Summary>,
-    seconds: f64,
-}
-
-/// The tasks of one model, in progress.
-struct ModelCheck<'a, 's> {
-    session: &'a mut Session<'s>,
-    invocation: &'a Invocation,
-    check: &'a Check,
-    tasks: &'a [Task<'a>],
-    overview: Overview,
-    /// The results so far, by the index of their task.
-    results: BTreeMap<usize, Finished>,
-}
-
-impl ModelCheck<'_, '_> {
-    fn run(mut self, totals: &mut Totals) -> Result<(), CliError> {
-        let all = 0..self.tasks.len();
-        if self.check.bug.is_none() && all.len() > 1 {
-            self.look_briefly()?;
-            self.finish_all_but_long_searches()?;
-        }
-        for index in all.clone() {
-            self.finish(index, Length::Unlimited)?;
-        }
-        let unfinished = (all.len() - self.results.len()) as u64;
-        if self.has_failed() {
-            totals.skipped += unfinished;
-        } else {
-            totals.not_started += unfinished;
-        }
-        for Finished { output, .. } in self.results.into_values() {
-            totals.summarized |= output.code == exit::HOLDS && !self.session.details;
-            totals.add(output);
-        }
-        if self.session.json { Ok(()) } else { self.session.print(&self.overview.finish()) }
-    }
-
-    /// Gives each task a brief turn. Only violations are printed, so that the other results keep
-    /// their order.
-    fn look_briefly(&mut self) -> Result<(), CliError> {
-        for index in 0..self.tasks.len() {
-            self.attempt(index, Length::Brief)?;
-            if self.results.get(&index).is_some_and(|done| done.output.code == exit::VIOLATED) {
-                self.print(index)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Finishes the tasks in order. Once a search turns out long, and perhaps infinite, the remaining
-    /// searches wait for the simulations.
-    fn finish_all_but_long_searches(&mut self) -> Result<(), CliError> {
-        let mut searches_wait = false;
-        for (index, task) in self.tasks.iter().enumerate() {
-            let length = match task.engine {
-                Engine::Explore | Engine::ExploreDeep if searches_wait => continue,
-                Engine::Explore => Length::Long,
-                Engine::ExploreDeep | Engine::Simulate => Length::Unlimited,
-            };
-            self.finish(index, length)?;
-            searches_wait |= !self.results.contains_key(&index);
-        }
-        Ok(())
-    }
-
-    /// Returns whether there is a violation, and the user has not asked for every report.
-    fn has_failed(&self) -> bool {
-        let wants_all = self.session.details || self.session.json || self.check.bug.is_some();
-        !wants_all && self.results.values().any(|done| done.output.code == exit::VIOLATED)
-    }
-
-    /// Attempts a task and prints its result, unless that would bury a violation.
-    fn finish(&mut self, index: usize, length: Length) -> Result<(), CliError> {
-        if self.has_failed() {
-            return Ok(());
-        }
-        self.attempt(index, length)?;
-        self.print(index)
-    }
-
-    /// Runs a task that has no result yet. A turn that is cut off counts only if it finds a violation.
-    fn attempt(&mut self, index: usize, length: Length) -> Result<(), CliError> {
-        if self.results.contains_key(&index) || interrupted() || self.session.closed {
-            return Ok(());
-        }
-        let stopwatch = Stopwatch::start();
-        let turn = Turn::start(length);
-        let (output, summary) =
-            run_task(self.session, self.invocation, self.check, &self.tasks[index], &turn)?;
-        if output.code == exit::VIOLATED || !turn.was_cut_off() {
-            let seconds = stopwatch.seconds();
-            self.results.insert(index, Finished { output, summary: Some(summary), seconds });
-        }
-        Ok(())
-    }
-
-    /// Prints the result of a task, if it has one that is not yet printed.
-    fn print(&mut self, index: usize) -> Result<(), CliError> {
-        let Some(Finished { output, summary, seconds }) = self.results.get_mut(&index) else {
-            return Ok(());
-        };
-        let Some(summary) = summary.take() else { return Ok(()) };
-        let session = &mut *self.session;
-        let mut page = Page::new(session.colour);
-        if output.code == exit::HOLDS && !session.details {
-            self.overview.add(&mut page, summary, session.terminal.then_some(*seconds));
-        } else {
-            self.overview.add_report(&mut page, output.page.text());
-        }
-        // The other engine finds the same bug.
-        if self.check.bug.is_some() && output.code == exit::VIOLATED && !session.details {
-            session.diagrams = false;
-        }
-        if session.json { Ok(()) } else { session.print(page.text()) }
-    }
-}
-
-/// Returns a task for each engine that finds the bug in reasonable time.
-fn bug_tasks<'a>(model: &'a dyn AnyModel, bug: &'static BugInfo) -> Vec<Task<'a>> {
-    let task = |scenario, engine| Task { model, scenario, engine, bug: Some(bug) };
-    let explored = task(bug.explored.0, Engine::Explore);
-    match model.why_only_explored(bug.name) {
-        Some(_) => vec![explored],
-        None => vec![explored, task(bug.simulated.0, Engine::Simulate)],
-    }
-}
-
-/// Adds the scenarios of a model, explored ones first, and returns how many need `--deep`.
-fn add_model_tasks<'a>(model: &'a dyn AnyModel, deep: bool, tasks: &mut Vec<Task<'a>>) -> u64 {
-    let mut skipped = 0;
-    for engine in [Engine::Explore, Engine::ExploreDeep, Engine::Simulate] {
-        for info in model.scenarios().iter().filter(|info| info.engine == engine) {
-            if engine == Engine::ExploreDeep && !deep {
-                skipped += 1;
-            } else {
-                tasks.push(Task { model, scenario: info.name, engine, bug: None });
-            }
-        }
-    }
-    skipped
-}
-
-fn run_task(
+/// Gives the scenarios of a model their turns, and prints each report.
+fn check_model(
     session: &mut Session<'_>,
-    invocation: &Invocation,
-    check: &Check,
-    task: &Task<'_>,
-    turn: &Arc<Turn>,
-) -> Result<(CheckOutput, Summary), CliError> {
-    let request = invocation.request(task.scenario, task.bug.map(|bug| bug.name));
-    let only = task.bug.map(|bug| bug.invariant.to_string());
-    let resources = &ResourceLimits { turn: Some(Arc::clone(turn)), ..check.resources.clone() };
-    let save_flags = &check.saving;
-    // Checks run one after the other, so each may use all threads.
-    let threads = match turn.length {
-        Length::Brief => 1,
-        Length::Long | Length::Unlimited => check.threads.map_or_else(cores, usize::from),
-    };
-    match task.engine {
-        Engine::Explore | Engine::ExploreDeep => {
-            let limits = Limits { only, threads, ..Limits::default() };
-            let reduce = check.reduce || task.model.reduced_scenarios().contains(&task.scenario);
-            let options = ExploreOptions::from(limits).reduce(reduce).report_broken_prefix();
-            explore::run(session, task.model, &request, &options, resources, save_flags, None)
+    flags: &Check,
+    model: &dyn AnyModel,
+    mut check: ModelCheck<'_>,
+    totals: &mut Totals,
+) -> Result<(), CliError> {
+    let mut overview = Overview::new(&check.systems);
+    let mut outputs = BTreeMap::new();
+    let mut seconds = vec![0.0; check.scenarios.len()];
+    // Whether there is a violation, which later reports must not bury.
+    let mut has_failed = false;
+    while let Some(index) = check.next_turn(interrupted() || session.closed) {
+        let (selection, request) = check.scenarios[index].clone();
+        let title = title(model, &selection);
+        let mut watcher = Watcher::new(&title, &flags.resources, session.progress)?;
+        (watcher.threads, watcher.announces_shrinking) = (request.threads, true);
+        watcher.offer_reduce_flag();
+        let stopwatch = Stopwatch::start();
+        let report = check.take_turn(&mut watcher)?;
+        seconds[index] += stopwatch.seconds();
+        let Some(report) = report else { continue };
+        let summary = Summary::of(&report).filter(|_| flags.bug.is_none() && !session.details);
+        let mut page = Page::new(session.colour);
+        let output = match (report, request.campaign()) {
+            (ModelReport::Explored(report), _) => {
+                let report = explore::with_remedy(report, watcher.remedy(), session.json);
+                drop(watcher);
+                explore::save_and_format(session, model, &selection, &report, &flags.saving)?
+            }
+            (ModelReport::Simulated(result), Some(campaign)) => {
+                let asked = (model, &selection, &campaign);
+                simulate::save_and_format(session, asked, result, watcher, None, &flags.saving)?
+            }
+            (ModelReport::Unfinished(facts), _) => {
+                drop(watcher);
+                overview.add_report(
+                    &mut page,
+                    format_advice(session, model, &selection, &facts).text(),
+                );
+                // The standard output of `--json` is one object.
+                if session.json {
+                    session.eprintln(page.text())
+                } else {
+                    session.print(page.text())?
+                }
+                continue;
+            }
+            _ => unreachable!("a report of the requested engine"),
+        };
+        let is_violated = output.code == exit::VIOLATED;
+        totals.summarized |= summary.is_some();
+        match summary {
+            _ if has_failed && !is_violated => {}
+            Some(summary) => {
+                overview.add(&mut page, summary, session.terminal.then_some(seconds[index]));
+            }
+            None => overview.add_report(&mut page, output.page.text()),
         }
-        Engine::Simulate => {
-            let default_runs = if task.bug.is_some() { 10_000 } else { 1_000 };
-            let runs = check.runs.unwrap_or(default_runs);
-            let campaign = Campaign { threads, only, ..Campaign::new(runs, check.seed) };
-            let effort = Some(Effort::default());
-            let flags = CampaignFlags::default();
-            simulate::run_and_report(
-                session, task.model, &request, &campaign, None, None, effort, &flags, resources,
-                save_flags,
-            )
+        if !session.json {
+            session.print(page.text())?;
         }
+        has_failed |= is_violated && !request.keep_going;
+        // The other engine finds the same bug.
+        session.diagrams &= !(is_violated && flags.bug.is_some() && !session.details);
+        outputs.insert(index, output);
     }
+    let unfinished = if has_failed { &mut totals.skipped } else { &mut totals.not_started };
+    *unfinished += (seconds.len() - outputs.len()) as u64;
+    outputs.into_values().for_each(|output| totals.add(output));
+    if session.json { Ok(()) } else { session.print(&overview.finish()) }
+}
+
+/// Formats the findings and the advice of a search that has used up its budget.
+fn format_advice(
+    session: &Session<'_>,
+    model: &dyn AnyModel,
+    request: &Request,
+    facts: &Facts,
+) -> Page {
+    let mut page = Page::new(session.colour);
+    let title = title(model, request);
+    page.headline(Tone::Unsure, &format!("? {title}, explored: no verdict within the budget"));
+    for note in facts.notes.iter().map(ToString::to_string) {
+        let mut lines = note.lines();
+        page.row("note", lines.next().unwrap_or_default());
+        lines.for_each(|code| page.unwrapped_row("", code.trim_start()));
+    }
+    page.row("next", "the search continues; Ctrl-C or --time ends it");
+    page
 }
 
 /// The results of all checks.

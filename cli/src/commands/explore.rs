@@ -8,13 +8,11 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request, choose_among};
 use splitbrain::explore::{ExploreOptions, Limits, Peers, has_checkpoint};
 use splitbrain::report::{ExploreReport, StopReason};
-use splitbrain::testing::memory::cores;
-use splitbrain::testing::memory::resident;
+use splitbrain::testing::memory::{cores, resident};
 use splitbrain::{Omission, Verdict};
-use splitbrain_summary::Summary;
 
-use super::{CheckOutput, file_name};
-use crate::arguments::{Explore, Invocation, LargeSearchFlags, ResourceLimits, SaveFlags};
+use super::{CheckOutput, file_name, title};
+use crate::arguments::{Explore, Invocation, SaveFlags};
 use crate::print::{self, Page};
 use crate::progress::{MORE_MEMORY, Watcher, memory_limit};
 use crate::session::{CliError, Session, exit, verdict_code};
@@ -71,9 +69,58 @@ pub(super) fn explore(
     let reduce =
         explore.reduce || !explore.no_reduce && model.reduced_scenarios().contains(&scenario);
     let options = ExploreOptions::from(limits).reduce(reduce);
-    run(session, model, &request, &options, &explore.resources, &explore.saving, Some(large))?
-        .0
-        .print(session)
+    let mut watcher = Watcher::new(&title(model, &request), &explore.resources, session.progress)?;
+    watcher.offer_reduce_flag();
+    watcher.set_checkpoint_interval(large.checkpoint_every);
+    let limits = options.limits();
+    let report =
+        model.explore_using(&request, &options, &mut watcher).map_err(|error| match error {
+            // The cause may be the checkpoint or another process, rather than the scenario.
+            Error::Scenario(reason) if limits.checkpoint.is_some() || limits.peers.is_some() => {
+                CliError(reason)
+            }
+            error => CliError::from(error),
+        })?;
+    let (has_resumed, remedy) = (watcher.has_resumed(), watcher.remedy());
+    drop(watcher);
+    if has_resumed && report.verdict.holds() {
+        session.eprintln(
+            "note: the checkpoint's states are not checked again; start over if a predicate reads \
+             a global or a file that has changed",
+        );
+    }
+    // A limit may have ended the search while it was reading its checkpoint.
+    if !has_resumed && report.transitions > 0 && large.resume.is_some() && large.is_leader() {
+        session.eprintln("warning: no checkpoint was complete, so the search started over");
+    }
+    let report = with_remedy(report, remedy, session.json);
+    if let Some(process) = large.process.filter(|process| *process > 0) {
+        let code = verdict_code(&report.verdict, request.bug.as_deref());
+        let mut page = Page::new(session.colour);
+        print::headline(&mut page, Engine::Explore, &report.system, &report.verdict);
+        print::reasons(&mut page, &report.verdict);
+        page.row("report", "process 0 prints it");
+        let mut value = serde_json::to_value(&report.verdict)?;
+        value["process"] = json!(process);
+        value["exit_code"] = json!(code);
+        return CheckOutput { page, value, code, save_error: None }.print(session);
+    }
+    let mut output = save_and_format(session, model, &request, &report, &explore.saving)?;
+    let page = &mut output.page;
+    if let (Some(dir), exit::INCONCLUSIVE, false) =
+        (&limits.checkpoint, output.code, report.exhausted)
+    {
+        let resume = "--resume continues from the last one, also with higher limits";
+        page.row("checkpoint", &format!("in {}; {resume}", dir.display()));
+    }
+    if let (Some(fingerprint), None) = (limits.fingerprint, report.searched.fingerprint) {
+        let note = print::explore::unused_fingerprint_note(fingerprint, &report.searched);
+        page.row("fingerprint", &note);
+    }
+    if limits.coverage {
+        print::coverage::print(page, &report, &model.node_names(&request));
+    }
+    output.print(session)
 }
 
 /// Joins the processes that a file lists.
@@ -93,131 +140,54 @@ fn join(_: &mut Session<'_>, _: &Path, _: usize) -> Result<Arc<dyn Peers>, CliEr
     Err(CliError::needs_feature("--hosts", "hosts"))
 }
 
-/// Explores a scenario and saves what it finds.
-pub(super) fn run(
+/// Saves the counterexamples of a search, and formats its report.
+pub(super) fn save_and_format(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
-    options: &ExploreOptions,
-    resources: &ResourceLimits,
-    save_flags: &SaveFlags,
-    large: Option<&LargeSearchFlags>,
-) -> Result<(CheckOutput, Summary), CliError> {
-    let limits = options.limits();
-    let title = format!("{} {}", model.name(), request.scenario);
-    let mut watcher = Watcher::new(&title, resources, session.progress)?;
-    watcher.offer_reduce_flag();
-    if let Some(large) = large {
-        watcher.set_checkpoint_interval(large.checkpoint_every);
-    }
-    let mut report =
-        model.explore_using(request, options, &mut watcher).map_err(|error| match error {
-            // The cause may be the checkpoint or another process, rather than the scenario.
-            Error::Scenario(reason) if limits.checkpoint.is_some() || limits.peers.is_some() => {
-                CliError(reason)
-            }
-            error => CliError::from(error),
-        })?;
-    let reason = describe_omissions(&report, &watcher, session.json);
-    if let Verdict::Inconclusive { why, .. } = &mut report.verdict {
-        *why = reason;
-    }
-    let has_resumed = watcher.has_resumed();
-    drop(watcher);
-    if has_resumed && report.verdict.holds() {
-        session.eprintln(
-            "note: the checkpoint's states are not checked again; start over if a predicate reads \
-             a global or a file that has changed",
-        );
-    }
-    // A limit may have ended the search while it was reading its checkpoint.
-    let has_searched = report.transitions > 0;
-    if !has_resumed
-        && has_searched
-        && large.is_some_and(|large| large.resume.is_some() && large.is_leader())
-    {
-        session.eprintln("warning: no checkpoint was complete, so the search started over");
-    }
-    let code = verdict_code(&report.verdict, request.bug.as_deref());
-    let mut page = Page::new(session.colour);
-    if let Some(process) = large.and_then(|large| large.process).filter(|process| *process > 0) {
-        print::headline(&mut page, Engine::Explore, &report.system, &report.verdict);
-        print::reasons(&mut page, &report.verdict);
-        page.row("report", "process 0 prints it");
-        let mut value = serde_json::to_value(&report.verdict)?;
-        value["process"] = json!(process);
-        value["exit_code"] = json!(code);
-        return Ok((
-            CheckOutput { page, value, code, save_error: None },
-            Summary::from_exploration(&report),
-        ));
-    }
-    let label = request.bug.as_deref().unwrap_or(&request.scenario);
-    let mut saved = Vec::new();
-    let mut save_error = None;
-    for counterexample in &report.counterexamples {
-        let name = file_name(model.name(), label, &counterexample.invariant);
-        let path = session.save(save_flags, &name, counterexample);
-        saved.push(path.unwrap_or_else(|cause| {
-            save_error = Some(cause);
-            None
-        }));
-    }
-    print::explore::print(&mut page, &report, &saved, &session.style(model));
-    if let (Some(dir), exit::INCONCLUSIVE, false) = (&limits.checkpoint, code, report.exhausted) {
-        page.row(
-            "checkpoint",
-            &format!(
-                "in {}; --resume continues from the last one, also with higher limits",
-                dir.display()
-            ),
-        );
-    }
-    if let (Some(fingerprint), None) = (limits.fingerprint, report.searched.fingerprint) {
-        page.row(
-            "fingerprint",
-            &print::explore::unused_fingerprint_note(fingerprint, &report.searched),
-        );
-    }
-    if limits.coverage {
-        print::coverage::print(&mut page, &report, &model.node_names(request));
-    }
-    let value = to_json(&report, &saved, code)?;
-    Ok((CheckOutput { page, value, code, save_error }, Summary::from_exploration(&report)))
-}
-
-/// Describes what a search left out. The library's advice names functions, and this names flags.
-fn describe_omissions(report: &ExploreReport, watcher: &Watcher, json: bool) -> String {
-    let facts = report.facts();
-    let describe = |omission: &Omission| match (omission, &facts.stop) {
-        (Omission::Stopped(_), Some(stop)) => stop.to_string(),
-        _ => omission.to_string(),
-    };
-    let mut text = Vec::from_iter(facts.omitted.iter().map(describe)).join("; ");
-    text += match facts.stop {
-        Some(StopReason::StateLimit(2..)) if !json => " (a search may overshoot slightly)",
-        Some(StopReason::MemoryLimit(_)) => MORE_MEMORY,
-        _ => watcher.remedy(),
-    };
-    text.extend(facts.growth_hint.iter().map(|hint| format!("; {hint}")));
-    text
-}
-
-fn to_json(
     report: &ExploreReport,
-    saved: &[Option<String>],
-    code: u8,
-) -> Result<serde_json::Value, CliError> {
+    save_flags: &SaveFlags,
+) -> Result<CheckOutput, CliError> {
+    let code = verdict_code(&report.verdict, request.bug.as_deref());
     let mut value = serde_json::to_value(report)?;
     value["engine"] = json!("explore");
     if let Some(reduction) = &report.facts().reduction {
         value["reduction"] = json!(reduction);
     }
     value["exit_code"] = json!(code);
-    for (index, path) in saved.iter().enumerate() {
-        value["counterexamples"][index]["saved"] = json!(path);
+    let label = request.bug.as_deref().unwrap_or(&request.scenario);
+    let mut saved = Vec::new();
+    let mut save_error = None;
+    for (index, counterexample) in report.counterexamples.iter().enumerate() {
+        let name = file_name(model.name(), label, &counterexample.invariant);
+        let path = session.save(save_flags, &name, counterexample);
+        saved.push(path.unwrap_or_else(|cause| {
+            save_error = Some(cause);
+            None
+        }));
+        value["counterexamples"][index]["saved"] = json!(saved[index]);
     }
-    Ok(value)
+    let mut page = Page::new(session.colour);
+    print::explore::print(&mut page, report, &saved, &session.style(model));
+    Ok(CheckOutput { page, value, code, save_error })
+}
+
+/// Rewords what a search left out. The library's advice names functions, and this names flags.
+pub(super) fn with_remedy(mut report: ExploreReport, remedy: &str, json: bool) -> ExploreReport {
+    let Verdict::Inconclusive { why, .. } = &mut report.verdict else { return report };
+    let facts = &report.searched.facts;
+    let describe = |omission: &Omission| match (omission, &facts.stop) {
+        (Omission::Stopped(_), Some(stop)) => stop.to_string(),
+        _ => omission.to_string(),
+    };
+    *why = Vec::from_iter(facts.omitted.iter().map(describe)).join("; ");
+    *why += match facts.stop {
+        Some(StopReason::StateLimit(2..)) if !json => " (a search may overshoot slightly)",
+        Some(StopReason::MemoryLimit(_)) => MORE_MEMORY,
+        _ => remedy,
+    };
+    why.extend(facts.growth_hint.iter().map(|hint| format!("; {hint}")));
+    report
 }
 
 /// Rejects an unknown invariant in `--only`, which would otherwise check nothing.

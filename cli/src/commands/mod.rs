@@ -31,6 +31,7 @@ mod shrink;
 mod simulate;
 
 use serde_json::Value;
+use splitbrain::catalog::{AnyModel, Request};
 
 use crate::arguments::{Check, Command, Explore, Invocation};
 use crate::files::check_outputs;
@@ -109,6 +110,11 @@ impl CheckOutput {
         }
         Ok(self.code)
     }
+}
+
+/// Returns the name under which the progress of a scenario is shown.
+fn title(model: &dyn AnyModel, request: &Request) -> String {
+    format!("{} {}", model.name(), request.scenario)
 }
 
 /// Returns the file name of a counterexample, without an extension.

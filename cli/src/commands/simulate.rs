@@ -12,13 +12,11 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, PacedRuns, Plans, RunId, Sampler, Until};
 use splitbrain::testing::memory::cores;
 use splitbrain::{Faults, Verdict};
-use splitbrain_summary::{RunCounts, Summary};
+use splitbrain_summary::RunCounts;
 
 use super::{CheckOutput, corpus, file_name, shards};
 use crate::announced::AnnouncedPlan;
-use crate::arguments::{
-    CampaignFlags, Invocation, ResourceLimits, SaveFlags, Simulate, SimulationFlags,
-};
+use crate::arguments::{CampaignFlags, Invocation, SaveFlags, Simulate, SimulationFlags};
 use crate::campaign_file::{CampaignFile, SavedCampaign};
 use crate::files::read_input;
 use crate::parameters::format_value;
@@ -28,7 +26,6 @@ use crate::print::{self, Page, metrics, report};
 use crate::programs::{Programs, plan_path};
 use crate::progress::Watcher;
 use crate::session::{CliError, Session, exit, verdict_code};
-use crate::turn::Length;
 use crate::values::{month_warning, run_argument};
 
 /// Simulates a scenario.
@@ -92,24 +89,34 @@ pub(super) fn simulate_scenario(
     shards::merge(session, model, &request, &mut campaign, &simulate.long)?;
     let tries = simulate.shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (!simulate.no_shrink).then(|| Effort { tries, ..Effort::default() });
-    let resources = &simulate.resources;
-    let save_flags = &simulate.saving;
-    let plan_file = simulate.plan.as_deref();
-    let corpus = simulate.corpus.as_deref();
-    run_and_report(
-        session,
-        model,
-        &request,
-        &campaign,
-        plan_file,
-        corpus,
-        effort,
-        &simulate.long,
-        resources,
-        save_flags,
-    )?
-    .0
-    .print(session)
+    // The runs may still find a violation.
+    if let Some(omission) = model.omitted_fault(&request, &campaign.plans) {
+        session.eprintln(&format!("warning: this simulation cannot pass, because {omission}"));
+    }
+    let (flags, save_flags) = (&simulate.long, &simulate.saving);
+    let has_saved_runs =
+        campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|path| path.exists());
+    let title = format!("{} {}", model.name(), scenario_label(session, &request));
+    let mut watcher = Watcher::new(&title, &simulate.resources, session.progress)?;
+    watcher.threads = campaign.threads;
+    watcher.announces_as = Some(title);
+    watcher.announced_plan = session.programs.filter(|_| !save_flags.no_save).map(|programs| {
+        let name = file_name(model.name(), &request.scenario, "announced");
+        AnnouncedPlan::new(save_flags.save.as_ref(), name, programs.command(session.program))
+    });
+    let (result, file_error) =
+        run_campaign(session, model, &request, &campaign, effort, flags, &mut watcher)?;
+    let is_assumed = has_saved_runs && result.0.verdict.holds() && session.programs.is_none();
+    let asked = (model, &request, &campaign);
+    let output = save_and_format(session, asked, result, watcher, Some(simulate), save_flags)?;
+    if is_assumed {
+        session.eprintln("note: the saved runs are assumed to be of the same code");
+    }
+    CheckOutput { save_error: file_error.or(output.save_error), ..output }.print(session)
+}
+
+fn scenario_label(session: &Session<'_>, request: &Request) -> String {
+    session.programs.map_or(request.scenario.clone(), Programs::label)
 }
 
 /// Refuses flags that contradict `--sampler`.
@@ -252,40 +259,18 @@ fn run_campaign(
     }
 }
 
-/// Simulates a scenario and saves its counterexamples. `plan_file` is the value of `--plan`, and
-/// `corpus` that of `--corpus`.
-#[expect(clippy::too_many_arguments, reason = "each is one part of what was asked")]
-pub(super) fn run_and_report(
+/// Saves the counterexamples of a campaign, and formats its report. `flags` are those of `simulate`.
+pub(super) fn save_and_format(
     session: &mut Session<'_>,
-    model: &dyn AnyModel,
-    request: &Request,
-    campaign: &Campaign,
-    plan_file: Option<&str>,
-    corpus: Option<&Path>,
-    effort: Option<Effort>,
-    flags: &CampaignFlags,
-    resources: &ResourceLimits,
+    (model, request, campaign): (&dyn AnyModel, &Request, &Campaign),
+    (mut report, paced, mut facts): CampaignReport,
+    mut watcher: Watcher,
+    flags: Option<&SimulationFlags>,
     save_flags: &SaveFlags,
-) -> Result<(CheckOutput, Summary), CliError> {
-    // The runs may still find a violation.
-    if let Some(omission) = model.omitted_fault(request, &campaign.plans)
-        && resources.turn.as_ref().is_none_or(|turn| turn.length != Length::Brief)
-    {
-        session.eprintln(&format!("warning: this simulation cannot pass, because {omission}"));
-    }
-    let has_saved_runs =
-        campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|path| path.exists());
-    let scenario = session.programs.map_or(request.scenario.clone(), Programs::label);
-    let title = format!("{} {scenario}", model.name());
-    let mut watcher = Watcher::new(&title, resources, session.progress)?;
-    watcher.threads = campaign.threads;
-    watcher.announces_as = Some(title);
-    watcher.announced_plan = session.programs.filter(|_| !save_flags.no_save).map(|programs| {
-        let name = file_name(model.name(), &request.scenario, "announced");
-        AnnouncedPlan::new(save_flags.save.as_ref(), name, programs.command(session.program))
-    });
-    let ((mut report, paced, mut facts), mut save_error) =
-        run_campaign(session, model, request, campaign, effort, flags, &mut watcher)?;
+) -> Result<CheckOutput, CliError> {
+    let plan_file = flags.and_then(|flags| flags.plan.as_deref());
+    let corpus = flags.and_then(|flags| flags.corpus.as_deref());
+    let mut save_error = None;
     // The assumptions of the kernel qualify a pass, and would bury any other result.
     if session.runs_programs() && !report.verdict.holds() && !session.details {
         facts.bounds.clear();
@@ -295,9 +280,6 @@ pub(super) fn run_and_report(
     }
     let announced_plan = watcher.announced_plan.take();
     drop(watcher);
-    if has_saved_runs && report.verdict.holds() && session.programs.is_none() {
-        session.eprintln("note: the saved runs are assumed to be of the same code");
-    }
     let label = request.bug.as_deref().unwrap_or(&request.scenario);
     let mut saved: Vec<Option<String>> = Vec::new();
     for (index, failure) in failures(&report).enumerate() {
@@ -356,7 +338,7 @@ pub(super) fn run_and_report(
         runs,
         facts: &facts,
         rerun: first_command,
-        scenario: &scenario,
+        scenario: &scenario_label(session, request),
         retry: session
             .programs
             .zip(first)
@@ -370,7 +352,7 @@ pub(super) fn run_and_report(
     let others = saved.get(1..).unwrap_or_default();
     let other_commands = commands.get(1..).unwrap_or_default();
     metrics::other_failures(&mut page, session.opener(), &report, others, other_commands);
-    if let Some(path) = &flags.report {
+    if let Some(path) = flags.and_then(|flags| flags.long.report.as_ref()) {
         let contents = report::Contents {
             report: &report,
             runs,
@@ -406,8 +388,7 @@ pub(super) fn run_and_report(
     for (index, path) in others.iter().enumerate() {
         value["other_failures"][index]["saved"] = json!(path);
     }
-    let summary = Summary::from_simulation(&report, &facts, runs);
-    Ok((CheckOutput { page, value, code, save_error }, summary))
+    Ok(CheckOutput { page, value, code, save_error })
 }
 
 /// Saves the fault plan of each failure of programs beside its counterexample.

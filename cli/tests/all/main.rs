@@ -1,6 +1,8 @@
 //! The tests of the command line, in one program so that the models are linked once.
 //! `THOROUGH=1` adds the expensive cases.
 
+#[cfg(thorough)]
+mod agreement;
 mod browser;
 mod campaigns;
 mod charts;
@@ -40,6 +42,14 @@ mod saved;
 mod scenarios;
 mod shards;
 mod summaries;
+#[cfg(thorough)]
+#[path = "../../../tests/support.rs"]
+#[expect(dead_code, reason = "only `table` uses it")]
+mod support;
+#[cfg(thorough)]
+#[path = "../../../tests/random_protocols/table.rs"]
+#[expect(dead_code, reason = "the engine's tests vary these protocols further")]
+mod table;
 mod toy;
 mod toy_variant;
 mod turns;

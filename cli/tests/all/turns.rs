@@ -1,8 +1,9 @@
 //! `check` reports a violation promptly, whatever the other scenarios would cost.
 
 use splitbrain::catalog::{Catalog, Scenarios};
-use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, data, violated};
+use splitbrain::*;
 
+use super::golden::pin;
 use super::run_cli;
 
 /// Two nodes return a ball to each other, and count the strokes.
@@ -14,7 +15,7 @@ struct Rally {
 
 const NEVER: u32 = u32::MAX;
 /// More strokes than a first look covers.
-const MANY: u32 = 500;
+const MANY: u32 = 25_000;
 
 impl Protocol for Rally {
     type State = u32;
@@ -31,8 +32,6 @@ impl Protocol for Rally {
     }
 
     fn on_message(&self, last: &mut u32, from: NodeId, stroke: u32, out: &mut Outbox<Self>) {
-        // Polls count as work, so a short rally stands for a large search.
-        (0..100).for_each(|_| splitbrain::invariants::interrupt::poll_now());
         *last = stroke;
         if stroke < self.ends_at {
             out.send(from, stroke + 1);
@@ -64,7 +63,7 @@ fn an_infinite_scenario_does_not_hide_a_later_violation() {
 fn a_long_scenario_is_finished_and_keeps_its_place() {
     let (code, out) = check(rally("long", MANY, NEVER), rally("small", 5, NEVER), "");
     assert_eq!(code, 0, "{out}");
-    assert!(out.lines().next().is_some_and(|line| line.contains("501 states")), "{out}");
+    assert!(out.lines().next().is_some_and(|line| line.contains("25,001 states")), "{out}");
 }
 
 #[test]
@@ -73,4 +72,37 @@ fn json_has_every_check_in_order_despite_a_violation() {
     assert!(run("").contains("1 skipped"));
     let report: serde_json::Value = serde_json::from_str(&run("--json")).expect("JSON");
     assert_eq!([0, 1].map(|at| report["checks"][at]["exit_code"].as_u64()), [Some(0), Some(1)]);
+}
+
+/// Counts up to a limit that is beyond the budget. Most of its actions only add work.
+#[data(Saved)]
+struct Counter;
+
+impl Transitions for Counter {
+    type State = [u16; 2];
+    type Action = usize;
+
+    fn first(&self) -> Vec<[u16; 2]> {
+        vec![[0, 0]]
+    }
+
+    fn next(&self, state: &[u16; 2], enabled: &mut Enabled<'_, Self>) {
+        for action in (0..16).filter(|action| state[action % 2] < 500) {
+            enabled.add(action, |state| state[action % 2] += 1);
+        }
+    }
+}
+
+#[test]
+#[cfg_attr(not(thorough), ignore = "needs THOROUGH=1")]
+fn a_search_beyond_the_budget_gets_advice_and_continues() {
+    let scenario = Scenario::of("large", Counter)
+        .always("in-range", "It is in range.", |_, state| state[0] <= 500)
+        .sometimes("moves", "It moves.", |_, state| state[0] > 0);
+    let catalog = Catalog::new().with(Scenarios::new("counter").check(scenario));
+    let (code, out, _) = run_cli("counter", &catalog, "check counter --runs 2 --no-progress");
+    assert_eq!(code, 0, "{out}");
+    let (advice, result) = (out.find(".depth("), out.find("251,001 states"));
+    assert!(advice.is_some() && advice < result, "{out}");
+    pin(&out);
 }

@@ -9,6 +9,11 @@
 
 #![warn(missing_docs)]
 
+// `nodes` has the profile with which the engines sample, shrink and show a cluster, and `assertion`
+// reads the assertions of its programs. `audit` decides the goals of a run. It also stops the clients,
+// requests healthchecks and starts the final check, all through inputs. The engine then confirms a
+// failure (`simulate/campaign/confirmation.rs`), and shrinks only the plan of a failed final check.
+
 mod assertion;
 mod audit;
 mod command;

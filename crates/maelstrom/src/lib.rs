@@ -17,6 +17,10 @@
 #![warn(missing_docs)]
 
 // Maelstrom's protocol.
+// A test samples a `Case` from the flags, runs it as one protocol, and checks the history. It shrinks
+// and saves the case, not the trace: without some deliveries, a correct node would lose values too.
+// The tests of this crate are in `examples/maelstrom`.
+
 mod json;
 mod message;
 mod rpc;

@@ -54,6 +54,22 @@
 #![warn(missing_docs)]
 #![cfg_attr(not(supported), allow(dead_code))]
 
+// How the parts work together:
+//
+// - A node's state is its `history`, and `history/snapshots.rs` keeps forks of it.
+//   `sys/guest/checkpoint.rs` rewinds a used copy, which is cheaper than another fork.
+// - `sys/calls/table.rs` lists the system calls, `kernel` answers them, and `versions` keeps earlier
+//   kernels. `kernel/refusals.rs` records what Linux would have served, and `exit/causes.rs` decides
+//   whether that explains a failure.
+// - `executable` resolves commands and hashes their files, `sys/guest` loads and traps them, and
+//   `kernel/fs/overlay.rs` decides which real files they see.
+// - `crash_points` cuts a step, `power_failure` chooses the surviving sectors, and
+//   `machine/shutdown.rs` sends `SIGTERM`. A kill closes connections in `RuntimeHooks::on_crash`.
+// - `machine/pacing.rs` summarizes each step for the engine's paced runs, and
+//   `machine/activities.rs` records what its timelines show.
+// - `kernel/healthcheck.rs` repeats a healthcheck as another process of its node.
+// - In `workload`, `client.rs` runs in a node, and the other files check its events.
+
 // The layers, from the bottom. A module uses none of a later layer, and there are no cycles.
 
 // Layer: data that nodes and the test program share.

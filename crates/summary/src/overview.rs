@@ -2,6 +2,7 @@
 //! bounds that checks share, and their notes, follow once per model.
 
 use splitbrain::catalog::Engine;
+use splitbrain::check::ModelReport;
 use splitbrain::report::{Assumption, ExploreReport, Facts, Note, SimulateReport, SystemReport};
 
 use crate::{
@@ -26,6 +27,21 @@ pub struct Summary {
 }
 
 impl Summary {
+    /// Summarizes the report of a check, if it holds.
+    #[doc(hidden)]
+    pub fn of(report: &ModelReport) -> Option<Summary> {
+        match report {
+            ModelReport::Explored(report) if report.verdict.holds() => {
+                Some(Summary::from_exploration(report))
+            }
+            ModelReport::Simulated((report, paced, facts)) if report.verdict.holds() => {
+                let runs = RunCounts { requested: None, timed: report.runs, paced: paced.runs };
+                Some(Summary::from_simulation(report, facts, runs))
+            }
+            _ => None,
+        }
+    }
+
     /// Summarizes an exploration.
     pub fn from_exploration(report: &ExploreReport) -> Summary {
         let mut notes = labelled("after faults", &describe_recovery(report.facts()));

@@ -39,32 +39,25 @@ pub(super) fn explore(
     }
     let on_sets = AnyScenario { links: Links::Set, ..scenario.clone() };
     let half = Limits { bytes: limits.bytes.map(|bytes| bytes / 2), ..limits.clone() };
-    let (explored, full) = std::thread::scope(|scope| {
-        let mut race = Race::new(scope, scenario, limits.for_auxiliary_search(), observer)?;
-        let reduced =
-            with_duplicates(|| packed::explore_reduced(&on_sets, &half, rules, &mut race));
-        let reason = match reduced.and_then(|reduced| confirm_violations(scenario, reduced)) {
-            _ if race.full_has_won() => ENDED_FIRST.to_string(),
-            Ok(reduced) => return Ok((reduced, race.stop_full())),
-            // A search with checkpoints must start again to write them.
-            Err(reason) if limits.checkpoint.is_some() => return Err(reason),
-            Err(reason) => reason,
-        };
-        match race.finish_full() {
-            Some(full) => Ok((not_reduced(scenario, full, &reason), None)),
-            None => Err(reason),
+    let mut race = Race::new(scenario, limits.for_auxiliary_search(), observer)?;
+    let reduced = with_duplicates(|| packed::explore_reduced(&on_sets, &half, rules, &mut race));
+    let reason = match reduced.and_then(|reduced| confirm_violations(scenario, reduced)) {
+        _ if race.full_has_won() => ENDED_FIRST.to_string(),
+        Ok(explored) => {
+            return match race.stop_full() {
+                _ if !explored.searched.facts.is_reduced() => Ok(explored),
+                // If the observer has stopped both searches, this may be the only violation.
+                Some(full) if explored.found.is_empty() && !full.found.is_empty() => {
+                    Ok(not_reduced(scenario, full, ENDED_FIRST))
+                }
+                full => confirm_goals(scenario, limits, explored, full.as_ref(), observer),
+            };
         }
-    })?;
-    if !explored.searched.facts.is_reduced() {
-        return Ok(explored);
-    }
-    match full {
-        // If the observer has stopped both searches, this may be the only violation.
-        Some(full) if explored.found.is_empty() && !full.found.is_empty() => {
-            Ok(not_reduced(scenario, full, ENDED_FIRST))
-        }
-        _ => confirm_goals(scenario, limits, explored, full.as_ref(), observer),
-    }
+        // A search with checkpoints must start again to write them.
+        Err(reason) if limits.checkpoint.is_some() => return Err(reason),
+        Err(reason) => reason,
+    };
+    race.finish_full().map(|full| not_reduced(scenario, full, &reason)).ok_or(reason)
 }
 
 /// Runs work on set links. It may reach states that the scenario's own links cannot, and in which

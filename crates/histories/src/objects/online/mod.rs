@@ -1,4 +1,5 @@
 //! The incremental check of linearizability. This file pairs the events and splits them by key.
+//! The check keeps one valid order, and searches only the suffix that a new answer contradicts.
 
 mod batches;
 mod deferred;

@@ -71,14 +71,14 @@ impl Driver {
 }
 
 /// What the walks have shown.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Diagnosis {
     /// The kinds of step that were enabled.
     pub(super) seen: BTreeSet<Driver>,
     /// The kinds that make something grow, each with what grows.
     pub(super) growing: Vec<(Driver, Vec<String>)>,
-    /// Whether a value grows, and not only the number of copies of a message.
-    pub(super) has_growing_value: bool,
+    /// Whether states get larger along a path.
+    pub(super) has_growing_size: bool,
 }
 
 pub(super) fn diagnose(scenario: &AnyScenario) -> Diagnosis {
@@ -118,7 +118,7 @@ impl Diagnosis {
             .filter_map(|start| self.repeat(scenario, start.clone(), &driver, rng))
             .find(|growth| !growth.growing(scenario).is_empty());
         let Some(growth) = growth else { return false };
-        self.has_growing_value |= growth.has_growing_value();
+        self.has_growing_size |= growth.has_growing_size();
         self.growing.push((driver, growth.growing(scenario)));
         true
     }

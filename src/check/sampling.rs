@@ -2,25 +2,24 @@
 
 use std::mem::discriminant;
 
+use crate::check::CheckRequest;
+use crate::check::report::CheckSize;
+use crate::check::turn::{Ending, Turn};
 use crate::explain::liveness::render_undecided;
-use crate::facts::{Note, UndecidedRun};
+use crate::facts::UndecidedRun;
+use crate::observer::{LimitReached, Observer};
 use crate::scenario::InvariantKind;
 use crate::simulate::campaign::{left_to_search, simulate};
 use crate::simulate::{Campaign, Sampler, Simulation};
-use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::AnyScenario;
-use crate::testing::check::turn::SimulationTurn;
-use crate::testing::checked::from_simulation;
-use crate::testing::progress::TestObserver;
-use crate::testing::{CheckSize, Checked, SimulationOptions};
 use crate::verdict::Omission;
-use crate::words::to_strings;
 
-/// The most steps of a run, so that one storm of messages does not take a whole turn.
+/// The most steps of a sampled run, so that one storm of messages does not take a whole turn.
 const MAX_STEPS: u64 = 200_000;
 /// The first runs of a seed have the most tail runs, which find most bugs of a small protocol.
 const RUNS_PER_SEED: u64 = 100;
-
+/// The most seeds that a turn simulates, in case its runs take no work.
+const MAX_SEEDS: u64 = 1_000;
 /// The distance between the first seeds of two series.
 const SERIES_SEEDS: u64 = 1_000_000;
 
@@ -46,19 +45,28 @@ pub(super) struct Sampling {
     pub(super) undecided: Option<UndecidedRun>,
     /// Whether the limit on steps is that of the check, and not of the scenario.
     limits_steps: bool,
+    /// The work so far.
+    work: u64,
+    /// The campaign of [`CheckRequest::runs`], which replaces the sampled runs.
+    requested: Option<Campaign>,
+    /// That campaign once it has ended, or one that has failed.
+    pub(super) ended: Option<(Campaign, Simulation)>,
 }
 
 impl Sampling {
-    pub(super) fn new(scenario: &AnyScenario, seed: u64) -> Sampling {
-        let mut scenario = scenario.clone();
+    pub(super) fn new(scenario: &AnyScenario, request: &CheckRequest) -> Sampling {
+        let (mut scenario, requested, seed) = (scenario.clone(), request.campaign(), request.seed);
         let config = &mut scenario.storm;
         // A progress goal may need requests after faults stop.
-        if config.progress.is_none() {
-            // `fault_kinds` turns repeats on too, although the user has not asked for them.
+        if requested.is_none() && config.progress.is_none() {
+            // `fault_kinds` turns repeats on too, and that looks the same as an explicit request.
             config.repeats = Some(config.repeats == Some(true) && !config.named);
         }
-        let limits_steps = config.steps > MAX_STEPS;
-        config.steps = config.steps.min(MAX_STEPS);
+        config.repeats = request.repeats.or(config.repeats);
+        let limits_steps = requested.is_none() && config.steps > MAX_STEPS;
+        if limits_steps {
+            config.steps = MAX_STEPS;
+        }
         let mut safety = scenario.clone();
         safety.retain_invariants(|invariant| invariant.kind() != InvariantKind::Recovers);
         let has_both = (1..scenario.invariants.len()).contains(&safety.invariants.len());
@@ -72,10 +80,13 @@ impl Sampling {
             cut_off: Vec::new(),
             undecided: None,
             limits_steps,
+            work: 0,
+            requested,
+            ended: None,
         }
     }
 
-    fn scenario(&self) -> &AnyScenario {
+    pub(super) fn scenario(&self) -> &AnyScenario {
         &self.series[0].scenario
     }
 
@@ -97,15 +108,49 @@ impl Sampling {
         self.series[0].has_runs
     }
 
-    /// Takes a turn with at most `seeds` seeds, and returns the result of the check if a run fails.
-    pub(super) fn run(
+    pub(super) fn has_failed(&self) -> bool {
+        self.ended.as_ref().is_some_and(|(_, simulated)| simulated.failure.is_some())
+    }
+
+    /// Returns whether a number of runs was requested, and their campaign has not ended.
+    pub(super) fn owes_runs(&self) -> bool {
+        self.requested.is_some() && self.ended.is_none()
+    }
+
+    /// Runs that campaign. With a limit on `work`, it counts only if it ends within the limit.
+    pub(super) fn run_campaign(
         &mut self,
-        observer: &mut TestObserver,
-        work: u64,
-        seeds: u64,
-    ) -> Result<Option<Checked>, String> {
+        observer: &mut dyn Observer,
+        work: Option<u64>,
+    ) -> Result<(), String> {
+        let Some(mut campaign) = self.requested.clone().filter(|_| self.owes_runs()) else {
+            return Ok(());
+        };
+        let mut turn = match work {
+            Some(work) => Turn::new(observer, work, Ending::Interrupt),
+            None => Turn::new(observer, u64::MAX, Ending::Stop),
+        };
+        if work.is_some() {
+            campaign.threads = 1;
+        }
+        let simulated = simulate(self.scenario(), &campaign, Sampler::Both, &[], &mut turn)?;
+        if simulated.failure.is_some() || !turn.is_over() {
+            self.add(0, &simulated, &turn);
+            self.ended = Some((campaign, simulated));
+        }
+        Ok(())
+    }
+
+    /// Samples runs until it has done `work` in all, unless a number of runs was requested.
+    pub(super) fn sample(&mut self, observer: &mut dyn Observer, work: u64) -> Result<(), String> {
+        if self.requested.is_some() || self.work >= work {
+            return Ok(());
+        }
+        // The first turn is all that follows a quick proof.
+        let seeds = if self.work == 0 { 1 } else { MAX_SEEDS };
+        let share = (work - std::mem::replace(&mut self.work, work)) / self.series.len() as u64;
         for index in 0..self.series.len() {
-            let mut turn = SimulationTurn::new(observer, work / self.series.len() as u64);
+            let mut turn = Turn::new(observer, share, Ending::Interrupt);
             for count in 0..seeds {
                 let series = &mut self.series[index];
                 let seed = series.seed.wrapping_add(series.next_run / RUNS_PER_SEED);
@@ -115,31 +160,28 @@ impl Sampling {
                     simulate(&series.scenario, &campaign, Sampler::Both, &[], &mut turn)?;
                 // The next turn repeats an interrupted run, unless that took all of this one.
                 series.next_run += simulated.runs.max(u64::from(count == 0));
-                series.has_runs |= simulated.runs > 0;
-                self.add(&simulated, &turn);
+                self.add(index, &simulated, &turn);
                 if simulated.failure.is_some() {
-                    return Ok(Some(self.violation(&campaign, simulated, observer)));
+                    self.ended = Some((campaign, simulated));
+                    return Ok(());
                 }
                 if simulated.runs < campaign.runs {
                     break;
                 }
             }
         }
-        Ok(None)
+        Ok(())
     }
 
-    fn add(&mut self, simulated: &Simulation, turn: &SimulationTurn<'_>) {
-        self.covered.runs += simulated.runs;
-        self.covered.paced_runs += simulated.paced.runs;
-        self.covered.tail_runs += simulated.tail.runs;
-        self.covered.tail_steps += simulated.tail.steps;
-        self.covered.steps += simulated.tally.steps;
-        self.covered.requests += simulated.tally.requests;
+    fn add(&mut self, series: usize, simulated: &Simulation, turn: &Turn<'_>) {
+        self.series[series].has_runs |= simulated.runs > 0;
+        self.covered.add_runs(simulated);
         let temporal = left_to_search(self.scenario(), None);
+        let is_out_of_time = matches!(turn.reached_limit(), Some((LimitReached::Time(_), _)));
         for omission in simulated.evidence.omitted.iter().filter(|one| !temporal.contains(one)) {
             let list = match omission {
                 Omission::Stopped(_) if turn.is_over() => continue,
-                Omission::Stopped(_) if turn.is_out_of_time() => &mut self.cut_off,
+                Omission::Stopped(_) if is_out_of_time && !self.owes_runs() => &mut self.cut_off,
                 Omission::TruncatedRuns { .. } if self.limits_steps => &mut self.cut_off,
                 _ => &mut self.omitted,
             };
@@ -152,35 +194,5 @@ impl Sampling {
             self.undecided =
                 Some(render_undecided(self.scenario(), sample.invariant, &sample.trace, run));
         }
-    }
-
-    fn violation(
-        &self,
-        campaign: &Campaign,
-        simulated: Simulation,
-        observer: &mut TestObserver,
-    ) -> Checked {
-        let options = SimulationOptions::new(campaign.runs, campaign.seed);
-        let mut checked = from_simulation(self.scenario(), &options, campaign, simulated, observer);
-        checked.covered = self.covered;
-        checked.preempted = None;
-        match &checked.counterexample {
-            Some((_, file)) if file.run.is_some() => {
-                let note = "a simulated run may have more faults than the bounds allow a search";
-                checked.facts.notes.push(Note::Other(note.to_string()));
-            }
-            Some((scenario, file)) => {
-                checked.facts.exceeded_bounds = exceeded_bounds(scenario, &file.steps);
-            }
-            None => {}
-        }
-        if !checked.facts.exceeded_bounds.is_empty() {
-            checked.facts.notes.push(Note::Other(format!(
-                "this trace is beyond the bounds of the search ({}), though another may be within \
-                 them; CheckOptions::no_simulation looks only there",
-                to_strings(&checked.facts.exceeded_bounds).join("; ")
-            )));
-        }
-        checked
     }
 }

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::explore::Limits;
+use crate::check::CheckRequest;
+use crate::check::drivers::{Diagnosis, Driver};
+use crate::check::search::Search;
+use crate::observer::Observer;
 use crate::scenario::{Faults, TimerBound, TimerRule, Timers};
 use crate::system::untyped::AnyScenario;
-use crate::testing::check::drivers::{Diagnosis, Driver};
-use crate::testing::check::searches::Search;
-use crate::testing::progress::TestObserver;
 
 /// The sizes of bound that are tried. With 0, a kind of step would never happen.
 const SIZES: [u16; 5] = [1, 2, 3, 4, 6];
@@ -26,10 +26,10 @@ pub(super) struct Trial {
 
 pub(super) struct Trials<'a> {
     pub(super) scenario: &'a AnyScenario,
+    pub(super) request: &'a CheckRequest,
     /// The full name of the protocol's type of timers.
     pub(super) timer_type: &'a str,
-    pub(super) limits: &'a Limits,
-    pub(super) observer: &'a mut TestObserver,
+    pub(super) observer: &'a mut dyn Observer,
     /// The most work of one trial.
     pub(super) work: u64,
 }
@@ -53,15 +53,15 @@ impl Trials<'_> {
             if calls.is_empty() || size > SUFFICIENT && best.is_some() {
                 break;
             }
-            let mut search = Search::all(&scenario, self.limits).pop()?;
-            search.run(self.observer, self.work).ok()?;
-            if search.has_violation() {
+            let (mut search, _) = Search::all(&scenario, self.request);
+            search.run_once(self.observer, self.work).ok()?;
+            if search.violation().is_some() {
                 return Some(Trial { calls, scenario, search });
             }
-            if search.is_too_large() || self.observer.limits.reached().is_some() {
+            if search.is_too_large() || self.observer.reached_limit().is_some() {
                 break;
             }
-            if search.result().evidence.unreached.is_empty() {
+            if search.result.as_ref()?.evidence.unreached.is_empty() {
                 best = Some(Trial { calls, scenario, search });
             }
         }

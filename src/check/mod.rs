@@ -1,0 +1,22 @@
+//! The default check, behind [`Scenario::check`](crate::Scenario::check), `splitbrain check` and
+//! `check-raft`. Each builds a [`CheckRequest`], gives the scheduler its turns, and prints the report.
+//!
+//! - `model` lists the scenarios of a model, and `scheduler` decides which one has the next turn.
+//! - `engines` divides that turn between `search` and `sampling`, and `turn` counts their work.
+//! - `drivers` finds what keeps a search from ending, and `advice` tries bounds on that.
+//! - `report` says what was found, what was proved and what was sampled.
+
+mod advice;
+mod drivers;
+mod engines;
+mod model;
+pub(crate) mod report;
+mod request;
+mod sampling;
+mod scheduler;
+mod search;
+mod turn;
+
+pub use model::{ModelCheck, ModelReport};
+pub use request::CheckRequest;
+pub(crate) use scheduler::check_scenario;

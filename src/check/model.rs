@@ -1,0 +1,138 @@
+//! The check of a model: each of its scenarios, with the engine that its table names.
+
+use std::ops::Range;
+
+use crate::catalog::{AnyModel, Engine, Error, Request};
+use crate::check::CheckRequest;
+use crate::check::engines::Check;
+use crate::check::report::{Finding, Report};
+use crate::check::scheduler::Scheduler;
+use crate::facts::Facts;
+use crate::observer::Observer;
+use crate::report::limitations::simulated_facts;
+use crate::report::{Assumption, ExploreReport, SimulateReport, SystemReport};
+use crate::simulate::{PacedRuns, Sampler};
+
+/// The result of a turn at one scenario.
+#[non_exhaustive]
+#[expect(clippy::large_enum_variant, reason = "there is one for each scenario")]
+pub enum ModelReport {
+    /// The result of a search.
+    Explored(ExploreReport),
+    /// The result of a simulation.
+    Simulated((SimulateReport, PacedRuns, Facts)),
+    /// The search has used up its budget, and will continue. The notes have findings and advice.
+    Unfinished(Facts),
+}
+
+/// The check of a model, in progress.
+pub struct ModelCheck<'a> {
+    model: &'a dyn AnyModel,
+    /// The scenarios to check, explored ones first.
+    pub scenarios: Vec<(Request, CheckRequest)>,
+    /// What each of them checks, with which engine and within which bounds.
+    pub systems: Vec<(SystemReport, Engine, Vec<Assumption>)>,
+    /// The number of large scenarios that were left out.
+    pub skipped_deep: u64,
+    scheduler: Scheduler,
+    /// The scenarios of an [`AnyModel`] that is implemented by hand. They are hidden in its own
+    /// methods, so each has one turn without a limit.
+    opaque: Range<usize>,
+}
+
+impl<'a> ModelCheck<'a> {
+    /// Prepares to check every scenario with the parameters of `selection`. If that has a bug, only
+    /// the scenarios that are known to expose it are checked.
+    ///
+    /// # Errors
+    /// The parameters or the bug do not match the model.
+    pub fn new(
+        model: &'a dyn AnyModel,
+        selection: &Request,
+        request: &CheckRequest,
+    ) -> Result<Self, Error> {
+        let bug = selection.bug.as_deref().map(|name| model.bug(name)).transpose()?;
+        let mut entries = Vec::new();
+        for engine in [Engine::Explore, Engine::ExploreDeep, Engine::Simulate] {
+            let infos = model.scenarios().iter().filter(|info| info.engine == engine);
+            entries.extend(infos.map(|info| (info.name, engine)));
+        }
+        if let Some(bug) = bug {
+            entries = vec![(bug.explored.0, Engine::Explore), (bug.simulated.0, Engine::Simulate)];
+            entries.truncate(if model.why_only_explored(bug.name).is_some() { 1 } else { 2 });
+        }
+        let (mut scenarios, mut systems, mut checks) = (Vec::new(), Vec::new(), Vec::new());
+        let mut skipped_deep = 0;
+        for (name, engine) in entries {
+            let is_skipped = engine == Engine::ExploreDeep && !request.deep;
+            skipped_deep += u64::from(is_skipped);
+            if is_skipped || engine == Engine::Simulate && !request.simulates {
+                continue;
+            }
+            let selection = Request { scenario: name.to_string(), ..selection.clone() };
+            let request = CheckRequest {
+                engine: Some(engine),
+                only: bug.map(|bug| bug.invariant.to_string()),
+                reduce: request.reduce || model.reduced_scenarios().contains(&name),
+                simulates: engine == Engine::Simulate,
+                runs: request.runs.or(Some(if bug.is_some() { 10_000 } else { 1_000 })),
+                ..request.clone()
+            };
+            let bounds = model.bounds(&selection, engine)?;
+            systems.push((model.describe(&selection)?, engine, bounds));
+            if let Some((scenario, timer_type)) = model.erased(&selection) {
+                checks.push(Check::new(scenario, timer_type, request.clone()));
+            }
+            scenarios.push((selection, request));
+        }
+        let opaque = checks.len()..scenarios.len();
+        let scheduler = Scheduler::new(checks);
+        Ok(ModelCheck { model, scenarios, systems, skipped_deep, scheduler, opaque })
+    }
+
+    /// Returns the index of the scenario that has the next turn. Once the check `is_cancelled`, the
+    /// remaining turns only deliver reports.
+    pub fn next_turn(&mut self, is_cancelled: bool) -> Option<usize> {
+        let opaque = self.opaque.clone().next().filter(|_| !is_cancelled);
+        opaque.or_else(|| self.scheduler.next_turn(is_cancelled))
+    }
+
+    /// Takes that turn, and returns a report if there is one to print.
+    ///
+    /// # Errors
+    /// The scenario is invalid.
+    #[inline]
+    pub fn take_turn(&mut self, observer: &mut dyn Observer) -> Result<Option<ModelReport>, Error> {
+        if let Some(index) = self.opaque.next() {
+            return self.run_opaque(index, observer).map(Some);
+        }
+        let report = self.scheduler.take_turn(observer).map_err(Error::Scenario)?;
+        Ok(report.map(|Report { scenario, finding, only, .. }| match finding {
+            Finding::Explored(explored) => {
+                let report = ExploreReport::new(&scenario, &explored, observer);
+                let system = report.system.clone().only(only.as_deref());
+                ModelReport::Explored(ExploreReport { system, ..report })
+            }
+            Finding::Simulated(campaign, simulated) => {
+                let effort = Some(Default::default());
+                let report =
+                    SimulateReport::new(&scenario, &campaign, &simulated, effort, observer);
+                let facts = simulated_facts(&scenario, &campaign, &simulated);
+                ModelReport::Simulated((report, simulated.paced, facts))
+            }
+            Finding::Unfinished(facts) => ModelReport::Unfinished(*facts),
+        }))
+    }
+
+    fn run_opaque(&self, index: usize, observer: &mut dyn Observer) -> Result<ModelReport, Error> {
+        let (model, (selection, request)) = (self.model, &self.scenarios[index]);
+        Ok(if let Some(campaign) = request.campaign() {
+            let effort = Some(Default::default());
+            let report = model.simulate_with(selection, &campaign, Sampler::Both, effort, observer);
+            ModelReport::Simulated(report?)
+        } else {
+            let options = request.explore_options();
+            ModelReport::Explored(model.explore_using(selection, &options, observer)?)
+        })
+    }
+}

@@ -1,0 +1,73 @@
+//! The settings of a check. Tests, the command line and `check-raft` convert their options to them.
+
+use crate::catalog::Engine;
+use crate::explore::{ExploreOptions, Limits};
+use crate::simulate::Campaign;
+
+/// What to check, and for how long. The default is that of [`Scenario::check`](crate::Scenario::check).
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct CheckRequest {
+    /// The engine that a model's table names for the scenario. The verdict is then that engine's
+    /// alone, and a search continues beyond the budget. With `None`, one verdict covers all engines.
+    pub(super) engine: Option<Engine>,
+    /// The invariant that an enabled bug violates. No other one ends the check.
+    pub(super) only: Option<String>,
+    /// The budget, as a multiple of the default.
+    pub budget: f64,
+    /// The number of threads. A test replaces 0 with all cores.
+    pub threads: usize,
+    /// The memory limit of a search, in bytes.
+    pub memory: Option<usize>,
+    /// Whether to reduce every search that qualifies, or only those that the model asks for.
+    pub reduce: bool,
+    /// Whether to simulate.
+    pub simulates: bool,
+    /// The seed of the simulation.
+    pub seed: u64,
+    /// The number of runs of a simulation that must hold by itself. With `None`, runs are sampled
+    /// while the search lasts.
+    pub runs: Option<u64>,
+    /// Whether simulated clients repeat their scripts. With `None`, the scenario decides. Unless
+    /// `runs` is set, they then repeat only if it asks for that.
+    pub repeats: Option<bool>,
+    /// Whether to include a model's large scenarios.
+    pub deep: bool,
+    /// Whether to finish a model's other scenarios after a violation.
+    pub keep_going: bool,
+}
+
+impl Default for CheckRequest {
+    fn default() -> Self {
+        CheckRequest {
+            engine: None,
+            only: None,
+            budget: 1.0,
+            threads: 0,
+            memory: None,
+            reduce: true,
+            simulates: true,
+            seed: 1,
+            runs: None,
+            repeats: None,
+            deep: false,
+            keep_going: false,
+        }
+    }
+}
+
+impl CheckRequest {
+    /// Returns the options of the search of all properties.
+    pub fn explore_options(&self) -> ExploreOptions {
+        let CheckRequest { threads, memory: bytes, .. } = *self;
+        let limits = Limits { threads, bytes, only: self.only.clone(), ..Limits::default() };
+        let options = ExploreOptions::from(limits).reduce(self.reduce);
+        if self.engine.is_some() { options.report_broken_prefix() } else { options }
+    }
+
+    /// Returns the simulation that must hold by itself, if there is one.
+    pub fn campaign(&self) -> Option<Campaign> {
+        let campaign = Campaign::new(self.runs.filter(|_| self.simulates)?, self.seed);
+        Some(Campaign { threads: self.threads, only: self.only.clone(), ..campaign })
+    }
+}

@@ -1,0 +1,102 @@
+//! Decides which scenario has the next turn.
+//!
+//! A change to a model can make any scenario slow or infinite, and that must not hide a violation in
+//! another. So there are [rounds](Round), and each gives every unfinished scenario one turn.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use crate::catalog::Engine;
+use crate::check::CheckRequest;
+use crate::check::engines::Check;
+use crate::check::report::{Finding, Report};
+use crate::observer::Observer;
+use crate::system::untyped::AnyScenario;
+
+/// How long a turn lasts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Round {
+    /// For a few tenths of a second.
+    FirstLook,
+    /// Until the budget is used up. Once a search has used up its own, the others wait for the
+    /// simulations.
+    Budget,
+    /// The same, followed by advice if the search has not ended.
+    Advice,
+    /// To the end, if the request names an engine.
+    Rest,
+}
+
+pub(super) struct Scheduler {
+    checks: Vec<Check>,
+    turns: VecDeque<(Round, usize)>,
+    /// The reports of first looks. They wait for the next round, so that they keep their order.
+    waiting: BTreeMap<usize, Report>,
+    /// Whether a violation has ended the work, apart from the first looks.
+    has_failed: bool,
+}
+
+impl Scheduler {
+    pub(super) fn new(checks: Vec<Check>) -> Scheduler {
+        let rounds = [Round::FirstLook, Round::Budget, Round::Advice, Round::Rest].into_iter();
+        let turns = rounds.flat_map(|round| (0..checks.len()).map(move |index| (round, index)));
+        Scheduler { turns: turns.collect(), checks, waiting: BTreeMap::new(), has_failed: false }
+    }
+
+    /// Returns the index of the check that has the next turn. Once the work `is_cancelled`, only
+    /// those remain that have their report.
+    pub(super) fn next_turn(&mut self, is_cancelled: bool) -> Option<usize> {
+        self.turns.retain(|(round, index)| {
+            let may_work = !is_cancelled && (!self.has_failed || *round == Round::FirstLook);
+            may_work || self.waiting.contains_key(index)
+        });
+        self.turns.front().map(|(_, index)| *index)
+    }
+
+    /// Takes that turn, and returns a report if there is one to print.
+    pub(super) fn take_turn(
+        &mut self,
+        observer: &mut dyn Observer,
+    ) -> Result<Option<Report>, String> {
+        let (round, index) = self.turns.pop_front().expect("a turn");
+        let name = &self.checks[index].scenario.name;
+        let is_sampled = |check: &Check| check.scenario.name == *name && check.has_sampled_all();
+        self.checks[index].is_sampled_elsewhere = self.checks.iter().any(is_sampled);
+        let report = match self.waiting.remove(&index) {
+            Some(report) => Some(report),
+            None => self.checks[index].take_turn(round, observer)?,
+        };
+        match report {
+            None if round == Round::Budget => self.turns.retain(|(round, index)| {
+                let simulates = self.checks[*index].request.engine == Some(Engine::Simulate);
+                *round != Round::Budget || simulates || self.waiting.contains_key(index)
+            }),
+            None | Some(Report { finding: Finding::Unfinished(_), .. }) => {}
+            Some(ref report) if report.is_violated() => {
+                self.has_failed |= !self.checks[index].request.keep_going;
+                self.turns.retain(|(_, other)| *other != index);
+            }
+            // The caller can explain a limit only while it has the observer.
+            Some(report) if round == Round::FirstLook && observer.reached_limit().is_none() => {
+                self.waiting.insert(index, report);
+                return Ok(None);
+            }
+            Some(_) => self.turns.retain(|(_, other)| *other != index),
+        }
+        Ok(report)
+    }
+}
+
+/// Checks one scenario. `timer_type` is the full name of its protocol's type of timers.
+pub(crate) fn check_scenario(
+    scenario: AnyScenario,
+    timer_type: &'static str,
+    request: CheckRequest,
+    observer: &mut dyn Observer,
+) -> Result<Report, String> {
+    let mut scheduler = Scheduler::new(vec![Check::new(scenario, timer_type, request)]);
+    loop {
+        if let Some(report) = scheduler.take_turn(observer)? {
+            return Ok(report);
+        }
+    }
+}

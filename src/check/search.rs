@@ -1,0 +1,163 @@
+//! A search that proves properties of a scenario, and continues from turn to turn.
+
+use crate::check::CheckRequest;
+use crate::check::turn::{Ending, Turn};
+use crate::explore::paused::PausedSearch;
+use crate::explore::{Exploration, ExploreOptions, reducible_part};
+use crate::facts::StopReason;
+use crate::observer::Observer;
+use crate::scenario::InvariantKind;
+use crate::system::untyped::{AnyInvariant, AnyScenario};
+use crate::verdict::Omission;
+
+/// The number of pauses in the first turn of a search. Later turns pause as often.
+const PAUSES: u64 = 100;
+
+pub(super) struct Search {
+    scenario: AnyScenario,
+    options: ExploreOptions,
+    paused: Option<PausedSearch>,
+    /// The work so far, and the depth that it has reached.
+    pub(super) work: u64,
+    pub(super) depth: u32,
+    /// The result at the end, or else that of the stopped attempt that got furthest.
+    pub(super) result: Option<Exploration>,
+    /// Whether more work would not change the result.
+    pub(super) has_ended: bool,
+}
+
+impl Search {
+    fn new(scenario: AnyScenario, options: ExploreOptions) -> Search {
+        Search {
+            scenario,
+            options,
+            paused: None,
+            work: 0,
+            depth: 0,
+            result: None,
+            has_ended: false,
+        }
+    }
+
+    /// Returns the search of all properties, and a reduced search of some if that one is not reduced.
+    pub(super) fn all(scenario: &AnyScenario, request: &CheckRequest) -> (Search, Option<Search>) {
+        let options = request.explore_options();
+        let part = reducible_part(scenario, options.limits());
+        let is_reduced = request.reduce
+            && part.as_ref().is_some_and(|part| part.invariants.len() == scenario.invariants.len());
+        let part = part.filter(|part| !is_reduced && !part.invariants.is_empty());
+        let part = part.map(|part| Search::new(part, options.clone().reduce(true)));
+        // The report of a declared search says why it is not reduced.
+        let options = if request.engine.is_some() { options } else { options.reduce(is_reduced) };
+        (Search::new(scenario.clone(), options), part)
+    }
+
+    /// Searches on the calling thread alone. That is enough for a small scenario, and is all that a
+    /// larger one repeats. Reductions cost more than they save here, unless they were requested.
+    pub(super) fn look_briefly(
+        &mut self,
+        observer: &mut dyn Observer,
+        work: u64,
+        is_declared: bool,
+    ) -> Result<(), String> {
+        let options = self.options.clone().threads(1);
+        let options = if is_declared { options } else { options.reduce(false) };
+        self.attempt(&options, &mut Turn::new(observer, work, Ending::Interrupt))
+    }
+
+    /// Searches from the start, for one turn.
+    pub(super) fn run_once(
+        &mut self,
+        observer: &mut dyn Observer,
+        work: u64,
+    ) -> Result<(), String> {
+        self.attempt(&self.options.clone(), &mut Turn::new(observer, work, Ending::Stop))
+    }
+
+    fn attempt(&mut self, options: &ExploreOptions, turn: &mut Turn<'_>) -> Result<(), String> {
+        let explored = options.explore(&self.scenario, turn)?;
+        self.record(explored, turn.is_over());
+        Ok(())
+    }
+
+    /// Continues the search until it ends, or the turn is over.
+    pub(super) fn resume(&mut self, turn: &mut Turn<'_>, first_turn: u64) -> Result<(), String> {
+        let paused = match &mut self.paused {
+            Some(paused) => paused,
+            none => {
+                let (scenario, options) = (self.scenario.clone(), self.options.clone());
+                let search = move |pausing: &mut dyn Observer| options.explore(&scenario, pausing);
+                none.insert(PausedSearch::new(first_turn / PAUSES, Box::new(search))?)
+            }
+        };
+        turn.depth = self.depth;
+        let mut stop = None;
+        while (stop.is_some() || !turn.is_over())
+            && let Some(pause) = paused.resume(stop.take(), turn)
+        {
+            stop = pause.show(turn);
+        }
+        (self.work, self.depth) = (self.work + turn.done(), turn.depth);
+        if let Some(result) = paused.result.take() {
+            self.record(result?, false);
+        }
+        Ok(())
+    }
+
+    /// Stops the search, and frees its memory.
+    pub(super) fn stop(&mut self) {
+        let Some(mut paused) = self.paused.take() else { return };
+        paused.stop();
+        if let Some(Ok(explored)) = paused.result.take() {
+            self.record(explored, true);
+        }
+    }
+
+    fn record(&mut self, explored: Exploration, is_cut_off: bool) {
+        let is_violated = !explored.found.is_empty();
+        self.has_ended = !is_cut_off || is_violated || explored.evidence.omitted.is_empty();
+        // A reduced search may spend its whole budget on preparations.
+        let is_shallower = explored.completed.is_some()
+            && self.result.as_ref().is_some_and(|earlier| earlier.completed > explored.completed);
+        if self.has_ended || !is_shallower {
+            self.result = Some(explored);
+        }
+    }
+
+    /// Searches briefly, and says what varies most.
+    pub(super) fn growth_hint(&self, observer: &mut dyn Observer, work: u64) -> Option<String> {
+        let mut turn = Turn::new(observer, work, Ending::Stop);
+        turn.wants_growth_hint = true;
+        let explored = self.options.clone().reduce(false).explore(&self.scenario, &mut turn);
+        explored.ok()?.searched.facts.growth_hint
+    }
+
+    /// Returns the result, if it has a violation.
+    pub(super) fn violation(&self) -> Option<&Exploration> {
+        self.result.as_ref().filter(|explored| !explored.found.is_empty())
+    }
+
+    /// Returns whether the search has too many states for its work or its memory.
+    pub(super) fn is_too_large(&self) -> bool {
+        let stop = self.result.as_ref().and_then(|result| result.searched.facts.stop.as_ref());
+        !self.has_ended
+            || matches!(stop, Some(StopReason::MemoryLimit(_) | StopReason::TooManyStates))
+    }
+
+    /// Returns whether the search has checked this invariant to the end.
+    pub(super) fn proves(&self, invariant: &AnyInvariant) -> bool {
+        let Some(Exploration { evidence, searched, .. }) = &self.result else { return false };
+        // Recovery is checked after everything else, and for each invariant separately.
+        let is_unrelated = |omission: &Omission| match omission {
+            Omission::FaultNotInjected(_) => {
+                !invariant.recovery_rules().is_some_and(|rules| rules.despite_loss)
+            }
+            omission => matches!(omission, Omission::Recovery { .. }),
+        };
+        let recovers = searched.facts.recovery.iter().any(|(name, _)| *name == invariant.name);
+        self.scenario.find_invariant(invariant.name).is_some()
+            && evidence.unreached.is_empty()
+            && evidence.omitted.iter().all(is_unrelated)
+            && (recovers || invariant.kind() != InvariantKind::Recovers)
+    }
+}

@@ -1,0 +1,198 @@
+//! A search that can pause, so that it takes turns with other work.
+//!
+//! It has its own thread only to keep its stack. It never runs at the same time as its caller, so
+//! the result is the same in every run.
+
+use std::panic::resume_unwind;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, RwLock};
+use std::thread::{Builder, JoinHandle};
+use std::time::Duration;
+
+use splitbrain_invariants::interrupt::{Interrupt, abandon};
+
+use crate::explore::Exploration;
+use crate::observer::{GRACE, Observer, Progress};
+use crate::parallel::STACK_BYTES;
+
+pub(super) const TAKEN_OVER: &str = "another search takes over";
+
+/// The most levels that a pause copies. They serve only to estimate the size of the search.
+const MAX_LEVELS: usize = 1_000;
+
+/// What a search has reported since its last pause.
+#[derive(Default)]
+pub(crate) struct Pause {
+    pub(super) work: u64,
+    pub(super) bytes: usize,
+    could_reduce: bool,
+    recovery: Option<(String, usize)>,
+    states: usize,
+    transitions: u64,
+    depth: u32,
+    frontier: usize,
+    levels: Vec<usize>,
+    deepest: Option<u32>,
+}
+
+impl Pause {
+    /// Reports the progress to an observer, and returns its reason to stop.
+    pub(crate) fn show(&self, observer: &mut dyn Observer) -> Option<String> {
+        let Pause { states, transitions, depth, frontier, ref levels, deepest, .. } = *self;
+        if self.could_reduce {
+            observer.could_reduce();
+        }
+        if let Some((invariant, states)) = &self.recovery {
+            observer.recovering(invariant, *states);
+        }
+        let progress =
+            Progress::Exploring { states, transitions, depth, frontier, levels, deepest };
+        observer.look(&progress)
+    }
+}
+
+/// What a search needs between two pauses from the observer that has resumed it.
+#[derive(Default)]
+struct Caller {
+    /// The interrupts without and with a grace period.
+    interrupts: [Interrupt; 2],
+    wants_growth_hint: bool,
+}
+
+/// The observer on the thread of the search.
+struct Pausing {
+    next: Pause,
+    min_work: u64,
+    pauses: Sender<Pause>,
+    /// Delivers the reason to stop, or `None` to continue.
+    answers: Receiver<Option<String>>,
+    caller: Arc<RwLock<Caller>>,
+}
+
+impl Observer for Pausing {
+    fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
+        let Progress::Exploring { states, transitions, depth, frontier, levels, deepest } =
+            *progress
+        else {
+            return None;
+        };
+        // A phase that reports no work must still be able to stop.
+        if (1..self.min_work).contains(&self.next.work) && self.next.states != states {
+            (self.next.states, self.next.recovery) = (states, None);
+            return None;
+        }
+        let levels = if levels.len() > MAX_LEVELS { Vec::new() } else { levels.to_vec() };
+        let next = std::mem::take(&mut self.next);
+        let pause = Pause { states, transitions, depth, frontier, levels, deepest, ..next };
+        let answer = self.pauses.send(pause).ok().and_then(|()| self.answers.recv().ok());
+        let stop = answer.unwrap_or_else(|| Some(TAKEN_OVER.to_string()));
+        if stop.is_some() {
+            self.min_work = 0;
+        }
+        stop
+    }
+
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        let (caller, index) = (Arc::clone(&self.caller), usize::from(!grace.is_zero()));
+        Interrupt::when(move || caller.read().ok()?.interrupts[index].reason())
+    }
+
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        self.next.recovery = Some((invariant.to_string(), states));
+    }
+
+    fn worked(&mut self, units: u64, bytes: usize) {
+        self.next.work += units;
+        self.next.bytes = bytes;
+    }
+
+    fn wants_growth_hint(&self) -> bool {
+        self.caller.read().is_ok_and(|caller| caller.wants_growth_hint)
+    }
+
+    fn could_reduce(&mut self) {
+        self.next.could_reduce = true;
+    }
+}
+
+/// The result of a search, or the reason for which it cannot start.
+type SearchResult = Result<Exploration, String>;
+/// The thread of a search. Its error is the reason for an interrupt.
+type Thread = JoinHandle<Result<Option<SearchResult>, String>>;
+
+/// A search that runs only during [`resume`](PausedSearch::resume). Dropping it stops it.
+pub(crate) struct PausedSearch {
+    pauses: Receiver<Pause>,
+    answers: Sender<Option<String>>,
+    caller: Arc<RwLock<Caller>>,
+    thread: Option<Thread>,
+    /// The result, once the search has ended.
+    pub(crate) result: Option<SearchResult>,
+}
+
+impl PausedSearch {
+    /// Prepares a search that does about `min_work` between two pauses, each of which costs two
+    /// context switches. The error says why it has no thread.
+    pub(crate) fn new(
+        min_work: u64,
+        search: Box<dyn FnOnce(&mut dyn Observer) -> SearchResult + Send>,
+    ) -> Result<PausedSearch, String> {
+        let (sender, pauses) = channel();
+        let (answers, receiver) = channel();
+        let caller = Arc::<RwLock<Caller>>::default();
+        let mut pausing = Pausing {
+            next: Pause::default(),
+            min_work,
+            pauses: sender,
+            answers: receiver,
+            caller: Arc::clone(&caller),
+        };
+        let interrupt = Interrupt::current();
+        let run = move || {
+            let is_wanted = pausing.answers.recv() == Ok(None);
+            interrupt.run(|| is_wanted.then(|| search(&mut pausing)))
+        };
+        let thread = Builder::new().stack_size(STACK_BYTES).spawn(run);
+        let thread = thread.map_err(|error| format!("no thread could be started: {error}"))?;
+        Ok(PausedSearch { pauses, answers, caller, thread: Some(thread), result: None })
+    }
+
+    /// Answers the last pause with `stop`, runs the search to its next one, and reports its work.
+    /// Returns `None` if it has ended.
+    pub(crate) fn resume(
+        &mut self,
+        stop: Option<String>,
+        observer: &mut dyn Observer,
+    ) -> Option<Pause> {
+        let interrupts = [Duration::ZERO, GRACE].map(|grace| observer.interrupt(grace));
+        let caller = Caller { interrupts, wants_growth_hint: observer.wants_growth_hint() };
+        *self.caller.write().expect("no writer panics") = caller;
+        let pause = self.answers.send(stop).ok().and_then(|()| self.pauses.recv().ok());
+        match &pause {
+            Some(pause) => observer.worked(pause.work, pause.bytes),
+            None => self.stop(),
+        }
+        pause
+    }
+
+    /// Waits for the search to stop. It then has a result, if it has started.
+    pub(crate) fn stop(&mut self) {
+        if let Some(thread) = self.disconnect() {
+            let ended = thread.join().unwrap_or_else(|panic| resume_unwind(panic));
+            self.result = ended.unwrap_or_else(|reason| abandon(reason));
+        }
+    }
+
+    /// Makes the search stop at every later pause, without a growth hint.
+    fn disconnect(&mut self) -> Option<Thread> {
+        self.caller.write().expect("no writer panics").wants_growth_hint = false;
+        self.answers = channel().0;
+        self.thread.take()
+    }
+}
+
+impl Drop for PausedSearch {
+    fn drop(&mut self) {
+        drop(self.disconnect().map(JoinHandle::join));
+    }
+}

@@ -1,0 +1,197 @@
+//! [`Scenario::check`]: converts its options to a request, and the report to a [`Checked`].
+
+use std::any::type_name;
+use std::time::Duration;
+
+use crate::check::report::{Finding, Report};
+use crate::check::{CheckRequest, check_scenario};
+use crate::counterexample::{Counterexample, FoundBy};
+use crate::facts::Note;
+use crate::protocol::Saved;
+use crate::report::Assumption;
+use crate::scenario::Scenario;
+use crate::system::replay::exceeded_bounds;
+use crate::system::untyped::{AnyAct, AnyScenario};
+use crate::testing::checked::{from_exploration, from_simulation, use_this_machine};
+use crate::testing::progress::TestObserver;
+use crate::testing::{CheckSize, Checked, SimulationOptions};
+use crate::words::to_strings;
+
+/// The time after which the default budget counts as spent, however slow the handlers are.
+const DEFAULT_TIME: Duration = Duration::from_secs(300);
+
+/// # The default check
+impl<P: Saved> Scenario<P> {
+    /// Checks the scenario with searches and simulations, which take turns. Start here: it needs no
+    /// bounds, and its budget takes about half a minute.
+    ///
+    /// - It stops at the first **violation**. A simulated run may have more faults and timeouts than
+    ///   the scenario's bounds allow a search, and the report then says so.
+    /// - It **holds** only if every property was searched to the end, every requested fault could be
+    ///   injected, and no simulated run was left undecided.
+    /// - Otherwise it is **inconclusive**. It then says what was proved and what was only sampled,
+    ///   what keeps growing, and which bounds let a trial search end.
+    ///
+    /// Clients send each scripted input once, unless the [simulation settings](Scenario::simulation)
+    /// have retries, a progress goal, or `repeats(true)` without `fault_kinds`; see
+    /// [`CheckOptions::repeats`]. A scenario with a [prefix](Scenario::after) is only searched.
+    ///
+    /// # Panics
+    /// If the scenario is [invalid](Scenario::validate).
+    #[track_caller]
+    pub fn check(&self) -> Checked<P> {
+        self.check_using(&CheckOptions::new())
+    }
+
+    /// Like [`check`](Scenario::check), with settings such as a larger budget.
+    ///
+    /// # Panics
+    /// If the scenario is invalid.
+    #[track_caller]
+    pub fn check_using(&self, options: &CheckOptions) -> Checked<P> {
+        let checked = run_check(&self.erased_saved(), type_name::<P::Timer>(), options);
+        checked.unwrap_or_else(|why| panic!("{why}")).typed(self)
+    }
+}
+
+fn run_check(
+    scenario: &AnyScenario,
+    timer_type: &'static str,
+    options: &CheckOptions,
+) -> Result<Checked, String> {
+    let mut request = options.request.clone();
+    use_this_machine(&mut request.threads, &mut request.memory);
+    let time = options.time.unwrap_or(DEFAULT_TIME.saturating_mul(request.budget.ceil() as u32));
+    let observer = &mut TestObserver::with_time_limit(&scenario.name, time);
+    let report = check_scenario(scenario.clone(), timer_type, request, observer);
+    let Report { scenario, finding, sampled, .. } = report.map_err(|why| scenario.invalid(&why))?;
+    let mut checked = match finding {
+        Finding::Explored(explored) => from_exploration(&scenario, &explored, None, observer),
+        Finding::Simulated(campaign, simulated) => {
+            let options = SimulationOptions::new(campaign.runs, campaign.seed);
+            from_simulation(&scenario, &options, &campaign, *simulated, observer)
+        }
+        Finding::Unfinished(_) => unreachable!("only a declared search continues"),
+    };
+    let CheckSize { states, transitions, depth, .. } = checked.covered;
+    checked.covered = CheckSize { states, transitions, depth, ..sampled };
+    checked.preempted = None;
+    if let Some((shrunk, file)) = &checked.counterexample {
+        let note = compare_engines(shrunk, file, &mut checked.facts.exceeded_bounds);
+        checked.facts.notes.extend(note.map(Note::Other));
+    }
+    Ok(checked)
+}
+
+/// Returns a note if the other engine could not have found a counterexample, and sets the bounds of
+/// the search that it has `exceeded`.
+fn compare_engines(
+    scenario: &AnyScenario,
+    file: &Counterexample,
+    exceeded: &mut Vec<Assumption>,
+) -> Option<String> {
+    if file.found_by == FoundBy::Explore {
+        let inputs = file.steps.iter().filter(|step| matches!(step.act, AnyAct::Input { .. }));
+        let note = "in a search, a client may send its next input before it has an answer; \
+                    Protocol::accepts or Scenario::input_guard makes it wait";
+        return (inputs.count() > 1 && scenario.waits_without_retries()).then(|| note.to_string());
+    }
+    if file.run.is_some() {
+        return Some("a simulated run may have more faults than the bounds allow a search".into());
+    }
+    *exceeded = exceeded_bounds(scenario, &file.steps);
+    (!exceeded.is_empty()).then(|| {
+        format!(
+            "this trace is beyond the bounds of the search ({}), though another may be within \
+             them; CheckOptions::no_simulation looks only there",
+            to_strings(exceeded).join("; ")
+        )
+    })
+}
+
+/// The settings of [`Scenario::check_using`].
+///
+/// ```
+/// # use splitbrain::{Saved, Scenario};
+/// use splitbrain::testing::CheckOptions;
+///
+/// fn check_for_longer<P: Saved>(scenario: &Scenario<P>) {
+///     scenario.check_using(&CheckOptions::new().budget(10.0)).assert_holds();
+/// }
+/// ```
+#[derive(Clone, Debug, Default)]
+#[must_use]
+pub struct CheckOptions {
+    request: CheckRequest,
+    time: Option<Duration>,
+}
+
+impl CheckOptions {
+    /// Creates the settings of [`Scenario::check`].
+    pub fn new() -> Self {
+        CheckOptions::default()
+    }
+
+    /// Sets the budget as a multiple of the default, which takes about half a minute of CPU time.
+    /// It is counted in steps and states, so the result does not depend on the machine's speed.
+    ///
+    /// # Panics
+    /// Unless `factor` is positive and finite.
+    #[track_caller]
+    pub fn budget(mut self, factor: f64) -> Self {
+        assert!(
+            factor > 0.0 && factor.is_finite(),
+            "a budget is positive and finite, not {factor}"
+        );
+        self.request.budget = factor;
+        self
+    }
+
+    /// Stops after this time on the wall clock, even if some budget is left. The default is five
+    /// minutes, and grows with the budget.
+    pub fn time(self, time: Duration) -> Self {
+        CheckOptions { time: Some(time), ..self }
+    }
+
+    /// Sets the first seed of the simulated runs. The default is 1.
+    pub fn seed(mut self, seed: u64) -> Self {
+        self.request.seed = seed;
+        self
+    }
+
+    /// Sets whether simulated clients repeat their scripts, whatever the scenario says.
+    ///
+    /// By default they do so only on request. `SimulationConfig::fault_kinds` stores the same value
+    /// as `repeats(true)`, so a scenario with both needs this setting.
+    pub fn repeats(mut self, repeats: bool) -> Self {
+        self.request.repeats = Some(repeats);
+        self
+    }
+
+    /// Makes the runs of [`Scenario::simulate`], as `splitbrain check --runs` does, instead of
+    /// sampling runs while the search lasts. Clients then repeat their scripts by default. These runs
+    /// must hold by themselves, and are the check of a progress goal and of generated requests.
+    pub fn runs(mut self, runs: u64) -> Self {
+        self.request.runs = Some(runs);
+        self
+    }
+
+    /// Only searches, so that every counterexample is within the scenario's bounds. Use it if they
+    /// are assumptions of the protocol, such as "at most one disk is ever lost".
+    pub fn no_simulation(mut self) -> Self {
+        self.request.simulates = false;
+        self
+    }
+
+    /// Sets the number of threads of the searches. The default is all cores.
+    pub fn threads(mut self, threads: usize) -> Self {
+        self.request.threads = threads;
+        self
+    }
+
+    /// Limits the memory for the states and tables of a search.
+    pub fn memory(mut self, bytes: usize) -> Self {
+        self.request.memory = Some(bytes);
+        self
+    }
+}
