@@ -2,21 +2,25 @@
 
 use std::collections::BTreeMap;
 
+use crate::catalog::operations::{build_requested, restore, trace_to_goal};
 use crate::catalog::{
     BugInfo, Engine, Equivalent, ListParameter, Model, Parameter, RequestError, ScenarioInfo,
     ScenarioRequest, find, operations, quoted,
 };
-use crate::counterexample::{FileError, Header};
-use crate::explain::{RenderedTrace, Timeline};
+use crate::counterexample::{FileError, Header, parse};
+use crate::explain::{RenderedTrace, Timeline, render};
 use crate::explore::{ExploreOptions, Limits};
-use crate::observer::Observer;
+use crate::observer::{NoObserver, Observer};
 use crate::play::Highlights;
 use crate::report::{
-    Assumption, ExploreReport, Facts, ReplayReport, ShrinkReport, SimulateReport, SystemReport,
+    Assumption, ExploreReport, Facts, Recheck, ReplayReport, ShrinkReport, SimulateReport,
+    SystemReport,
 };
 use crate::shrink::Effort;
 use crate::simulate::plan::injectable::not_injected;
-use crate::simulate::{Campaign, Entry, EntryError, PacedRuns, Plan, PlanError, Plans, Sampler};
+use crate::simulate::{
+    Campaign, Entry, EntryError, PacedRuns, Plan, PlanError, Plans, Sampler, plan_under,
+};
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 use crate::verdict::Omission;
 
@@ -115,7 +119,7 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The request does not match the model.
     fn describe(&self, request: &Request) -> Result<SystemReport, Error> {
-        operations::describe(self.itself(), request)
+        Ok(SystemReport::of(&build_requested(self.itself(), request)?))
     }
 
     /// Explores a scenario. Counterexamples are shortest as found, unless the search started after
@@ -245,7 +249,8 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The request does not match the model, or a given plan does not match the scenario.
     fn plan(&self, request: &Request, plans: &Plans, seed: u64, run: u64) -> Result<Plan, Error> {
-        operations::plan(self.itself(), request, plans, (seed, run))
+        let scenario = build_requested(self.itself(), request)?;
+        plan_under(&scenario, plans, seed, run).map_err(Error::Scenario)
     }
 
     /// Parses a fault plan in TOML.
@@ -253,7 +258,7 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The request does not match the model, or the text is not a valid plan for the scenario.
     fn read_plan(&self, request: &Request, text: &str) -> Result<Plan, Error> {
-        operations::read_plan(self.itself(), request, text)
+        Ok(Plan::from_toml_for(text, &build_requested(self.itself(), request)?)?)
     }
 
     /// Parses an entry of a corpus.
@@ -261,7 +266,7 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The request does not match the model, or the text is not a valid entry for the scenario.
     fn read_entry(&self, request: &Request, text: &str) -> Result<Entry, Error> {
-        operations::read_entry(self.itself(), request, text)
+        Ok(Entry::from_toml_for(text, &build_requested(self.itself(), request)?)?)
     }
 
     /// Replays a saved counterexample, optionally with its bug disabled. `file_name` names the file in
@@ -275,7 +280,7 @@ pub trait AnyModel: Send + Sync {
         file_name: &str,
         without_bug: bool,
     ) -> Result<ReplayReport, Error> {
-        operations::replay(self.itself(), text, file_name, without_bug)
+        self.itself().recheck(text, file_name, without_bug, &Recheck::QUICK, &mut NoObserver)
     }
 
     /// Shrinks a saved counterexample.
@@ -303,7 +308,7 @@ pub trait AnyModel: Send + Sync {
 
     #[doc(hidden)]
     fn saved_again(&self, text: &str, file_name: &str) -> Result<String, Error> {
-        operations::reserialize(self.itself(), text, file_name)
+        Ok(parse(text, file_name, &*self.itself().codec())?.text()?)
     }
 
     /// Renders the trace of a saved counterexample.
@@ -316,7 +321,8 @@ pub trait AnyModel: Send + Sync {
 
     #[doc(hidden)]
     fn story(&self, text: &str, file_name: &str) -> Result<RenderedTrace, Error> {
-        operations::trace(self.itself(), text, file_name)
+        let (file, scenario) = restore(self.itself(), text, file_name)?;
+        Ok(file.render(&scenario))
     }
 
     /// Returns the timeline of a saved counterexample, if the model runs real programs.
@@ -324,7 +330,8 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The text is not a valid counterexample of this model.
     fn timeline(&self, text: &str, file_name: &str) -> Result<Option<Timeline>, Error> {
-        operations::timeline(self.itself(), text, file_name)
+        let (file, scenario) = restore(self.itself(), text, file_name)?;
+        Ok(file.timeline(&scenario))
     }
 
     /// Finds and renders a shortest trace that reaches `goal`.
@@ -339,7 +346,8 @@ pub trait AnyModel: Send + Sync {
         limits: &Limits,
         observer: &mut dyn Observer,
     ) -> Result<RenderedTrace, Error> {
-        operations::reach(self.itself(), request, goal, limits, observer)
+        let (scenario, run) = trace_to_goal(self.itself(), request, goal, limits, observer)?;
+        Ok(render(&scenario, &run, None))
     }
 
     /// Checks a scenario with Stateright, and returns its numbers of unique states and transitions,
@@ -376,15 +384,15 @@ impl<M: Model> AnyModel for M {
     }
     fn erased(&self, request: &Request) -> Option<(AnyScenario, &'static str)> {
         let timer_type = std::any::type_name::<<M::Protocol as crate::Protocol>::Timer>();
-        Some((operations::build_requested(self, request).ok()?, timer_type))
+        Some((build_requested(self, request).ok()?, timer_type))
     }
     fn omitted_fault(&self, request: &Request, plans: &Plans) -> Option<Omission> {
-        let scenario = operations::build_requested(self, request).ok()?;
+        let scenario = build_requested(self, request).ok()?;
         scenario.validate().ok()?;
         not_injected(&scenario, plans)
     }
     fn bounds(&self, request: &Request, engine: Engine) -> Result<Vec<Assumption>, Error> {
-        let scenario = operations::build_requested(self, request)?;
+        let scenario = build_requested(self, request)?;
         Ok(match engine {
             Engine::Explore | Engine::ExploreDeep => scenario.exploration_bounds(),
             Engine::Simulate => scenario.simulation_bounds(),
@@ -443,9 +451,7 @@ impl<M: Model> AnyModel for M {
         self
     }
     fn node_names(&self, request: &Request) -> Vec<&'static str> {
-        operations::build_requested(self, request)
-            .map(|scenario| scenario.names)
-            .unwrap_or_default()
+        build_requested(self, request).map(|scenario| scenario.names).unwrap_or_default()
     }
     fn system(&self, request: &ScenarioRequest<'_>) -> Result<AnyScenario, String> {
         Ok(self.build(request)?.erased_saved_via(self.adapter()))

@@ -13,22 +13,20 @@ use crate::conformance::{
 };
 use crate::counterexample::minimize::{Minimized, minimize_run, minimize_trace};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
-use crate::explain::{CompactDiagram, RenderedTrace, Timeline, render};
+use crate::explain::CompactDiagram;
 use crate::explore::{ExploreOptions, Limits};
 use crate::facts::Facts;
-use crate::observer::{NoObserver, Observer};
+use crate::observer::Observer;
 use crate::play::Play;
 use crate::report::limitations::simulated_facts;
 use crate::report::{
     CounterexampleReport, ExploreReport, FailureReport, Recheck, ReplayReport, ShrinkReport,
-    SimulateReport, SystemReport,
+    SimulateReport,
 };
 use crate::scenario::Violation;
 use crate::shrink::{Effort, Minimality, Origin};
 use crate::simulate::campaign::shards;
-use crate::simulate::{
-    Campaign, CampaignState, Entry, PacedRuns, Plan, Plans, Rerun, Sampler, plan_under,
-};
+use crate::simulate::{Campaign, CampaignState, PacedRuns, Rerun, Sampler};
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::{explore, simulate};
 
@@ -119,7 +117,16 @@ impl dyn AnyModel + '_ {
         effort: &Recheck,
         observer: &mut dyn Observer,
     ) -> Result<ReplayReport, Error> {
-        recheck(self, text, file_name, without_bug, effort, observer)
+        let (file, mut scenario) = restore(self, text, file_name)?;
+        if without_bug {
+            scenario = self::without_bug(self, &file, file_name)?;
+            if file.run.is_some() {
+                file.validate(&scenario, file_name)?;
+            }
+        }
+        let declared = rebuild(self, &file, file_name, scenario.bug.as_deref())?;
+        let declared = AnyScenario { protocol: scenario.protocol.clone(), ..declared };
+        Ok(ReplayReport::new(&file, &scenario, &declared, effort, observer))
     }
 
     /// Returns a scenario for stepping through by hand.
@@ -248,10 +255,6 @@ impl dyn AnyModel + '_ {
     }
 }
 
-pub(super) fn describe(model: &dyn AnyModel, request: &Request) -> Result<SystemReport, Error> {
-    Ok(SystemReport::of(&build_requested(model, request)?))
-}
-
 pub(super) fn explore(
     model: &dyn AnyModel,
     request: &Request,
@@ -310,64 +313,6 @@ pub(super) fn report_saved(
     Ok(SimulateReport { goals: results.goals.clone(), failure, other_failures, ..report })
 }
 
-pub(super) fn plan(
-    model: &dyn AnyModel,
-    request: &Request,
-    plans: &Plans,
-    (seed, run): (u64, u64),
-) -> Result<Plan, Error> {
-    plan_under(&build_requested(model, request)?, plans, seed, run).map_err(Error::Scenario)
-}
-
-#[inline]
-pub(super) fn read_plan(
-    model: &dyn AnyModel,
-    request: &Request,
-    text: &str,
-) -> Result<Plan, Error> {
-    Ok(Plan::from_toml_for(text, &build_requested(model, request)?)?)
-}
-
-#[inline]
-pub(super) fn read_entry(
-    model: &dyn AnyModel,
-    request: &Request,
-    text: &str,
-) -> Result<Entry, Error> {
-    Ok(Entry::from_toml_for(text, &build_requested(model, request)?)?)
-}
-
-#[inline]
-pub(super) fn replay(
-    model: &dyn AnyModel,
-    text: &str,
-    file_name: &str,
-    without_bug: bool,
-) -> Result<ReplayReport, Error> {
-    recheck(model, text, file_name, without_bug, &Recheck::QUICK, &mut NoObserver)
-}
-
-#[inline]
-fn recheck(
-    model: &dyn AnyModel,
-    text: &str,
-    file_name: &str,
-    without_bug: bool,
-    effort: &Recheck,
-    observer: &mut dyn Observer,
-) -> Result<ReplayReport, Error> {
-    let (file, mut scenario) = restore(model, text, file_name)?;
-    if without_bug {
-        scenario = self::without_bug(model, &file, file_name)?;
-        if file.run.is_some() {
-            file.validate(&scenario, file_name)?;
-        }
-    }
-    let declared = rebuild(model, &file, file_name, scenario.bug.as_deref())?;
-    let declared = AnyScenario { protocol: scenario.protocol.clone(), ..declared };
-    Ok(ReplayReport::new(&file, &scenario, &declared, effort, observer))
-}
-
 #[inline]
 pub(super) fn shrink(
     model: &dyn AnyModel,
@@ -406,47 +351,7 @@ pub(super) fn shrink(
     Ok(ShrinkReport { before, tries, stages, counterexample })
 }
 
-#[inline]
-pub(super) fn reserialize(
-    model: &dyn AnyModel,
-    text: &str,
-    file_name: &str,
-) -> Result<String, Error> {
-    Ok(parse(text, file_name, &*model.codec())?.text()?)
-}
-
-#[inline]
-pub(super) fn trace(
-    model: &dyn AnyModel,
-    text: &str,
-    file_name: &str,
-) -> Result<RenderedTrace, Error> {
-    let (file, scenario) = restore(model, text, file_name)?;
-    Ok(file.render(&scenario))
-}
-
-#[inline]
-pub(super) fn timeline(
-    model: &dyn AnyModel,
-    text: &str,
-    file_name: &str,
-) -> Result<Option<Timeline>, Error> {
-    let (file, scenario) = restore(model, text, file_name)?;
-    Ok(file.timeline(&scenario))
-}
-
-pub(super) fn reach(
-    model: &dyn AnyModel,
-    request: &Request,
-    goal: &str,
-    limits: &Limits,
-    observer: &mut dyn Observer,
-) -> Result<RenderedTrace, Error> {
-    let (scenario, run) = trace_to_goal(model, request, goal, limits, observer)?;
-    Ok(render(&scenario, &run, None))
-}
-
-fn trace_to_goal(
+pub(super) fn trace_to_goal(
     model: &dyn AnyModel,
     request: &Request,
     goal: &str,
@@ -506,7 +411,7 @@ fn without_bug(
 
 /// Parses a file and builds the scenario that it replays in.
 #[inline]
-fn restore(
+pub(super) fn restore(
     model: &dyn AnyModel,
     text: &str,
     file_name: &str,
