@@ -17,27 +17,37 @@ pub(in crate::simulate) fn serialize<S: Serializer>(
 pub(in crate::simulate) fn deserialize<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Span, D::Error> {
-    deserializer.deserialize_any(SpanVisitor)
+    deserializer.deserialize_any(SpanVisitor { expected: EXPECTED, parse })
 }
 
-struct SpanVisitor;
+const EXPECTED: &str = "a duration such as \"150ms\", \"1.5s\" or \"20us\"";
 
-impl Visitor<'_> for SpanVisitor {
-    type Value = Span;
+fn parse(text: &str) -> Result<Span, String> {
+    text.parse().map_err(|why| format!("`{text}` is not a duration: {why}"))
+}
+
+/// Parses a string with `parse`, and rejects an integer because it has no unit.
+struct SpanVisitor<T> {
+    expected: &'static str,
+    parse: fn(&str) -> Result<T, String>,
+}
+
+impl<T> Visitor<'_> for SpanVisitor<T> {
+    type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a duration such as \"150ms\", \"1.5s\" or \"20us\"")
+        f.write_str(self.expected)
     }
 
-    fn visit_str<E: Error>(self, text: &str) -> Result<Span, E> {
-        text.parse().map_err(|why| E::custom(format!("`{text}` is not a duration: {why}")))
+    fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
+        (self.parse)(text).map_err(E::custom)
     }
 
-    fn visit_u64<E: Error>(self, number: u64) -> Result<Span, E> {
+    fn visit_u64<E: Error>(self, number: u64) -> Result<T, E> {
         Err(unitless(number))
     }
 
-    fn visit_i64<E: Error>(self, number: i64) -> Result<Span, E> {
+    fn visit_i64<E: Error>(self, number: i64) -> Result<T, E> {
         Err(unitless(number))
     }
 }
@@ -58,34 +68,16 @@ pub(crate) mod signed {
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i64, D::Error> {
-        deserializer.deserialize_any(SignedVisitor)
+        let expected = "a duration such as \"3ms\" or \"-3ms\"";
+        deserializer.deserialize_any(SpanVisitor { expected, parse: parse_signed })
     }
 
-    struct SignedVisitor;
-
-    impl Visitor<'_> for SignedVisitor {
-        type Value = i64;
-
-        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("a duration such as \"3ms\" or \"-3ms\"")
-        }
-
-        fn visit_str<E: Error>(self, text: &str) -> Result<i64, E> {
-            let (sign, span) = text.strip_prefix('-').map_or((1, text), |span| (-1, span));
-            let micros =
-                span.parse().ok().and_then(|span: Span| i64::try_from(span.as_micros()).ok());
-            micros.map(|micros| sign * micros).ok_or_else(|| {
-                E::custom(format!("`{text}` is not a duration: write \"3ms\" or \"-3ms\""))
-            })
-        }
-
-        fn visit_u64<E: Error>(self, number: u64) -> Result<i64, E> {
-            Err(unitless(number))
-        }
-
-        fn visit_i64<E: Error>(self, number: i64) -> Result<i64, E> {
-            Err(unitless(number))
-        }
+    fn parse_signed(text: &str) -> Result<i64, String> {
+        let (sign, span) = text.strip_prefix('-').map_or((1, text), |span| (-1, span));
+        let micros = span.parse().ok().and_then(|span: Span| i64::try_from(span.as_micros()).ok());
+        micros
+            .map(|micros| sign * micros)
+            .ok_or_else(|| format!("`{text}` is not a duration: write \"3ms\" or \"-3ms\""))
     }
 }
 
@@ -108,29 +100,11 @@ pub(crate) mod or_forever {
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<Span, D::Error> {
-        deserializer.deserialize_any(OrForever)
+        deserializer.deserialize_any(SpanVisitor { expected: EXPECTED, parse: parse_or_forever })
     }
 
-    struct OrForever;
-
-    impl Visitor<'_> for OrForever {
-        type Value = Span;
-
-        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            SpanVisitor.expecting(f)
-        }
-
-        fn visit_str<E: Error>(self, text: &str) -> Result<Span, E> {
-            if text == FOREVER { Ok(TimedFault::FOREVER) } else { SpanVisitor.visit_str(text) }
-        }
-
-        fn visit_u64<E: Error>(self, number: u64) -> Result<Span, E> {
-            Err(unitless(number))
-        }
-
-        fn visit_i64<E: Error>(self, number: i64) -> Result<Span, E> {
-            Err(unitless(number))
-        }
+    fn parse_or_forever(text: &str) -> Result<Span, String> {
+        if text == FOREVER { Ok(TimedFault::FOREVER) } else { parse(text) }
     }
 }
 
