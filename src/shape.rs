@@ -26,6 +26,16 @@ pub(crate) enum Shape {
     Map(Vec<(Shape, Shape)>),
 }
 
+/// Splits a newtype or a one-field tuple variant into its name and its content.
+pub(crate) fn as_newtype(shape: &Shape) -> Option<(&str, &Shape)> {
+    match shape {
+        Shape::Tuple { name, items } if items.len() == 1 && !name.is_empty() => {
+            Some((name, &items[0]))
+        }
+        _ => None,
+    }
+}
+
 impl Shape {
     /// Parses single-line `Debug` output.
     pub(crate) fn parse(text: &str) -> Shape {

@@ -3,7 +3,7 @@
 
 use crate::changes::{ARROW, split_change};
 use crate::explain::rendered::RenderedStep;
-use crate::shape::{Shape, split_at_quotes};
+use crate::shape::{Shape, as_newtype, split_at_quotes};
 
 /// Field names that add nothing to the name of the variant that they hold.
 const GENERIC_FIELDS: [&str; 8] =
@@ -231,16 +231,6 @@ pub(super) fn name_of(shape: &Shape) -> &str {
         Shape::Struct { name, .. } | Shape::Tuple { name, .. } => name,
         Shape::Atom(text) if text.starts_with(char::is_uppercase) => text,
         Shape::Atom(_) | Shape::List(_) | Shape::Set(_) | Shape::Map(_) => "",
-    }
-}
-
-/// Splits `Name(value)`.
-pub(super) fn as_newtype(shape: &Shape) -> Option<(&str, &Shape)> {
-    match shape {
-        Shape::Tuple { name, items } if items.len() == 1 && !name.is_empty() => {
-            Some((name, &items[0]))
-        }
-        _ => None,
     }
 }
 

@@ -2,12 +2,12 @@
 
 use super::effects::MAX_VALUE_LEN;
 use super::parse_with_names;
-use crate::explain::notation::{Notation, as_newtype, name_of};
+use crate::explain::notation::{Notation, name_of};
 use crate::explain::rendered::{Ending, RenderedTrace, at_node};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Protocol, StateView};
 use crate::scenario::InvariantKind;
-use crate::shape::{Shape, simplified_debug};
+use crate::shape::{Shape, as_newtype, simplified_debug};
 use crate::system::untyped::{AnyScenario, AnyWorld};
 
 /// The number of items that are shown of each collection in a very large state.

@@ -1,8 +1,8 @@
 //! Extracts kinds, variants and fields from the `Debug` output of values.
 
 use crate::lists::SharedSort;
-use crate::shape::Shape;
 pub(in crate::explore) use crate::shape::leading_name as kind;
+use crate::shape::{Shape, as_newtype};
 
 /// A list of values is shown only if it has fewer characters than this.
 const MAX_LIST_CHARS: usize = 40;
@@ -66,16 +66,6 @@ fn field_parts(field: &str, value: &Shape, parts: &mut Vec<(String, String)>) {
                 .extend(nested.map(|(inner, text)| (format!("{field}.{inner}"), text.to_string())));
         }
         _ => parts.push((field.to_string(), value.to_string())),
-    }
-}
-
-/// Splits a newtype or a one-field tuple variant into its name and its content.
-fn as_newtype(value: &Shape) -> Option<(&str, &Shape)> {
-    match value {
-        Shape::Tuple { name, items } if items.len() == 1 && !name.is_empty() => {
-            Some((name.as_str(), &items[0]))
-        }
-        _ => None,
     }
 }
 

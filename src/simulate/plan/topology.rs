@@ -68,18 +68,18 @@ pub struct Link {
     /// The latency, excluding time in the queue.
     pub latency: Latency,
     /// How messages are lost in the fault phase.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub loss: Loss,
     /// How many messages in a million are duplicated in the fault phase. FIFO links duplicate none.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     #[serde(deserialize_with = "super::script::millionths")]
     pub duplication: u32,
     /// The bandwidth in messages per second, or 0 for no limit. Excess messages queue. A message
     /// reserves its place in every queue on its route when it is sent.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub per_second: u32,
     /// Whether messages arrive in order.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub fifo: bool,
 }
 
@@ -123,10 +123,6 @@ pub struct SpecialLink {
     pub to: NodeId,
     /// The link's properties.
     pub link: Link,
-}
-
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
-    *value == T::default()
 }
 
 impl Link {
