@@ -137,16 +137,13 @@ impl<'a> Session<'a> {
         let terminal = std::io::stdout().is_terminal();
         let colour = terminal && !plain && !common.json;
         let progress = !common.json && !common.no_progress;
-        let json = common.json;
-        let closed = false;
-        let saved = Vec::new();
         Session {
             program,
             program_flags: "",
             programs: None,
             version,
             catalog,
-            json,
+            json: common.json,
             progress,
             colour,
             terminal,
@@ -154,8 +151,8 @@ impl<'a> Session<'a> {
             diagrams: true,
             out,
             err,
-            closed,
-            saved,
+            closed: false,
+            saved: Vec::new(),
         }
     }
 

@@ -599,14 +599,12 @@ impl TransitionSearch<'_> {
             different: table.distinct_rows(),
             parts: table.parts(),
         };
-        let mailboxes = ValueSummary::default();
-        let most_envelopes = 0;
         let node = NodeStates {
             node: NodeId(0),
             slots: count,
             locals,
-            mails: mailboxes,
-            most_letters: most_envelopes,
+            mails: ValueSummary::default(),
+            most_letters: 0,
         };
         Coverage { nodes: vec![node], ..Coverage::default() }
     }

@@ -122,14 +122,12 @@ impl Play {
         let ticks = steps.iter().filter(|step| step.act == Act::Tick).count();
         if steps.len() - ticks.min(MAX_FREE_TICKS) <= LONG_RUN {
             let (view, annotations) = self.walk(path, PlayPosition::initial(self), &mut |_, _| {});
-            let reached = Vec::new();
-            let nodes_in_full = Vec::new();
             return RunWindow {
                 view,
                 skipped: 0,
-                reached,
+                reached: Vec::new(),
                 not_offered: 0,
-                nodes_in_full,
+                nodes_in_full: Vec::new(),
                 annotations,
             };
         }

@@ -63,18 +63,14 @@ impl Choices {
     /// Replays choices that were [taken](Choices::taken) before. After the last one, the first
     /// alternative is taken.
     pub fn again(taken: Vec<u32>) -> Choices {
-        let chooser = Chooser::Script(taken);
-        let clock = None;
-        let now = None;
-        let descriptions = None;
         Choices {
-            chooser,
+            chooser: Chooser::Script(taken),
             recorded: Vec::new(),
-            clock,
+            clock: None,
             read_clock: false,
-            now,
+            now: None,
             common: 0,
-            descriptions,
+            descriptions: None,
             activities: None,
             pacing: None,
             fault: None,

@@ -158,20 +158,15 @@ impl Values<'_> {
         let local = self.nodes[me.index()].locals.resolve(node).0;
         if let Some(panicked) = panicked {
             let flags = self.intern_cost(Cost::Panicked(me, panicked), None);
-            let own = 0;
-            let post = 0;
-            let observed = 0;
-            let note = 0;
-            let sent = Box::default();
             return HandlerResult {
                 choices,
                 local,
-                self_batch: own,
-                post,
-                observed,
-                note,
+                self_batch: 0,
+                post: 0,
+                observed: 0,
+                note: 0,
                 flags,
-                sent,
+                sent: Box::default(),
             };
         }
         let observed = events.map_or(0, |events| {
