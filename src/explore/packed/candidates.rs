@@ -5,7 +5,8 @@ use crate::explore::packed::misses::Miss;
 use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::tables::Tables;
 
-/// A list of successors.
+/// A list of successors. The default keeps every successor.
+#[derive(Default)]
 pub(super) struct Candidates<W> {
     pub(super) keys: Vec<W>,
     pub(super) origins: Vec<SuccessorOrigin<W>>,
@@ -39,26 +40,14 @@ pub(super) struct SuccessorOrigin<W> {
 const RECENT_KEYS: usize = 1 << 12;
 
 impl<W: Word> Candidates<W> {
-    /// Creates a list that keeps every successor.
-    pub(super) fn new() -> Candidates<W> {
-        Candidates {
-            keys: Vec::new(),
-            origins: Vec::new(),
-            steps: None,
-            holes: Vec::new(),
-            recent: Vec::new(),
-            state: 0,
-        }
-    }
-
     /// Creates a list that may leave out a successor that the same or an earlier state has led to.
     pub(super) fn without_recent_duplicates() -> Candidates<W> {
-        Candidates { recent: vec![(W::default(), 0); RECENT_KEYS], ..Candidates::new() }
+        Candidates { recent: vec![(W::default(), 0); RECENT_KEYS], ..Candidates::default() }
     }
 
     /// Creates a list that keeps every successor, and the step to it.
     pub(super) fn with_steps() -> Candidates<W> {
-        Candidates { steps: Some(Vec::new()), ..Candidates::new() }
+        Candidates { steps: Some(Vec::new()), ..Candidates::default() }
     }
 
     pub(super) fn clear(&mut self) {

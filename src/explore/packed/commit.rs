@@ -411,7 +411,7 @@ impl Core<'_> {
         worker: &mut Worker<W>,
         end: usize,
     ) -> ExpansionCounts {
-        worker.candidates = Candidates::new();
+        worker.candidates = Candidates::default();
         worker.begin(self.cursor..end);
         worker.expand(&self.tables, visited, self.is_max_depth(self.depth));
         worker.expander.take_counts()

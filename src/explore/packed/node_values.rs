@@ -18,6 +18,7 @@ type Pair = (u32, u32);
 
 /// The interned values of one node.
 // Different threads fill the tables of different nodes, which must not share a cache line.
+#[derive(Default)]
 #[repr(align(128))]
 pub(super) struct NodeValues {
     me: NodeId,
@@ -51,6 +52,7 @@ pub(super) struct NodeValues {
 }
 
 /// Cached data about a mailbox.
+#[derive(Default)]
 struct MailboxInfo {
     slots: RowSpan,
     takes: RowSpan,
@@ -63,23 +65,7 @@ struct MailboxInfo {
 
 impl NodeValues {
     pub(super) fn new(me: NodeId, discards: bool) -> NodeValues {
-        NodeValues {
-            me,
-            locals: Interned::default(),
-            envelopes: Interned::default(),
-            mailboxes: Interned::default(),
-            mailbox_info: Vec::new(),
-            slots: Vec::new(),
-            slot_ids: Cells::default(),
-            discarded: Interned::default(),
-            batches: Interned::default(),
-            copies: Rows::default(),
-            takes: Cells::default(),
-            puts: Cells::default(),
-            discards,
-            replies: Interned::default(),
-            lazy: LazySlots::default(),
-        }
+        NodeValues { me, discards, ..NodeValues::default() }
     }
 
     /// Returns the local state and the mailbox of a slot.
@@ -155,13 +141,7 @@ impl NodeValues {
     pub(super) fn intern_mailbox(&mut self, scenario: &AnyScenario, mailbox: Mailbox<u32>) -> u32 {
         let (id, new) = self.mailboxes.add(mailbox);
         if new {
-            let mut info = MailboxInfo {
-                slots: RowSpan::default(),
-                takes: RowSpan::default(),
-                puts: RowSpan::default(),
-                resolved: OnceLock::new(),
-                blocked_timers: Box::default(),
-            };
+            let mut info = MailboxInfo::default();
             if !scenario.patience.is_empty() {
                 let envelopes = self.mailboxes[id].envelopes().iter();
                 let envelopes = envelopes.map(|envelope| self.envelope(envelope.message));

@@ -114,7 +114,7 @@ impl Core<'_> {
         let layout = &visited.layout;
         let state = visited.keys.get(index);
         let awake = (state, SleepSet::none());
-        let mut successors = Candidates::new();
+        let mut successors = Candidates::default();
         let expanded = check.expander.expand(&self.tables, layout, awake, false, &mut successors);
         if expanded == ExpansionResult::Incomplete || !successors.holes.is_empty() {
             return Err("a step that the refinement mapping must see was skipped".to_string());

@@ -121,7 +121,7 @@ impl NodeTable {
 }
 
 /// The data of a slot that expansion reads first.
-#[derive(Clone, Copy, Debug, Hash)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 pub(super) struct SlotHead {
     /// Its first action; [`UNKNOWN`] until it is first expanded.
     pub(super) actions: u32,
@@ -154,21 +154,7 @@ pub(super) struct SlotHead {
 impl SlotHead {
     /// Creates a slot whose actions are not known yet.
     pub(super) fn new(local: u32, up: bool, outside: bool) -> SlotHead {
-        SlotHead {
-            actions: UNKNOWN,
-            count: (0, 0),
-            plain: 0,
-            specials: 0,
-            special_count: (0, 0),
-            arrivals: RowSpan::default(),
-            inputs: RowSpan::default(),
-            has_void: false,
-            local,
-            up,
-            has_work: false,
-            defers: false,
-            outside,
-        }
+        SlotHead { actions: UNKNOWN, local, up, outside, ..SlotHead::default() }
     }
 }
 

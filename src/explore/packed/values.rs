@@ -59,6 +59,7 @@ pub(super) struct Values<'a> {
 type BudgetOrPanic = (Arc<BudgetUsage>, Option<(NodeId, Panicked)>);
 
 /// The cached handler calls of one node.
+#[derive(Default)]
 pub(super) struct Calls {
     /// The distinct causes of calls.
     pub(super) causes: Interned<Cause>,
@@ -144,7 +145,7 @@ impl<'a> Values<'a> {
             scenario,
             reads_messages: scenario.checks_messages(),
             nodes: scenario.node_ids().map(|me| NodeValues::new(me, discards)).collect(),
-            calls: scenario.node_ids().map(|_| Calls::new()).collect(),
+            calls: scenario.node_ids().map(|_| Calls::default()).collect(),
             usages: Interned::default(),
             monitors: Interned::default(),
             with_actions: Vec::new(),
@@ -499,17 +500,6 @@ impl<'a> Values<'a> {
 }
 
 impl Calls {
-    fn new() -> Calls {
-        Calls {
-            causes: Interned::default(),
-            cache: Rows::default(),
-            ranges: Vec::new(),
-            results: Vec::new(),
-            templates: Templates::default(),
-            is_safe: Vec::new(),
-        }
-    }
-
     /// Returns the handler's results for a template that has outcomes.
     pub(super) fn results_of(&self, template: &Template) -> &[HandlerResult] {
         &self.results[template.first_result as usize..][..template.action.count as usize]

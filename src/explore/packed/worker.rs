@@ -20,6 +20,7 @@ use crate::explore::packed::visited::Visited;
 
 /// One part of a batch, with buffers that are reused from batch to batch.
 // Different threads write to different workers, which must not share a cache line.
+#[derive(Default)]
 #[repr(align(128))]
 pub(super) struct Worker<W> {
     pub(super) states: Range<usize>,
@@ -50,24 +51,10 @@ pub(super) struct Worker<W> {
 impl<W: Word> Worker<W> {
     /// Creates a worker. Unless `keeps_duplicates` is set, it may leave out repeated successors.
     pub(super) fn new(keeps_duplicates: bool) -> Worker<W> {
-        Worker {
-            states: 0..0,
-            expander: Expander::default(),
-            candidates: if keeps_duplicates {
-                Candidates::new()
-            } else {
-                Candidates::without_recent_duplicates()
-            },
-            spans: Vec::new(),
-            pending: Vec::new(),
-            unordered: false,
-            ordered: Candidates::new(),
-            has_enabled_step: false,
-            impure: Vec::new(),
-            outside: Vec::new(),
-            outside_cache: IndexSet::default(),
-            asymmetry: None,
-            new: NewStates::default(),
+        if keeps_duplicates {
+            Worker::default()
+        } else {
+            Worker { candidates: Candidates::without_recent_duplicates(), ..Worker::default() }
         }
     }
 
