@@ -225,6 +225,10 @@ impl Analysis {
         let mut undecided = None;
         let may_starve = graph.parts.may_starve();
         let mut components = summary.looping_components(graph.parts.has_deferred() || may_starve);
+        if graph.parts.terms.merged_wrongly() {
+            // The steps of a state no longer match its edges, and the search must start again.
+            components.clear();
+        }
         while let Some(members) = components.pop() {
             let cycles = Cycles::new(graph, &members);
             if cycles.can_deliver_deferred() || may_starve {
