@@ -45,15 +45,19 @@ impl InternedParts<'_> {
         })
     }
 
+    /// Whether the message is claimed obsolete, and its delivery now has no effect.
+    pub(super) fn can_flush(&mut self, node: u32, message: u32) -> bool {
+        self.is_obsolete(node, message)
+            && self.can_receive(node, message)
+            && self.does_nothing(node, message)
+    }
+
     /// Whether the message is delivered to the node at once.
     pub(crate) fn is_flushed(&mut self, node: u32, message: u32) -> bool {
         if let Some(known) = self.obsolete.known.get(node, message) {
             return known == 1;
         }
-        let flushed = self.obsolete.are_flushed
-            && self.is_obsolete(node, message)
-            && self.can_receive(node, message)
-            && self.does_nothing(node, message);
+        let flushed = self.obsolete.are_flushed && self.can_flush(node, message);
         self.obsolete.known.insert(node, message, u32::from(flushed));
         flushed
     }

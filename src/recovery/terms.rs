@@ -343,7 +343,7 @@ impl InternedParts<'_> {
     }
 
     /// Checks the handlers that are enabled in a state with as many higher terms as a run has
-    /// timeouts, and with the highest.
+    /// timeouts, and with the highest. The messages that their steps flush must stay obsolete.
     pub(super) fn check_distant_terms(&mut self, key: &[u32]) {
         let parts = self.parts_of(key);
         let highest = |part| self.terms_in(part).iter().map(|(_, term)| *term).max();
@@ -351,12 +351,34 @@ impl InternedParts<'_> {
         let amounts = (2..max).take(self.rules.config.timeouts.into()).chain([max]);
         for (node, action) in self.actions(key) {
             let outcomes = self.outcomes(key[node], action);
+            let was_absolute = self.terms.is_absolute(key[node], action);
             let commutes =
                 |amount| self.commutes(key[node], action, &outcomes, TermChange::Add(amount));
             if !amounts.clone().all(commutes) {
                 return self.handler_differs(key[node], action);
             }
+            if !was_absolute && self.terms.is_absolute(key[node], action) {
+                return self.terms.stop_merging();
+            }
+            for outcome in &*outcomes {
+                let (step, next) = self.take(key, (node, action), outcome);
+                for message in step.flushed {
+                    let to = next[self.receiver(message).index()];
+                    let mut amounts = amounts.clone().chain([1]);
+                    if !amounts.all(|amount| self.can_flush_raised(to, message, amount)) {
+                        return self.handler_differs(to, RecoveryAction::Deliver(message));
+                    }
+                }
+            }
         }
+    }
+
+    /// Whether a message can be flushed once `amount` is added to its terms and to those of its node.
+    fn can_flush_raised(&mut self, node: u32, message: u32, amount: u64) -> bool {
+        let raise = &mut |_, term| if term == 0 { 0 } else { term + amount };
+        let node = self.map_terms(PartId::Node(node), raise);
+        let message = self.map_terms(PartId::Message(message), raise);
+        self.can_flush(node, message)
     }
 
     /// Whether a call closes other obligations once its highest term, `max`, is raised to the limit.
