@@ -307,6 +307,14 @@ pub(crate) fn shrink_trace(
         shrinker.allowed = allowed;
         minimality = shrinker.close_gaps(minimality, trace, violation);
     }
+    // A simulated run may give another reason than a replay, which is the one that a file must record.
+    if search::is_recovery(scenario, invariant) && shrinker.failing != trace {
+        let replay = || replay(&shrinker.scenario, &shrinker.failing, Some(invariant));
+        if let Ok(Replay::Breaks { violation, .. }) = shrinker.observer.interrupt(GRACE).run(replay)
+        {
+            shrinker.violation = violation;
+        }
+    }
     Ok(Shrunk {
         // Restore the invariants and goals that shrinking removed.
         scenario: scenario.with_nodes(shrinker.scenario.nodes),
