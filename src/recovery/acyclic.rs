@@ -113,6 +113,9 @@ impl DepthFirst<'_, '_> {
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
     ) -> Result<(), Stop> {
+        if self.graph.parts.origins.is_redundant(fate) {
+            return Ok(());
+        }
         let mut result = Ok(());
         let mut count = 0_usize;
         let listed = origins(&mut |_, origin| {

@@ -131,6 +131,8 @@ impl WorldStep {
 pub(crate) enum InFlightFate {
     Delivered,
     Lost,
+    /// Set links deliver those that can circulate forever, and lose the others.
+    Circulating,
 }
 
 /// Something that a fair run cannot put off forever.

@@ -5,7 +5,7 @@
 //! duplicated, and:
 //!
 //! - the messages in flight are delivered. Where the scenario allows it, a second case loses all of
-//!   them;
+//!   them. On set links, a third loses all but those that can circulate forever;
 //! - a message to a node that is down is delivered after the restart or, where the scenario allows
 //!   it, lost;
 //! - nodes that are down restart if the scenario has restarts, and otherwise never;
@@ -145,10 +145,13 @@ impl<'a> Recovery<'a> {
     /// Returns the cases to check. The one without messages comes first, because it is much
     /// smaller.
     fn cases(&self) -> &'static [InFlightFate] {
-        if self.graph.parts.rules.may_lose_all(self.graph.parts.scenario) {
-            &[InFlightFate::Lost, InFlightFate::Delivered]
-        } else {
+        let InternedParts { rules, scenario, .. } = self.graph.parts;
+        if !rules.may_lose_all(scenario) {
             &[InFlightFate::Delivered]
+        } else if scenario.links == Links::Set {
+            &[InFlightFate::Lost, InFlightFate::Delivered, InFlightFate::Circulating]
+        } else {
+            &[InFlightFate::Lost, InFlightFate::Delivered]
         }
     }
 
@@ -156,6 +159,9 @@ impl<'a> Recovery<'a> {
     /// to try all runs, it is a sampled one.
     pub(crate) fn undecided_run(&mut self, origin: Origin<'_>) -> Option<UnfinishedRun> {
         for &fate in self.cases() {
+            if self.graph.parts.origins.is_redundant(fate) {
+                continue;
+            }
             let searched = self.search_from(&[fate], origin, FIRST_ANALYSIS * 8);
             let first = self.graph.parts.initial_key(origin, fate);
             let (run, keys) = match (searched, self.undecided.take()) {
@@ -249,6 +255,9 @@ impl<'a> Recovery<'a> {
             self.graph.restart(model);
             for &fate in cases {
                 let first = self.graph.parts.initial_key(origin, fate);
+                if self.graph.parts.origins.is_redundant(fate) {
+                    continue;
+                }
                 match sample(&mut self.graph, &first, samples) {
                     Sample::Recovers => {}
                     cut_off @ Sample::CutOff(..) => result = (cut_off, samples),
@@ -327,13 +336,15 @@ impl<'a> Recovery<'a> {
         let parts = &mut self.graph.parts;
         let scenario = parts.scenario;
         let delivered = parts.initial_key(Origin::World(world, None), InFlightFate::Delivered);
+        let kept = parts.initial_key(Origin::World(world, None), fate);
         let mut drops = Vec::new();
         for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
             for envelope in mailbox.envelopes() {
                 let number = parts.intern_message(to, envelope);
                 let will_restart = !world.nodes[to.index()].up && scenario.faults.restarts > 0;
                 let is_on_set = scenario.links == Links::Set;
-                if parts.in_flight(&delivered).contains(&number) || is_on_set && will_restart {
+                let is_in = |key| parts.in_flight(key).contains(&number);
+                if (is_in(&delivered) || is_on_set && will_restart) && !is_in(&kept) {
                     let from = envelope.from;
                     let message = envelope.message.clone();
                     drops.push(Step::new(to, Act::Drop { from, message }));

@@ -43,6 +43,8 @@ const ALWAYS: u32 = u32::MAX;
 pub(super) struct OriginCache {
     /// Whether the origins are all states of a search.
     pub(super) are_exhaustive: bool,
+    /// Whether messages can circulate forever in some origin so far.
+    has_circulating: bool,
     /// By node and slot.
     slots: Vec<Vec<Slot>>,
     mailboxes: Vec<u32>,
@@ -73,6 +75,11 @@ impl OriginCache {
     #[inline]
     fn slot(&mut self, node: usize, slot: u32) -> &mut Slot {
         entry(entry(&mut self.slots, node), slot as usize)
+    }
+
+    /// Whether a case has nothing to add to the earlier ones.
+    pub(super) fn is_redundant(&self, fate: InFlightFate) -> bool {
+        fate == InFlightFate::Circulating && !self.has_circulating
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -146,11 +153,17 @@ impl InternedParts<'_> {
         }
         let mut messages = std::mem::take(&mut self.origins.messages);
         messages.clear();
-        if fate == InFlightFate::Delivered {
+        if fate != InFlightFate::Lost {
             self.add_messages(origin, &mut messages);
             if self.scenario.links == Links::Set && !self.may_lose_any(key) {
-                let sent = messages.clone();
-                messages.retain(|&message| self.has_effect(key, message, &sent));
+                let mut sent = messages.clone();
+                messages.retain(|&message| {
+                    fate == InFlightFate::Delivered && self.has_effect(key, message, &sent)
+                });
+                self.retain_circulating(key, &mut sent);
+                self.origins.has_circulating |= !sent.is_empty();
+                sent.retain(|message| !messages.contains(message));
+                messages.extend(sent);
             }
         }
         self.add_reports(key, &mut messages);
@@ -192,14 +205,7 @@ impl InternedParts<'_> {
     /// Set links keep every message that was ever `sent`. As in TLA+, one counts as in flight if
     /// delivering it would change its node, add a message or make a response.
     fn has_effect(&mut self, key: &[u32], message: u32, sent: &[u32]) -> bool {
-        let node = key[self.receiver(message).index()];
-        let effect = self.origins.effects.get(node, message).unwrap_or_else(|| {
-            let effect = self.only_replies(node, message).map_or(ALWAYS, |replies| {
-                self.origins.replies.push(replies);
-                self.origins.replies.len() as u32 - 1
-            });
-            self.origins.effects.insert(node, message, effect)
-        });
+        let effect = self.effect(key, message);
         effect == ALWAYS
             || (0..self.origins.replies[effect as usize].len()).any(|index| {
                 let reply = self.origins.replies[effect as usize][index];
@@ -209,6 +215,39 @@ impl InternedParts<'_> {
                     || self.is_obsolete_in(key, reply)
                         && (self.misses_old_messages(to) || self.is_flushed(to, reply)))
             })
+    }
+
+    /// Keeps the messages that can circulate forever: each changes no node, and has another of them
+    /// as a reply. They count as in flight, because they keep timers from firing.
+    fn retain_circulating(&mut self, key: &[u32], messages: &mut Vec<u32>) {
+        let mut index = 0;
+        let mut has_changed = false;
+        while index < messages.len() {
+            let effect = self.effect(key, messages[index]);
+            let mut replies = self.origins.replies.get(effect as usize).into_iter().flatten();
+            if replies.any(|reply| messages.contains(reply)) {
+                index += 1;
+            } else {
+                messages.swap_remove(index);
+                has_changed = true;
+            }
+        }
+        if has_changed {
+            self.retain_circulating(key, messages);
+        }
+    }
+
+    /// Returns the entry of `OriginCache::effects` for a delivery in a state.
+    #[inline]
+    fn effect(&mut self, key: &[u32], message: u32) -> u32 {
+        let node = key[self.receiver(message).index()];
+        self.origins.effects.get(node, message).unwrap_or_else(|| {
+            let effect = self.only_replies(node, message).map_or(ALWAYS, |replies| {
+                self.origins.replies.push(replies);
+                self.origins.replies.len() as u32 - 1
+            });
+            self.origins.effects.insert(node, message, effect)
+        })
     }
 
     /// Returns the messages that a delivery sends, unless it has another effect or must wait.

@@ -226,7 +226,8 @@ impl Recovery<'_> {
             {
                 self.undecided = Lasso::through(&self.graph, world).map(|lasso| (lasso, reason));
             }
-            if analysis.lasso.is_some() || next + 1 == cases.len() {
+            let is_redundant = |fate: &_| self.graph.parts.origins.is_redundant(*fate);
+            if analysis.lasso.is_some() || cases[next + 1..].iter().all(is_redundant) {
                 return Ok((cases[next], analysis));
             }
             next += 1;

@@ -864,3 +864,71 @@ fn set_links_may_deliver_a_message_after_the_restart() {
     scenario.explore().assert_violates("serves");
     scenario.links(Links::Set).explore().assert_violates("serves");
 }
+
+/// A suspicion makes n0 stop serving until a timeout or an `Ask`. A request starts an endless
+/// exchange of `Beat`s, each of which resets the timer.
+#[data(Saved)]
+struct Echo {
+    asks: bool,
+}
+
+impl Protocol for Echo {
+    /// Whether the node serves.
+    type State = bool;
+    type Message = Message;
+    type Timer = ();
+    type Input = Input;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> bool {
+        if out.me() == N0 {
+            out.set_timer((), 1.s());
+        } else if self.asks {
+            out.send(N0, Message::Ask);
+        }
+        true
+    }
+
+    fn on_input(&self, serves: &mut bool, input: Input, out: &mut Outbox<Self>) {
+        match input {
+            Input::Request => out.send(N1, Message::Beat),
+            Input::Suspect => *serves = false,
+        }
+    }
+
+    fn on_message(
+        &self,
+        serves: &mut bool,
+        from: NodeId,
+        message: Message,
+        out: &mut Outbox<Self>,
+    ) {
+        match message {
+            Message::Ask => *serves = true,
+            _ => out.send(from, Message::Beat),
+        }
+        if out.me() == N0 {
+            out.set_timer((), 1.s());
+        }
+    }
+
+    fn on_timeout(&self, serves: &mut bool, (): (), out: &mut Outbox<Self>) {
+        *serves = true;
+        out.set_timer((), 1.s());
+    }
+}
+
+#[test]
+fn old_messages_of_set_links_may_circulate_forever() {
+    for (asks, links) in [(true, Links::Unordered), (true, Links::Set), (false, Links::Set)] {
+        let serves = Invariant::<Echo>::recovers(
+            "serves",
+            "n0 serves.",
+            RecoveryConfig::default(),
+            |_, nodes| if nodes[0].state { Ok(()) } else { violated("n0 does not serve") },
+        );
+        let inputs = [Input::Request, Input::Suspect].map(|input| (To::Node(N0), input));
+        let scenario = Scenario::new("case", Echo { asks }, 2).links(links).client(inputs);
+        scenario.invariant(serves).explore().assert_violates("serves");
+    }
+}
