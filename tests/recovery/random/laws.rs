@@ -25,7 +25,7 @@ const MAX_STATES: usize = 20_000;
 
 #[test]
 fn irrelevant_changes_keep_the_verdict() {
-    with_each_pair(|pair, random, laws| {
+    with_each_pair(&[], |pair, random, laws| {
         for (system, before) in pair.both() {
             let mut keeps = |name, change: &dyn Fn(&mut System)| {
                 laws.keeps_verdict(name, before, &explore(&system.changed(change)));
@@ -49,7 +49,7 @@ fn irrelevant_changes_keep_the_verdict() {
 
 #[test]
 fn hints_keep_the_verdict() {
-    with_each_pair(|pair, random, laws| {
+    with_each_pair(&[8_420_092, 9_536_372], |pair, random, laws| {
         for (system, before) in pair.both() {
             let terms = system.changed(|system| system.ring.declares_terms = true);
             laws.keeps_verdict("declared terms", before, &explore(&terms));
@@ -71,7 +71,7 @@ fn hints_keep_the_verdict() {
 
 #[test]
 fn wider_bounds_keep_a_violation() {
-    with_each_pair(|Pair { buggy, violated, .. }, _, laws| {
+    with_each_pair(&[9_534_129], |Pair { buggy, violated, .. }, _, laws| {
         let mut keeps = |name, change: fn(&mut System)| {
             laws.keeps_verdict(name, violated, &explore(&buggy.changed(change)));
         };
@@ -80,8 +80,9 @@ fn wider_bounds_keep_a_violation() {
         if buggy.links != Links::Set {
             keeps("more drops", |system| system.faults.drops += 1);
         }
-        // The exceptions: when faults stop, set links deliver all messages again or lose all.
-        // A state constraint can hide the cases in between, and the two assumptions forbid the loss.
+        // The exceptions: when faults stop, set links deliver only three subsets of the old messages.
+        // A state constraint can hide the others, and the two assumptions forbid the loss. An endless
+        // exchange that keeps changing a node may need another subset too. It is not exempted here.
         let is_exempt = buggy.has_constraint || buggy.lost_only_when_down || buggy.timers_wait;
         if buggy.links == Links::Unordered && buggy.prefix.is_empty() && !is_exempt {
             keeps("set links", |system| {
@@ -94,7 +95,7 @@ fn wider_bounds_keep_a_violation() {
 #[test]
 fn a_combined_check_is_no_more_hopeful_than_its_parts() {
     const RUNS: u64 = 3;
-    with_each_pair(|pair, random, laws| {
+    with_each_pair(&[], |pair, random, laws| {
         // The counter keeps a run that fails beyond the bounds from looping.
         let limit = random.pick(&[0, u32::MAX, u32::MAX]);
         let scenario = pair.correct.changed(|system| system.ring.counter_limit = limit).scenario();
@@ -127,7 +128,7 @@ fn a_combined_check_is_no_more_hopeful_than_its_parts() {
 /// which a random protocol is known to be correct.
 #[test]
 fn counterexamples_reproduce_and_accuse_only_the_bug() {
-    with_each_pair(|pair, random, laws| {
+    with_each_pair(&[6_640_503], |pair, random, laws| {
         let file = pair.violated.assert_violates(PROPERTY);
         // The exception: shrinking shortens a prefix, without which the protocol need not be correct.
         if file.steps.starts_with(&pair.correct.prefix) {
@@ -252,7 +253,8 @@ impl Laws {
     }
 }
 
-fn with_each_pair(check: impl Fn(&Pair, &mut Random, &mut Laws)) {
+/// Checks a range of cases, and the `regressions`, which have failed before.
+fn with_each_pair(regressions: &[u32], check: impl Fn(&Pair, &mut Random, &mut Laws)) {
     let first = std::env::var("FIRST_CASE").map_or(0, |first| first.parse().expect("a number"));
     let count = crate::cases(match (crate::deep(), crate::thorough()) {
         (true, _) => 2_000,
@@ -260,7 +262,8 @@ fn with_each_pair(check: impl Fn(&Pair, &mut Random, &mut Laws)) {
         (false, false) => 12,
     });
     let mut laws = Laws::default();
-    for case in first..first + count {
+    let regressions = regressions.iter().copied().filter(|_| count > 1);
+    for case in (first..first + count).chain(regressions) {
         laws.case = case;
         // The tables use the seeds below 2^32.
         let random = &mut Random::new(u64::from(case) + (1 << 32));
