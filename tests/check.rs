@@ -309,6 +309,11 @@ fn a_prefix_applies_to_the_whole_check() {
     let checked = check(Retry::Plain);
     checked.assert_holds();
     assert_eq!(checked.covered.runs, 0);
+    let scenario = draft(Retry::Plain).invariant(asked.clone());
+    scenario
+        .after("a request", vec![request.clone()])
+        .check_using(&brief().runs(30))
+        .assert_holds();
     assert!(failure(&check(Retry::Counting)).contains("`attempts` of client"));
 }
 

@@ -2,7 +2,7 @@
 //!
 //! **In each lap, every engine continues until it has done twice as much work as before, and the
 //! search of all properties is [`LEAD`] times ahead.** So a proof costs little more than its
-//! search. A search that seems endless has no lead, but every engine still gets its whole budget.
+//! search. A search that seems endless has no lead, and gets only a part of its budget.
 
 use std::time::Duration;
 
@@ -28,6 +28,8 @@ const FIRST_LAPS: u64 = BUDGET as u64 / FIRST_LAP;
 const FIRST_LOOK: u64 = 2 * FIRST_LAP;
 /// How much more work the search of all properties gets than each other engine.
 const LEAD: u64 = 4;
+/// The budget is divided by this for a search that seems endless, or only helps a declared one.
+const ENDLESS_DIVISOR: u64 = 6;
 /// How much more a step costs if it runs a program.
 const PROGRAM_COST: f64 = 100.0;
 
@@ -53,7 +55,8 @@ impl Check {
     ) -> Check {
         let (main, part) = Search::all(&scenario, &request);
         // A simulated run starts in the initial state, which the properties need not allow for.
-        let simulates = request.simulates && (scenario.prefix.is_none() || request.runs.is_some());
+        let simulates =
+            request.simulates && (scenario.prefix.is_none() || request.engine.is_some());
         let sampling = simulates.then(|| Sampling::new(&scenario, &request));
         let (is_sampled_elsewhere, diagnosis) = (false, None);
         Check {
@@ -89,6 +92,10 @@ impl Check {
             // A declared search gets no help before it has used up its budget.
             let has_part = engine.is_none() || round == Round::Advice && work != u64::MAX;
             self.run_laps(work, has_part, observer)?;
+            // The other scenarios of a model may need its memory.
+            if engine.is_some() && (round == Round::FirstLook || self.request.saves_memory) {
+                self.main.stop();
+            }
         }
         if self.may_continue(observer)
             && let Some(sampling) = &mut self.sampling
@@ -128,10 +135,13 @@ impl Check {
             if waits && lap < LEAD * first {
                 continue;
             }
-            let lead = if lap > first && self.is_endless(observer) { 1 } else { LEAD };
-            self.search(true, work.min(lap.saturating_mul(lead)), observer)?;
+            let is_endless = lap > first && self.is_endless(observer);
+            let short = lap.min(self.budget() / ENDLESS_DIVISOR);
+            let main = if is_endless { short } else { work.min(lap.saturating_mul(LEAD)) };
+            self.search(true, main, observer)?;
             if has_part && self.main.is_too_large() {
-                self.search(false, lap, observer)?;
+                let is_short = is_endless || self.request.engine.is_some();
+                self.search(false, if is_short { short } else { lap }, observer)?;
             }
         }
         Ok(())

@@ -85,7 +85,7 @@ impl Report {
 impl Check {
     /// Returns what the scenario asks for, and neither a search nor the requested runs check.
     pub(super) fn unsearchable(&self) -> Vec<Omission> {
-        if self.request.campaign().is_some() {
+        if self.sampling.is_some() && self.request.runs.is_some() {
             return Vec::new();
         }
         let progress = self.scenario.storm.progress.iter().map(|goal| {

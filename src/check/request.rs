@@ -19,6 +19,8 @@ pub struct CheckRequest {
     pub threads: usize,
     /// The memory limit of a search, in bytes.
     pub memory: Option<usize>,
+    /// Whether a search frees its memory while other scenarios have their turns. It then starts again.
+    pub saves_memory: bool,
     /// Whether to reduce every search that qualifies, or only those that the model asks for.
     pub reduce: bool,
     /// Whether to simulate.
@@ -45,6 +47,7 @@ impl Default for CheckRequest {
             budget: 1.0,
             threads: 0,
             memory: None,
+            saves_memory: false,
             reduce: true,
             simulates: true,
             seed: 1,

@@ -134,7 +134,7 @@ impl Sampling {
             campaign.threads = 1;
         }
         let simulated = simulate(self.scenario(), &campaign, Sampler::Both, &[], &mut turn)?;
-        if simulated.failure.is_some() || !turn.is_over() {
+        if simulated.failure.is_some() || !turn.is_over() || turn.reached_limit().is_some() {
             self.add(0, &simulated, &turn);
             self.ended = Some((campaign, simulated));
         }

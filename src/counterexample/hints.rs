@@ -67,11 +67,14 @@ impl<P: Protocol> Counterexample<P> {
             || matches!(self.found_by, FoundBy::Simulate { .. })
                 && !scenario.storm.generates_requests();
         let (_, client) = repeating.next().filter(|_| may_repeat)?;
-        let setting =
-            if scenario.repeats() || !scenario.retries() { "repeats" } else { "answered" };
+        let setting = match (scenario.repeats(), scenario.retries()) {
+            (true, _) => "SimulationConfig::repeats",
+            (false, true) => "SimulationConfig::answered",
+            (false, false) => "CheckOptions::repeats, or `repeats` in a plan",
+        };
         Some(format!(
             "{client} repeats its inputs, as clients do in simulation; if each input may be sent \
-             only once, turn that off (SimulationConfig::{setting})"
+             only once, turn that off ({setting})"
         ))
     }
 }

@@ -169,9 +169,14 @@ impl CheckOptions {
     }
 
     /// Makes the runs of [`Scenario::simulate`], as `splitbrain check --runs` does, instead of
-    /// sampling runs while the search lasts. Clients then repeat their scripts by default. These runs
-    /// must hold by themselves, and are the check of a progress goal and of generated requests.
+    /// sampling runs while the search lasts. Clients then repeat their scripts by default. The search
+    /// and these runs must each hold by themselves, and the runs are the check of a progress goal.
+    ///
+    /// # Panics
+    /// If `runs` is 0.
+    #[track_caller]
     pub fn runs(mut self, runs: u64) -> Self {
+        assert!(runs > 0, "a simulation needs at least one run; see `no_simulation`");
         self.request.runs = Some(runs);
         self
     }

@@ -26,6 +26,7 @@ pub(super) fn check(
     request.threads = flags.threads.map_or_else(cores, usize::from);
     (request.seed, request.runs) = (flags.seed, flags.runs);
     (request.reduce, request.deep) = (flags.reduce, flags.deep);
+    request.saves_memory = flags.resources.memory.is_some();
     request.keep_going = session.details || session.json || flags.bug.is_some();
     let models: Vec<&dyn AnyModel> = match &flags.model {
         Some(name) => vec![session.catalog.model(name)?],

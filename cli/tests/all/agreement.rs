@@ -17,6 +17,17 @@ use super::table::{Table, scenarios};
 const RUNS: u64 = 5;
 const SEED: u64 = 7;
 
+/// Returns a scenario that is more likely to hold: without panics, and with one invariant and goal.
+fn lenient(mut scenario: Scenario<Table>, invariant: usize) -> Scenario<Table> {
+    let Table { messages, timers, inputs, .. } = &mut scenario.protocol;
+    for rule in [messages, timers, inputs].into_iter().flatten() {
+        rule.effects.iter_mut().for_each(|effect| effect.panics = false);
+    }
+    scenario.invariants = vec![scenario.invariants[invariant].clone()];
+    scenario.goals.truncate(1);
+    scenario
+}
+
 /// Returns the exit code of both checks, unless the scenario is too large.
 fn compare(scenario: Scenario<Table>) -> Option<u8> {
     let scenario = scenario.simulation(SimulationConfig::default().lasts(500.ms(), 500.ms()));
@@ -40,14 +51,19 @@ fn compare(scenario: Scenario<Table>) -> Option<u8> {
 
 #[test]
 fn the_library_and_the_command_line_agree() {
-    let cases = std::env::var("PROPTEST_CASES").map_or(100, |cases| cases.parse().unwrap());
+    let cases = std::env::var("PROPTEST_CASES").map_or(50, |cases| cases.parse().unwrap());
     let config =
         Config { cases, max_shrink_iters: 0, failure_persistence: None, ..Config::default() };
     let by_code = RefCell::new([0; 5]);
-    let result = TestRunner::new(config).run(&scenarios(), |scenario| {
-        compare(scenario).into_iter().for_each(|code| by_code.borrow_mut()[usize::from(code)] += 1);
-        Ok(())
-    });
+    let result =
+        TestRunner::new(config).run(&(scenarios(), 0..5_usize), |(scenario, invariant)| {
+            for code in
+                [lenient(scenario.clone(), invariant), scenario].into_iter().filter_map(compare)
+            {
+                by_code.borrow_mut()[usize::from(code)] += 1;
+            }
+            Ok(())
+        });
     result.unwrap();
     let [holds, violated, _, inconclusive, vacuous] = by_code.into_inner();
     println!("{holds} hold, {violated} violated, {inconclusive} inconclusive, {vacuous} vacuous");
