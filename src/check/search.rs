@@ -87,7 +87,7 @@ impl Search {
             none => {
                 let (scenario, options) = (self.scenario.clone(), self.options.clone());
                 let search = move |pausing: &mut dyn Observer| options.explore(&scenario, pausing);
-                none.insert(PausedSearch::new(first_turn / PAUSES, Box::new(search))?)
+                none.insert(PausedSearch::new(first_turn / PAUSES, search)?)
             }
         };
         turn.depth = self.depth;

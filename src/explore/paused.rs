@@ -135,7 +135,7 @@ impl PausedSearch {
     /// context switches. The error says why it has no thread.
     pub(crate) fn new(
         min_work: u64,
-        search: Box<dyn FnOnce(&mut dyn Observer) -> SearchResult + Send>,
+        search: impl FnOnce(&mut dyn Observer) -> SearchResult + Send + 'static,
     ) -> Result<PausedSearch, String> {
         let (sender, pauses) = channel();
         let (answers, receiver) = channel();

@@ -31,7 +31,7 @@ impl<'a> Race<'a> {
         let max_full_bytes = limits.bytes.map_or(usize::MAX, |bytes| bytes / 3);
         let scenario = scenario.clone();
         let search = move |pausing: &mut dyn Observer| packed::explore(&scenario, &limits, pausing);
-        let full = PausedSearch::new(0, Box::new(search))?;
+        let full = PausedSearch::new(0, search)?;
         Ok(Race { observer, lead: -HEAD_START, full_bytes: 0, max_full_bytes, full })
     }
 
