@@ -18,7 +18,7 @@ fn simulated(model: &dyn AnyModel, request: &Request, campaign: &Campaign) -> se
 #[test]
 #[ignore = "slow; `.ci/run thorough` runs it"]
 fn a_simulation_reports_the_same_bytes_with_any_number_of_threads() {
-    let catalog = splitbrain_models::catalog();
+    let catalog = crate::catalog();
     for (name, scenario, bug, runs, keep_going) in [
         ("raft", "storm", None, 20, false),
         ("lock", "storm", None, 40, false),
@@ -44,7 +44,7 @@ fn a_simulation_reports_the_same_bytes_with_any_number_of_threads() {
 /// a different run, and the commit must explain why.
 #[test]
 fn simulation_digests_never_change() {
-    let catalog = splitbrain_models::catalog();
+    let catalog = crate::catalog();
     let mut found = Vec::new();
     for (name, scenario, sampler, ..) in GOLDEN {
         let model = catalog.model(name).expect("it is in the catalog");
@@ -68,7 +68,7 @@ const GOLDEN: [(&str, &str, Sampler, &str, u64); 5] = [
 
 #[test]
 fn different_seeds_and_different_runs_differ() {
-    let catalog = splitbrain_models::catalog();
+    let catalog = crate::catalog();
     let raft = catalog.model("raft").expect("it is in the catalog");
     let digest = |seed, first| {
         let campaign = Campaign { first, ..Campaign::new(3, seed) };
@@ -80,7 +80,7 @@ fn different_seeds_and_different_runs_differ() {
 
 #[test]
 fn exploration_finds_the_same_counterexample_byte_for_byte() {
-    let catalog = splitbrain_models::catalog();
+    let catalog = crate::catalog();
     for (name, bug) in
         [("raft", "double-vote"), ("raft", "minority-quorum"), ("lock", "no-fencing")]
     {

@@ -61,7 +61,7 @@ fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
 #[test]
 #[ignore = "slow; `.ci/run thorough` runs it"]
 fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
-    with_each(splitbrain_models::catalog().models(), |model| {
+    with_each(crate::catalog().models(), |model| {
         let explored = crate::support::narrow_scenarios(model, Engine::Explore);
         let compare_to_depth = |scenario: &str, depth| {
             let request = Request { scenario: scenario.to_string(), depth, ..Request::default() };

@@ -35,7 +35,7 @@ mod temporal;
 mod threads;
 
 use effort::{by_size, cases, deep, max_states, thorough};
-use splitbrain_models::catalog;
+use splitbrain_cli::inside::catalog;
 
 /// The root of the repository.
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");

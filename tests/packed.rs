@@ -34,7 +34,7 @@ fn summary(report: &ExploreReport) -> String {
 
 #[test]
 fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
-    with_each(splitbrain_models::catalog().models(), |model| {
+    with_each(crate::catalog().models(), |model| {
         let explored = narrow_scenarios(model, Engine::Explore);
         let mut compared = 0;
         for info in explored {
@@ -62,7 +62,7 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
 
 #[test]
 fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
-    with_each(splitbrain_models::catalog().models(), |model| {
+    with_each(crate::catalog().models(), |model| {
         for bug in sample(model.bugs()) {
             let request = request(bug.explored.0, Some(bug.name));
             let only = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
@@ -362,7 +362,7 @@ fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
 /// Searches stop at `max_states()`.
 #[test]
 fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
-    with_each(splitbrain_models::catalog().models(), |model| {
+    with_each(crate::catalog().models(), |model| {
         let explored = narrow_scenarios(model, Engine::Explore);
         for info in explored {
             let request = Request { scenario: info.name.to_string(), ..Request::default() };

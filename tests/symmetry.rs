@@ -65,7 +65,7 @@ fn both_searches(
 fn symmetry_reduction_counts_all_states_of_every_model() {
     let symmetric = std::sync::Mutex::new(Vec::new());
     let is_tried = |engine| engine == Engine::Explore || engine == Engine::ExploreDeep && deep();
-    with_each(splitbrain_models::catalog().models(), |model| {
+    with_each(crate::catalog().models(), |model| {
         for info in model.scenarios().iter().filter(|info| is_tried(info.engine) && !is_wide(info))
         {
             for full in [false, true] {
@@ -98,7 +98,7 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
 
 #[test]
 fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
-    with_each(splitbrain_models::catalog().models(), |model| {
+    with_each(crate::catalog().models(), |model| {
         for bug in sample(model.bugs()) {
             let scenario = bug.explored.0.to_string();
             let name = Some(bug.name.to_string());
@@ -158,7 +158,7 @@ const SYMMETRIC_CASES: &[SymmetricCase] = &[
 #[test]
 #[ignore = "slow; `.ci/programs deep-tests` runs it"]
 fn bugs_have_equally_short_traces_if_any_server_may_act() {
-    let catalog = splitbrain_models::catalog();
+    let catalog = crate::catalog();
     with_each(SYMMETRIC_CASES, |(model, scenario, settings, bugs)| {
         let model = catalog.model(model).expect("it is listed");
         for name in *bugs {

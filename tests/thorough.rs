@@ -91,7 +91,7 @@ mod threads;
 mod transitions;
 
 use effort::{cases, deep, max_states};
-use splitbrain_models::catalog;
+use splitbrain_cli::inside::catalog;
 
 /// The folder with the counterexamples of the catalog's bugs.
 const COUNTEREXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples");

@@ -157,7 +157,7 @@ mod tests {
             row: None,
         };
         let common = Common { json, verbose: 0, no_progress: true };
-        let catalog = splitbrain_models::catalog();
+        let catalog = splitbrain_cli::inside::catalog();
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let mut session = Session::new("splitbrain", "0", &catalog, &common, &mut out, &mut err);
         let measure =

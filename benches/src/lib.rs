@@ -72,7 +72,7 @@ pub fn run() -> ExitCode {
 
 /// Runs a command line and returns its exit code, which has the same meaning as for `splitbrain`.
 pub fn execute(line: &CommandLine, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
-    let catalog = splitbrain_models::catalog();
+    let catalog = splitbrain_cli::inside::catalog();
     let version = env!("CARGO_PKG_VERSION");
     let mut session = Session::new("splitbrain", version, &catalog, &line.common, out, err);
     session.run(line.common.verbose, |session| match &line.command {

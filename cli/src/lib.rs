@@ -54,7 +54,7 @@ use splitbrain::engine::Saved;
 pub use compat::root::*;
 use session::Session;
 
-/// The flags and output helpers that the repository's benchmarks share.
+/// What the repository's programs, benchmarks and tests share.
 #[doc(hidden)]
 pub mod inside {
     pub use crate::arguments::{Bench, Common};
@@ -63,6 +63,13 @@ pub mod inside {
     #[cfg(feature = "dev-tools")]
     pub use crate::progress::cpu_time;
     pub use crate::session::{CliError, Session, exit};
+
+    /// Returns [`splitbrain_models::catalog`]. Each caller of that function compiles the models' cold
+    /// code, whereas the callers of this one share a copy.
+    #[cfg(feature = "models")]
+    pub fn catalog() -> splitbrain::catalog::Catalog {
+        splitbrain_models::catalog()
+    }
 }
 
 /// Runs a command line for these scenarios, on the arguments of this process.

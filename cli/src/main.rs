@@ -11,7 +11,7 @@ fn main() -> ExitCode {
 
 #[cfg(feature = "models")]
 fn main() -> ExitCode {
-    splitbrain_cli::run(with_databases(splitbrain_models::catalog()))
+    splitbrain_cli::run(with_databases(splitbrain_cli::inside::catalog()))
 }
 
 #[cfg(feature = "databases")]

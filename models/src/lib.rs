@@ -1,19 +1,18 @@
 //! Distributed protocols as readable, checkable models: Raft, Paxos, locks, SWIM, replicated data
 //! types and others, each with its known bugs. The command line (`splitbrain check raft`) and tests
-//! look them up in the [`catalog`] by name:
+//! look them up in the [`catalog`] by name. You can also use a model directly:
 //!
 //! ```
-//! use splitbrain::catalog::Request;
+//! use splitbrain::catalog::{AnyModel, Request};
 //! use splitbrain::engine::NoObserver;
 //! use splitbrain::explore::Limits;
+//! use splitbrain_models::lock::LockModel;
 //!
-//! let catalog = splitbrain_models::catalog();
 //! let small = Request { scenario: "small".to_string(), ..Request::default() };
 //! let unfenced = Request { bug: Some("no-fencing".to_string()), ..small.clone() };
 //!
-//! let lock = catalog.model("lock")?;
-//! assert!(lock.explore(&small, &Limits::default(), &mut NoObserver)?.verdict.holds());
-//! assert!(!lock.explore(&unfenced, &Limits::default(), &mut NoObserver)?.verdict.holds());
+//! assert!(LockModel.explore(&small, &Limits::default(), &mut NoObserver)?.verdict.holds());
+//! assert!(!LockModel.explore(&unfenced, &Limits::default(), &mut NoObserver)?.verdict.holds());
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

@@ -29,7 +29,7 @@ fn a_file_from_before_the_model_changed_its_inputs_replays_as_recorded() {
     let text = read_text(&path);
     // Those releases did not save the kind of the violation.
     let text: String = text.lines().filter(|line| !line.contains("\"violation\":")).collect();
-    let catalog = splitbrain_models::catalog();
+    let catalog = crate::catalog();
     for prefix in ["without further faults, not within 20s: ", ""] {
         let older = text.replace("once calm, a run ends: ", prefix);
         assert_ne!(older, text);

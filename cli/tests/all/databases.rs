@@ -9,7 +9,7 @@ fn each_model_is_available_or_names_its_feature() {
     assert!(include_str!("../../../README.md").contains(install_command));
     let pages = file_names(format!("{REPOSITORY}/docs/models"));
     let models = pages.iter().filter_map(|page| page.strip_suffix(".md"));
-    let always_built = splitbrain_models::catalog();
+    let always_built = splitbrain_cli::inside::catalog();
     let models = models.filter(|model| always_built.model(model).is_err());
     let mut commands = Vec::from_iter(models.map(|model| format!("show {model}")));
     assert_eq!(commands.len(), 7);

@@ -116,7 +116,7 @@ mod hosts {
     fn two_processes_report_the_same_as_one() {
         let dir = tempfile::tempdir().expect("a folder");
         let mut searches = vec![SEARCH.to_string(), format!("{SEARCH} --no-symmetry")];
-        for model in splitbrain_models::catalog().models() {
+        for model in splitbrain_cli::inside::catalog().models() {
             let search = format!("explore {} --no-save", model.name());
             searches.extend([format!("{search} --bug {}", model.bugs()[0].name), search]);
         }

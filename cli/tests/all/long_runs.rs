@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use splitbrain::catalog::{Error, Request};
 use splitbrain::conformance::{Log, LogReport, ProgressCallback};
 use splitbrain::play::{Play, PossibleStep};
-use splitbrain_models::catalog;
+use splitbrain_cli::inside::catalog;
 
 use super::golden::pin;
 

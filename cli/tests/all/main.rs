@@ -105,7 +105,7 @@ fn as_uninterrupted(output: CommandOutput) -> CommandOutput {
 
 /// Runs a command on the bundled models, with `DIR` for a folder.
 fn splitbrain_in(dir: &Path, arguments: &str) -> CommandOutput {
-    run_cli_in(dir, "splitbrain", &splitbrain_models::catalog(), arguments)
+    run_cli_in(dir, "splitbrain", &splitbrain_cli::inside::catalog(), arguments)
 }
 
 /// Runs a command that needs no model, with `DIR` for a folder.

@@ -45,7 +45,7 @@ fn invalid_lists_are_usage_errors() {
 
 #[test]
 fn every_parameter_of_digits_is_a_list() {
-    for model in splitbrain_models::catalog().models() {
+    for model in splitbrain_cli::inside::catalog().models() {
         let lists = Vec::from_iter(model.list_parameters().iter().map(|list| list.name));
         let (listed, others): (Vec<_>, Vec<_>) =
             model.parameters().iter().partition(|parameter| lists.contains(&parameter.name));

@@ -7,7 +7,7 @@ use serde_json::Value;
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::explain::SHIVIZ;
 use splitbrain::play::Play;
-use splitbrain_models::catalog;
+use splitbrain_cli::inside::catalog;
 
 use super::each::with_each;
 use super::files::{read_text, with_extension};

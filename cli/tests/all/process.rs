@@ -52,7 +52,7 @@ fn closed_stdout_is_not_an_error() {
 
 #[test]
 fn no_check_starts_after_the_pipe_is_closed() {
-    let mut child = binary("check lock --runs 20").spawn().expect("it runs");
+    let mut child = binary("check lock --runs 20 --threads 1").spawn().expect("it runs");
     let mut first = [0; 1];
     let mut pipe = child.stdout.take().expect("a pipe");
     pipe.read_exact(&mut first).expect("the first check is printed");

@@ -15,7 +15,7 @@ use super::model::LockModel;
 use super::{CommandOutput, parse_json, run_cli_in};
 
 fn simulate(dir: &Path, arguments: &str) -> CommandOutput {
-    let catalog = splitbrain_models::catalog().with(LockModel);
+    let catalog = splitbrain_cli::inside::catalog().with(LockModel);
     run_cli_in(dir, "toy", &catalog, &format!("simulate {arguments} --no-progress"))
 }
 
