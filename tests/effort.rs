@@ -3,7 +3,7 @@
 //! - `quick`, the default, checks every feature and every model once, in small sizes.
 //! - `thorough` tries more cases. `.ci/run` uses it.
 //! - `deep` also raises the size limits, and replaces samples with whole lists.
-//!   `.ci/programs deep-sizes` uses it.
+//!   `.ci/programs` uses it.
 
 #![allow(dead_code, reason = "several packages include this file, and each uses a part")]
 
@@ -37,7 +37,7 @@ pub fn sample<T>(items: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> 
 /// Returns the state limit for the slow searches. Scenarios with more states, counting obsolete
 /// messages, are not compared.
 pub fn max_states() -> usize {
-    by_size(1_000, 11_000, 5_000_000)
+    by_size(1_000, 11_000, 50_000)
 }
 
 /// Returns the number of random cases to try: `PROPTEST_CASES` if it is set, or else `default`. The

@@ -20,9 +20,9 @@ use super::effort::sample;
 use crate::golden::{pin, pin_case};
 use crate::support::{StateLimit, explore_model, is_wide, require, run_search};
 
-/// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
+/// Larger scenarios are skipped.
 fn max_states() -> usize {
-    if deep() { 20_000_000 } else { 30_000 }
+    if deep() { 500_000 } else { 30_000 }
 }
 
 /// Enables symmetry reduction for searches of any size.

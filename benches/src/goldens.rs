@@ -10,8 +10,7 @@ use splitbrain_cli::inside::{CliError, Session, exit};
 struct Golden {
     name: &'static str,
     files: &'static str,
-    /// The splitbrain or cargo commands that generate the files. Tests use `--workspace`, so that
-    /// all groups share one build.
+    /// The splitbrain or cargo commands that generate the files.
     commands: &'static [&'static str],
 }
 
@@ -55,29 +54,24 @@ const GOLDENS: &[Golden] = &[
     Golden {
         name: "charts",
         files: "docs/charts/",
-        commands: &[
-            "cargo test --workspace --test units plan::figures",
-            "cargo test --workspace --test all charts",
-        ],
+        commands: &["cargo test --test units plan::figures", "cargo test --test all charts"],
     },
     Golden {
         name: "diagrams",
         files: "src/explain/goldens/",
-        commands: &["cargo test --workspace --test units explain"],
+        commands: &["cargo test --test units explain"],
     },
     Golden {
         name: "examples",
         files: "models/examples/*.txt",
-        commands: &[
-            "cargo build --workspace --examples",
-            "cargo test --workspace --test all examples::model_examples",
-        ],
+        commands: &["cargo build --examples", "cargo test --test all examples::model_examples"],
     },
     Golden {
         name: "printed",
         files: "cli/tests/goldens/, benches/tests/goldens/",
         commands: &[
-            "cargo test --workspace --test all --test bench -- golden what_it_assumes --skip examples::",
+            "cargo test --test all -- golden what_it_assumes --skip examples::",
+            "cargo test -p splitbrain-workshop --test bench golden",
         ],
     },
     Golden {
@@ -98,7 +92,7 @@ const GOLDENS: &[Golden] = &[
     Golden {
         name: "console",
         files: "the console blocks in README.md and docs/",
-        commands: &["cargo test --workspace --test all docs::console_blocks"],
+        commands: &["cargo test --test all docs::console_blocks"],
     },
 ];
 

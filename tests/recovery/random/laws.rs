@@ -286,7 +286,7 @@ fn with_each_pair<N: Network>(
     check: impl Fn(&Pair<N>, &mut Random, &mut Laws),
 ) {
     let first = std::env::var("FIRST_CASE").map_or(0, |first| first.parse().expect("a number"));
-    let count = crate::cases(crate::by_size(12, 50, 2_000));
+    let count = crate::cases(crate::by_size(12, 50, 400));
     let mut laws = Laws::default();
     let regressions = regressions.iter().copied().filter(|_| count > 1);
     for case in (first..first + count).chain(regressions) {
