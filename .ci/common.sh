@@ -27,12 +27,6 @@ runtimes=(
     # Optimising the tests of this package takes much longer than running them.
     --config profile.dev.package.splitbrain-async.opt-level=0
 )
-# The ignored tests of the programs `all` that another test runs, that need a release build, or with
-# which a reader of the guide saves a file.
-not_by_itself=(
-    --skip={an_eager_primary_is_asserted,a_large_check_runs_out,a_million_operations}
-    --skip={election::save_the_counterexample,jobs::find_and_save_the_bug}
-)
 unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node})
 
 fail() {
