@@ -34,6 +34,11 @@ pub fn sample<T>(items: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> 
     items.into_iter().step_by(by_size(4, 4, 1))
 }
 
+/// Returns the first `quick` rows of a table of cases, or all rows if the size is not `quick`.
+pub fn first<T>(quick: usize, rows: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    rows.into_iter().take(by_size(quick, usize::MAX, usize::MAX))
+}
+
 /// Returns the state limit for the slow searches. Scenarios with more states, counting obsolete
 /// messages, are not compared.
 pub fn max_states() -> usize {

@@ -290,7 +290,7 @@ pub fn check(graph: &Graph, property: &Property) -> &'static str {
 
 #[test]
 fn verdicts_and_prefixes_equal_those_of_brute_force() {
-    let cases = crate::by_size(2_000, 6_000, 30_000);
+    let cases = crate::by_size(1_000, 6_000, 30_000);
     let mut results: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in 0..cases {
         let (graph, property) = random_case(seed);

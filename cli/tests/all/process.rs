@@ -173,12 +173,13 @@ fn limits_end_with_what_was_covered() {
     assert!(code == 3 && parse_json(&out)["completed"].is_number(), "{out}");
 
     let limits = [
-        ("--time 2s", "--time 2s"),
+        ("--time 2s --threads 1", "--time 2s"),
         ("--memory 40M --no-spill", "--memory 40M"),
+        ("--time 2s", "--time 2s"),
         // Spilling does not help, because the tables stay in memory.
         ("--memory 40M", "--memory"),
     ];
-    for (flags, limit) in limits.into_iter().take(if super::thorough() { 3 } else { 2 }) {
+    for (flags, limit) in crate::effort::first(2, limits) {
         let (code, out, _) =
             splitbrain(&format!("explore raft --elections 4 --crashes 2 --json {flags}"));
         let report = parse_json(&out);
@@ -243,7 +244,7 @@ fn wait_for_signal_handler(id: u32) {
 #[cfg(unix)]
 #[test]
 fn an_interrupted_search_reports_what_it_covered() {
-    for signal in ["-INT", "-TERM"] {
+    for signal in crate::effort::first(1, ["-INT", "-TERM"]) {
         let child =
             binary("explore raft --elections 6 --crashes 3 --json").spawn().expect("it runs");
         wait_for_signal_handler(child.id());
@@ -321,7 +322,7 @@ fn web_explorer_respects_depth_and_budgets() {
 fn commands_that_are_printed_can_be_pasted() {
     let dir = tempfile::tempdir().expect("a folder");
     let save_dirs = ["-f \"*\" `ls`;#", "it's $HOME"];
-    for save_dir in save_dirs.into_iter().take(if super::thorough() { 2 } else { 1 }) {
+    for save_dir in crate::effort::first(1, save_dirs) {
         let args = "simulate raft --bug minority-quorum --runs 20 --guided --keep-going";
         let save = format!("--save={save_dir}");
         let (code, text, _) = decode(binary(args).arg(save).current_dir(&dir).output());

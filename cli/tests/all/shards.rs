@@ -38,17 +38,18 @@ fn assert_rejected(dir: &Path, arguments: &str) {
 
 #[test]
 fn merged_shards_report_what_one_machine_reports() {
-    for (campaign, shards) in [
+    let campaigns = [
         ("toy --runs 10 --seed 4 --first-run 9007199254740993 --check-determinism", 3),
         ("toy --runs 3 --preset crashes", 3),
         ("toy --runs 35", 1),
         ("toy --runs 9 --sampler paced", 3),
         ("toy --runs 9 --sampler timed", 3),
-        ("raft --runs 100 --seed 2 --bug commit-old-term --no-shrink", 4),
         ("toy --runs 40 --bug forgets-holder", 8),
         // Of its two kinds of failure, a shard may first see the one that is not kept.
         ("raft --runs 20 --bug minority-quorum --failures 1 --no-shrink", 7),
-    ] {
+        ("raft --runs 100 --seed 2 --bug commit-old-term --no-shrink", 4),
+    ];
+    for (campaign, shards) in crate::effort::first(7, campaigns) {
         let dir = tempdir().expect("a folder");
         let merge = run_shards(dir.path(), campaign, shards);
         let outputs = |merge: &str| {

@@ -54,7 +54,7 @@ fn history(object: Object, repeats: bool, rng: &mut Rng) -> String {
 #[test]
 fn sets_and_queues_get_the_verdict_of_the_general_search() {
     let mut rng = Rng(7);
-    let rounds = if crate::effort::thorough() { 2_000 } else { 200 };
+    let rounds = if crate::effort::thorough() { 2_000 } else { 80 };
     for object in [Object::Set, Object::Queue, Object::UnorderedQueue] {
         let mut options = Options::default();
         options.object = Some(object);

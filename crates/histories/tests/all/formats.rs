@@ -201,7 +201,7 @@ fn common_verdict(history: &[Operation], object: Object, rng: &mut Rng) -> (&'st
 fn an_impossible_answer_is_found_in_every_format_and_spelling() {
     use clap::ValueEnum;
     let mut rng = Rng(1);
-    let rounds = if crate::effort::thorough() { 120 } else { 12 };
+    let rounds = if crate::effort::thorough() { 120 } else { 4 };
     for &object in Object::value_variants() {
         let mut changed = 0;
         for round in 0..rounds {

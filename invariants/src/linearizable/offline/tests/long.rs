@@ -147,12 +147,13 @@ fn check_valid_and_altered<S: Product>(
 #[test]
 fn ten_thousand_operations_of_a_register_hold_until_an_answer_is_altered() {
     type Spec = Keyed<(), Register<u64>>;
-    for (processes, values, lost, limit) in [
+    let table = [
         (5, 5, 0, (15_000, 30_000)),
         (5, 1_000_000, 0, (16_000, 30_000)),
         (10, 5, 0, (20_000, 120_000)),
         (5, 5, 1_000, (20_000, 200_000)),
-    ] {
+    ];
+    for (processes, values, lost, limit) in crate::effort::first(2, table) {
         let workload = Workload { operations: 10_000, processes, lost, seed: 1 };
         let mut generate = reads_and_writes(values);
         let states = check_valid_and_altered::<Spec>(

@@ -145,7 +145,7 @@ fn fifty_concurrent_appenders_need_few_states() {
     use DocumentOperation::{Append, Read, Write};
     type Store = Keyed<usize, Document<String>>;
     let store: Store = Keyed::new(Document::default());
-    for (operations, lost) in [(2_000, 0), (2_000, 30), (4_000, 0)] {
+    for (operations, lost) in crate::effort::first(1, [(2_000, 30), (2_000, 0), (4_000, 0)]) {
         let workload = Workload { operations, processes: 50, lost, seed: 1 };
         let mut history = workload.history(&store, |rng, at| {
             let key = rng.below(10);
