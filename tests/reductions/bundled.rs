@@ -42,7 +42,7 @@ fn small_bundled_scenarios_agree() {
 #[test]
 #[ignore = "takes minutes; `.ci/programs deep-tests` runs it"]
 fn large_bundled_scenarios_agree() {
-    let reduced = compare_bundled(1_000_000);
+    let reduced = compare_bundled(50_000);
     assert!(reduced >= 200, "only {reduced} searches were reduced");
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use splitbrain::catalog::build;
-use splitbrain::conformance::{Handlers, Log, LogReport, Test, generate_tests, log_of};
+use splitbrain::conformance::{Handlers, Log, LogReport, generate_tests, log_of};
 use splitbrain::engine::{Replay, replay, walk};
 use splitbrain::settings::TimerBound;
 use splitbrain::{ClientId, Faults, Scenario, To, Units};
@@ -98,7 +98,8 @@ fn is_detected_in_logs(bug: Option<Bug>) -> bool {
 fn ten_bugs_that_break_no_invariant_are_found() {
     let scenarios = [model("election", 0), model("replication", 2), model("takeover", 2)];
     let suite = generate_tests(&scenarios, 5_000, &mut |_, _| None).expect("tests").suite;
-    assert_eq!(suite.replay(|test| Handlers::new(server(None), test.nodes)), []);
+    let run_suite = |bug| suite.replay(|test| Handlers::new(server(bug), test.nodes));
+    assert_eq!(run_suite(None), []);
     assert!(!is_detected_in_logs(None));
     // A log does not say which timers are set, and a follower seldom lacks only some entries.
     for (bug, field, found_by_log) in [
@@ -117,10 +118,12 @@ fn ten_bugs_that_break_no_invariant_are_found() {
         for run in (0..20).map(|seed| walk(&system, (seed, 0), 60)) {
             assert_eq!(replay(&system, &run, None), Replay::RanToEnd, "{bug:?}");
         }
-        let run_test = |test: &Test| test.replay(&mut Handlers::new(server(Some(bug)), test.nodes));
-        let divergences = suite.tests.iter().filter_map(|test| run_test(test).err());
-        let mut differences = divergences.flat_map(|divergence| divergence.differences);
-        assert!(differences.any(|difference| difference.field.contains(field)), "{bug:?}");
+        let found = run_suite(Some(bug));
+        let mut differences = found.iter().flat_map(|divergence| &divergence.differences);
+        assert!(
+            differences.any(|difference| difference.field.contains(field)),
+            "{bug:?}: {found:?}"
+        );
         assert!(!found_by_log || is_detected_in_logs(Some(bug)), "{bug:?}");
     }
 }
