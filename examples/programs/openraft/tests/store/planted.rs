@@ -3,7 +3,7 @@
 use openraft_store::Bug;
 use splitbrain::engine::NoObserver;
 use splitbrain::simulate::{Campaign, Fault, Plan, Plans, simulate};
-use splitbrain::{NodeId, Units};
+use splitbrain::{NodeId, Units, Verdict};
 
 use crate::scenario;
 
@@ -13,10 +13,12 @@ fn a_stale_read_is_found_and_shrunk() {
     assert!(checked.assert_violates("consistent").length() <= 200);
 }
 
-/// openraft panics when a log has lost entries, before a client can notice.
+/// When a log has lost entries, either openraft panics or a client misses a write.
 #[test]
 fn an_unsynced_log_is_found() {
-    campaign::simulate(&scenario(Some(Bug::UnsyncedLog)), 100).assert_violates("no-panic");
+    let verdict = campaign::simulate(&scenario(Some(Bug::UnsyncedLog)), 100).verdict;
+    let Verdict::Violated { invariant, .. } = &verdict else { panic!("{verdict}") };
+    assert!(["no-panic", "consistent"].contains(&invariant.as_str()), "{verdict}");
 }
 
 /// A lost vote matters only if a deposed leader reaches the voter before the new leader does.
