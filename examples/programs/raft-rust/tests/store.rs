@@ -4,6 +4,7 @@
 include!(concat!(env!("OUT_DIR"), "/raft_node.rs"));
 
 use std::fs::{self, File};
+use std::io::Write;
 use std::time::Duration;
 
 use raft_rust::net::run_client_request;
@@ -11,8 +12,8 @@ use raft_rust::raft::kv::{self, Command};
 use raft_rust::{Request, Response};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
-    Goal, Invariant, InvariantResult, NodeId, Nothing, Observed, Scenario, Units, Violation, data,
-    violated,
+    Faults, Goal, Invariant, InvariantResult, NodeId, Nothing, Observed, Scenario, Units,
+    Violation, data, violated,
 };
 use splitbrain_process::{Host, Output, Process, Program};
 
@@ -25,6 +26,8 @@ struct Store {
     servers: u8,
     /// Whether the log file exists durably before the server first starts.
     prepares_log: bool,
+    /// The length of an unrelated record with which that file begins, or 0.
+    padding: u16,
     /// The number of entries after which a server takes a snapshot.
     snapshot_threshold: u32,
     /// Whether a leader steps down when it does not hear from a majority.
@@ -50,7 +53,8 @@ impl Program for Store {
             _ => {
                 if self.prepares_log {
                     fs::create_dir_all("/data").unwrap();
-                    File::options().create(true).append(true).open("/data/bitcask.log").unwrap();
+                    let log = File::options().create(true).append(true).open("/data/bitcask.log");
+                    pad(log.unwrap(), self.padding);
                     File::open("/data").unwrap().sync_all().unwrap();
                 }
                 raft_node::start();
@@ -86,6 +90,15 @@ impl Program for Store {
             });
         }
         Some(messages.join(", "))
+    }
+}
+
+/// Begins an empty log with a BitCask record of `length` bytes, whose key the server does not use.
+fn pad(mut log: File, length: u16) {
+    if length > 0 && log.metadata().unwrap().len() == 0 {
+        let header = [1, u32::from(length) - 9].map(u32::to_be_bytes).concat();
+        log.write_all(&[header, vec![0xff; usize::from(length) - 8]].concat()).unwrap();
+        log.sync_all().unwrap();
     }
 }
 
@@ -185,8 +198,13 @@ const CRASHES: FaultKinds =
     FaultKinds { crashes: true, power: true, waves: true, ..FaultKinds::NONE };
 
 /// The options are the defaults of `raft-node`. These runs do not reach the threshold.
-const STORE: Store =
-    Store { servers: 3, prepares_log: true, snapshot_threshold: 1000, check_quorum: true };
+const STORE: Store = Store {
+    servers: 3,
+    prepares_log: true,
+    padding: 0,
+    snapshot_threshold: 1000,
+    check_quorum: true,
+};
 
 #[track_caller]
 fn assert_panics(scenario: &Scenario<Process<Store>>, messages: &[&str]) {
@@ -261,7 +279,15 @@ fn a_power_failure_loses_a_new_log_and_its_acknowledged_writes() {
 /// the zeros for a part of an entry, and cannot decode it.
 #[test]
 fn a_lost_sector_makes_the_log_unreadable() {
-    let mut scenario = scenario("lost-sector", Store { servers: 1, ..STORE }, ALL);
-    scenario.protocol.lost_sectors(1);
-    assert_panics(&scenario, &["invalid data"]);
+    // A sector must start within the header of an entry, which is rare in random runs. After this
+    // padding and the 12 bytes of a vote, one starts at byte 6 of the first entry.
+    let store = Store { servers: 1, padding: 494, ..STORE };
+    let scenario = Process::scenario("lost-sector", store, &SERVERS[..1]).faults(Faults {
+        crashes: 1,
+        restarts: 1,
+        ..Faults::NONE
+    });
+    let checked = campaign::explore(&scenario);
+    let reason = &checked.assert_violates("no-panic").reason;
+    assert!(reason.contains("invalid data"), "{reason}");
 }
