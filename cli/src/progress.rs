@@ -118,6 +118,7 @@ pub(crate) const MORE_MEMORY: &str = "; give it more memory (--memory)";
 pub(crate) struct Watcher {
     /// Enforces `--time` and `--memory`, and knows which limit stopped the work.
     pub(crate) limits: LimitWatcher,
+    title: String,
     display: Display,
     /// The duration requested with `--for`, and the time spent before resuming.
     target_duration: Option<Duration>,
@@ -168,6 +169,15 @@ impl Display {
             return Display::Spinner(spinner(title));
         }
         Display::Lines { title: title.to_string(), last: Duration::ZERO }
+    }
+
+    fn set_title(&mut self, new: String) {
+        match self {
+            Display::Hidden => {}
+            #[cfg(feature = "progress-bar")]
+            Display::Spinner(line) => line.set_prefix(new),
+            Display::Lines { title, .. } => *title = new,
+        }
     }
 
     /// Prints a line that stays.
@@ -226,6 +236,7 @@ impl Watcher {
                 interrupted,
                 describe,
             ),
+            title: title.to_string(),
             display: if show_progress { Display::new(title) } else { Display::Hidden },
             target_duration: None,
             prior_elapsed: Duration::ZERO,
@@ -323,16 +334,13 @@ impl Observer for Watcher {
     fn found(&mut self, violation: &str) {
         self.suggests_reduce = false;
         if self.announces_shrinking {
+            self.display.set_title(self.title.clone());
             self.display.say(&format!("{violation}; shrinking"));
         }
-        match &mut self.display {
-            Display::Hidden => {}
-            #[cfg(feature = "progress-bar")]
-            Display::Spinner(line) => {
-                line.set_prefix(format!("{}: {violation}", line.prefix()));
-                line.set_message("shrinking");
-            }
-            Display::Lines { title, .. } => *title = format!("{title}: {violation}"),
+        self.display.set_title(format!("{}: {violation}", self.title));
+        #[cfg(feature = "progress-bar")]
+        if let Display::Spinner(line) = &self.display {
+            line.set_message("shrinking");
         }
     }
 
@@ -599,6 +607,17 @@ mod tests {
         // An estimate that has been passed is not shown.
         pin(&render(&levels, 900_000_000));
         pin(&render(&[], 0));
+    }
+
+    #[test]
+    fn the_title_names_only_the_latest_violation() {
+        let mut watcher =
+            Watcher::new("raft", &ResourceLimits::default(), false).expect("no limits");
+        watcher.display = Display::Lines { title: "raft".to_string(), last: Duration::ZERO };
+        watcher.found("`first` is violated");
+        watcher.found("`second` is violated");
+        let Display::Lines { title, .. } = &watcher.display else { panic!("another display") };
+        assert_eq!(title, "raft: `second` is violated");
     }
 
     #[cfg(feature = "progress-bar")]
