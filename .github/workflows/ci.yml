@@ -69,9 +69,9 @@ jobs:
         stages:
           - packages schema workshop course features minimal
           - msrv
-          - install wheel full servers systems deep planted
-          - deep-tests mutants benchmarks speed
-          - deep-sizes
+          - install full servers systems deep planted speed
+          - bugs deep-modes deep-sizes deep-random deep-tests
+          - mutants benchmarks
           - runtimes workloads languages old-tests
           - projects adapters
     steps:
