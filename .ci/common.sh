@@ -116,7 +116,7 @@ main() { # --list, or stages...
     fi
     for stage; do
         declare -F "stage_$stage" > /dev/null ||
-            fail "usage: $script [--list | STAGE...]" "" "$(main --list)"
+            fail "$script has no stage \`$stage\`" "usage: $script [--list | STAGE...]" "" "$(main --list)"
     done
     stages=("$@")
     case $# in
