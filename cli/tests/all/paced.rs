@@ -40,13 +40,10 @@ fn the_sampler_selects_the_runs_that_are_counted() {
 #[test]
 fn figure_8_is_found_within_a_hundred_runs_and_repeated_by_its_number() {
     let dir = tempdir().expect("a folder");
-    let bug = format!(
-        "raft --bug commit-old-term{}",
-        if super::thorough() { "" } else { " --no-shrink" }
-    );
-    let found = report(dir.path(), &format!("{bug} --runs 100"));
+    let found = report(dir.path(), "raft --bug commit-old-term --runs 100");
     assert_eq!(found["exit_code"], 1);
-    let single_run = format!("{bug} --runs 1 --first-run {}", found["failure"]["run"]);
+    let single_run =
+        format!("raft --bug commit-old-term --runs 1 --first-run {}", found["failure"]["run"]);
     assert_eq!(report(dir.path(), &single_run)["failure"], found["failure"]);
 }
 
