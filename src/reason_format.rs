@@ -14,6 +14,7 @@ use crate::scenario::failure::{LaterFaults, SimulationSetting};
 const RECOVERY: &str = "after faults stop, ";
 const LOSSY_RECOVERY: &str = "after faults stop with ";
 const CUT_RECOVERY: &str = "after faults stop except for the cut ";
+pub(crate) const COULD_RECOVER: &str = "; it could recover, but nothing forces it to";
 const LOST: &str = " lost";
 pub(crate) const FAIRNESS: &str = "the specification's";
 pub(crate) const DEADLOCK: &str = "no action is enabled in ";
@@ -232,6 +233,15 @@ fn cuts_in(prefix: &str) -> Option<Cuts> {
 pub(crate) fn without_recovery_prefix(reason: &str) -> &str {
     let rest = after(reason, LOSSY_RECOVERY, ", ").or(after(reason, CUT_RECOVERY, ", "));
     rest.or(reason.strip_prefix(RECOVERY)).unwrap_or(reason)
+}
+
+/// Removes what the reason of a run that does not recover says about its losses and its loop.
+pub(crate) fn without_run_ending(reason: &str) -> &str {
+    let rest = without_recovery_prefix(reason);
+    match rest.split_once(": ") {
+        Some((_, own)) if rest.len() < reason.len() => own.trim_end_matches(COULD_RECOVER),
+        _ => reason,
+    }
 }
 
 /// Splits the reason for a handler's panic after the node's id.

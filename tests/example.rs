@@ -69,7 +69,8 @@ fn the_example_stays_short_and_does_what_it_says() {
 
 #[test]
 fn both_engines_find_a_counterexample_of_two_steps() {
-    for checked in [scenario(true).explore(), scenario(true).simulate(1_000, 2)] {
+    let simulated = (1..=20).map(|seed| scenario(true).simulate(1_000, seed));
+    for checked in simulated.chain([scenario(true).explore()]) {
         let found = checked.assert_violates("confirmed-orders-survive");
         assert_eq!(found.steps.len(), 2, "{:?}", found.steps);
         assert!(matches!(found.minimality, Minimality::Shortest { .. }), "{:?}", found.minimality);
@@ -99,16 +100,16 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
     let expected = [
         ("the place of the assertion", "tests/example.rs:"),
         ("the description", "A backup that takes over has every order that was confirmed."),
-        ("the diagram", "primary-backup-confirmed-orders-survive.svg"),
+        ("the page", "primary-backup-confirmed-orders-survive.html"),
         ("where the file is", &written_path),
-        ("how to replay it", "splitbrain::testing::assert_reproduces("),
+        ("how to replay it", "testing::assert_reproduces("),
     ];
     for (description, part) in expected {
         assert!(text.contains(part), "{description} is missing (`{part}`) in:\n{text}");
     }
     // The message lies between the location of the panic and the first saved file.
     let lines = text.lines().skip_while(|line| !line.contains("tests/example.rs:")).skip(1);
-    pin_lines(&Vec::from_iter(lines.take_while(|line| !line.contains(&written_path))));
+    pin_lines(&Vec::from_iter(lines.take_while(|line| !line.starts_with("open it:"))));
     pin(line_with(&text, "primary-backup: "));
 
     testing::assert_reproduces(folder.path(), &[scenario(true)]);

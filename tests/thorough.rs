@@ -88,6 +88,7 @@ mod refinement {
     mod compare;
     mod random;
 }
+mod shrunk;
 mod support;
 mod symmetry;
 mod threads;

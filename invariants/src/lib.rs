@@ -137,6 +137,8 @@ pub use isolation::{
     Serialization, Timing, Transaction, TransactionOutcome, serialize,
 };
 pub use leader_completeness::LeaderCompleteness;
+#[doc(hidden)]
+pub use linearizable::conflict;
 pub use linearizable::{
     Append, Bank, BankOperation, BankOutput, CasRegister, CasRegisterOperation, CasRegisterOutput,
     Counter, CounterOperation, Document, DocumentOperation, DocumentOutput, FencedLock,

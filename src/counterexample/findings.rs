@@ -6,11 +6,13 @@ use crate::counterexample::finish::{Candidate, FailingRun, Finished, Given, fini
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
 use crate::observer::Observer;
-use crate::scenario::Violation;
 use crate::scenario::failure::{FailureFacts, SimulationSetting};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::faults::ExtraFaults;
+use crate::shrink::other_runs::shortest_other_run;
 use crate::shrink::search::{is_recovery, proves_shortest};
-use crate::shrink::{Effort, Minimality, Origin};
+use crate::shrink::{EarlyStop, Effort, Minimality, Origin, SHORT_TRACE};
+use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::{Failure, Plans, Rerun, RunId, Simulation, StallKind};
 use crate::system::LivenessViolation;
 use crate::system::untyped::AnyScenario;
@@ -103,8 +105,9 @@ pub(crate) fn finish_simulation(
     observer: &mut dyn Observer,
 ) -> Option<Finished> {
     let mut finished = Vec::new();
+    let sequel = simulated.sequel.clone();
     retain_confirmed(simulated, |failure| {
-        finished.push(finish_run(failure, plans, given, effort, observer)?);
+        finished.push(finish_run(failure, plans, sequel.as_deref(), given, effort, observer)?);
         Ok(())
     });
     finished.into_iter().next()?
@@ -134,23 +137,19 @@ pub(crate) fn retain_confirmed(
 }
 
 /// Returns the counterexample of a failed run. It has none if a handler is nondeterministic, or if
-/// recording the run was interrupted.
+/// recording the run was interrupted. If it stays long, a run of the `sequel` may replace it.
 pub(crate) fn finish_run(
     failure: &Failure,
     plans: &Plans,
+    sequel: Option<&Sequel>,
     mut given: Given<'_>,
     effort: Option<Effort>,
     observer: &mut dyn Observer,
 ) -> Result<Option<Finished>, Refusal> {
-    let Failure { seed, run, ref plan, ref violation, ref trace, replays, stalls, .. } = *failure;
-    let failing = if stalls {
-        let (plan, steps) = (plan.clone(), trace.len() as u64);
-        FailingRun::Stall(Rerun { seed, run, plan, steps, later: StallKind::Unknown })
-    } else if replays {
-        FailingRun::Trace(trace.clone())
-    } else {
+    let Failure { run, ref plan, ref violation, replays, stalls, .. } = *failure;
+    if !stalls && !replays {
         return Ok(None);
-    };
+    }
 
     // A written plan has its own workload. Under other faults, progress may need the scenario's.
     if matches!(plans, Plans::Given(_)) && !stalls {
@@ -158,16 +157,64 @@ pub(crate) fn finish_run(
     }
 
     observer.found(&format!("{} violates `{}`", RunId::of(run), violation.invariant));
-    let candidate = Candidate {
-        facts: FailureFacts::of(given.scenario, violation),
-        nodes: given.scenario.nodes,
+    let mut finished = finish(candidate_of(failure, given.scenario), given, effort, observer)?;
+    if let (Some(sequel), Some(effort)) = (sequel, effort)
+        && !stalls
+        && !given.scenario.runs_programs()
+        && violation.invariant != DETERMINISTIC
+        && finished.file.steps_taken() > SHORT_TRACE
+        && EarlyStop::of(&finished.shrinking.stages) != Some(EarlyStop::Interrupted)
+    {
+        try_another_run(&mut finished, (sequel, failure), given, effort, observer);
+    }
+    Ok(Some(finished))
+}
+
+fn candidate_of(failure: &Failure, scenario: &AnyScenario) -> Candidate {
+    let Failure { seed, run, ref plan, ref violation, ref trace, stalls, .. } = *failure;
+    let failing = if stalls {
+        let (plan, steps) = (plan.clone(), trace.len() as u64);
+        FailingRun::Stall(Rerun { seed, run, plan, steps, later: StallKind::Unknown })
+    } else {
+        FailingRun::Trace(trace.clone())
+    };
+    Candidate {
+        facts: FailureFacts::of(scenario, violation),
+        nodes: scenario.nodes,
         run: failing,
         found_by: FoundBy::Simulate { seed, run },
         minimality: Minimality::AsFound,
         origin: Some(Origin { seed, run, plan: plan.clone() }),
-        extra_faults: ExtraFaults::default().with_simulated(given.scenario, plan),
-    };
-    finish(candidate, given, effort, observer).map(Some)
+        extra_faults: ExtraFaults::default().with_simulated(scenario, plan),
+    }
+}
+
+/// Shrinks a later failure of the same kind, and keeps the shorter counterexample.
+fn try_another_run(
+    best: &mut Finished,
+    after: (&Sequel, &Failure),
+    given: Given<'_>,
+    effort: Effort,
+    observer: &mut dyn Observer,
+) {
+    let scenario = &given.simulation.applied_to(given.scenario);
+    let progress = (best.file.steps_taken(), &mut best.shrinking.tries);
+    let other = shortest_other_run(scenario, after, given.known, progress, effort, observer);
+    let Some(other) = other.map(|other| candidate_of(&other, given.scenario)) else { return };
+    let effort = effort.after(best.shrinking.tries);
+    let Ok(other) = finish(other, given, Some(effort), observer) else { return };
+
+    best.shrinking.tries += other.shrinking.tries;
+    let steps = other.file.steps_taken();
+    // Without stages, a limit may have prevented its replay.
+    if let Some(&(last, ..)) = other.shrinking.stages.last()
+        && steps < best.file.steps_taken()
+    {
+        let stop = EarlyStop::of(&other.shrinking.stages).map(|_| last);
+        let names = ["another run"].into_iter().chain(stop);
+        best.shrinking.stages.extend(names.map(|name| (name, other.file.nodes, steps)));
+        (best.scenario, best.file) = (other.scenario, other.file);
+    }
 }
 
 /// Finishes the failure of a file, which keeps its faults whatever the scenario allows.

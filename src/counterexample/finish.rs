@@ -12,9 +12,10 @@ use crate::scenario::failure::{FailureFacts, SimulationSetting};
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::{
-    Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink_run, shrink_trace,
+    Effort, Minimality, Origin, Shrunk, ShrunkRun, Source, Stage, run, shrink_trace,
 };
 use crate::simulate::{Rerun, StallKind};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// What the user gave to a check. The engines may have worked on narrower copies of it.
@@ -58,7 +59,7 @@ pub(super) enum FailingRun {
 impl FailingRun {
     fn len(&self) -> usize {
         match self {
-            FailingRun::Trace(steps) => steps.len(),
+            FailingRun::Trace(steps) => steps.len() - initial_step_count(steps),
             FailingRun::Stall(run) => run.steps as usize,
         }
     }
@@ -135,9 +136,13 @@ fn shrink(
 
     Some(match &original.run {
         FailingRun::Trace(steps) => {
-            let (origin, is_searched) = (origin.as_ref(), *found_by == FoundBy::Explore);
+            let source = match origin {
+                Some(origin) => Source::Run(origin),
+                None if *found_by == FoundBy::Explore => Source::Search,
+                None => Source::Other,
+            };
             let Shrunk { scenario, trace, mut violation, minimality, tries, stages, .. } =
-                shrink_trace(scenario, steps, invariant, origin, is_searched, effort, observer)
+                shrink_trace(scenario, steps, invariant, source, given.known, effort, observer)
                     .ok()?;
             // The original reason also says how a simulation has noticed the nondeterminism.
             if invariant == DETERMINISTIC
@@ -151,7 +156,7 @@ fn shrink(
         FailingRun::Stall(Rerun { seed, run, plan, .. }) => {
             let origin = Origin { seed: *seed, run: *run, plan: plan.clone() };
             let ShrunkRun { scenario, run, violation, minimality, tries, stages, .. } =
-                shrink_run(scenario, &origin, invariant, effort, observer).ok()?;
+                run::shrink(scenario, &origin, invariant, given.known, effort, observer).ok()?;
             let shrunk = candidate(scenario, FailingRun::Stall(run), violation, minimality);
             (shrunk, Shrinking { tries, stages })
         }

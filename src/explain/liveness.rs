@@ -28,6 +28,8 @@ pub(crate) struct Unrecovered {
     pub(crate) violation: Violation,
     /// Annotations, each with the number of steps that precede it.
     pub(crate) remarks: Vec<(usize, String)>,
+    /// The continuation, as the check of recovery has found it.
+    pub(super) run: FailingRun,
 }
 
 impl Unrecovered {
@@ -69,7 +71,7 @@ impl Unrecovered {
         remarks.push((trace_len + run.steps.len(), end));
         let steps = [trace, &run.steps].concat();
         let loop_start = run.loop_start.map(|start| trace_len + start);
-        Some(Unrecovered { steps, trace_len, loop_start, violation, remarks })
+        Some(Unrecovered { steps, trace_len, loop_start, violation, remarks, run })
     }
 
     fn of_lasso(trace: &[AnyStep], prefix: usize, violation: Violation) -> Unrecovered {
@@ -85,6 +87,7 @@ impl Unrecovered {
             loop_start: Some(prefix),
             violation,
             remarks,
+            run: FailingRun::default(),
         }
     }
 }

@@ -26,7 +26,6 @@ pub(crate) mod rendered;
 pub(crate) mod renderer;
 mod shiviz;
 mod stall;
-mod stall_cause;
 mod svg;
 pub(crate) mod text;
 mod timeline;

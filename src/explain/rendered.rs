@@ -390,7 +390,7 @@ impl RenderedTrace {
             }
             Ending::RanToEnd => format!("{}, without a violation", steps(all)),
             Ending::Stalls { invariant, .. } => {
-                format!("{invariant} is not reached in {}", steps(all))
+                format!("{invariant} is not reached after faults stop, in a run of {}", steps(all))
             }
             Ending::WentAnotherWay { at, .. } => format!("the replay diverges at step {at}"),
         }
@@ -501,5 +501,9 @@ fn summarize_kinds(before: &[(String, usize)]) -> String {
         1 => parts.push("1 other".to_string()),
         others => parts.push(format!("{others} others")),
     }
-    if parts.is_empty() { String::new() } else { format!("before: {}", parts.join(", ")) }
+    if parts.is_empty() {
+        String::new()
+    } else {
+        format!("before the last steps: {}", parts.join(", "))
+    }
 }

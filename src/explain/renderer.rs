@@ -10,6 +10,7 @@ use crate::explain::rendered::{
 };
 use crate::protocol::{Links, NodeId, Protocol};
 use crate::reason_format::escape_controls;
+use crate::recovery::FailingRun;
 use crate::shape::{Shape, simplified_debug};
 use crate::system::replay::{replay, try_step, without_monitors};
 use crate::system::sent_messages::SentMessages;
@@ -27,13 +28,14 @@ pub(super) fn render(
     render_with(scenario, trace, invariant, &mut |renderer, step| renderer.take(step)).0
 }
 
-/// Like [`render`], but takes each step with `take`, and returns the final state too.
+/// Like [`render`], but takes each step with `take`, and also returns the final state and the run
+/// after faults stop.
 pub(super) fn render_with(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     invariant: Option<&str>,
     take: &mut dyn FnMut(&mut Renderer<'_>, &AnyStep) -> Result<(), String>,
-) -> (RenderedTrace, AnyWorld) {
+) -> (RenderedTrace, AnyWorld, Option<FailingRun>) {
     let outcome = replay(scenario, trace, invariant);
     let taken = steps_taken(&outcome, trace);
     let mut renderer = Renderer::new(scenario, &trace[..taken]);
@@ -51,13 +53,13 @@ pub(super) fn render_with(
     };
     let run = Unrecovered::after(scenario, trace, &renderer.state, violated);
     let mut ending = ending(scenario, outcome, initial_step_count(trace));
-    if let (Some(run), Ending::Breaks { step, .. }) = (run, &mut ending) {
+    if let (Some(run), Ending::Breaks { step, .. }) = (&run, &mut ending) {
         let _ = run.steps[run.trace_len..].iter().try_for_each(|step| take(&mut renderer, step));
         *step = renderer.steps.len();
-        renderer.remarks = run.remarks;
+        renderer.remarks.clone_from(&run.remarks);
     }
     let world = renderer.state.world.clone();
-    (RenderedTrace { prefix, ..renderer.finish(ending) }, world)
+    (RenderedTrace { prefix, ..renderer.finish(ending) }, world, run.map(|it| it.run))
 }
 
 /// Renders the steps `last`, which follow `before`, and returns the final state too.

@@ -131,6 +131,14 @@ impl<M: Data> Mailbox<M> {
         }
     }
 
+    /// Removes one copy of a message, whatever the links allow.
+    pub(crate) fn remove(&mut self, from: NodeId, message: &M) {
+        let index = self.messages().position(|other| other == (from, message));
+        if let Some(index) = index {
+            self.envelopes.remove(index);
+        }
+    }
+
     /// Duplicates a deliverable message. On FIFO links, the copy directly follows the original.
     pub(crate) fn duplicate(&mut self, links: Links, from: NodeId, message: &M) -> bool {
         match (self.position(links, from, message), links) {

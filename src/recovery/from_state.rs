@@ -4,10 +4,14 @@ use crate::lists::SharedSort;
 use crate::protocol::cuts::Cuts;
 use crate::recovery::interned::InFlightFate;
 use crate::recovery::loops::Recoverability;
+use crate::recovery::sampling::Sample;
 use crate::recovery::{FIRST_ANALYSIS, FailingRun, Origin, Recovery, SHORTENING_STATES};
 use crate::scenario::Violation;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
+
+/// The size of a search that costs about as much as the sampled schedules.
+const FEW_STATES: usize = 1 << 10;
 
 /// Neither sampling nor a bounded search showed whether the system recovers.
 #[derive(Clone, Copy, Debug)]
@@ -66,16 +70,48 @@ impl SearchState {
         scenario: &AnyScenario,
         name: Option<&str>,
     ) -> Result<Option<Violation>, Undecided> {
+        self.sample_failure_within(scenario, name, SHORTENING_STATES)
+    }
+
+    /// Like [`Self::sample_failure`], but hardly searches for a shorter run than the sampled one. So
+    /// a replay may give another reason.
+    pub(crate) fn sample_any_failure(
+        &self,
+        scenario: &AnyScenario,
+        name: Option<&str>,
+    ) -> Result<Option<Violation>, Undecided> {
+        self.sample_failure_within(scenario, name, FEW_STATES)
+    }
+
+    fn sample_failure_within(
+        &self,
+        scenario: &AnyScenario,
+        name: Option<&str>,
+        max: usize,
+    ) -> Result<Option<Violation>, Undecided> {
         let Some(invariant) = name.and_then(|name| scenario.find_invariant(name)) else {
             return Ok(None);
         };
         let cases = self.viable_cuts(scenario, invariant);
-        let run =
-            sample_failure(scenario, invariant, &cases, Origin::State(self), SHORTENING_STATES)?;
+        let run = sample_failure(scenario, invariant, &cases, Origin::State(self), max)?;
         Ok(run.map(|run| Violation {
             invariant: invariant.name.to_string(),
             reason: run.to_string(),
         }))
+    }
+
+    /// Returns a sampled run that does not recover although the messages in flight are delivered.
+    pub(crate) fn sample_without_loss(
+        &self,
+        scenario: &AnyScenario,
+        invariant: &AnyInvariant,
+        cuts: Cuts,
+    ) -> Option<FailingRun> {
+        let mut recovery = Recovery::new(scenario, invariant, cuts);
+        match recovery.sample(&[InFlightFate::Delivered], Origin::State(self)).0 {
+            Sample::Fails(run) => Some(run),
+            Sample::Recovers | Sample::CutOff(..) => None,
+        }
     }
 
     /// Whether no schedule recovers if faults stop here, except for `cuts`, and the messages in flight

@@ -7,7 +7,7 @@ use crate::graph::shortest_path;
 use crate::lists::collect_by_insert;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Act, Chooser, Envelope, Step};
-use crate::reason_format::recovery_prefix;
+use crate::reason_format::{COULD_RECOVER, recovery_prefix};
 use crate::recovery::fairness::{Cycles, LoopFairness};
 use crate::recovery::graph::Graph;
 use crate::recovery::interned::{Key, RecoveryAction, WorldStep};
@@ -126,11 +126,7 @@ impl fmt::Display for FailingRun {
         let loops = if self.unrecoverable_at.is_some() { "loops" } else { "can loop" };
         let relapses = if self.relapses { ", and keeps losing the property" } else { "" };
         write!(f, "a run {loops} forever ({cycle}){relapses}: {reason}")?;
-        if self.can_recover {
-            f.write_str("; it could recover, but nothing forces it to")
-        } else {
-            Ok(())
-        }
+        if self.can_recover { f.write_str(COULD_RECOVER) } else { Ok(()) }
     }
 }
 

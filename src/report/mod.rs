@@ -31,6 +31,7 @@ use crate::shrink::{EarlyStop, Effort, Minimality, Stage};
 use crate::simulate::{
     Campaign, DistinctFailure, Failure, Guided, Measured, Simulation, StallKind, Tally,
 };
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, untyped_steps};
 use crate::verdict::{Evidence, Verdict};
 use crate::words::to_strings;
@@ -305,6 +306,7 @@ pub struct FailureReport {
     #[serde(flatten, serialize_with = "serialize_stages")]
     pub stages: Vec<Stage>,
     /// Its counterexample. `None` if a handler is nondeterministic, or recording was interrupted.
+    /// It may be that of a later run of the same kind, which its `found_by` names.
     pub counterexample: Option<CounterexampleReport>,
 }
 
@@ -343,9 +345,11 @@ impl SimulateReport {
         let owned = |name: &&'static str| (*name).to_string();
         let scenario = &given.simulation.applied_to(given.scenario);
         let mut failures = Vec::new();
+        let sequel = simulated.sequel.clone();
         // Each is rendered at once, because shrinking the next may use up a time limit.
         retain_confirmed(simulated, |failure| {
-            let finished = finish_run(failure, &campaign.plans, given, effort, observer)?;
+            let finished =
+                finish_run(failure, &campaign.plans, sequel.as_deref(), given, effort, observer)?;
             let has_toml = campaign.guided.is_some() || scenario.runs_programs();
             let report = failure_report(scenario, failure, finished, observer);
             failures
@@ -423,9 +427,11 @@ fn failure_report(
         reason: scenario.with_node_names(&failure.violation.reason),
         alike: failure.alike,
     };
+    // The file of a stall counts the starts of nodes as steps.
+    let starts = if failure.stalls { 0 } else { initial_step_count(&failure.trace) };
     let mut report = FailureReport {
         plan: describe_plan(scenario, &failure.plan),
-        steps: failure.trace.len(),
+        steps: failure.trace.len() - starts,
         ..FailureReport::from_saved(failure.seed, distinct)
     };
     if let Some(found) = finished {

@@ -159,7 +159,7 @@ impl Witness {
             }
             Witness::Simulated(scenario, failure) => {
                 let effort = Some(Effort::default());
-                finish_run(failure, &Plans::Drawn, given(scenario), effort, observer).ok()?
+                finish_run(failure, &Plans::Drawn, None, given(scenario), effort, observer).ok()?
             }
         }
     }

@@ -169,10 +169,6 @@ impl<P: Protocol> Scenario<P> {
         self.failure_policy().map_or(&[], |policy| &policy.known)
     }
 
-    pub(crate) fn find_known(&self, found: &Violation) -> Option<&KnownViolation> {
-        KnownViolation::find(self.known_violations(), self, found)
-    }
-
     /// Adds a goal for each fault that the runtime is set to inject, so that a check in which it
     /// never occurs is vacuous.
     pub(crate) fn with_fault_goals(mut self) -> Scenario<P> {

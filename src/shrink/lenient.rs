@@ -8,12 +8,15 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::protocol::{Data, Envelope, NodeId};
-use crate::reason_format::{split_signature, without_possible_answers};
-use crate::scenario::{DETERMINISTIC, Violation};
-use crate::simulate::campaign::kinds::kind_of;
+use crate::scenario::Violation;
+use crate::shrink::kind::FailureKind;
+use crate::shrink::search::is_recovery;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
 use crate::system::{SearchState, Start};
+
+/// Recovery is checked after this many of the first steps of a replay, and at about as many later ones.
+const RECOVERY_CHECKS: usize = 32;
 
 /// Which message to rewrite a step to when several match.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -93,6 +96,8 @@ pub(super) struct Replayer<'t> {
     pub(super) was_ambiguous: bool,
     /// A state in which more nodes are down does not count as a failure.
     pub(super) max_down: Option<usize>,
+    /// The number of first steps after which an earlier replay has checked recovery.
+    pub(super) checked: usize,
 }
 
 impl<'t> Replayer<'t> {
@@ -101,21 +106,28 @@ impl<'t> Replayer<'t> {
         strategy: RewriteStrategy,
         cache: &'t mut DebugCache<Value>,
     ) -> Replayer<'t> {
-        Replayer { strategy, cache, out: scenario.outbox(), was_ambiguous: false, max_down: None }
+        Replayer {
+            strategy,
+            cache,
+            out: scenario.outbox(),
+            was_ambiguous: false,
+            max_down: None,
+            checked: 0,
+        }
     }
 }
 
-/// Replays `steps` leniently. Returns the steps taken up to a violation of the same kind as `target`,
-/// if there is one.
+/// Replays `steps` leniently. Returns the steps taken up to a violation of this `kind`, if there is
+/// one.
 pub(super) fn fails(
     scenario: &AnyScenario,
     steps: &[AnyStep],
-    target: &Violation,
+    kind: &FailureKind,
     replayer: &mut Replayer<'_>,
 ) -> Option<(Vec<AnyStep>, Violation)> {
     let start = Start::of_trace(scenario, steps);
     let rest = &steps[initial_step_count(steps)..];
-    fails_from(scenario, start.state, start.steps, rest, target, replayer)
+    fails_from(scenario, start.state, start.steps, rest, kind, replayer)
 }
 
 /// Like [`fails`], but starts from a state and the steps that led to it.
@@ -124,55 +136,68 @@ pub(super) fn fails_from(
     mut state: SearchState,
     mut taken: Vec<AnyStep>,
     steps: &[AnyStep],
-    target: &Violation,
+    kind: &FailureKind,
     replayer: &mut Replayer<'_>,
 ) -> Option<(Vec<AnyStep>, Violation)> {
-    if let Some(violation) = same_failure(scenario, &state, None, target) {
-        return Some((taken, violation));
-    }
-    if state.panicked.is_some() {
-        return None;
-    }
-    for step in steps {
-        let Some(mut step) = adapt_step(scenario, &state, step, replayer) else { continue };
+    let is_recovery = is_recovery(scenario, &kind.invariant);
+    let stride = steps.len() / RECOVERY_CHECKS + 1;
+    let mut steps = steps.iter();
+    let mut changed = None;
+    loop {
+        let is_live = state.panicked.is_none();
+        let next = is_live
+            .then(|| steps.find_map(|step| adapt_step(scenario, &state, step, replayer)))
+            .flatten();
+        let count = taken.len();
+        let is_due =
+            count >= replayer.checked && (count <= RECOVERY_CHECKS || count.is_multiple_of(stride));
+        if !is_recovery || is_due || next.is_none() {
+            match judge(scenario, &state, changed, kind, replayer.max_down) {
+                Judgement::Fails(violation) => return Some((taken, violation)),
+                Judgement::FailsOtherwise => return None,
+                Judgement::Continues => {}
+            }
+        }
+
+        let mut step = next?;
         state.take(scenario, &step, &mut replayer.out);
         step.choices = replayer.out.choices.taken();
-        let node = step.node;
+        changed = Some(step.node);
         taken.push(step);
-        let down = || state.world.nodes.iter().filter(|node| !node.up).count();
-        if replayer.max_down.is_none_or(|max| down() <= max)
-            && let Some(violation) = same_failure(scenario, &state, Some(node), target)
-        {
-            return Some((taken, violation));
-        }
-        if state.panicked.is_some() {
-            return None;
-        }
     }
-    None
 }
 
-/// Returns the violation in this state that is of the same kind as `target`.
-pub(super) fn same_failure(
+/// What a state means for a candidate.
+pub(super) enum Judgement {
+    Fails(Violation),
+    /// A strict replay would end here, with a violation of another kind.
+    FailsOtherwise,
+    Continues,
+}
+
+/// Checks a state for a failure of this `kind`. Faults do not stop while more than `max_down` nodes
+/// are down.
+pub(super) fn judge(
     scenario: &AnyScenario,
     state: &SearchState,
     changed: Option<NodeId>,
-    target: &Violation,
-) -> Option<Violation> {
-    failure(scenario, state, changed, target).filter(|found| same_kind(scenario, found, target))
-}
-
-/// Returns the violation of `target`'s invariant in this state, of whatever kind.
-pub(super) fn failure(
-    scenario: &AnyScenario,
-    state: &SearchState,
-    changed: Option<NodeId>,
-    target: &Violation,
-) -> Option<Violation> {
-    let name = Some(target.invariant.as_str());
-    state
-        .violation(scenario, changed, name)
-        .or_else(|| state.sample_failure(scenario, name).ok()?)
+    kind: &FailureKind,
+    max_down: Option<usize>,
+) -> Judgement {
+    let name = Some(kind.invariant.as_str());
+    match state.violation(scenario, changed, name) {
+        Some(found) if kind.includes(scenario, &found) => return Judgement::Fails(found),
+        Some(_) => return Judgement::FailsOtherwise,
+        None => {}
+    }
+    let down = || state.world.nodes.iter().filter(|node| !node.up).count();
+    if max_down.is_some_and(|max| down() > max) {
+        return Judgement::Continues;
+    }
+    match state.sample_any_failure(scenario, name) {
+        Ok(Some(found)) if kind.includes(scenario, &found) => Judgement::Fails(found),
+        Ok(_) | Err(_) => Judgement::Continues,
+    }
 }
 
 /// Returns the sender and the message of a delivery, a loss or a duplication.
@@ -194,26 +219,6 @@ pub(super) fn is_enabled(scenario: &AnyScenario, state: &SearchState, step: &Any
     message_of(step).is_none_or(is_in_flight)
         && (step.act != AnyAct::Tick || state.world.may_tick(scenario, step.node))
         && state.world.possible(scenario, step).is_ok()
-}
-
-/// Returns whether two violations have the same invariant and kind of reason.
-pub(super) fn same_kind(scenario: &AnyScenario, one: &Violation, other: &Violation) -> bool {
-    let kind = |violation: &Violation| {
-        // Otherwise a trace has to keep the unanswered writes that make several answers possible.
-        let reason = violation.reason.as_str();
-        kind_of(
-            if scenario.runs_programs() && split_signature(reason).is_none() {
-                without_possible_answers(reason)
-            } else {
-                reason
-            },
-            scenario,
-        )
-    };
-    // A nondeterministic handler gives a different reason each time.
-    one.invariant == other.invariant
-        && (one.invariant == DETERMINISTIC || kind(one) == kind(other))
-        && scenario.find_known(one).is_some() == scenario.find_known(other).is_some()
 }
 
 /// Returns the step if it is enabled, or else a step with the same kind of message on the same

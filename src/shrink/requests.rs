@@ -34,7 +34,12 @@ pub(super) enum Substitute {
 
 impl Requests {
     /// Returns what a client may send as its request `number`.
-    fn get(self, scenario: &AnyScenario, client: ClientId, number: u32) -> Vec<(To, Value)> {
+    pub(super) fn get(
+        self,
+        scenario: &AnyScenario,
+        client: ClientId,
+        number: u32,
+    ) -> Vec<(To, Value)> {
         if scenario.storm.generates_requests() {
             return scenario.requests(client, number);
         }

@@ -4,13 +4,15 @@
 //! shrunk instead, and a simpler plan is kept if its run also fails, even in more steps. Other
 //! invariants are not checked.
 
+use std::time::Duration;
+
 use proptest::strategy::ValueTree;
 
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Protocol, Span};
+use crate::scenario::audit::KnownViolation;
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::costly;
-use crate::shrink::step_budget::StepBudget;
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, Shrinkable, Shrinker, Stage};
 use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, RunKey, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
@@ -35,10 +37,11 @@ pub struct ShrunkRun<P: Protocol = AnyProtocol> {
 }
 
 /// Implements [`shrink_run`](super::shrink_run).
-pub(super) fn shrink(
+pub(crate) fn shrink(
     scenario: &AnyScenario,
     origin: &Origin,
     invariant: &str,
+    known: &[KnownViolation],
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<ShrunkRun, String> {
@@ -52,11 +55,8 @@ pub(super) fn shrink(
     let is_costly = scenario.runs_programs();
     let max_runs = if is_costly { effort.tries } else { effort.tries / 100 };
     let before = run.steps as usize;
-    let step_budget = StepBudget::new(scenario, effort);
-    let runs = effort.runs.min(max_runs / 4);
-    let effort = Effort { tries: max_runs, runs, ..effort };
-    let mut shrinker = Shrinker::new(scenario, run, violation, effort, observer);
-    shrinker.step_budget = step_budget;
+    let mut shrinker = Shrinker::new(scenario, run, violation, known, effort, observer);
+    shrinker.effort = Effort { tries: max_runs, runs: effort.runs.min(max_runs / 4), ..effort };
     let minimality = shrinker.until_interrupted(|shrinker| {
         shrinker.stage("found");
         if is_costly {
@@ -64,13 +64,11 @@ pub(super) fn shrink(
             return Minimality::LocallyMinimal;
         }
         shrinker.failing.later = shrinker.failing.later(scenario, invariant);
-        shrinker.remove_nodes();
+        shrinker.with_optional_steps(40, Shrinker::remove_nodes);
         shrinker.stage("scenario");
         shrinker.effort.tries = shrinker.tries.saturating_add(max_runs);
-        shrinker.step_budget.renew();
-        shrinker.is_cut_short = false;
-        shrinker.simplify();
-        shrinker.failing.later = shrinker.failing.later(&shrinker.scenario, invariant);
+        // Each attempt is a whole run, and the last ones gain little.
+        shrinker.with_steps(50, Shrinker::simplify);
         shrinker.stage("fault plan");
         Minimality::LocallyMinimal
     });
@@ -79,6 +77,10 @@ pub(super) fn shrink(
         && shrinker.failing.later != StallKind::Stuck
     {
         shrinker.failing.later = StallKind::Unknown;
+    } else if !is_costly && shrinker.failing.later != StallKind::Stuck {
+        let later = || shrinker.failing.later(&shrinker.scenario, invariant);
+        let later = shrinker.observer.interrupt(Duration::ZERO).run(later);
+        shrinker.failing.later = later.unwrap_or(StallKind::Unknown);
     }
     Ok(ShrunkRun {
         scenario: shrinker.scenario,
@@ -182,7 +184,6 @@ impl Shrinker<'_, Rerun> {
         for run in std::iter::once(run).chain(others) {
             self.tries += 1;
             let (run, violation) = Rerun::execute(scenario, &plan, run, &self.violation.invariant);
-            self.step_budget.count_run(run.steps);
             if violation.is_some_and(|violation| self.keep(scenario, (run, violation))) {
                 return true;
             }
@@ -195,10 +196,10 @@ impl Shrinker<'_, Rerun> {
 
     /// Keeps a failing run. If the current run is stuck, the new one must be stuck too.
     fn keep(&mut self, scenario: &AnyScenario, (run, violation): (Rerun, Violation)) -> bool {
-        let is_stuck = self.failing.later == StallKind::Stuck;
-        if is_stuck {
-            self.step_budget.count_run(run.later_steps(scenario));
+        if !self.kind.includes(scenario, &violation) {
+            return false;
         }
+        let is_stuck = self.failing.later == StallKind::Stuck;
         if is_stuck && run.later(scenario, &self.violation.invariant) != StallKind::Stuck {
             return false;
         }

@@ -2,19 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use crate::explore::{Limits, explore};
+use crate::explore::{Exploration, Limits, explore};
 use crate::observer::Observer;
+use crate::protocol::ClientId;
 use crate::scenario::{ClientScript, Faults, InvariantKind, TimerBound};
 use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::targets::Targets;
-use crate::shrink::{Minimality, TraceShrinker};
+use crate::shrink::{Minimality, Shrinkable, TraceShrinker, costly};
 use crate::system::starts::{has_at_most_starts, initial_step_count};
 use crate::system::untyped::{
     AnyAct, AnyProtocol, AnyScenario, AnyStep, AnyTimerRule, AnyTimers, Value,
 };
+use crate::verdict::Omission;
 
-/// The state limit of the search for a trace without samples.
-const UNSAMPLED_STATES: usize = 20_000;
+/// The longest trace that a search with other requests has a chance to shorten.
+const MAX_LEN_FOR_REQUESTS: usize = 20;
 /// The state limit of [`proves_shortest`].
 const PROOF_STATES: usize = 50_000;
 
@@ -26,27 +28,70 @@ pub(super) fn without_samples(shrinker: &mut TraceShrinker<'_>) {
         return;
     }
     let mut bounded = within_budget_of(&shrinker.scenario, &shrinker.failing);
-    bounded.depth = Some((shrinker.failing.len() - initial_step_count(&shrinker.failing)) as u32);
-    let invariant = shrinker.violation.invariant.clone();
-    let states = Some(shrinker.effort.states.min(UNSAMPLED_STATES));
-    let only = Some(invariant.clone());
-    let threads = shrinker.observer.threads();
-    let limits = Limits { states, only, threads, ..Limits::default() };
-    let Ok(explored) = explore(&bounded, &limits, shrinker.observer) else { return };
-    if let Some(found) = explored.found.into_iter().find(|found| found.invariant == invariant)
+    bounded.depth = Some(shrinker.failing.steps() as u32);
+    accept_first_found(shrinker, &bounded);
+}
+
+/// Searches for a shorter trace in which every simulated client may send its first requests. No other
+/// stage adds a request, or gives one to another client.
+pub(super) fn with_first_requests(shrinker: &mut TraceShrinker<'_>) {
+    let (scenario, steps) = (&shrinker.scenario, shrinker.failing.steps());
+    let Some(requests) = shrinker.allowed.requests else { return };
+    let mut bounded = within_budget_of(scenario, &shrinker.failing);
+    let each = bounded.lanes.iter().map(|script| script.inputs.len() as u32).max().unwrap_or(1);
+    let clients = match scenario.storm.generates_requests() {
+        true => scenario.storm.clients,
+        false => scenario.lanes.len() as u8,
+    };
+    if clients == 0
+        || !(2..=MAX_LEN_FOR_REQUESTS).contains(&steps)
+        || is_recovery(scenario, &shrinker.violation.invariant)
+    {
+        return;
+    }
+
+    let script = |client| {
+        let request = |number| requests.get(scenario, ClientId(client), number).into_iter().next();
+        ClientScript { inputs: (0..each).map_while(request).collect() }
+    };
+    bounded.lanes = (0..clients).map(script).collect();
+    bounded.depth = Some(steps as u32 - 1);
+    accept_first_found(shrinker, &bounded);
+}
+
+/// Continues with the counterexample of `bounded`, if it has one that is allowed.
+fn accept_first_found(shrinker: &mut TraceShrinker<'_>, bounded: &AnyScenario) {
+    let found = search(shrinker, bounded).map_or(Vec::new(), |explored| explored.found);
+    if let Some(found) = found.into_iter().find(|it| it.invariant == shrinker.violation.invariant)
         && let Some(violation) = shrinker.violation_of(&found.trace)
     {
         shrinker.accept(found.trace, violation);
     }
 }
 
+/// Explores `bounded` as far as the effort and the budget allow.
+fn search(shrinker: &mut TraceShrinker<'_>, bounded: &AnyScenario) -> Option<Exploration> {
+    // To reach a state of programs, their steps are repeated from the start.
+    let steps = shrinker.failing.steps() as u64;
+    let state_cost = if bounded.runs_programs() { costly::cost(bounded, steps) } else { 1 };
+    let states = (shrinker.effort.states as u64).min(shrinker.budget.left() / state_cost) as usize;
+    if !has_at_most_starts(bounded, states) {
+        return None;
+    }
+
+    let only = Some(shrinker.violation.invariant.clone());
+    let observer = &mut shrinker.metered();
+    let limits =
+        Limits { states: Some(states), only, threads: observer.threads(), ..Limits::default() };
+    let explored = explore(bounded, &limits, observer).ok()?;
+    shrinker.budget.spend(explored.states as u64 * state_cost);
+    Some(explored)
+}
+
 /// Explores within the trace's budget to one step less than its length. A trace that is found is
 /// the shortest. If the search completes without one, the current trace is.
 pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     let mut bounded = within_budget_of(&shrinker.scenario, &shrinker.failing);
-    if !has_at_most_starts(&bounded, shrinker.effort.states) {
-        return Minimality::LocallyMinimal;
-    }
     if shrinker.allowed.constrained {
         bounded.boundary.clone_from(&shrinker.scenario.boundary);
     }
@@ -57,15 +102,9 @@ pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     }
     let steps = shrinker.failing.len() - initial_step_count(&shrinker.failing);
     bounded.depth = Some(steps.saturating_sub(1) as u32);
-    let limits = Limits {
-        states: Some(shrinker.effort.states),
-        only: Some(shrinker.violation.invariant.clone()),
-        threads: shrinker.observer.threads(),
-        ..Limits::default()
-    };
-    let Ok(found) = explore(&bounded, &limits, shrinker.observer) else {
-        return Minimality::LocallyMinimal;
-    };
+    let Some(found) = search(shrinker, &bounded) else { return Minimality::LocallyMinimal };
+    let is_cut_off = |it: &Omission| matches!(it, Omission::Stopped(_) | Omission::Recovery { .. });
+    let is_complete = found.exhausted && !found.evidence.omitted.iter().any(is_cut_off);
     let same = |invariant: &str| invariant == shrinker.violation.invariant;
     let shorter = found.found.into_iter().find(|found| same(&found.invariant));
     let within = bounded.in_words();
@@ -82,7 +121,7 @@ pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
             Minimality::Shortest { within }
         }
         Some(_) => Minimality::Shortest { within },
-        None if found.exhausted => Minimality::Shortest { within },
+        None if is_complete => Minimality::Shortest { within },
         None => Minimality::LocallyMinimal,
     }
 }

@@ -1,75 +1,135 @@
-//! Limits the steps that shrinking executes for a model.
+//! The budget of steps from which every stage spends.
 //!
-//! The number of attempts bounds the time only if each is short. A failure may need thousands of
-//! steps, and a run that floods the network has far more.
+//! The number of attempts bounds the time only if each is short. But a failure may need thousands
+//! of steps, and one check of recovery may search as many states. All such work polls the
+//! interrupt, so a model's polls are counted. They are the same every time only on one thread.
+//! Programs also poll while they wait, so their stages count the steps themselves.
 
-use crate::shrink::Effort;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+use splitbrain_invariants::interrupt::Interrupt;
+
+use crate::observer::{Observer, Progress};
+use crate::protocol::watchdog;
+use crate::shrink::search::is_recovery;
+use crate::shrink::{Effort, costly};
 use crate::system::untyped::AnyScenario;
 
-/// The budget, in simulated steps.
-const STEPS: u64 = 12_000_000;
-/// The cost of a replayed step, which has to be matched with the steps that are possible.
-const REPLAY_COST: u64 = 4;
-/// Replays of up to this many steps are limited only by their number.
-const SHORT_REPLAY: usize = 200;
+/// The budget of a model, in simulated steps.
+const STEPS: u64 = 24_000_000;
+/// What is added for each step of the failure.
+const STEPS_PER_STEP: u64 = 60;
+/// The cost of matching a replayed step with those that are possible.
+const MATCHING_COST: u64 = 2;
+/// The cost of a step in a check of recovery, which stores every state.
+const RECOVERY_COST: u64 = 4;
+/// The polls between two evaluations of an interrupt.
+const POLLS: u64 = 32;
 
-/// The steps that shrinking has executed since its last substantial gain.
+/// The steps that shrinking may execute.
 pub(super) struct StepBudget {
-    applies: bool,
-    spent: u64,
-    /// The length of the trace at that gain.
-    length: usize,
+    spent: Arc<AtomicU64>,
+    limit: u64,
+    /// What a poll costs, unless the nodes are programs.
+    poll_cost: Option<u64>,
 }
 
 impl StepBudget {
-    /// There is no limit if the user has set the number of attempts. Costly steps have their own.
-    pub(super) fn new(scenario: &AnyScenario, effort: Effort) -> StepBudget {
-        let applies = effort.has_default_tries() && !scenario.runs_programs();
-        StepBudget { applies, spent: 0, length: usize::MAX }
+    /// Returns the budget for a failure of `length` steps. It has no limit if the user has set the
+    /// number of attempts.
+    pub(super) fn new(
+        scenario: &AnyScenario,
+        invariant: &str,
+        effort: Effort,
+        length: usize,
+    ) -> StepBudget {
+        let limit = match scenario.profile().search_states {
+            _ if !effort.has_default_tries() => u64::MAX,
+            Some(states) => costly::step_budget(states, length),
+            None => STEPS + STEPS_PER_STEP * length as u64,
+        };
+        let poll_cost = if is_recovery(scenario, invariant) { RECOVERY_COST } else { 1 };
+        let poll_cost = (!scenario.runs_programs()).then_some(poll_cost);
+        StepBudget { spent: Arc::default(), limit, poll_cost }
     }
 
-    pub(super) fn is_spent(&self) -> bool {
-        self.applies && self.spent >= STEPS
+    pub(super) fn spent(&self) -> u64 {
+        self.spent.load(Relaxed)
     }
 
-    pub(super) fn renew(&mut self) {
-        self.spent = 0;
+    pub(super) fn left(&self) -> u64 {
+        self.limit.saturating_sub(self.spent())
     }
 
-    pub(super) fn count_run(&mut self, steps: u64) {
-        self.spent += steps;
+    /// Returns whether the budget is spent, and interrupts the work in progress.
+    pub(super) fn interrupts(&self) -> bool {
+        self.poll_cost.is_some() && self.left() == 0
     }
 
-    /// Counts a replay of `steps` steps, while the failing trace has `length`. The budget is renewed
-    /// whenever that trace has lost a quarter.
-    pub(super) fn count_replay(&mut self, steps: usize, length: usize) {
-        if length <= self.length / 4 * 3 {
-            self.length = length;
-            self.renew();
-        }
-        if steps > SHORT_REPLAY {
-            self.spent += REPLAY_COST * steps as u64;
-        }
+    /// Spends `steps`, or as many as are left.
+    pub(super) fn spend(&self, steps: u64) {
+        self.spent.fetch_add(steps.min(self.left()), Relaxed);
+    }
+
+    /// Spends what a lenient replay of `steps` steps costs besides its polls.
+    pub(super) fn spend_on_replay(&self, scenario: &AnyScenario, steps: usize) {
+        self.spend(match self.poll_cost {
+            Some(_) => MATCHING_COST * steps as u64,
+            None => costly::cost(scenario, steps as u64),
+        });
+    }
+
+    /// Leaves at most `steps`, and returns the number that it has set aside.
+    pub(super) fn restrict(&mut self, steps: u64) -> u64 {
+        let reserved = self.left().saturating_sub(steps);
+        self.limit -= reserved;
+        reserved
+    }
+
+    /// Gives back what [`restrict`](Self::restrict) has set aside.
+    pub(super) fn release(&mut self, reserved: u64) {
+        self.limit += reserved;
+    }
+
+    /// Returns an observer under which work spends from this budget.
+    pub(super) fn meter<'a>(&'a self, observer: &'a mut dyn Observer) -> Metered<'a> {
+        Metered { budget: self, observer }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// Forwards progress to another observer, and interrupts a model when the budget is spent.
+pub(super) struct Metered<'a> {
+    budget: &'a StepBudget,
+    observer: &'a mut dyn Observer,
+}
 
-    /// Returns whether 1,000 replays at each of these lengths spend the budget.
-    fn is_spent_by(lengths: &[usize]) -> bool {
-        let mut budget = StepBudget { applies: true, spent: 0, length: usize::MAX };
-        lengths.iter().any(|&length| {
-            (0..1_000).for_each(|_| budget.count_replay(length - 1, length));
-            budget.is_spent()
+impl Observer for Metered<'_> {
+    fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
+        self.observer.look(progress).or_else(|| self.budget.interrupts().then(out_of_budget))
+    }
+
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        let limits = self.observer.interrupt(grace);
+        let Some(cost) = self.budget.poll_cost else { return limits };
+        let (spent, limit) = (Arc::clone(&self.budget.spent), self.budget.limit);
+        Interrupt::when(move || {
+            let is_spent =
+                !watchdog::is_asking() && spent.fetch_add(cost * POLLS, Relaxed) >= limit;
+            limits.reason().or_else(|| is_spent.then(out_of_budget))
         })
     }
 
-    #[test]
-    fn only_a_long_trace_that_hardly_shrinks_spends_the_budget() {
-        assert!(is_spent_by(&[2_000, 1_900]));
-        assert!(!is_spent_by(&[2_000, 1_500, 1_000]));
-        assert!(!is_spent_by(&[200; 200]));
+    fn threads(&self) -> usize {
+        if self.budget.poll_cost.is_some() { 1 } else { self.observer.threads() }
     }
+
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        self.observer.recovering(invariant, states);
+    }
+}
+
+fn out_of_budget() -> String {
+    super::EarlyStop::OutOfBudget.in_words().to_string()
 }

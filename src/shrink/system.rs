@@ -1,15 +1,12 @@
-//! Shrinks the system: fewer nodes and a simpler fault plan.
+//! Shrinks the system: fewer nodes and slower clients.
 
-use proptest::strategy::ValueTree;
-
-use crate::observer::ProgressOnly;
 use crate::protocol::{NodeId, Span};
 use crate::scenario::{Invariant, InvariantKind};
-use crate::shrink::lenient::same_kind;
 use crate::shrink::targets::Targets;
 use crate::shrink::{Origin, Shrinkable, Shrinker, TraceShrinker};
 use crate::simulate::campaign::{self, Extras};
-use crate::simulate::{Campaign, Failure, PlanTree, Plans, Preset, Sampler, record, simulate};
+use crate::simulate::{Campaign, Failure, Plans, Preset, Sampler, record, simulate};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
 /// The number of runs that show whether a cluster works without faults, and the most steps of each.
@@ -64,8 +61,7 @@ impl<F: Shrinkable> Shrinker<'_, F> {
             ..Campaign::new(CONTROL_RUNS, 1)
         };
         let extras = Extras { max_steps: Some(CONTROL_STEPS), ..Extras::default() };
-        let (healed, observer) =
-            (scenario.without_lasting_faults(), &mut ProgressOnly(self.observer));
+        let (healed, observer) = (scenario.without_lasting_faults(), &mut self.metered());
         campaign::simulate(&healed, &campaign, Sampler::Timed, extras, observer)
             .is_ok_and(|simulated| simulated.failure.is_some())
     }
@@ -74,9 +70,9 @@ impl<F: Shrinkable> Shrinker<'_, F> {
     /// way.
     fn reproduce_in(&mut self, smaller: &AnyScenario) -> bool {
         let only = Some(self.violation.invariant.clone());
-        let runs = self.effort.runs.min(self.effort.tries - self.tries);
+        let runs = self.effort.runs.min(self.effort.tries.saturating_sub(self.tries));
         let campaign = Campaign { only, ..Campaign::new(runs, 1) };
-        let found = simulate(smaller, &campaign, &mut ProgressOnly(self.observer)).ok();
+        let found = simulate(smaller, &campaign, &mut self.metered()).ok();
         self.tries += found.as_ref().map_or(0, |found| found.runs);
         found.and_then(|found| found.failure).is_some_and(|run| F::take(self, smaller, run))
     }
@@ -84,7 +80,7 @@ impl<F: Shrinkable> Shrinker<'_, F> {
 
 impl Shrinkable for Vec<AnyStep> {
     fn steps(&self) -> usize {
-        self.len()
+        self.len() - initial_step_count(self)
     }
 
     /// Tries every subset of nodes of the right size.
@@ -102,8 +98,7 @@ impl Shrinkable for Vec<AnyStep> {
     }
 
     fn take(shrinker: &mut Shrinker<'_, Self>, _: &AnyScenario, run: Failure) -> bool {
-        let fails =
-            run.replays && same_kind(&shrinker.scenario, &run.violation, &shrinker.violation);
+        let fails = run.replays && shrinker.kind.includes(&shrinker.scenario, &run.violation);
         if fails {
             shrinker.accept(run.trace, run.violation);
         }
@@ -143,33 +138,6 @@ fn restrict_to(steps: &[AnyStep], set: u32, targets: &Targets) -> Vec<AnyStep> {
         kept.push(step);
     }
     kept
-}
-
-/// Simplifies the run's plan while it fails in the same way, and keeps the shortest trace.
-pub(super) fn simplify_plan(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
-    let scenario = shrinker.scenario.clone();
-    let streams = (origin.seed, origin.run);
-    let mut tree = PlanTree::new(origin.plan.clone());
-    let mut more = tree.simplify();
-    while more && !shrinker.is_exhausted() {
-        shrinker.tries += 1;
-        let only = Some(shrinker.violation.invariant.as_str());
-        let (outcome, trace) = record(&scenario, &tree.current(), streams, only);
-        shrinker.step_budget.count_run(trace.len() as u64);
-        let failed =
-            outcome.violation.filter(|found| same_kind(&scenario, found, &shrinker.violation));
-        // A simpler fault can be of another kind, such as a restart in place of a wiped disk.
-        let is_allowed = || shrinker.allowed.faults.first_forbidden(&scenario, &trace).is_none();
-        match failed.filter(|_| is_allowed()) {
-            Some(violation) => {
-                if trace.len() < shrinker.failing.len() {
-                    shrinker.accept(trace, violation);
-                }
-                more = tree.simplify();
-            }
-            None => more = tree.try_another(),
-        }
-    }
 }
 
 /// The number of requests above which a lower rate is tried.

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, fails_from, failure};
+use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, fails_from};
 use crate::shrink::search::{is_recovery, within_budget_of};
 use crate::shrink::{TraceShrinker, edits};
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::{AnyScenario, AnyStep, Value};
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
 use crate::system::{ReachedBy, SearchState, SearchTree, Start};
 
 /// The longest window that is replaced.
@@ -54,7 +54,10 @@ fn replace_one(
     {
         let rest = shrinker.failing[start + width..].to_vec();
         let path = shrinker.failing[..start].to_vec();
-        let reachable = reachable_within(&scenario, &state, width - 1);
+        // A long wait has many windows of ticks, and no other step replaces one.
+        let waits = shrinker.failing[start..start + width].iter().all(|it| it.act == AnyAct::Tick);
+        let max_steps = if waits && !shrinker.is_short() { 0 } else { width - 1 };
+        let reachable = reachable_within(&scenario, &state, max_steps);
         if reachable.len() > MAX_STATES_IF_LONG
             && !shrinker.is_short()
             && edits::are_affordable(shrinker)
@@ -69,9 +72,9 @@ fn replace_one(
             let current = reachable.state(number).clone();
             let taken: Vec<AnyStep> =
                 path.iter().cloned().chain(reachable.path_to(number)).collect();
-            let target = &shrinker.violation;
+            shrinker.budget.spend_on_replay(&scenario, shrinker.failing.len());
             if let Some((trace, _)) =
-                fails_from(&scenario, current, taken, &rest, target, &mut replayer)
+                fails_from(&scenario, current, taken, &rest, &shrinker.kind, &mut replayer)
                 && trace.len() < shrinker.failing.len()
                 && may_fail(shrinker, &trace)
                 && let Some(violation) = shrinker.violation_of(&trace)
@@ -89,8 +92,9 @@ fn replace_one(
 /// that the scenario has, and a strict replay takes long to prove that every schedule recovers.
 fn may_fail(shrinker: &TraceShrinker<'_>, trace: &[AnyStep]) -> bool {
     let (scenario, target) = (&shrinker.scenario, &shrinker.violation);
+    let state = || SearchState::after_trace(scenario, trace).0;
     !is_recovery(scenario, &target.invariant)
-        || failure(scenario, &SearchState::after_trace(scenario, trace).0, None, target).is_some()
+        || matches!(state().sample_any_failure(scenario, Some(&target.invariant)), Ok(Some(_)))
 }
 
 /// Returns the states within `max_steps` steps of `state`, nearest first, each with a shortest path.

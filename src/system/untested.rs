@@ -46,6 +46,16 @@ impl<P: Protocol> UnchangedMonitors<P> {
     }
 }
 
+/// Returns those of the `monitors` that are checked if `only` names an invariant.
+pub(crate) fn checked_monitors(
+    scenario: &AnyScenario,
+    monitors: &[usize],
+    only: Option<&str>,
+) -> Vec<usize> {
+    let is_checked = |at: &usize| only.is_none_or(|only| scenario.monitor_index(only) == Some(*at));
+    monitors.iter().copied().filter(is_checked).collect()
+}
+
 /// Returns warnings about what may not have been tested. `unchanged` lists the monitors that never
 /// changed. `was_quiescent` is whether a delivery ever made the system quiescent.
 pub(crate) fn untested<P: Protocol>(

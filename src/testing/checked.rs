@@ -31,8 +31,6 @@ use crate::testing::progress::TestObserver;
 use crate::testing::{CheckSize, LimitReached, SimulationOptions};
 use crate::verdict::Verdict;
 
-/// The most states of a search for a shorter trace, unless the protocol has its own limit.
-const SHRINK_STATES: usize = 50_000;
 /// The time limit for shrinking if steps are costly. The default budget ends long before it.
 const COSTLY_SHRINK_LIMIT: Duration = Duration::from_secs(600);
 
@@ -281,7 +279,7 @@ pub(super) fn from_simulation(
 ) -> Checked {
     let SimulationOptions { sampler, shrink_tries, ref known, .. } = *options;
     let scenario = &given.simulation.applied_to(given.scenario);
-    let states = scenario.profile().search_states.unwrap_or(SHRINK_STATES);
+    let states = scenario.profile().search_states.unwrap_or(Effort::default().states);
     let tries = shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });
     let found = finish_simulation(&mut simulated, &campaign.plans, given, effort, observer);

@@ -77,7 +77,7 @@ pub(super) fn describe_failure(
             return format!("{text}{}\n\nnot saved: {error}\n", compact.to_text().trim_end());
         }
     };
-    let trace = compact.abridged("the file after `in full` below has all").to_text();
+    let trace = compact.abridged("the .txt file has the trace in full").to_text();
     let _ = writeln!(text, "{}\n", trace.trim_end());
     let diagram = path.with_extension("svg");
     let page = path.with_extension("html");
@@ -89,26 +89,21 @@ pub(super) fn describe_failure(
     );
     let mut files = vec![(&diagram, rendered.to_svg()), (&listing, details)];
     files.extend(play_page(scenario, file).map(|html| (&page, html)));
-    let play_hint = match files.len() {
-        2 => String::new(),
-        _ => format!("play it:   {}, in a browser\n", page.display()),
-    };
+    let view = if files.len() == 2 { &diagram } else { &page };
     let saved = files.iter().try_for_each(|(path, text)| write_whole(path, text));
     if let Err(error) = saved {
         return format!("{text}not saved: {error}\n");
     }
-    let [saved, listing, diagram] = [&path, &listing, &diagram].map(|path| path.display());
-    let _ =
-        write!(text, "saved as {saved}\nin full:   {listing}\ndiagram:   {diagram}\n{play_hint}");
+
+    let _ = writeln!(text, "open it:  {}", view.display());
+    let mut replay = String::new();
     if is_new {
         let folder = kept_folder(file);
-        let _ = writeln!(
-            text,
-            "keep it:   {}\nreplay it: splitbrain::testing::assert_reproduces({folder:?}, &[scenario])",
-            keep_command(file, &path, &folder)
-        );
+        let _ = writeln!(text, "keep it:  {}", keep_command(file, &path, &folder));
+        replay =
+            format!("; `testing::assert_reproduces({folder:?}, &[scenario])` replays kept files");
     }
-    text
+    format!("{text}saved as {}, and as .txt and .svg{replay}\n", path.display())
 }
 
 /// The suggested folder for regression files, within the package.

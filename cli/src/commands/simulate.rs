@@ -332,7 +332,9 @@ pub(super) fn save_and_format(
         command.option("first-run", run_argument(run)).option("runs", 1).to_string()
     };
     let commands = failures(&report).zip(&plans);
-    let commands = commands.map(|(found, plan)| rerun(found.seed, found.run, plan.as_deref()));
+    let commands = commands.map(|(found, plan)| {
+        rerun(found.seed, print::simulate::shrunk_run(found), plan.as_deref())
+    });
     let commands: Vec<String> = commands.collect();
     let first = saved.first().and_then(Option::as_deref);
     let requested = (campaign.until == Until::Runs).then_some(campaign.runs);

@@ -2,6 +2,7 @@
 
 use splitbrain::Verdict;
 use splitbrain::catalog::Engine;
+use splitbrain::counterexample::FoundBy;
 use splitbrain::report::{Facts, FailureReport, SimulateReport, SystemReport};
 use splitbrain::simulate::{Guided, RunId, TailRuns};
 use splitbrain_summary::{RunCounts, describe_notes, fault_kinds};
@@ -126,7 +127,11 @@ fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>
     }
     let is_shrunk = counterexample.is_some_and(|found| found.steps < failure.steps);
     let when = if is_shrunk { " before shrinking" } else { "" };
-    page.row("failed", &format!("{run} of seed {seed}{}{when}", steps(failure)));
+    let other = match RunId::of(shrunk_run(failure)) {
+        same if same == run => String::new(),
+        other => format!("; the trace is from {other}, which fails in the same way"),
+    };
+    page.row("failed", &format!("{run} of seed {seed}{}{when}{other}", steps(failure)));
     page.unwrapped_row("rerun", &context.rerun);
     // Without a counterexample, the plan is all there is to see.
     if style.details || counterexample.is_none() {
@@ -140,6 +145,14 @@ fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>
     counterexample::search_bounds(page, found);
     if let Some(shrunk) = found.plan.as_ref().filter(|shrunk| **shrunk != failure.plan) {
         plan(page, "shrunk plan", shrunk);
+    }
+}
+
+/// Returns the number of the run from which the counterexample of a failure comes.
+pub(crate) fn shrunk_run(failure: &FailureReport) -> u64 {
+    match failure.counterexample.as_ref().map(|found| &found.found_by) {
+        Some(FoundBy::Simulate { run, .. }) => *run,
+        _ => failure.run,
     }
 }
 
@@ -172,16 +185,19 @@ pub(crate) fn describe_extent(report: &SimulateReport, runs: RunCounts, tail: Ta
     };
     let plans = report.plans.as_ref().map_or(String::new(), |plans| format!(" {plans}"));
     let twice = if report.twice { ", each run twice" } else { "" };
+    // These totals leave out clock ticks and lost messages, so a trace would seem to contradict them.
+    let steps = |before: &str, steps| match report.failure {
+        None => format!("{before} {}", quantity(steps, "step")),
+        Some(_) => String::new(),
+    };
     let tail = match tail.runs {
         0 => String::new(),
-        runs => {
-            format!(", and {} with {}", quantity(runs, "tail run"), quantity(tail.steps, "step"))
-        }
+        runs => format!(", and {}{}", quantity(runs, "tail run"), steps(" with", tail.steps)),
     };
     format!(
-        "{runs}{plans}{twice}{failures} (seed {}), {}, {} of virtual time{tail}",
+        "{runs}{plans}{twice}{failures} (seed {}){}, {} of virtual time{tail}",
         report.seed,
-        quantity(report.tally.steps, "step"),
+        steps(",", report.tally.steps),
         virtual_time(report.virtual_micros / 1_000_000)
     )
 }

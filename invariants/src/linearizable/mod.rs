@@ -5,6 +5,7 @@ mod bank;
 mod buffer;
 mod cas_register;
 mod configuration;
+pub mod conflict;
 mod document;
 mod erased;
 mod frontier;
@@ -25,6 +26,7 @@ mod versioned_register;
 
 use crate::{InvariantResult, Value, violated};
 use buffer::Since;
+use conflict::{Call, Log, current_step};
 use frontier::{Explained, Lookahead, Possible};
 use offline::ValueAccess;
 use std::fmt::Debug;
@@ -209,12 +211,20 @@ pub trait Product: Specification {
 /// register.respond("c0", Written)?;
 /// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Linearizable<S: Specification, C = u32> {
     /// The possible configurations before the events in `since`.
     possible: Possible<S, C>,
     /// Buffered events. Empty unless there are too many configurations to list.
     since: Since<S, C>,
+    log: Log<S, C>,
+}
+
+impl<S: Specification, C: Debug> Debug for Linearizable<S, C> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Linearizable { possible, since, log: _ } = self;
+        f.debug_struct("Linearizable").field("possible", possible).field("since", since).finish()
+    }
 }
 
 impl<S: Specification + Default, C: Value> Default for Linearizable<S, C> {
@@ -226,7 +236,7 @@ impl<S: Specification + Default, C: Value> Default for Linearizable<S, C> {
 impl<S: Specification, C: Value> Linearizable<S, C> {
     /// Creates a monitor for an object that starts as `initial`.
     pub fn new(initial: S) -> Self {
-        Linearizable { possible: Possible::new(initial), since: Since::default() }
+        Linearizable { possible: Possible::new(initial), since: Since::default(), log: Log::EMPTY }
     }
 
     /// Returns the number of stored configurations. The monitor's running time and its effect on
@@ -245,6 +255,9 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
     /// Do not call this for a retry: both calls may take effect. See [`LinearizableRequests`].
     pub fn invoke(&mut self, client: C, operation: S::Operation) {
         self.abandon(&client);
+        if let Some(step) = current_step() {
+            self.record(step, &client, Call::Invoke(operation.clone()));
+        }
         match self.possible.position(&client) {
             Err(index) if self.since.is_empty() => self.possible.invoke(index, client, operation),
             _ => self.since.push(buffer::Event::Invoked(client, operation)),
@@ -255,6 +268,9 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
     pub fn abandon(&mut self, client: &C) {
         if !self.waits(client) {
             return;
+        }
+        if let Some(step) = current_step() {
+            self.record(step, client, Call::Abandon);
         }
         if self.since.is_empty()
             && let Ok(index) = self.possible.position(client)
@@ -278,6 +294,13 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
         if !self.waits(&client) {
             return Ok(());
         }
+        let Some(step) = current_step() else { return self.place(client, output) };
+        self.record(step, &client, Call::Respond(output.clone()));
+        self.place(client, output).inspect_err(|_| self.report_conflict())
+    }
+
+    /// Implements [`respond`](Self::respond) for a client that waits.
+    fn place(&mut self, client: C, output: S::Output) -> InvariantResult {
         if self.since.is_empty()
             && let Ok(index) = self.possible.position(&client)
         {

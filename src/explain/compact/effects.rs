@@ -210,7 +210,8 @@ impl<'a> Describer<'a> {
             && matches!(step.kind, StepKind::Deliver | StepKind::Timeout | StepKind::Input)
         {
             // A timer that is reset again and again never fires.
-            let resets = self.diagram.resets.iter().filter(|(number, _)| *number == step.number);
+            let own = self.diagram.trace.left_out + step.number;
+            let resets = self.diagram.resets.iter().filter(|(number, _)| *number == own);
             let timers =
                 resets.map(|(_, timer)| self.notation.format(&self.parse(step, timer), ""));
             let text = match Vec::from_iter(timers).join(", ").as_str() {

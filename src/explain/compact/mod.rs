@@ -2,22 +2,25 @@
 //!
 //! It is needed only after a failure, so all of it is compiled by its caller.
 
+mod conflict;
 mod continuation;
 mod effects;
 mod lanes;
+mod losses;
 mod page;
 mod states;
+mod unchanged;
 
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{Renderer, render_with};
-use crate::explain::stall::RenderedRun;
-use crate::explain::stall_cause::excerpts;
+use crate::explain::stall::{COMPACT_STEPS, RenderedRun};
 use crate::explain::text::wrap;
 use crate::protocol::Protocol;
 use crate::scenario::InvariantKind;
 use crate::shape::{Shape, split_at_quotes};
 use crate::simulate::Rerun;
+use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// The default width of the text, and the range of possible ones.
@@ -36,13 +39,21 @@ pub struct CompactDiagram {
     trace: RenderedTrace,
     /// Earlier parts of a stalled run, around its last progress and its faults.
     excerpts: Vec<RenderedTrace>,
+    /// The requests that a stalled run leaves open.
+    open_requests: Vec<String>,
+    /// The operations that conflict, if the history is not linearizable.
+    conflict: Vec<String>,
+    /// The numbers of the steps that lose a message which could as well have arrived.
+    needless_losses: Vec<usize>,
+    /// The fields that the final states leave out.
+    unchanged: Vec<String>,
     /// The kind of the violated invariant, unless it is built in.
     kind: Option<InvariantKind>,
     /// The numbers of the steps that changed the monitor of that invariant.
     observed: Vec<usize>,
     /// The pinned fields that a step left unchanged, each with its number, a name and a value.
     pinned: Vec<(usize, String, String)>,
-    /// If the invariant is about recovery: the timers that a step has reset, each with its number.
+    /// For a failure of liveness: the timers that a step has reset, each with its number.
     resets: Vec<(usize, String)>,
     /// Whether the trace is a long run that does not stabilize. Its changes matter more than its
     /// last state.
@@ -63,6 +74,10 @@ impl CompactDiagram {
         CompactDiagram {
             trace,
             excerpts: Vec::new(),
+            open_requests: Vec::new(),
+            conflict: Vec::new(),
+            needless_losses: Vec::new(),
+            unchanged: Vec::new(),
             kind: None,
             is_unstable: false,
             pinned: Vec::new(),
@@ -81,8 +96,8 @@ impl CompactDiagram {
         steps: &[AnyStep],
         invariant: Option<&str>,
     ) -> CompactDiagram {
-        let kind =
-            invariant.and_then(|name| scenario.find_invariant(name)).map(|found| found.kind());
+        let declared = invariant.and_then(|name| scenario.find_invariant(name));
+        let kind = declared.map(|found| found.kind());
         let monitor = invariant.and_then(|name| scenario.monitor_index(name));
         let mut observed = Vec::new();
         let mut pinned = Vec::new();
@@ -110,18 +125,37 @@ impl CompactDiagram {
             observed.extend((watch(renderer) != before).then_some(renderer.steps.len()));
             Ok(())
         };
-        let (mut trace, mut world) = render_with(scenario, steps, invariant, &mut take);
+        let (mut trace, mut world, run) = render_with(scenario, steps, invariant, &mut take);
         continuation::append_continuation(scenario, &mut trace, &mut world);
+
+        let needless_losses = declared.zip(run).map_or(Vec::new(), |(invariant, run)| {
+            let (state, _) = SearchState::after_trace(scenario, steps);
+            let needless = losses::needless_losses(scenario, invariant, &state, &run);
+            needless.into_iter().map(|index| steps.len() + index + 1).collect()
+        });
+        let conflict = match &trace.ending {
+            Ending::Breaks { step, invariant, .. } if kind == Some(InvariantKind::History) => {
+                conflict::describe_conflict(scenario, &steps[..*step], invariant)
+            }
+            _ => Vec::new(),
+        };
+
         let is_unstable = trace.steps.len() > page::SHORT_TRACE
-            && invariant
-                .and_then(|name| scenario.find_invariant(name))
-                .is_some_and(|found| found.is_stability());
+            && declared.is_some_and(|found| found.is_stability());
         let states = if is_unstable {
             Vec::new()
         } else {
-            states::final_states(scenario, &trace, &world, kind, &observed)
+            states::final_states(scenario, &trace, &world, kind, &observed, !conflict.is_empty())
+        };
+        // The trace has only the first steps of a run that does not converge.
+        let unchanged = match kind {
+            Some(InvariantKind::Converges) => Vec::new(),
+            _ => unchanged::unchanged_fields(scenario, &trace, &world, &states),
         };
         CompactDiagram {
+            conflict,
+            needless_losses,
+            unchanged,
             kind,
             observed,
             pinned,
@@ -134,10 +168,15 @@ impl CompactDiagram {
 
     #[inline]
     pub(crate) fn of_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> CompactDiagram {
-        let RenderedRun { trace, world, omitted, earlier } = RenderedRun::new(scenario, run, goal);
-        let excerpts = excerpts(scenario, &omitted, &earlier);
-        let states = states::final_states(scenario, &trace, &world, None, &[]);
-        CompactDiagram { excerpts, states, ..CompactDiagram::from_trace(trace) }
+        let run = RenderedRun::new(scenario, run, goal, COMPACT_STEPS);
+        let excerpts = run.excerpts(scenario);
+        CompactDiagram {
+            resets: run.resets(&excerpts),
+            excerpts,
+            open_requests: run.open_requests(scenario),
+            states: states::final_states(scenario, &run.trace, &run.world, None, &[], false),
+            ..CompactDiagram::from_trace(run.trace)
+        }
     }
 
     /// Sets the fields that hold roles and epochs.

@@ -22,6 +22,8 @@ const STRETCH_ENDS: usize = 8;
 /// The lines of steps above which a diagram may be abridged, and the lines that it then keeps.
 const MAX_LINES: usize = 140;
 const END_LINES: usize = 100;
+/// The most lines of one step in such a diagram.
+const MAX_STEP_LINES: usize = 24;
 /// The room for text below which a page is narrow.
 const NARROW: usize = 55;
 /// The number of effects above which a step does much.
@@ -52,7 +54,9 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
     let trace = &diagram.trace;
     let excerpts = Vec::from_iter(diagram.excerpts.iter().map(|excerpt| {
         let trace = RenderedTrace { ending: trace.ending.clone(), ..excerpt.clone() };
-        CompactDiagram::from_trace(trace).highlighting(diagram.highlights).width(diagram.width)
+        let part =
+            CompactDiagram { resets: diagram.resets.clone(), ..CompactDiagram::from_trace(trace) };
+        part.highlighting(diagram.highlights).width(diagram.width)
     }));
     // All parts share their lanes and their notation.
     let mut whole = trace.clone();
@@ -68,6 +72,8 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
         rows: Vec::new(),
         ends: Vec::new(),
     };
+    page.section("waiting:", &diagram.open_requests);
+    page.separate();
     let mut shown = 0;
     for part in excerpts.iter().chain([diagram]) {
         (page.diagram, page.describer.diagram) = (part, part);
@@ -77,6 +83,7 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
     }
     page.abridge();
     page.legend();
+    page.section("operations that conflict:", &diagram.conflict);
     page.ending();
     let mut text = String::new();
     page.rows.iter().for_each(|row| row.write(colour, &mut text));
@@ -88,11 +95,12 @@ impl Page<'_> {
     #[inline]
     fn steps(&mut self, total: usize) {
         let trace = &self.diagram.trace;
+        let needless = &self.diagram.needless_losses[..];
         let violating = match trace.ending {
             Ending::Breaks { step, .. } => Some(step),
             _ => None,
         };
-        let folds = trace.folds(violating.as_slice());
+        let folds = trace.folds(&[violating.as_slice(), needless].concat());
         self.length = total - folds.iter().map(|fold| fold.last - fold.first).sum::<usize>();
         self.lanes.up = (0..trace.nodes.len()).map(|node| !trace.down.contains(&node)).collect();
         self.remarks_after(0);
@@ -104,6 +112,12 @@ impl Page<'_> {
             let rows = self.rows.len();
             if let Some(fold) = folds.next_if(|fold| fold.last == step.number) {
                 self.fold(fold);
+            } else if needless.len() > 1 && needless.contains(&step.number) {
+                if needless.last() == Some(&step.number) {
+                    let count = pluralize(needless.len(), "lost message");
+                    let text = format!("⋮  {count} not shown: it also fails if they arrive");
+                    self.line(self.margin - 1, text, Style::Faint);
+                }
             } else if folds.peek().is_none_or(|fold| step.number < fold.first) {
                 let is_next_folded = folds.peek().is_some_and(|fold| fold.first == step.number + 1);
                 if self.diagram.is_unstable && !is_next_folded && self.is_repeated(step) {
@@ -145,11 +159,18 @@ impl Page<'_> {
         }
     }
 
-    /// Replaces the beginning of a long trace with a row that says where it is.
+    /// Replaces the beginning of a long trace with a row that says where it is. A stalled run has only
+    /// selected steps, of which the first matter most.
     #[inline]
     fn abridge(&mut self) {
+        let Some(rest) = self.diagram.rest.as_ref() else { return };
+        if self.rows.len() > MAX_LINES {
+            self.cut_long_steps(rest);
+        }
         let total = self.rows.len();
-        let Some(rest) = self.diagram.rest.as_ref().filter(|_| total > MAX_LINES) else { return };
+        if total <= MAX_LINES || !self.diagram.excerpts.is_empty() {
+            return;
+        }
         let cut = self.ends.iter().find(|(row, _)| (total - END_LINES..total).contains(row));
         let Some(&(row, steps)) = cut else { return };
         let end = self.rows.split_off(row);
@@ -157,6 +178,26 @@ impl Page<'_> {
         let text = format!("⋮  {} not shown; {rest}", pluralize(steps, "earlier step"));
         self.line(self.margin - 1, text, Style::Faint);
         self.rows.extend(end);
+    }
+
+    /// Keeps only both ends of each step that has many lines.
+    #[inline]
+    fn cut_long_steps(&mut self, rest: &str) {
+        let mut rows = std::mem::take(&mut self.rows).into_iter();
+        let mut start = 0;
+        for (end, steps) in std::mem::take(&mut self.ends) {
+            let mut own = Vec::from_iter(rows.by_ref().take(end - start));
+            if own.len() > MAX_STEP_LINES {
+                self.rows.extend(own.drain(..STRETCH_ENDS));
+                let omitted = own.drain(..own.len() - STRETCH_ENDS).count();
+                let text = format!("⋮  {omitted} lines of this step not shown; {rest}");
+                self.line(self.margin - 1, text, Style::Faint);
+            }
+            self.rows.extend(own);
+            self.ends.push((self.rows.len(), steps));
+            start = end;
+        }
+        self.rows.extend(rows);
     }
 
     /// Adds a row for omitted steps, if there are any.
@@ -301,7 +342,7 @@ impl Page<'_> {
     /// Adds the final states, or what is known about a stalled run or a replay that diverges.
     #[inline]
     fn ending(&mut self) {
-        let CompactDiagram { trace, states, .. } = self.diagram;
+        let CompactDiagram { trace, states, unchanged, .. } = self.diagram;
         let mut lines = Vec::new();
         let mut heading =
             if trace.steps.is_empty() { "initial state:" } else { "final state:" }.to_string();
@@ -316,16 +357,28 @@ impl Page<'_> {
             (Ending::WentAnotherWay { .. }, Some(footer)) => (heading, lines) = footer,
             _ => {}
         }
-        lines.extend(describe_states(states, trace, &self.describer.notation));
+        lines.extend(describe_states(states, unchanged, trace, &self.describer.notation));
+        self.section(&heading, &lines);
+    }
+
+    /// Adds `lines` under a heading, if there are any.
+    #[inline]
+    fn section(&mut self, heading: &str, lines: &[String]) {
         if lines.is_empty() {
             return;
         }
+        self.separate();
+        self.line(INDENT, heading.to_string(), Style::Bold);
+        for line in lines {
+            self.line(2 * INDENT, line.clone(), Style::Plain);
+        }
+    }
+
+    /// Adds an empty row, except at the top.
+    #[inline]
+    fn separate(&mut self) {
         if !self.rows.is_empty() {
             self.rows.push(TextRow::default());
-        }
-        self.line(INDENT, heading, Style::Bold);
-        for line in lines {
-            self.line(2 * INDENT, line, Style::Plain);
         }
     }
 

@@ -2,8 +2,9 @@
 
 use super::effects::MAX_VALUE_LEN;
 use super::parse_with_names;
+use super::unchanged::fields_of;
 use crate::explain::notation::{Notation, name_of};
-use crate::explain::rendered::{Ending, RenderedTrace, at_node};
+use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind, at_node};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Protocol, StateView};
 use crate::scenario::InvariantKind;
@@ -18,9 +19,9 @@ const MIN_SAVING: usize = 30;
 /// A node after the last step, as `Debug` output.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct FinalState {
-    node: usize,
+    pub(super) node: usize,
     up: bool,
-    state: String,
+    pub(super) state: String,
     clock: Option<u64>,
     /// Its timers, if the invariant is about what happens next.
     timers: Option<Vec<String>>,
@@ -30,6 +31,9 @@ pub(super) struct FinalState {
 
 /// Returns the nodes that an invariant of `kind` read. If it sees one node at a time, those are the
 /// node of the last step, the one `observed` before it, and the nodes that the reason names.
+///
+/// A history may show only the clients, although the servers explain it. So the nodes of other roles
+/// that have changed are added, or all that act if operations are `in_conflict`.
 #[inline]
 pub(super) fn final_states(
     scenario: &AnyScenario,
@@ -37,6 +41,7 @@ pub(super) fn final_states(
     world: &AnyWorld,
     kind: Option<InvariantKind>,
     observed: &[usize],
+    in_conflict: bool,
 ) -> Vec<FinalState> {
     let (Ending::Breaks { reason, .. } | Ending::Stalls { reason, .. }) = &trace.ending else {
         return Vec::new();
@@ -56,8 +61,26 @@ pub(super) fn final_states(
         }
         Some(_) => true,
     };
+    let role =
+        |node: usize| name_of(&Shape::parse(&format!("{:?}", world.nodes[node].state))).to_string();
+    let read_roles = Vec::from_iter((0..world.nodes.len()).filter(|at| is_read(*at)).map(role));
+    let explains = |node: usize| {
+        let changes = |step: &RenderedStep| {
+            (in_conflict || !step.changes.is_empty())
+                && !matches!(step.kind, StepKind::Start | StepKind::Tick)
+        };
+        kind == Some(InvariantKind::History)
+            && trace.steps.iter().any(|step| step.node == node && changes(step))
+            && (in_conflict || !read_roles.contains(&role(node)))
+    };
+
     let has_timers = (stalls || is_recovery(kind)) && trace.has_nodes();
-    let nodes = world.nodes.iter().zip(&world.mail).enumerate().filter(|(at, _)| is_read(*at));
+    let nodes = world
+        .nodes
+        .iter()
+        .zip(&world.mail)
+        .enumerate()
+        .filter(|(at, _)| is_read(*at) || explains(*at));
     let states = nodes.map(|(at, (node, mailbox))| {
         let timers =
             scenario.own_timers(node).filter(|timer| scenario.protocol.action(timer).is_none());
@@ -105,6 +128,7 @@ pub(super) fn is_recovery(kind: Option<InvariantKind>) -> bool {
 #[inline]
 pub(super) fn describe_states(
     states: &[FinalState],
+    unchanged: &[String],
     trace: &RenderedTrace,
     notation: &Notation,
 ) -> Vec<String> {
@@ -116,7 +140,10 @@ pub(super) fn describe_states(
         if states[..index].iter().any(|other| is_same(&other)) {
             continue;
         }
-        let state = parse_with_names(trace, &node.state);
+        let mut state = parse_with_names(trace, &node.state);
+        if let Some(fields) = fields_of(&mut state) {
+            fields.retain(|(field, _)| !unchanged.contains(field));
+        }
         // A stalled run has thousands of steps, and the start of its logs does not matter.
         let is_large = node.state.len() > MAX_VALUE_LEN
             || trace.left_out > 0 && node.state.len() > MAX_VALUE_LEN / 2;
@@ -143,6 +170,9 @@ pub(super) fn describe_states(
         let names = states.iter().filter(is_same).map(|other| trace.nodes[other.node].as_str());
         let text = node.describe(relative.unwrap_or(whole), trace, notation);
         lines.push(at_node(&Vec::from_iter(names).join(", "), &text));
+    }
+    if !unchanged.is_empty() {
+        lines.push(format!("never changed, and not shown: {}", unchanged.join(", ")));
     }
     lines
 }

@@ -12,7 +12,8 @@ use crate::protocol::{Choice, NodeId, Protocol};
 use crate::scenario::Violation;
 use crate::shrink::costly::crashes::adds_power_failure;
 use crate::shrink::costly::{delays, restart_cost};
-use crate::shrink::lenient::same_failure;
+use crate::shrink::kind::FailureKind;
+use crate::shrink::lenient::{Judgement, judge};
 use crate::system::sent_messages::{SendOrigin, SentMessages};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
@@ -92,7 +93,7 @@ impl Baseline {
         scenario: &AnyScenario,
         edit: Edit,
         ids: &[StepId],
-        target: &Violation,
+        target: &FailureKind,
     ) -> (u64, Option<(Baseline, Violation)>) {
         let is_selected = |record: &Record| ids.binary_search(&record.id).is_ok();
         let schedule = match edit {
@@ -140,7 +141,11 @@ impl Baseline {
             }
             replay.take(record.id, step);
             replay.match_sends(record);
-            violation = same_failure(scenario, &replay.state, Some(record.step.node), target);
+            match judge(scenario, &replay.state, Some(record.step.node), target, None) {
+                Judgement::Fails(found) => violation = Some(found),
+                Judgement::FailsOtherwise => break,
+                Judgement::Continues => {}
+            }
             if violation.is_some() || replay.state.panicked.is_some() {
                 break;
             }

@@ -11,7 +11,7 @@ use crate::random::{Purpose, below, between, stream};
 use crate::scenario::Violation;
 use crate::shrink::costly::delays;
 use crate::shrink::costly::workers::Attempt;
-use crate::shrink::lenient::same_kind;
+use crate::shrink::kind::FailureKind;
 use crate::shrink::{Origin, TraceShrinker};
 use crate::simulate::campaign::sampler::PACED_PER_TIMED;
 use crate::simulate::plan::strategy::pick;
@@ -151,14 +151,14 @@ pub(super) struct FailedRun {
 #[derive(Clone)]
 pub(super) struct Simulator {
     scenario: AnyScenario,
-    target: Violation,
+    target: FailureKind,
     /// The length of the longest trace that is a success.
     pub(super) max_len: usize,
 }
 
 impl Simulator {
     pub(super) fn of(shrinker: &TraceShrinker<'_>) -> Simulator {
-        let (scenario, target) = (shrinker.scenario.clone(), shrinker.violation.clone());
+        let (scenario, target) = (shrinker.scenario.clone(), shrinker.kind.clone());
         Simulator { scenario, target, max_len: shrinker.failing.len() }
     }
 
@@ -174,7 +174,7 @@ impl Simulator {
                 + super::restart_cost(&scenario, &trace[initial_step_count(&trace)..]);
             let violation = outcome
                 .violation
-                .filter(|found| trace.len() <= max_len && same_kind(&scenario, found, &target));
+                .filter(|found| trace.len() <= max_len && target.includes(&scenario, found));
             let end = outcome.lasted;
             (cost, violation.map(|violation| FailedRun { origin, trace, violation, end }))
         })

@@ -39,16 +39,10 @@ const MAX_LEN_FOR_PAIRS: usize = 28;
 /// The longest trace for which a search has a chance to finish.
 const MAX_LEN_FOR_SEARCH: usize = 20;
 
-/// Returns the number of steps that all attempts may take, for a failure of `length` steps. There
-/// is no such limit if steps are cheap, or if the user has set the number of attempts.
-pub(super) fn step_budget(scenario: &AnyScenario, effort: Effort, length: usize) -> u64 {
-    match scenario.profile().search_states {
-        Some(states) if effort.has_default_tries() => {
-            let [min, max] = STEPS_PER_STATE.map(|steps| steps.saturating_mul(states as u64));
-            (FULL_ATTEMPTS * length as u64).clamp(min, max)
-        }
-        Some(_) | None => u64::MAX,
-    }
+/// Returns the default budget for a failure of `length` steps, if a search can afford `states`.
+pub(super) fn step_budget(states: usize, length: usize) -> u64 {
+    let [min, max] = STEPS_PER_STATE.map(|steps| steps.saturating_mul(states as u64));
+    (FULL_ATTEMPTS * length as u64).clamp(min, max)
 }
 
 /// Returns what an attempt of `steps` steps takes from the budget.
@@ -84,9 +78,6 @@ pub(super) fn shrink(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) 
         prune::shrink(shrinker);
         shrinker.stage("groups");
     }
-    // The remaining stages count only attempts.
-    let affordable = shrinker.steps_left / cost(&shrinker.scenario, length(shrinker) as u64);
-    shrinker.effort.tries = shrinker.effort.tries.min(shrinker.tries.saturating_add(affordable));
     if (MAX_LEN_FOR_SEARCH + 1..=MAX_LEN_FOR_PAIRS).contains(&length(shrinker)) {
         steps::remove_chunks(shrinker);
         if length(shrinker) > MAX_LEN_FOR_SEARCH {
@@ -124,7 +115,7 @@ fn shrink_timed(
 fn limit_steps<F>(shrinker: &mut Shrinker<'_, F>, length: usize, budget: TimedShrinking) {
     if shrinker.effort.has_default_tries() {
         let further = length.saturating_sub(budget.length) as u64;
-        shrinker.steps_left = shrinker.steps_left.min(budget.steps + FULL_ATTEMPTS * further);
+        shrinker.budget.restrict(budget.steps + FULL_ATTEMPTS * further);
     }
 }
 

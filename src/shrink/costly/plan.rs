@@ -14,7 +14,6 @@ use crate::scenario::Violation;
 use crate::shrink::costly::cause::Simulator;
 use crate::shrink::costly::workers::Attempt;
 use crate::shrink::costly::{later_within_budget, limit_steps};
-use crate::shrink::lenient::same_kind;
 use crate::shrink::{Minimality, Origin, Shrinkable, Shrinker, TraceShrinker};
 use crate::simulate::{Plan, PlanTree, Rerun, StallKind};
 use crate::system::untyped::{AnyAct, AnyStep};
@@ -123,8 +122,7 @@ fn judge_trace(shrinker: &TraceShrinker<'_>, best: &Plan, max_steps: usize) -> J
 /// Accepts any run that stalls in the same way.
 fn judge_stall(shrinker: &Shrinker<'_, Rerun>, best: &Plan) -> Judge<Rerun> {
     let tiny = |plan: &Plan| plan.faults.iter().filter(|timed| timed.lasts < MIN_DURATION).count();
-    let (max_tiny, best, target) =
-        (tiny(best), shrinker.failing.clone(), shrinker.violation.clone());
+    let (max_tiny, best, target) = (tiny(best), shrinker.failing.clone(), shrinker.kind.clone());
     let mut scenario = shrinker.scenario.clone();
     scenario.storm.steps = scenario.storm.steps.min(MAX_GROWTH * (best.steps + 1));
     Box::new(move |Origin { plan, run, .. }| {
@@ -135,7 +133,7 @@ fn judge_stall(shrinker: &Shrinker<'_, Rerun>, best: &Plan) -> Judge<Rerun> {
         let (scenario, target) = (scenario.clone(), target.clone());
         Some(Box::new(move || {
             let (outcome, journal) = candidate.count(&scenario, &target.invariant);
-            let stall = outcome.violation.filter(|found| same_kind(&scenario, found, &target));
+            let stall = outcome.violation.filter(|found| target.includes(&scenario, found));
             (journal.count, stall.map(|found| (Rerun { steps: journal.count, ..candidate }, found)))
         }))
     })

@@ -316,7 +316,7 @@ impl<'a, 'b> Pruner<'a, 'b> {
         let mut cursor = Cursor { queue, last: None, tried: Vec::new() };
         let edit = pass.edit;
         loop {
-            let target = shrinker.violation.clone();
+            let target = shrinker.kind.clone();
             let found = shrinker.first_success(&mut cursor, |cursor| {
                 let ids = cursor.next(pass, baseline, tried)?;
                 let (scenario, baseline, target) =

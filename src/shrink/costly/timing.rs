@@ -8,6 +8,7 @@ use crate::protocol::activity::Activity;
 use crate::scenario::Violation;
 use crate::shrink::TraceShrinker;
 use crate::shrink::costly::crashes::adds_power_failure;
+use crate::shrink::kind::FailureKind;
 use crate::shrink::lenient::{self, DebugCache, Replayer, RewriteStrategy};
 use crate::system::Start;
 use crate::system::sent_messages::SentMessages;
@@ -65,7 +66,8 @@ fn fails_at(
     }
     let mut cache = DebugCache::new();
     let mut replayer = Replayer::new(scenario, RewriteStrategy::MostSimilar, &mut cache);
-    lenient::fails(scenario, &steps, violation, &mut replayer).is_some_and(|(timed, found)| {
+    let kind = FailureKind::of(scenario, violation, &[]);
+    lenient::fails(scenario, &steps, &kind, &mut replayer).is_some_and(|(timed, found)| {
         found.reason == violation.reason && corrected_times(scenario, &timed).is_none()
     })
 }

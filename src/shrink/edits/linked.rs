@@ -11,7 +11,8 @@ use crate::protocol::{InFlightRef, NodeId};
 use crate::random::below;
 use crate::scenario::Violation;
 use crate::shrink::edits::{MAX_LEN, count_drops, one_in, pick};
-use crate::shrink::lenient::{failure, is_enabled, message_of, same_kind};
+use crate::shrink::kind::FailureKind;
+use crate::shrink::lenient::{Judgement, is_enabled, judge, message_of};
 use crate::shrink::requests::{Clients, Requests};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
@@ -191,12 +192,13 @@ impl<'a> EditedReplay<'a> {
         })
     }
 
-    /// Returns the steps up to the first violation, if there are at most `max_len` and it is of the
-    /// same kind as `target`.
+    /// Returns the steps up to the first violation, if there are at most `max_len` and it is of this
+    /// `kind`.
     pub(super) fn fails(
         &mut self,
-        target: &Violation,
+        kind: &FailureKind,
         max_len: usize,
+        max_down: Option<usize>,
     ) -> Option<(Vec<AnyStep>, Violation)> {
         let scenario = self.scenario;
         let mut out = scenario.outbox();
@@ -227,9 +229,13 @@ impl<'a> EditedReplay<'a> {
             if let Some(index) = index {
                 self.sends[index] = sends;
             }
-            if let Some(violation) = failure(scenario, &self.state, Some(node), target) {
-                let steps = [&self.original.steps[..self.same], &self.taken].concat();
-                return same_kind(scenario, &violation, target).then_some((steps, violation));
+            match judge(scenario, &self.state, Some(node), kind, max_down) {
+                Judgement::Fails(violation) => {
+                    let steps = [&self.original.steps[..self.same], &self.taken].concat();
+                    return Some((steps, violation));
+                }
+                Judgement::FailsOtherwise => return None,
+                Judgement::Continues => {}
             }
         }
         None

@@ -16,6 +16,7 @@ use crate::scenario::{DETERMINISTIC, InvariantKind, Violation};
 use crate::shrink::TraceShrinker;
 use crate::shrink::edits::linked::{EditedReplay, LinkedTrace, Orphans, Slot};
 use crate::shrink::edits::mutations::Mutator;
+use crate::shrink::search::is_recovery;
 use crate::shrink::targets::Targets;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyStep, Value};
@@ -42,6 +43,11 @@ pub(super) fn are_affordable(shrinker: &TraceShrinker<'_>) -> bool {
     are_repeatable(shrinker) && shrinker.failing.len() <= MAX_LEN
 }
 
+/// An edited replay checks recovery after every step, which is too slow for a long trace.
+fn are_cheap(shrinker: &TraceShrinker<'_>) -> bool {
+    are_repeatable(shrinker) && !is_recovery(&shrinker.scenario, &shrinker.violation.invariant)
+}
+
 fn are_repeatable(shrinker: &TraceShrinker<'_>) -> bool {
     !shrinker.scenario.runs_programs() && shrinker.violation.invariant != DETERMINISTIC
 }
@@ -56,9 +62,16 @@ pub(super) fn shorten(shrinker: &mut TraceShrinker<'_>, original: &[AnyStep]) {
 /// Removes chunks of steps from a trace whose clients may not skip requests, each with the rest of
 /// the rounds that it interrupts. A plain removal would put all later requests out of order.
 pub(super) fn remove_rounds(shrinker: &mut TraceShrinker<'_>, original: &[AnyStep]) {
-    if shrinker.allowed.requests.is_some() && are_repeatable(shrinker) {
+    if shrinker.allowed.requests.is_some() && are_cheap(shrinker) {
         edit(shrinker, original, |walk| walk.remove_chunks());
-        shrinker.step_budget.renew();
+    }
+}
+
+/// Removes all steps of one kind at one node. If a failure needs many steps, every large chunk has one
+/// of them.
+pub(super) fn remove_groups(shrinker: &mut TraceShrinker<'_>, original: &[AnyStep]) {
+    if are_cheap(shrinker) {
+        edit(shrinker, original, |walk| walk.remove_groups());
     }
 }
 
@@ -147,13 +160,35 @@ impl Walk<'_, '_> {
                     if self.best == length {
                         let mut slots = self.current.slots();
                         slots.drain(start..start + chunk);
-                        self.shrinker.step_budget.count_replay(slots.len() - start, length);
                         self.attempt(&slots, orphans, slots.len());
                     }
                 }
                 start += if self.best == length { chunk / 2 } else { 0 };
             }
             chunk = if self.best <= before / 4 * 3 { self.best / 2 } else { chunk / 2 };
+        }
+    }
+
+    /// Tries to remove each large group of similar steps, or else all but the last of them.
+    fn remove_groups(&mut self) {
+        let mut tried: Vec<AnyStep> = Vec::new();
+        while let Some(first) =
+            self.current.steps.iter().find(|step| !tried.iter().any(|it| are_similar(it, step)))
+            && !self.shrinker.is_exhausted()
+        {
+            tried.push(first.clone());
+            let steps = &self.current.steps;
+            let group =
+                Vec::from_iter((0..steps.len()).filter(|at| are_similar(first, &steps[*at])));
+            let length = steps.len();
+            for removed in [&group[..], &group[..group.len() - 1]] {
+                if self.current.steps.len() == length && group.len() >= MIN_CHUNK {
+                    let slots = self.current.slots().into_iter().enumerate();
+                    let kept = slots.filter(|(at, _)| removed.binary_search(at).is_err());
+                    let slots = Vec::from_iter(kept.map(|(_, slot)| slot));
+                    self.attempt(&slots, Orphans::Skip, slots.len());
+                }
+            }
         }
     }
 
@@ -183,7 +218,8 @@ impl Walk<'_, '_> {
         let replay =
             EditedReplay::new(scenario, &self.current, slots, orphans, requests, &mut self.stream);
         let Some(mut replay) = replay else { return };
-        let failed = replay.fails(&self.shrinker.violation, max_len);
+        let failed = replay.fails(&self.shrinker.kind, max_len, self.shrinker.allowed.max_down);
+        self.shrinker.budget.spend_on_replay(scenario, slots.len());
         self.shrinker.tries += 1;
         self.fruitless += replay.taken.len() as u64;
         let Some((steps, violation)) = failed else { return };
@@ -230,6 +266,21 @@ impl Walk<'_, '_> {
                     .any(|(other, max)| other.is_same_variant(timer) && count <= max)
             })
     }
+}
+
+/// Returns whether two steps do the same at the same node, apart from their values.
+fn are_similar(one: &AnyStep, other: &AnyStep) -> bool {
+    one.node == other.node
+        && match (&one.act, &other.act) {
+            (AnyAct::Timeout(one), AnyAct::Timeout(other))
+            | (AnyAct::Deliver { message: one, .. }, AnyAct::Deliver { message: other, .. }) => {
+                one.is_same_variant(other)
+            }
+            (AnyAct::Input { client: one, .. }, AnyAct::Input { client: other, .. }) => {
+                one == other
+            }
+            (one, other) => std::mem::discriminant(one) == std::mem::discriminant(other),
+        }
 }
 
 /// Returns one timer of each variant that fires, with the number of timeouts of that variant.

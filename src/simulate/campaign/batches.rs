@@ -14,7 +14,7 @@ use crate::simulate::campaign::sampler::{PacedRuns, RunId};
 use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{Campaign, Failure, Simulation, Until};
 use crate::simulate::counts::Counter;
-use crate::system::untested::untested;
+use crate::system::untested::{checked_monitors, untested};
 use crate::system::untyped::AnyScenario;
 use crate::words;
 
@@ -131,7 +131,9 @@ impl CampaignTotals {
         let cut_off = stopped.clone().filter(|_| campaign.keep_going && violation.is_some());
         let evidence = self.evidence(scenario, campaign, violation, stopped);
         let results = &mut self.results;
-        let mut notes = untested(scenario, &results.unmoved, results.came_to_rest);
+        let idle = checked_monitors(scenario, &results.unmoved, campaign.only.as_deref());
+        let was_quiescent = results.came_to_rest || !campaign.checks_quiescence(scenario);
+        let mut notes = untested(scenario, &idle, was_quiescent);
         if violation.is_none() && results.runs > 0 {
             notes.extend(self.unaccepted.notes(scenario));
         }

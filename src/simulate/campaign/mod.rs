@@ -7,7 +7,7 @@
 //! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `fitted` says how well the runs have fitted the timers.
 //! - `shards` divides a campaign among machines, and `open` leaves its rounds to the default check.
-//! - `rerun` is a saved run, and `determinism` checks determinism.
+//! - `rerun` is a saved run, `sequel` has the runs after a failure, and `determinism` checks determinism.
 
 mod announcement;
 mod batches;
@@ -21,6 +21,7 @@ mod recording;
 pub(crate) mod rerun;
 pub(crate) mod runner;
 pub(crate) mod sampler;
+pub(crate) mod sequel;
 pub(crate) mod shards;
 pub(crate) mod totals;
 
@@ -42,6 +43,7 @@ use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
 use crate::simulate::campaign::runner::{KnownRun, Round, Runner, sampled_plan};
 use crate::simulate::campaign::sampler::{PacedRuns, RunKey, Sampler};
+use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, Resumed, chain_digest};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::injectable::not_injected;
@@ -52,7 +54,7 @@ use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::simulate::run::recovery_check::{RecoveryCheck, UndecidedSample, unconverged};
 use crate::system::CheckedBy;
-use crate::system::untested::{missed_by_livelock, qualify};
+use crate::system::untested::{checked_monitors, missed_by_livelock, qualify};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 use crate::verdict::{Evidence, Omission, Verdict};
@@ -132,6 +134,17 @@ impl Campaign {
         }
     }
 
+    /// Returns whether the invariant or the progress goal of this name is checked.
+    fn checks(&self, name: &str) -> bool {
+        self.only.as_ref().is_none_or(|only| only == name)
+    }
+
+    /// Returns whether a checked invariant is evaluated only in quiescent states.
+    fn checks_quiescence(&self, scenario: &AnyScenario) -> bool {
+        let mut checked = scenario.invariants.iter().filter(|it| self.checks(it.name));
+        self.only.is_none() || checked.any(|it| it.kind() == InvariantKind::Quiescent)
+    }
+
     /// Returns whether the campaign is over after these runs.
     pub(in crate::simulate) fn is_over(&self, totals: &CampaignState) -> bool {
         let failed = totals.failures > 0 && !self.keep_going;
@@ -183,6 +196,8 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub(crate) undecided: Option<UndecidedSample>,
     /// The runs that ended at a known violation. No other field counts them as failed.
     pub(crate) known: Vec<KnownRun>,
+    /// Where shrinking may look for other failures.
+    pub(crate) sequel: Option<Box<Sequel>>,
     /// How often convergence was checked.
     pub asked_to_settle: u64,
     /// The number of runs in which clients were almost never answered.
@@ -316,7 +331,8 @@ pub(crate) fn simulate(
         simulation.untested.push(note.clone());
         simulation.notes.push(Note::Other(note));
     }
-    Ok(Simulation { guided, known, ..simulation })
+    let sequel = Sequel::of(campaign, sampler).map(Box::new);
+    Ok(Simulation { guided, known, sequel, ..simulation })
 }
 
 impl Simulation {
@@ -474,7 +490,7 @@ impl CampaignTotals {
         let mut missing: Vec<String> = missing.map(|(name, _)| name.clone()).collect();
         let declared = self.counts.declared_goals();
         missing.extend(declared.filter(|(_, runs)| *runs == 0).map(|(name, _)| name.to_string()));
-        for invariant in &scenario.invariants {
+        for invariant in scenario.invariants.iter().filter(|it| campaign.checks(it.name)) {
             let seen = match invariant.kind() {
                 InvariantKind::Quiescent => results.quiet,
                 InvariantKind::Converges | InvariantKind::Recovers => results.asked_to_settle,
@@ -485,7 +501,9 @@ impl CampaignTotals {
             }
         }
         if results.quiet > 0 && results.tally.delivered > 0 && !results.came_to_rest {
-            missing.extend(missed_by_livelock(scenario));
+            missing.extend(
+                missed_by_livelock(scenario).filter(|_| campaign.checks_quiescence(scenario)),
+            );
         }
         let only = campaign.only.as_deref();
         missing.extend(self.unaccepted.unreached(scenario, only));
@@ -509,9 +527,8 @@ impl CampaignTotals {
         };
         omitted.extend(scenario.impossible_cuts(only, &down));
         omitted.extend(self.counts.omission(&campaign.plans));
-        let is_checked = |name: &str| campaign.only.as_ref().is_none_or(|only| only == name);
         if let Some(goal) = &scenario.storm.progress
-            && is_checked(goal.name)
+            && campaign.checks(goal.name)
             && results.at_boundary > 0
         {
             let goal = goal.name.to_string();
@@ -552,7 +569,8 @@ impl CampaignTotals {
         omitted.extend(left_to_search(scenario, only));
         let violation = violated.cloned();
         let mut evidence = Evidence { violation, omitted, unreached: missing, covered };
-        qualify(scenario, CheckedBy::Simulation, &results.unmoved, &mut evidence);
+        let idle = checked_monitors(scenario, &results.unmoved, only);
+        qualify(scenario, CheckedBy::Simulation, &idle, &mut evidence);
         evidence
     }
 }
@@ -605,6 +623,7 @@ impl<P: Protocol> Simulation<P> {
             notes: self.notes,
             undecided: self.undecided,
             known: self.known,
+            sequel: self.sequel,
             asked_to_settle: self.asked_to_settle,
             unserved: self.unserved,
             one_unserved: self.one_unserved,

@@ -13,6 +13,7 @@ use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
 use crate::simulate::campaign::runner::{Round, Runner};
+use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{Campaign, Simulation, Until};
 use crate::simulate::plan::fitted::FittedStrategies;
@@ -197,6 +198,7 @@ impl OpenCampaign {
         let mut simulation =
             self.totals.clone().finish(scenario, &campaign, failures, &kinds, None);
         simulation.qualify(&runner, interrupt);
+        simulation.sequel = Sequel::of(&self.source.campaign, Sampler::Both).map(Box::new);
         if let Some(entry) = self.undecided.as_ref().filter(|_| simulation.failure.is_none()) {
             let record = || runner.record_undecided(entry, interrupt);
             simulation.set_undecided(self.undecided_sample.get_or_insert_with(record).clone());

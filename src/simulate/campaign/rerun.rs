@@ -93,11 +93,6 @@ impl Rerun {
         (rerun, outcome.violation.filter(|found| found.invariant == goal))
     }
 
-    /// Estimates the number of steps that [`Rerun::later`] executes.
-    pub(crate) fn later_steps(&self, scenario: &AnyScenario) -> u64 {
-        (self.steps * TIMEOUT_FACTOR).min(scenario.storm.steps)
-    }
-
     /// Returns the outcome with ten times the timeout.
     pub(crate) fn later(&self, scenario: &AnyScenario, goal: &str) -> StallKind {
         let mut extended = scenario.clone();

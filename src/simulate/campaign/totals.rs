@@ -255,6 +255,7 @@ impl CampaignTotals {
             evidence,
             failure: None,
             others: Vec::new(),
+            sequel: None,
             runs: results.runs,
             paced,
             tail,

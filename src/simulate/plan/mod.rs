@@ -408,7 +408,7 @@ impl fmt::Display for Plan {
         }
         // `{:#}` omits a workload without clients.
         if !f.alternate() || self.workload.clients > 0 {
-            write!(f, "{}", self.workload)?;
+            fmt::Display::fmt(&self.workload, f)?;
         }
         for ClockError { node, offset, drift } in &self.clocks {
             let apart = if *offset < 0 { "behind" } else { "ahead" };

@@ -302,16 +302,23 @@ impl Spacing {
     }
 }
 
-/// Formats the clients, and then one line for each optional setting.
+/// Formats the clients, and then one line for each optional setting. `{:#}` is the wording of reports.
 impl fmt::Display for Workload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Workload { clients, think, gives_up, waits, arrivals, keys, mix, retries, repeats } =
             self;
-        write!(f, "{}, asking every {think} on average, ", pluralize(clients, "client"))?;
+        write!(f, "{}, asking every {think} on average", pluralize(clients, "client"))?;
+        if f.alternate() {
+            write!(f, " in the fault phase")?;
+        }
         match gives_up {
-            0 => write!(f, "never giving up")?,
-            1 => write!(f, "each giving up once")?,
-            _ => write!(f, "each giving up {gives_up} times")?,
+            0 if f.alternate() => {}
+            _ if f.alternate() => {
+                write!(f, "; each may give up {}", pluralize(gives_up, "request"))?
+            }
+            0 => write!(f, ", never giving up")?,
+            1 => write!(f, ", each giving up once")?,
+            _ => write!(f, ", each giving up {gives_up} times")?,
         }
         if let Some(waits) = waits {
             write!(f, " after {waits}")?;

@@ -162,6 +162,7 @@ impl Run<'_> {
                 cursor.accepted_at = None;
                 self.next_request(client);
                 self.metrics.on_response(client, self.now);
+                self.cluster.record_answer(client);
             }
         }
         self.output.answers = answers;

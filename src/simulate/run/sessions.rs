@@ -337,6 +337,7 @@ impl Run<'_> {
         let state = self.sessions().sessions.get(usize::from(client.0));
         if state.is_some_and(|state| state.number == number && state.request.is_some()) {
             self.metrics.on_response(client, self.now);
+            self.cluster.record_answer(client);
             self.complete_request(usize::from(client.0));
         }
     }

@@ -140,7 +140,7 @@ impl<P: Saved> Case<P> {
         let explored = explored.map(|found| parse(found.file));
         assert_eq!(of_test(self.buggy.explore_using(&limits.into())), explored);
 
-        let effort = Effort { tries: 300, states: 50_000, ..Effort::default() };
+        let effort = Effort { tries: 300, ..Effort::default() };
         let campaign = Campaign::new(3, self.seed);
         let report = model.simulate(&request, &campaign, Some(effort), &mut NoObserver).unwrap();
         let simulated = report.failure.map(|failure| parse(failure.counterexample.unwrap().file));

@@ -141,8 +141,7 @@ fn uploads_are_intact_despite_faults() {
     campaign::simulate(&scenario(Uploads { reads_in_order: true }), 5).assert_holds();
 }
 
-/// The failure is not shrunk: the search for a shorter trace repeats TLS handshakes for minutes.
 #[test]
 fn appending_unordered_chunks_corrupts_an_upload() {
-    campaign::assert_finds(&scenario(Uploads { reads_in_order: false }), "intact");
+    campaign::simulate(&scenario(Uploads { reads_in_order: false }), 10).assert_violates("intact");
 }

@@ -1,9 +1,11 @@
-//! Finds where a stalled run went wrong: its last progress, and the faults around that.
+//! Finds where a stalled run went wrong: its last progress, its oldest open request, and the faults
+//! around those.
 
 use std::ops::Range;
 
 use crate::explain::rendered::RenderedTrace;
 use crate::explain::renderer::render_at;
+use crate::explain::stall::course::Course;
 use crate::lists::SharedSort;
 use crate::protocol::Span;
 use crate::simulate::Plan;
@@ -29,14 +31,29 @@ pub(super) struct Landmark {
     length: usize,
 }
 
+/// Returns the index of the step at which the stall begins: the last progress, or else the oldest
+/// request that stays open.
+pub(super) fn onset(course: &Course) -> Option<usize> {
+    let request = course.open.first().map(|request| request.step);
+    course.progress.or(request).or(course.completions.last().copied())
+}
+
 /// Returns the landmarks of a stalled run, in order.
-pub(super) fn landmarks(scenario: &AnyScenario, plan: &Plan, journal: &Journal) -> Vec<Landmark> {
+pub(super) fn landmarks(
+    scenario: &AnyScenario,
+    plan: &Plan,
+    journal: &Journal,
+    course: &Course,
+) -> Vec<Landmark> {
     let Journal { steps, times, .. } = journal;
     let starts = initial_step_count(steps);
-    let before = |at: Span| times.partition_point(|time| *time < at).max(starts);
-    let faulty = &steps[..times.partition_point(|time| *time <= plan.stormy).max(starts)];
-    let progress = last_progress(scenario, faulty);
-    let since = progress.map_or(Span::ZERO, |index| times[index]);
+    // A loss has the time of the next handler, but belongs to the one that sent its message.
+    let before = |at: Span| {
+        let count = times.partition_point(|time| *time < at).max(starts);
+        count + steps[count..].iter().take_while(|step| is_message_fault(step)).count()
+    };
+    let since = onset(course).map_or(Span::ZERO, |index| times[index]);
+    let time_of = |index: usize| Span::millis(times[index].as_micros() / 1_000);
 
     let mut landmarks = Vec::new();
     let mut mark = |after, length, remark| landmarks.push(Landmark { after, remark, length });
@@ -50,15 +67,20 @@ pub(super) fn landmarks(scenario: &AnyScenario, plan: &Plan, journal: &Journal) 
     });
     let mut changes = Vec::new();
     for (timed, end) in faults.into_iter().take(MAX_FAULTS) {
+        if !changes.is_empty() && end.is_some_and(|end| end < since) {
+            continue;
+        }
         let fault = scenario.with_node_names(&timed.fault.to_string());
         changes.push((timed.at, format!("{}: {fault}", timed.at)));
-        changes.extend(end.map(|end| (end, format!("{end}: the fault of {} ends", timed.at))));
+        changes.extend(
+            end.map(|end| (end, format!("{end}: the fault that began at {} ends", timed.at))),
+        );
     }
     changes.shared_sort_by_key(|(at, _)| *at);
     for (at, remark) in changes {
         mark(before(at), AFTER_FAULT, remark);
     }
-    if let Some(index) = message_fault(faulty, progress) {
+    if let Some(index) = message_fault(&steps[..before(plan.stormy)], onset(course)) {
         let remark = match steps[index].act {
             AnyAct::Drop { .. } => "a message is lost",
             _ => "a message is duplicated",
@@ -66,56 +88,66 @@ pub(super) fn landmarks(scenario: &AnyScenario, plan: &Plan, journal: &Journal) 
         mark(index, AFTER_FAULT, remark.to_string());
     }
     mark(before(plan.stormy), AFTER_FAULT, format!("{}: faults stop", plan.stormy));
-    match progress {
-        Some(index) => {
-            let time = Span::millis(since.as_micros() / 1_000);
-            mark(index, AFTER_PROGRESS, format!("{time}: the next step makes the last progress"));
-        }
-        None => mark(starts, AFTER_PROGRESS, "no step of the run makes progress".to_string()),
+    if let Some(index) = course.progress {
+        let remark = format!("{}: the next step makes the last progress", time_of(index));
+        mark(index, AFTER_PROGRESS, remark);
+    } else if onset(course).is_none() {
+        mark(starts, AFTER_PROGRESS, "no step of the run reaches the goal".to_string());
+    }
+    if let Some(&index) = course.completions.last().filter(|it| Some(**it) > course.progress) {
+        let count = course.completions.len();
+        mark(
+            index,
+            1,
+            format!(
+                "{}: the next step is the last to complete a request ({count} in all)",
+                time_of(index)
+            ),
+        );
+    }
+    let is_input = |at: &usize| matches!(steps[*at].act, AnyAct::Input { .. });
+    if let Some(request) = course.open.first() {
+        let remark = format!("{}: the next request stays open", time_of(request.step));
+        mark(request.step, AFTER_FAULT, remark);
+    } else if let Some(index) = course.progress.and_then(|at| (at + 1..steps.len()).find(is_input))
+    {
+        mark(index, AFTER_FAULT, "the first request after the last progress".to_string());
     }
     landmarks.shared_sort_by_key(|landmark| landmark.after);
     landmarks
 }
 
-/// Returns the index of the last step that reaches the progress goal, or after which it holds.
-fn last_progress(scenario: &AnyScenario, steps: &[AnyStep]) -> Option<usize> {
-    let goal = scenario.storm.progress.as_ref()?;
-    let mut watched = without_monitors(scenario);
-    watched.goals.push(goal.clone());
-    let mut state = Start::of_trace(&watched, steps).state;
-    let mut out = watched.outbox();
-    let mut last = None;
-    for (index, step) in steps.iter().enumerate().skip(initial_step_count(steps)) {
-        let is_observed = !state.take(&watched, step, &mut out).goals.is_empty();
-        if is_observed || state.reaches(&watched, goal) == Ok(true) {
-            last = Some(index);
-        }
-    }
-    last
+fn is_message_fault(step: &AnyStep) -> bool {
+    matches!(step.act, AnyAct::Drop { .. } | AnyAct::Duplicate { .. })
 }
 
 /// Returns the index of the first loss or duplication after `progress`, or else of the last one.
 fn message_fault(steps: &[AnyStep], progress: Option<usize>) -> Option<usize> {
-    let mut faults = (0..steps.len())
-        .filter(|at| matches!(steps[*at].act, AnyAct::Drop { .. } | AnyAct::Duplicate { .. }));
+    let mut faults = (0..steps.len()).filter(|at| is_message_fault(&steps[*at]));
     faults.clone().find(|at| Some(*at) > progress).or_else(|| faults.next_back())
 }
 
-/// Renders the steps that follow each landmark, as far as they are among `steps`.
+/// Renders the steps that follow each landmark and the `unusual` ones, as far as they are among `steps`.
 #[inline]
 pub(super) fn excerpts(
     scenario: &AnyScenario,
     steps: &[AnyStep],
     landmarks: &[Landmark],
+    unusual: &[usize],
 ) -> Vec<RenderedTrace> {
+    let mut wanted = Vec::from_iter(landmarks.iter().map(|it| (it.after, it.length)));
+    wanted.extend(unusual.iter().map(|index| (*index, 1)));
+    wanted.shared_sort_by_key(|(start, _)| *start);
     let mut ranges: Vec<Range<usize>> = Vec::new();
-    for landmark in landmarks.iter().filter(|landmark| landmark.after < steps.len()) {
-        let mut active = (landmark.after..steps.len()).filter(|at| steps[*at].act != AnyAct::Tick);
-        let end = active.nth(landmark.length - 1).map_or(steps.len(), |last| last + 1);
+    for (start, length) in wanted.into_iter().filter(|(start, _)| *start < steps.len()) {
+        let mut active = (start..steps.len()).filter(|at| steps[*at].act != AnyAct::Tick);
+        let end = active.nth(length - 1).map_or(steps.len(), |last| last + 1);
+        // Whether its messages are lost belongs to the last step.
+        let end = end + steps[end..].iter().take(2).take_while(|it| is_message_fault(it)).count();
         match ranges.last_mut() {
             // A gap takes a row too.
-            Some(last) if landmark.after <= last.end + 1 => last.end = last.end.max(end),
-            _ => ranges.push(landmark.after..end),
+            Some(last) if start <= last.end + 1 => last.end = last.end.max(end),
+            _ => ranges.push(start..end),
         }
     }
     if ranges.is_empty() {

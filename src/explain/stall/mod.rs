@@ -1,4 +1,11 @@
 //! Renders a stalled simulation run: its landmarks, its last steps and its final state.
+//!
+//! `course` finds what the run has achieved, `landmarks` marks where it went wrong, and `unusual`
+//! selects the steps to show after that.
+
+mod course;
+mod landmarks;
+mod unusual;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,7 +14,9 @@ use std::fmt::{self, Debug, Write};
 use crate::explain::itf::itf;
 use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{START, render_from, value_with_names};
-use crate::explain::stall_cause::{Landmark, landmarks};
+use crate::explain::stall::course::Course;
+use crate::explain::stall::landmarks::{Landmark, excerpts, landmarks, onset};
+use crate::explain::stall::unusual::unusual_steps;
 use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::scenario::Violation;
@@ -18,12 +27,16 @@ use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWorld};
 
 /// The number of final steps that are shown. Earlier steps are only counted by kind.
 const SHOWN_STEPS: usize = 24;
+/// The same in the compact diagram, which also shows earlier steps.
+pub(super) const COMPACT_STEPS: usize = 10;
+/// The most open requests that are named.
+const MAX_REQUESTS: usize = 3;
 /// The maximum length of a node's printed state.
 const MAX_STATE_LEN: usize = 240;
 
 /// See [`render_run`](super::render_run).
 pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> RenderedTrace {
-    let RenderedRun { mut trace, earlier, .. } = RenderedRun::new(scenario, run, goal);
+    let RenderedRun { mut trace, earlier, .. } = RenderedRun::new(scenario, run, goal, SHOWN_STEPS);
     let remarks = earlier
         .iter()
         .map(|Landmark { after, remark, .. }| (0, format!("before step {}, {remark}", after + 1)));
@@ -35,27 +48,62 @@ pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> Ren
 pub(super) struct RenderedRun {
     pub(super) trace: RenderedTrace,
     pub(super) world: AnyWorld,
-    /// The steps and the landmarks before those of `trace`.
-    pub(super) omitted: Vec<AnyStep>,
-    pub(super) earlier: Vec<Landmark>,
+    steps: Vec<AnyStep>,
+    /// The landmarks before the steps of `trace`.
+    earlier: Vec<Landmark>,
+    /// Set if a model stalls. The timeline of programs has all their faults and events.
+    course: Option<Course>,
 }
 
 impl RenderedRun {
-    pub(super) fn new(scenario: &AnyScenario, run: &Rerun, goal: &str) -> RenderedRun {
-        let (outcome, mut journal) = run.record(scenario, goal);
-        let (mut trace, world) = render_end(scenario, run, &journal.steps, outcome.violation);
+    /// Repeats a run, and renders its last `shown` steps.
+    pub(super) fn new(scenario: &AnyScenario, run: &Rerun, goal: &str, shown: usize) -> Self {
+        let (outcome, journal) = run.record(scenario, goal);
+        let parts = split_shown(&journal.steps, shown);
+        let (mut trace, world) = render_end(scenario, run, parts, outcome.violation);
+        let stalls = matches!(trace.ending, Ending::Stalls { .. }) && !trace.runs_programs();
+        let course = stalls.then(|| Course::of(scenario, &journal));
+
         let mut earlier = Vec::new();
-        // The timeline of programs has all their faults and events.
-        if matches!(trace.ending, Ending::Stalls { .. }) && !trace.runs_programs() {
-            for landmark in landmarks(scenario, &run.plan, &journal) {
-                match landmark.after.checked_sub(trace.left_out) {
-                    Some(after) => trace.remarks.push((after, landmark.remark)),
-                    None => earlier.push(landmark),
-                }
+        for landmark in course.iter().flat_map(|it| landmarks(scenario, &run.plan, &journal, it)) {
+            match landmark.after.checked_sub(trace.left_out) {
+                Some(after) => trace.remarks.push((after, landmark.remark)),
+                None => earlier.push(landmark),
             }
         }
-        journal.steps.truncate(trace.left_out);
-        RenderedRun { trace, world, omitted: journal.steps, earlier }
+        RenderedRun { trace, world, steps: journal.steps, earlier, course }
+    }
+
+    /// Renders the earlier parts of the run that may explain its stall.
+    #[inline]
+    pub(super) fn excerpts(&self, scenario: &AnyScenario) -> Vec<RenderedTrace> {
+        let Some(course) = &self.course else { return Vec::new() };
+        let first = onset(course).unwrap_or(initial_step_count(&self.steps));
+        let unusual = unusual_steps(scenario, &self.steps, first, course.open.first());
+        excerpts(scenario, &self.steps[..self.trace.left_out], &self.earlier, &unusual)
+    }
+
+    /// Returns the timers that are reset in `excerpts` and at the end, with the steps' numbers in the run.
+    #[inline]
+    pub(super) fn resets(&self, excerpts: &[RenderedTrace]) -> Vec<(usize, String)> {
+        let is_shown = |index: &usize| {
+            let mut parts = excerpts.iter().chain([&self.trace]);
+            parts.any(|part| (part.left_out..part.left_out + part.steps.len()).contains(index))
+        };
+        let resets = self.course.iter().flat_map(|course| &course.resets);
+        let shown = resets.filter(|(index, _)| is_shown(index));
+        shown.map(|(index, timer)| (index + 1, simplified_debug(timer))).collect()
+    }
+
+    /// Describes the requests that are open at the end.
+    #[inline]
+    pub(super) fn open_requests(&self, scenario: &AnyScenario) -> Vec<String> {
+        let open = self.course.as_ref().map_or(&[][..], |course| &course.open);
+        // Omitted steps are all counted.
+        let starts = if self.trace.left_out == 0 { initial_step_count(&self.steps) } else { 0 };
+        let named = open.iter().take(MAX_REQUESTS).map(|it| it.describe(scenario, starts));
+        let others = open.len().saturating_sub(MAX_REQUESTS);
+        named.chain((others > 0).then(|| format!("and {others} more"))).collect()
     }
 }
 
@@ -63,10 +111,9 @@ impl RenderedRun {
 fn render_end(
     scenario: &AnyScenario,
     run: &Rerun,
-    steps: &[AnyStep],
+    (before, last): (&[AnyStep], &[AnyStep]),
     violation: Option<Violation>,
 ) -> (RenderedTrace, AnyWorld) {
-    let (before, last) = split_shown(steps);
     let (mut trace, world) = render_from(scenario, before, last);
     trace.left_out = before.len();
     let Some(Violation { invariant, reason }) = violation else {
@@ -90,15 +137,17 @@ fn render_end(
     (trace, world)
 }
 
-/// Describes a plan. That of real programs has their host names, and omits an unused workload.
+/// Describes a plan with the names of the nodes, and without the settings that the scenario ignores.
 pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
-    if !scenario.profile().has_timeline() {
-        return plan.to_string();
-    }
     let mut plan = plan.clone();
-    // A written plan has a default workload, which client programs ignore.
-    if !scenario.profile().has_workload {
-        plan.workload.clients = 0;
+    let workload = &mut plan.workload;
+    if scenario.profile().has_timeline() && !scenario.profile().has_workload {
+        workload.clients = 0;
+    } else if !scenario.storm.generates_requests() {
+        workload.clients = scenario.lanes.len() as u8;
+    }
+    if !scenario.retries() {
+        (workload.gives_up, workload.waits) = (0, None);
     }
     scenario.with_node_names(&format!("{plan:#}"))
 }
@@ -107,13 +156,13 @@ pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
 #[inline]
 pub(super) fn to_itf(scenario: &AnyScenario, run: &Rerun, goal: &str) -> String {
     let (_, journal) = run.record(scenario, goal);
-    let (before, last) = split_shown(&journal.steps);
+    let (before, last) = split_shown(&journal.steps, SHOWN_STEPS);
     itf(scenario, before, last)
 }
 
 /// Splits a run into the steps that are only counted and those that are shown.
-fn split_shown(steps: &[AnyStep]) -> (&[AnyStep], &[AnyStep]) {
-    let counted = steps.len().saturating_sub(SHOWN_STEPS);
+fn split_shown(steps: &[AnyStep], shown: usize) -> (&[AnyStep], &[AnyStep]) {
+    let counted = steps.len().saturating_sub(shown);
     // The starts of the nodes stay together.
     steps.split_at(if counted < initial_step_count(steps) { 0 } else { counted })
 }

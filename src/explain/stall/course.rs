@@ -1,0 +1,130 @@
+//! Replays a stalled run, to find its last progress and the requests that stay open.
+
+use std::collections::BTreeMap;
+
+use crate::explain::notation::abbreviate;
+use crate::lists::SharedSort;
+use crate::protocol::{ClientId, NodeId};
+use crate::shape::simplified_debug;
+use crate::system::Start;
+use crate::system::replay::without_monitors;
+use crate::system::starts::initial_step_count;
+use crate::system::untyped::numbered_cluster::Journal;
+use crate::system::untyped::{AnyAct, AnyScenario, Value};
+use crate::words::pluralize;
+
+/// What a run has achieved. Steps are identified by their indices.
+#[derive(Default)]
+pub(super) struct Course {
+    /// The last step that reaches the progress goal, or after which it holds.
+    pub(super) progress: Option<usize>,
+    /// The steps that complete a request.
+    pub(super) completions: Vec<usize>,
+    /// The requests that are open at the end, the oldest first.
+    pub(super) open: Vec<OpenRequest>,
+    /// The steps that set a running timer again, with that timer.
+    pub(super) resets: Vec<(usize, Value)>,
+}
+
+/// A request without an answer. If the scenario does not recognize answers, it is one after which its
+/// node never accepts the same input again.
+pub(super) struct OpenRequest {
+    pub(super) client: ClientId,
+    pub(super) input: Value,
+    /// The node and the step of its first attempt, and the events of that step.
+    pub(super) node: NodeId,
+    pub(super) step: usize,
+    pub(super) events: Vec<String>,
+    pub(super) attempts: usize,
+    /// Whether the client has moved on to other requests, which have no answer either.
+    is_given_up: bool,
+}
+
+impl Course {
+    pub(super) fn of(scenario: &AnyScenario, Journal { steps, answers, .. }: &Journal) -> Course {
+        let mut watched = without_monitors(scenario);
+        watched.goals.extend(scenario.storm.progress.clone());
+        let (mut state, mut out) = (Start::of_trace(&watched, steps).state, watched.outbox());
+        let has_answers = scenario.answered().is_some();
+        let mut answers = answers.iter().peekable();
+        let mut course = Course::default();
+        let mut open: BTreeMap<ClientId, OpenRequest> = BTreeMap::new();
+
+        for (index, step) in steps.iter().enumerate().skip(initial_step_count(steps)) {
+            let timers = state.world.nodes[step.node.index()].timers.clone();
+            let is_observed = !state.take(&watched, step, &mut out).goals.is_empty();
+            let holds = |goal| state.reaches(&watched, goal) == Ok(true);
+            if is_observed || watched.goals.iter().any(holds) {
+                course.progress = Some(index);
+            }
+
+            let resets = timers.into_iter().map(|(timer, _)| timer).filter(|timer| {
+                out.timers.iter().any(|(set, _)| set == timer)
+                    && !matches!(&step.act, AnyAct::Timeout(fired) if fired == timer)
+            });
+            course.resets.extend(resets.map(|timer| (index, timer)));
+
+            if let AnyAct::Input { client, input } = &step.act {
+                let earlier = open.remove(client).filter(|_| has_answers);
+                let mut request = earlier.unwrap_or_else(|| OpenRequest {
+                    client: *client,
+                    input: input.clone(),
+                    node: step.node,
+                    step: index,
+                    events: out.events.iter().map(simplified_debug).collect(),
+                    attempts: 0,
+                    is_given_up: false,
+                });
+                request.is_given_up |= request.input != *input;
+                request.attempts += usize::from(!request.is_given_up);
+                open.insert(*client, request);
+            }
+
+            while let Some((_, client)) = answers.next_if(|(at, _)| *at <= index) {
+                open.remove(client);
+                course.completions.push(index);
+            }
+            let node = &state.world.nodes[step.node.index()];
+            open.retain(|_, request| {
+                if has_answers || request.node != step.node || !node.up {
+                    return true;
+                }
+                let is_ready = node.accepts(&scenario.protocol, step.node, &request.input);
+                let restarts = matches!(step.act, AnyAct::Restart | AnyAct::Wiped);
+                let completes = is_ready && request.step < index && !restarts;
+                course.completions.extend(completes.then_some(index));
+                !is_ready
+            });
+        }
+
+        open.retain(|_, request| has_answers || state.world.nodes[request.node.index()].up);
+        course.open = open.into_values().collect();
+        course.open.shared_sort_by_key(|request| request.step);
+        course
+    }
+}
+
+impl OpenRequest {
+    /// Names the client and the request. The run begins with `starts` steps that have no number.
+    pub(super) fn describe(&self, scenario: &AnyScenario, starts: usize) -> String {
+        let OpenRequest { client, node, attempts, .. } = self;
+        let number = self.step + 1 - starts;
+        let mut request = format!("{} of step {number}", simplified_debug(&self.input));
+        if !self.events.is_empty() {
+            request += &format!(", which emitted {}", self.events.join(", "));
+        }
+        let text = match scenario.answered() {
+            Some(_) if self.is_given_up => {
+                format!("{client} gave up on {request}, and has no answer to any later request")
+            }
+            Some(_) => {
+                format!(
+                    "{client} has no answer to {request}, after {}",
+                    pluralize(attempts, "attempt")
+                )
+            }
+            None => format!("{node} is not ready for another request after {request}"),
+        };
+        scenario.with_client_names(scenario.with_node_names(&abbreviate(&text)))
+    }
+}

@@ -1,0 +1,319 @@
+//! Runs the stages that shrink a trace.
+
+use crate::explore::order::minimize_switches;
+use crate::observer::{GRACE, Observer};
+use crate::scenario::audit::KnownViolation;
+use crate::scenario::{NO_PANIC, Violation};
+use crate::shrink::allowed::Allowed;
+use crate::shrink::faults::ExtraFaults;
+use crate::shrink::lenient::{self, Replayer, RewriteStrategy};
+use crate::shrink::requests::{Requests, Substitute};
+use crate::shrink::{
+    EarlyStop, Effort, Minimality, Origin, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly,
+    edits, search, steps, system, ticks, windows,
+};
+use crate::system::replay::replay;
+use crate::system::starts::initial_step_count;
+use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{LivenessViolation, Replay};
+
+/// The number of steps above which kinds of step and rounds of requests are removed first.
+const LATE_FAILURE: usize = 500;
+
+/// Where a trace came from, which decides the rules that it keeps.
+#[derive(Clone, Copy)]
+pub(crate) enum Source<'a> {
+    Search,
+    Run(&'a Origin),
+    Other,
+}
+
+/// The last trace whose clients skip no request, and the steps that are set aside to return to it.
+struct InOrder {
+    requests: Requests,
+    trace: Vec<AnyStep>,
+    violation: Violation,
+    reserved: u64,
+}
+
+/// Implements [`shrink`](super::shrink). The result is none of the `known` violations.
+pub(crate) fn shrink_trace(
+    scenario: &AnyScenario,
+    trace: &[AnyStep],
+    invariant: &str,
+    source: Source<'_>,
+    known: &[KnownViolation],
+    effort: Effort,
+    observer: &mut dyn Observer,
+) -> Result<Shrunk, String> {
+    let replayed = observer.interrupt(GRACE).run(|| replay(scenario, trace, Some(invariant)));
+    let (steps, violation) =
+        match replayed.map_err(|why| format!("its replay was interrupted: {why}"))? {
+            Replay::Breaks { steps, violation } => (steps, violation),
+            Replay::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
+            Replay::WentAnotherWay(divergence) => {
+                return Err(format!(
+                    "step {} of the trace ({}) cannot happen: {}",
+                    divergence.at + 1,
+                    divergence.step,
+                    divergence.why
+                ));
+            }
+        };
+
+    let origin = if let Source::Run(origin) = source { Some(origin) } else { None };
+    let failing = trace[..steps].to_vec();
+    let mut shrinker = Shrinker::new(scenario, failing, violation, known, effort, observer);
+    let mut in_order = None;
+    let mut minimality = shrinker.until_interrupted(|shrinker| {
+        // Removing steps would break the loop of a lasso, and exploration finds a short one.
+        if LivenessViolation::find(scenario, trace, Some(invariant)).is_some() {
+            shrinker.stage("found");
+            return shrinker.stop(EarlyStop::Unsupported);
+        }
+        shrinker.keep_only_target();
+        if !matches!(source, Source::Other) {
+            shrinker.allowed =
+                Allowed::of(&shrinker.scenario, &trace[..steps], &shrinker.violation, origin);
+        }
+        let own = ExtraFaults::default().with_steps(scenario, trace);
+        shrinker.allowed.faults = origin.map_or(own, |it| own.with_simulated(scenario, &it.plan));
+        // A replay checks recovery only at the end, but an earlier state may fail too.
+        if search::is_recovery(scenario, invariant) {
+            shrinker.with_optional_steps(25, |it| _ = it.attempt(&it.scenario.clone(), trace));
+        }
+        shrinker.stage("found");
+        shrinker.with_optional_steps(25, Shrinker::remove_nodes);
+        shrinker.stage("scenario");
+        let origin = origin.filter(|_| shrinker.scenario.nodes == scenario.nodes);
+        if scenario.runs_programs() {
+            return costly::shrink(shrinker, origin);
+        }
+        if let Some(origin) = origin {
+            shrinker.with_optional_steps(10, |it| system::slow_down_clients(it, origin));
+            shrinker.stage("fault plan");
+        }
+        // The other stages take minutes for a failure after many rounds.
+        if shrinker.failing.len() > LATE_FAILURE {
+            edits::remove_groups(shrinker, &shrinker.failing.clone());
+            edits::remove_rounds(shrinker, &shrinker.failing.clone());
+        }
+        // A trace shrinks much further if clients may skip requests, and most gaps are easy to close.
+        in_order = shrinker.allowed.requests.take().map(|requests| InOrder {
+            requests,
+            trace: shrinker.failing.clone(),
+            violation: shrinker.violation.clone(),
+            reserved: shrinker.budget.restrict(shrinker.budget.left() / 3 * 2),
+        });
+        shrinker.minimize()
+    });
+    if let Some(in_order) = in_order {
+        minimality = shrinker.close_gaps(minimality, in_order);
+        minimality = shrinker.try_other_requests(minimality);
+    }
+
+    // A simulated run may give another reason than a replay, which is the one that a file must record.
+    if search::is_recovery(scenario, invariant) && shrinker.failing != trace {
+        let replay = || replay(&shrinker.scenario, &shrinker.failing, Some(invariant));
+        if let Ok(Replay::Breaks { violation, .. }) = shrinker.observer.interrupt(GRACE).run(replay)
+        {
+            shrinker.violation = violation;
+        }
+    }
+    Ok(Shrunk {
+        // Restore the invariants and goals that shrinking removed.
+        scenario: scenario.with_nodes(shrinker.scenario.nodes),
+        trace: shrinker.failing,
+        violation: shrinker.violation,
+        minimality,
+        before: trace.len(),
+        tries: shrinker.tries,
+        stages: shrinker.stages,
+    })
+}
+
+impl TraceShrinker<'_> {
+    /// Shortens the trace as far as possible, and reorders it.
+    pub(super) fn minimize(&mut self) -> Minimality {
+        let mut minimality = self.shorten();
+        if matches!(minimality, Minimality::Shortest { .. }) {
+            self.with_optional_steps(25, search::without_samples);
+        }
+        self.with_optional_steps(25, Self::reorder);
+        self.with_optional_steps(25, ticks::gather);
+        // A step may have become needless since single steps were last tried.
+        let before = self.failing.len();
+        steps::remove_singles(self);
+        if self.failing.len() < before {
+            self.stage("steps");
+            minimality = Minimality::LocallyMinimal;
+        }
+        minimality
+    }
+
+    /// Repairs a shrunk trace whose clients skip requests, and shrinks it again. If it fails only
+    /// because of its gaps, continues with `in_order`, a longer trace that has none.
+    fn close_gaps(&mut self, minimality: Minimality, in_order: InOrder) -> Minimality {
+        let InOrder { requests, trace, violation, reserved } = in_order;
+        self.allowed.requests = Some(requests);
+        self.budget.release(reserved);
+        let scenario = self.scenario.clone();
+        if requests.are_in_order(&scenario, &self.failing) {
+            return minimality;
+        }
+
+        self.is_cut_short = false;
+        let with_gaps = std::mem::take(&mut self.failing);
+        self.accept(trace, violation);
+        // If this is interrupted, so are the stages after it.
+        let _ = self.metered().interrupt(GRACE).run(|| {
+            [Substitute::Next, Substitute::Similar, Substitute::Same]
+                .into_iter()
+                .filter_map(|substitute| requests.without_gaps(&scenario, &with_gaps, substitute))
+                .any(|steps| self.attempt(&scenario, &steps))
+        });
+        self.stage("requests");
+        self.until_interrupted(|shrinker| {
+            if shrinker.failing.len() == with_gaps.len() && minimality == Minimality::LocallyMinimal
+            {
+                steps::remove_singles(shrinker);
+                shrinker.stage("steps");
+                return minimality;
+            }
+            shrinker.minimize()
+        })
+    }
+
+    /// Shrinks again if the requests of other clients fail sooner.
+    fn try_other_requests(&mut self, minimality: Minimality) -> Minimality {
+        if minimality == Minimality::AsFound {
+            return minimality;
+        }
+        self.until_interrupted(|shrinker| {
+            let before = shrinker.failing.len();
+            shrinker.with_optional_steps(10, search::with_first_requests);
+            if shrinker.failing.len() == before {
+                return minimality;
+            }
+            shrinker.stage("clients");
+            shrinker.minimize()
+        })
+    }
+
+    /// Runs the stages that work on steps. The exhaustive ones are cheap only for a short trace, so
+    /// a longer one is edited first.
+    fn shorten(&mut self) -> Minimality {
+        let original = self.failing.clone();
+        edits::remove_rounds(self, &original);
+        steps::remove_chunks(self);
+        self.stage("steps");
+        if !edits::are_affordable(self) {
+            return self.shorten_exhaustively();
+        }
+        let known = self.is_short().then(|| self.shorten_exhaustively());
+        if let Some(shortest @ Minimality::Shortest { .. }) = known {
+            return shortest;
+        }
+        let before = self.failing.len();
+        edits::shorten(self, &original);
+        known
+            .filter(|_| self.failing.len() == before)
+            .unwrap_or_else(|| self.shorten_exhaustively())
+    }
+
+    fn shorten_exhaustively(&mut self) -> Minimality {
+        self.with_optional_steps(25, steps::remove_pairs);
+        self.stage("pairs");
+        self.with_optional_steps(25, windows::replace);
+        self.stage("windows");
+        let mut minimality = Minimality::LocallyMinimal;
+        self.with_optional_steps(25, |it| minimality = search::shorter(it));
+        self.stage("search");
+        minimality
+    }
+
+    pub(super) fn is_short(&self) -> bool {
+        self.failing.len() - initial_step_count(&self.failing) <= SHORT_TRACE
+    }
+
+    /// Replays a trace strictly, and returns its violation if its last step fails in the same way.
+    ///
+    /// The result within the trace's own budget does not count. What happens after faults stop
+    /// depends on whether restarts are allowed and on the client scripts.
+    pub(super) fn violation_of(&self, trace: &[AnyStep]) -> Option<Violation> {
+        match replay(&self.scenario, trace, Some(&self.violation.invariant)) {
+            Replay::Breaks { steps, violation } => (steps == trace.len()
+                && self.kind.includes(&self.scenario, &violation)
+                && self.allowed.includes(&self.scenario, trace, &violation)
+                && self.is_realistic(&self.scenario, trace, &violation))
+            .then_some(violation),
+            Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
+        }
+    }
+
+    /// Reorders the steps for readability, keeping the same failure and budget.
+    fn reorder(&mut self) {
+        let bounded = search::within_budget_of(&self.scenario, &self.failing);
+        let fixed = initial_step_count(&self.failing);
+        if let Some((trace, _)) = minimize_switches(&bounded, &self.failing, fixed, &self.violation)
+            && let Some(violation) = self.violation_of(&trace)
+        {
+            self.accept(trace, violation);
+        }
+    }
+
+    /// Replays a candidate leniently and keeps it if it still fails and is shorter. Returns whether
+    /// it was kept.
+    pub(super) fn attempt(&mut self, scenario: &AnyScenario, steps: &[AnyStep]) -> bool {
+        let mut was_ambiguous = true;
+        for &strategy in self.strategies() {
+            self.tries += 1;
+            if !was_ambiguous {
+                // Another strategy would give the same result. Count the try anyway, so that this
+                // shortcut does not change how far the effort reaches.
+                continue;
+            }
+            self.budget.spend_on_replay(scenario, steps.len());
+            let mut replayer = Replayer::new(scenario, strategy, &mut self.cache);
+            replayer.max_down = self.allowed.max_down;
+            if scenario.nodes == self.scenario.nodes && steps.len() < self.failing.len() {
+                replayer.checked =
+                    steps.iter().zip(&self.failing).take_while(|(a, b)| a == b).count();
+            }
+            let mut failed = lenient::fails(scenario, steps, &self.kind, &mut replayer);
+            if let (Some((trace, _)), Some(requests)) = (&failed, self.allowed.requests)
+                && !requests.are_in_order(scenario, trace)
+            {
+                failed = requests
+                    .without_gaps(scenario, trace, Substitute::Next)
+                    .and_then(|steps| lenient::fails(scenario, &steps, &self.kind, &mut replayer));
+            }
+            was_ambiguous = replayer.was_ambiguous;
+            if let Some((trace, violation)) = failed
+                && trace.len() < self.failing.len()
+                && self.allowed.includes(scenario, &trace, &violation)
+                && self.is_realistic(scenario, &trace, &violation)
+            {
+                self.accept(trace, violation);
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Returns the rewriting strategies to try: all of them once the trace is short.
+    fn strategies(&self) -> &'static [RewriteStrategy] {
+        const MAX_LEN: usize = 200;
+        let all = &RewriteStrategy::ALL;
+        if self.failing.len() <= MAX_LEN { all } else { &all[..1] }
+    }
+
+    /// Removes all invariants but the violated one from the scenario.
+    fn keep_only_target(&mut self) {
+        let target = &self.violation.invariant;
+        self.scenario.retain_invariants(|invariant| invariant.name == *target);
+        if target != NO_PANIC {
+            self.scenario.goals.clear();
+        }
+    }
+}
