@@ -105,7 +105,10 @@ impl SearchState {
         invariant: &AnyInvariant,
     ) -> bool {
         let passes = |cuts: &Cuts| {
-            Recovery::new(scenario, invariant, *cuts).passes_without_drift(Origin::State(self))
+            let recovery = || Recovery::new(scenario, invariant, *cuts);
+            // A search takes no samples, so it also passes if the failure needs one.
+            recovery().passes_without_drift(Origin::State(self))
+                && !recovery().fails_with_samples(Origin::State(self))
         };
         let cases = self.viable_cuts(scenario, invariant);
         !cases.is_empty() && cases.iter().all(passes)

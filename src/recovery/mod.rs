@@ -284,6 +284,11 @@ impl<'a> Recovery<'a> {
         result
     }
 
+    /// Returns whether a schedule fails only once it has exact delays and random samples.
+    fn fails_with_samples(&mut self, origin: Origin<'_>) -> bool {
+        matches!(self.sample(self.cases(), origin), (Sample::Fails(_), HandlerSamples::Random))
+    }
+
     fn sampled_failure(&mut self, origin: Origin<'_>) -> Option<FailingRun> {
         match self.sample(self.cases(), origin).0 {
             Sample::Fails(run) => Some(run),
