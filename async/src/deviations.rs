@@ -18,6 +18,8 @@ pub(crate) enum Deviation {
     Delay,
     /// The step ended while a task could still run.
     Pause,
+    /// The node began to collect messages and inputs before it runs its tasks.
+    Burst,
     /// This task lost its turn at a ready await.
     Preemption(usize, Origin),
     /// The step stopped before a `save`.
@@ -36,6 +38,7 @@ impl fmt::Display for Deviation {
             Deviation::Preemption(task, origin) => {
                 write!(f, "to preempt {} at a ready await", name(task, origin))
             }
+            Deviation::Burst => f.write_str("to collect a burst"),
             Deviation::SlowSave => f.write_str("to stop before a save"),
             Deviation::LostSave => f.write_str("a crash before the last save"),
         }

@@ -61,6 +61,7 @@ pub(crate) struct Summary<S: Service> {
     has_ended: bool,
     /// Whether a search has cut off its tasks, which could still run.
     pub(crate) is_cut_off: bool,
+    pub(crate) collects_burst: bool,
     pub(crate) randoms: u64,
     /// What remains of the bounds of a search.
     remaining: [u32; 3],
@@ -81,6 +82,7 @@ impl<S: Service> Summary<S> {
             is_stuck,
             has_ended: tasks.has_ended(),
             is_cut_off: tasks.is_cut_off(),
+            collects_burst: tasks.collects_burst(),
             randoms: inner.random_count,
             remaining: inner.schedule.remaining(is_paused),
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use splitbrain::engine::RuntimeHooks;
+use splitbrain::engine::{RuntimeHooks, RuntimeProfile};
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, violated};
@@ -63,6 +63,8 @@ pub struct Async<S: Service> {
     pub crash_points: bool,
     #[serde(default)]
     scheduler: Scheduler,
+    #[serde(default, skip_serializing_if = "Revision::is_first")]
+    revision: Revision,
     #[serde(skip)]
     alike: MergeTable<S>,
 }
@@ -85,6 +87,25 @@ enum Scheduler {
     #[default]
     V1,
     V2,
+}
+
+/// The revision of [`Scheduler::V2`]. All revisions ask for the same choices.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+#[serde(crate = "splitbrain::serde", rename_all = "snake_case")]
+enum Revision {
+    /// The revision of files that name none.
+    #[default]
+    R1,
+    /// See [`Bounds::is_revised`].
+    R2,
+}
+
+impl Revision {
+    fn is_first(&self) -> bool {
+        *self == Revision::R1
+    }
 }
 
 /// A timer of an async service. Small numbers end the sleep at that place of the node. Numbers from
@@ -110,6 +131,7 @@ impl<S: Service> Async<S> {
             preempt_ready_awaits: true,
             crash_points: true,
             scheduler: Scheduler::V2,
+            revision: Revision::R2,
             alike: merge_table,
         }
     }
@@ -148,7 +170,8 @@ impl<S: Service> Async<S> {
             Scheduler::V1 => Bounds { orders, is_v1: true, ..Bounds::default() },
             Scheduler::V2 => {
                 let has_full_budget = !self.preempt_ready_awaits;
-                Bounds { orders, delays, preemptions, has_full_budget, is_v1: false }
+                let is_revised = !self.revision.is_first();
+                Bounds { orders, delays, preemptions, has_full_budget, is_v1: false, is_revised }
             }
         }
     }
@@ -371,6 +394,13 @@ impl<S: Service> Protocol for Async<S> {
 }
 
 impl<S: Service> RuntimeHooks<Self> for Async<S> {
+    fn profile(&self) -> RuntimeProfile {
+        let mut profile = RuntimeProfile::of::<Self>(self);
+        profile.is_service = true;
+        profile.has_uneven_load = self.bounds().is_revised;
+        profile
+    }
+
     fn describe_choices(&self, process: &Process<S>) -> Option<String> {
         process.deviations.as_deref().map(deviations::describe)
     }
@@ -383,6 +413,10 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
         let merge_table =
             self.alike.probe_count().map_or_else(MergeTable::default, |_| MergeTable::enabled());
         Some(Async { service: self.service.clone(), alike: merge_table, ..saved.clone() })
+    }
+
+    fn collects_burst(&self, process: &Process<S>) -> bool {
+        process.summary.collects_burst
     }
 
     fn learns(&self) -> Option<bool> {

@@ -34,6 +34,9 @@ pub(crate) struct Bounds {
     pub(crate) has_full_budget: bool,
     /// Whether to ask only what the first version of the scheduler asked, to replay its traces.
     pub(crate) is_v1: bool,
+    /// Whether there are bursts, idle gaps, preemptions before a lock is taken, and a seed for
+    /// `watch`. Older traces replay without them.
+    pub(crate) is_revised: bool,
 }
 
 /// The answers to the decisions of one step, in order. Missing answers are 0.
@@ -69,6 +72,8 @@ pub(crate) struct Schedule {
     picks: u32,
     polls: u32,
     delay_points: u32,
+    /// The number of bursts since the node has started.
+    bursts: u64,
     empty_sleeps_wait: Option<bool>,
     /// The state of the generator for decisions that are too frequent to record one by one.
     noise: u64,
@@ -89,6 +94,10 @@ pub(crate) fn mix(value: u64) -> u64 {
 impl Schedule {
     pub(crate) fn new(bounds: Bounds) -> Schedule {
         Schedule { bounds, remaining: bounds, ..Schedule::default() }
+    }
+
+    pub(crate) fn is_revised(&self) -> bool {
+        self.bounds.is_revised
     }
 
     pub(crate) fn is_v1(&self) -> bool {
@@ -272,6 +281,15 @@ impl Schedule {
     pub(crate) fn empty_sleeps_wait(&mut self) -> bool {
         let wait = self.empty_sleeps_wait.unwrap_or_else(|| self.delay(1) > 0);
         *self.empty_sleeps_wait.insert(wait)
+    }
+
+    /// Decides whether the node collects further messages and inputs before its tasks see this one.
+    /// Only a simulation does, and less often after each burst.
+    pub(crate) fn starts_burst(&mut self) -> bool {
+        let is_possible = self.bounds.is_revised && self.perturbation_odds > 0;
+        let starts = is_possible && mix(!self.noise).is_multiple_of(2 + 4 * self.bursts);
+        self.bursts += u64::from(starts);
+        starts
     }
 
     fn may_preempt(&self) -> bool {

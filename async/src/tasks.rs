@@ -71,6 +71,9 @@ enum Pause {
     Brief,
     /// The same, because it was preempted.
     Preempted,
+    /// At most one tick from the step with this number. Messages and inputs queue up, and only a
+    /// timer ends the pause early.
+    Burst(u64),
     /// This long, because its tasks spin.
     Spinning(Duration),
     /// Until the next event. The node has work left, so it keeps a timer, which has no effect.
@@ -182,7 +185,10 @@ impl Executor {
         }
         let mut pause = None;
         match cause {
-            Cause::Event(deliver) => deliver(),
+            Cause::Event(deliver) => {
+                deliver();
+                pause = self.burst();
+            }
             Cause::Timer(RESUME) => self.start_deferred(),
             Cause::Timer(id) => {
                 let (waker, is_tied) = self.shared.inner().sleeps.end(id);
@@ -204,6 +210,25 @@ impl Executor {
             pause => pause,
         };
         Ok(())
+    }
+
+    /// Returns the pause in which a message or an input waits for others, if it does.
+    fn burst(&mut self) -> Option<Pause> {
+        let pause = self.pause.filter(|_| self.collects_burst()).or_else(|| {
+            let inner = &mut *self.shared.inner();
+            // A node that starts has no task yet, and one that is paused has waited long enough.
+            let starts = !self.has_ended() && !self.is_paused() && inner.schedule.starts_burst();
+            starts.then(|| {
+                inner.schedule.record(Deviation::Burst);
+                Pause::Burst(inner.sleeps.now().step)
+            })
+        })?;
+        self.queue(|_| true);
+        Some(pause)
+    }
+
+    pub(crate) fn collects_burst(&self) -> bool {
+        matches!(self.pause, Some(Pause::Burst(_)))
     }
 
     /// Polls tasks until all of them wait, or until the node pauses.
@@ -411,12 +436,15 @@ impl Executor {
     pub(crate) fn timers(&self, sim_time: Option<Duration>) -> Vec<Timer> {
         let inner = self.shared.inner();
         let resume = match self.pause {
-            Some(Pause::Brief | Pause::Preempted) => Some((TICK, up_to(TICK))),
+            Some(Pause::Brief | Pause::Preempted | Pause::Burst(_)) => Some((TICK, up_to(TICK))),
             Some(Pause::Spinning(length)) => Some((length, span(length).into())),
             Some(Pause::UntilEvent) => Some((MAX_PAUSE, span(MAX_PAUSE).into())),
             None => None,
         };
-        let sequence = inner.sleeps.now().step;
+        let sequence = match self.pause {
+            Some(Pause::Burst(since)) => since,
+            _ => inner.sleeps.now().step,
+        };
         let resume = resume.map(|(length, delay)| Timer { id: RESUME, sequence, length, delay });
         inner.sleeps.timers(sim_time).chain(resume).collect()
     }

@@ -34,6 +34,10 @@ pub struct RuntimeProfile {
     pub final_node: Option<NodeId>,
     /// Set if the nodes depend on the times of steps and are slow to start.
     pub timed_shrinking: Option<TimedShrinking>,
+    /// Whether the nodes are async services. Their timers are sleeps, and their state is their history.
+    pub is_service: bool,
+    /// Whether simulated clients sometimes send bursts, and are sometimes idle for hours.
+    pub has_uneven_load: bool,
 }
 
 /// The budget for shrinking a trace with only the passes that respect its times.
@@ -69,6 +73,8 @@ impl RuntimeProfile {
             fingerprint_salt: 0,
             final_node: None,
             timed_shrinking: None,
+            is_service: false,
+            has_uneven_load: false,
         }
     }
 

@@ -109,6 +109,11 @@ pub trait RuntimeHooks<P: Protocol> {
         None
     }
 
+    /// Returns whether the node lets inputs queue up. A simulated client then sends its next at once.
+    fn collects_burst(&self, _state: &P::State) -> bool {
+        false
+    }
+
     /// Returns this protocol with a record of what its traces depend on outside of the scenario,
     /// such as real files, for a counterexample. Returns `None` if there is nothing to record.
     fn for_saving(&self) -> Option<P> {
@@ -221,6 +226,10 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn scheduled_like(&self, saved: &P) -> Option<P> {
         Some(self.rewrap(self.wrapped().runtime().scheduled_like(saved.inner())?))
+    }
+
+    fn collects_burst(&self, state: &P::State) -> bool {
+        P::state_in(state).is_some_and(|state| self.wrapped().runtime().collects_burst(state))
     }
 
     fn for_saving(&self) -> Option<P> {

@@ -9,6 +9,9 @@ use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent};
 /// The maximum mean think time after faults stop.
 pub(super) const HEALED_THINK: Span = Span::millis(200);
 
+/// The most generated requests in one burst.
+const MAX_GENERATED_BURST: u32 = 64;
+
 /// The state of a client.
 #[derive(Clone, Copy, Default)]
 pub(in crate::simulate) struct ClientCursor {
@@ -79,10 +82,24 @@ impl Run<'_> {
                 self.next_request(client);
             }
             self.deliver_request(client, node);
+            if self.continues_burst(client, node) {
+                self.schedule(client, self.now + 1);
+            }
             if !self.output.outside_constraint {
                 self.unaccepted.accept(self.scenario, client.0.into(), request as usize + 1);
             }
         }
+    }
+
+    /// Returns whether the client sends its next request at once. It must not be waiting for an
+    /// answer, and a burst ends with its script.
+    fn continues_burst(&self, client: ClientId, node: NodeId) -> bool {
+        let (config, next) = (&self.scenario.storm, self.clients[usize::from(client.0)].request);
+        self.has_uneven_load
+            && config.answered.is_none()
+            && next > 0
+            && !(config.generates_requests() && next.is_multiple_of(MAX_GENERATED_BURST))
+            && self.cluster.collects_burst(node)
     }
 
     /// Lists the nodes that accept a request. Returns `false` if the client has no such request.
