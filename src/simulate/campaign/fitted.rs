@@ -51,8 +51,11 @@ impl Fitted {
             .recovery_phase
             .map(|time| format!("a recovery phase was extended to {}", in_words(time)));
         let phases = Vec::from_iter(faults.into_iter().chain(recovery)).join(", and ");
-        let fitted = (!phases.is_empty())
-            .then(|| Note::Other(format!("simulated runs are fitted to the timers: {phases}")));
+        let cause = match scenario.profile().is_service {
+            true => "some simulated runs have idle gaps",
+            false => "simulated runs are fitted to the timers",
+        };
+        let fitted = (!phases.is_empty()).then(|| Note::Other(format!("{cause}: {phases}")));
         fitted.into_iter().chain(self.untested(scenario)).collect()
     }
 

@@ -6,6 +6,7 @@
 use crate::protocol::{Protocol, Span};
 use crate::scenario::Scenario;
 use crate::simulate::RunId;
+use crate::simulate::plan::idle;
 use crate::simulate::plan::pace::Timeout;
 use crate::simulate::plan::strategy::LONGEST_BUSY_PHASE;
 use crate::simulate::plan::time_scale::{MEAN_STEPS, Scale, Scales};
@@ -33,6 +34,8 @@ pub(super) enum Reason {
     ManyTicks,
     /// The pilot run has seen a timeout that is counted in ticks.
     CountedTimeout,
+    /// The clients of a service have idle gaps, in a fault phase of up to this length.
+    IdleGaps(Span),
 }
 
 /// A scale, and the runs that have it.
@@ -64,6 +67,17 @@ pub(super) fn for_given_length<P: Protocol>(scenario: &Scenario<P>) -> Option<Ad
         first: 0,
         period: 10,
         max_steps: Some(scenario.storm.steps / 2),
+    })
+}
+
+/// Returns the runs with idle gaps, if the scenario has any.
+pub(super) fn for_idle_gaps<P: Protocol>(scenario: &Scenario<P>) -> Option<AddedScale> {
+    Some(AddedScale {
+        reason: Reason::IdleGaps(idle::longest_phase(scenario)?),
+        scales: Scales::ONE,
+        first: 7,
+        period: idle::PERIOD,
+        max_steps: Some(scenario.stretched_steps().min(idle::MAX_STEPS)),
     })
 }
 

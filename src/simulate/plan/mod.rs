@@ -6,7 +6,7 @@
 //!   `failover` samples the long faults of programs.
 //!   `tail` samples the plan of a tail run, and `splits` that of a run with shifting partitions.
 //! - `time_scale` fits runs to a model's timers, `added_scales` has the scales that those do not show, and
-//!   `fitted` gives each run its scale.
+//!   `fitted` gives each run its scale. `idle` samples the long runs of a service.
 //! - `compose` builds plans by hand, and `validate` checks them. `injectable` finds the requested
 //!   faults that cannot occur.
 //! - `script` reads and writes TOML, using `spans` for durations and `json` for line numbers.
@@ -22,6 +22,7 @@ pub(crate) mod failover;
 mod figures;
 pub(crate) mod fitted;
 pub(crate) mod fixed_point;
+pub(crate) mod idle;
 pub(crate) mod injectable;
 mod json;
 pub(crate) mod latency;

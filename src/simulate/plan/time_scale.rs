@@ -184,7 +184,8 @@ impl Fit {
             let steps_at = |scales| measure(&strategy.at_scale(scales), Delays::default()).steps;
             added_scales::for_default_length(scenario, &self.scales, &ticks, &steps_at)
         } else {
-            Vec::from_iter(added_scales::for_given_length(scenario))
+            let given = added_scales::for_given_length(scenario);
+            given.into_iter().chain(added_scales::for_idle_gaps(scenario)).collect()
         };
         let recovery_phase = ticks.timeouts.first().and_then(|longest| {
             let mut delays = Delays::default();

@@ -2,6 +2,7 @@
 
 use crate::protocol::{ClientId, NodeId, Span};
 use crate::random::{below, chance, exponential};
+use crate::simulate::plan::idle::SHORTEST_GAP;
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::SimEvent;
 use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent};
@@ -33,9 +34,21 @@ impl Run<'_> {
         if self.sessions.is_some() {
             return self.think_in_session(client);
         }
-        let mean = self.cap_think_time(self.plan.workload.think);
+        let is_retry = self.clients[usize::from(client.0)].accepted_at.is_some()
+            && self.scenario.storm.answered.is_some();
+        let mean = if is_retry { self.retry_time() } else { self.plan.workload.think };
+        let mean = self.cap_think_time(mean);
         let pause = exponential(&mut self.stream, mean.as_micros()).max(1);
         self.schedule(client, self.now + pause);
+    }
+
+    fn has_idle_gaps(&self) -> bool {
+        self.has_uneven_load && self.plan.workload.think >= SHORTEST_GAP
+    }
+
+    /// Returns the mean time until a retry. An idle gap comes only before a new request.
+    pub(super) fn retry_time(&self) -> Span {
+        if self.has_idle_gaps() { Span::seconds(1) } else { self.plan.workload.think }
     }
 
     /// Returns `span`, capped after faults stop. The cap grows with an extended recovery phase.
@@ -84,6 +97,9 @@ impl Run<'_> {
             self.deliver_request(client, node);
             if self.continues_burst(client, node) {
                 self.schedule(client, self.now + 1);
+            } else if self.has_idle_gaps() {
+                // Only now is it known whether a retry comes next.
+                self.think(client);
             }
             if !self.output.outside_constraint {
                 self.unaccepted.accept(self.scenario, client.0.into(), request as usize + 1);
@@ -179,6 +195,9 @@ impl Run<'_> {
                 cursor.accepted_at = None;
                 self.next_request(client);
                 self.metrics.on_response(client, self.now);
+                if self.has_idle_gaps() {
+                    self.think(client);
+                }
             }
         }
         self.output.answers = answers;

@@ -309,7 +309,7 @@ impl Run<'_> {
             (Some(Retries::Same(spacing) | Retries::Anew(spacing)), _) => {
                 now + spacing.after(request.tries).as_micros()
             }
-            (Some(Retries::Never) | None, _) => now + self.sample_pause(workload.think),
+            (Some(Retries::Never) | None, _) => now + self.sample_pause(self.retry_time()),
         };
         until.map_or(retry, |until| until.min(retry))
     }
