@@ -275,6 +275,9 @@ pub enum Note {
     /// Simulated runs set timers of these kinds, but none fired. A kind is the name of a variant, or
     /// empty if the timer has none.
     UnfiredTimers(Vec<&'static str>),
+    /// Simulated runs of an async service started these sleeps, timeouts or intervals, but none of
+    /// them ended. Each is named by its kind and its line.
+    UnendedSleeps(Vec<&'static str>),
     /// No simulated run of a check reached these goals.
     UnsampledGoals(Vec<&'static str>),
     /// What may make an unfinished check conclusive.
@@ -339,6 +342,9 @@ impl fmt::Display for Note {
                     "simulated runs set {timers}, which never fired; SimulationConfig::lasts makes \
                      them longer"
                 )
+            }
+            Note::UnendedSleeps(sleeps) => {
+                write!(f, "in simulated runs, {} never fired", sleeps.join(" and "))
             }
             Note::UnsampledGoals(goals) => {
                 write!(f, "no simulated run reached {}", quote_all(goals.iter().copied()))

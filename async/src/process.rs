@@ -224,7 +224,7 @@ impl<S: Service> Process<S> {
     }
 
     /// Calls `f` with its tasks, unless they cannot be restored.
-    fn with_tasks<T>(&self, f: impl FnOnce(&Executor) -> T) -> Option<T> {
+    pub(crate) fn with_tasks<T>(&self, f: impl FnOnce(&Executor) -> T) -> Option<T> {
         let mut running = locked(&self.running);
         if running.is_none() {
             *running = isolated(|| self.replay().ok());

@@ -419,6 +419,10 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
         process.summary.collects_burst
     }
 
+    fn sleeps(&self, process: &Process<S>) -> Vec<(String, bool)> {
+        process.with_tasks(|tasks| tasks.shared.inner().sleeps.places()).unwrap_or_default()
+    }
+
     fn learns(&self) -> Option<bool> {
         self.alike.refine()
     }

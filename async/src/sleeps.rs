@@ -5,6 +5,7 @@
 //! an earlier deadline. The rule does not depend on the time of a simulation, so a simulated trace
 //! replays under it.
 
+use std::collections::BTreeMap;
 use std::task::Waker;
 use std::time::Duration;
 
@@ -51,6 +52,8 @@ pub(crate) struct Sleeps {
     sleeps: Vec<Option<Sleep>>,
     now: StepTime,
     started: u64,
+    /// The origins of all timed sleeps so far, each with whether one has ended.
+    places: BTreeMap<(&'static str, SourceLocation), bool>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -106,9 +109,12 @@ impl Sleep {
     }
 
     fn name(&self) -> String {
-        let (kind, at) = self.origin;
-        format!("the {kind} at {}", short_location(at.file(), at.line()))
+        place_name(self.origin)
     }
+}
+
+fn place_name((kind, at): (&str, SourceLocation)) -> String {
+    format!("the {kind} at {}", short_location(at.file(), at.line()))
 }
 
 /// A timer that the engine may fire next.
@@ -185,12 +191,16 @@ impl Sleeps {
         };
         let length = length.min(FOREVER);
         self.started += 1;
+        let state = match deadline {
+            Deadline::Work(_) => State::Working,
+            _ if length == FOREVER => State::Endless,
+            _ => State::Timed,
+        };
+        if state == State::Timed {
+            self.places.entry(origin).or_default();
+        }
         self.sleeps[slot] = Some(Sleep {
-            state: match deadline {
-                Deadline::Work(_) => State::Working,
-                _ if length == FOREVER => State::Endless,
-                _ => State::Timed,
-            },
+            state,
             from,
             expires_at: now.clock + length,
             start_step: now.step,
@@ -236,6 +246,7 @@ impl Sleeps {
         if std::mem::replace(&mut sleep.state, State::Elapsed) == State::Working {
             return (waker, false);
         }
+        self.places.insert(sleep.origin, true);
         let from = sleep.from;
         let expires_at = sleep.expires_at;
         let elapsed = sleep.offset();
@@ -254,6 +265,11 @@ impl Sleeps {
             }
         }
         (waker, is_tied)
+    }
+
+    /// Names the places at which a sleep has started, each with whether one has ended.
+    pub(crate) fn places(&self) -> Vec<(String, bool)> {
+        self.places.iter().map(|(origin, has_ended)| (place_name(*origin), *has_ended)).collect()
     }
 
     /// Returns whether any sleep is still going to end.

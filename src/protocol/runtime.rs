@@ -114,6 +114,12 @@ pub trait RuntimeHooks<P: Protocol> {
         false
     }
 
+    /// Returns the places at which the node has started a sleep since its last restart, each with
+    /// whether one has ended there.
+    fn sleeps(&self, _state: &P::State) -> Vec<(String, bool)> {
+        Vec::new()
+    }
+
     /// Returns this protocol with a record of what its traces depend on outside of the scenario,
     /// such as real files, for a counterexample. Returns `None` if there is nothing to record.
     fn for_saving(&self) -> Option<P> {
@@ -230,6 +236,10 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn collects_burst(&self, state: &P::State) -> bool {
         P::state_in(state).is_some_and(|state| self.wrapped().runtime().collects_burst(state))
+    }
+
+    fn sleeps(&self, state: &P::State) -> Vec<(String, bool)> {
+        P::state_in(state).map_or(Vec::new(), |state| self.wrapped().runtime().sleeps(state))
     }
 
     fn for_saving(&self) -> Option<P> {

@@ -73,7 +73,9 @@ impl Fitted {
             ))
         });
         let unfired = Some(self.timers.unfired()).filter(|kinds| !kinds.is_empty());
-        shortened.into_iter().chain(unfired.map(Note::UnfiredTimers)).collect()
+        let note =
+            if scenario.profile().is_service { Note::UnendedSleeps } else { Note::UnfiredTimers };
+        shortened.into_iter().chain(unfired.map(note)).collect()
     }
 }
 

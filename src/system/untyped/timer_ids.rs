@@ -78,6 +78,11 @@ impl TimerUse {
         *self.0.entry(kind).or_default() |= has_fired;
     }
 
+    /// Adds the sleeps of a service, whose kinds are their places in the source.
+    pub(super) fn add_sleeps(&mut self, sleeps: &[(String, bool)]) {
+        sleeps.iter().for_each(|(place, has_ended)| self.add(intern(place), *has_ended));
+    }
+
     pub(crate) fn merge(&mut self, other: &TimerUse) {
         other.0.iter().for_each(|(kind, has_fired)| self.add(kind, *has_fired));
     }
