@@ -69,6 +69,7 @@ mod blocking;
 mod budget;
 mod compat;
 mod deviations;
+mod idle;
 mod isolate;
 mod locations;
 mod merge;

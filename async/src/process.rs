@@ -11,13 +11,14 @@ use splitbrain::NodeId;
 use splitbrain::engine::Choices;
 
 use crate::deviations::Deviation;
+use crate::idle::stays_idle;
 use crate::isolate::isolated;
 use crate::merge::ClassKey;
 use crate::running::{Effects, RunningProcess, Start, Stimulus, TimerChanges};
 use crate::saves::{self, Withheld};
 use crate::schedule::{Retry, Script};
 use crate::service::Service;
-use crate::sleeps::{RESUME, Timer};
+use crate::sleeps::{RESUME, Timer, WORK};
 use crate::tasks::{Executor, locked};
 
 /// A step in the history of a process: its stimulus, its decisions and its effects.
@@ -259,6 +260,17 @@ impl<S: Service> Process<S> {
             }
         }
         Ok(running)
+    }
+
+    /// Returns whether its last step was a timeout without an effect, and this many more would be too.
+    pub(crate) fn only_ticks(&self, timeouts: u32) -> bool {
+        let has_ticked = self.events.last().is_some_and(|event| {
+            matches!(event.0, Stimulus::Timer(..WORK)) && event.2.outputs.is_empty()
+        });
+        // With merging, a search finds the loop itself.
+        has_ticked
+            && self.class.is_none()
+            && isolated(|| self.replay().is_ok_and(|copy| stays_idle(copy, timeouts)))
     }
 
     fn try_waits(&self) -> Result<Vec<(String, String)>, String> {

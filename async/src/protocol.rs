@@ -423,6 +423,10 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
         process.with_tasks(|tasks| tasks.shared.inner().sleeps.places()).unwrap_or_default()
     }
 
+    fn only_ticks(&self, process: &Process<S>, timeouts: u32) -> bool {
+        process.only_ticks(timeouts)
+    }
+
     fn learns(&self) -> Option<bool> {
         self.alike.refine()
     }

@@ -66,6 +66,8 @@ pub(crate) struct Inner {
     pub(crate) has_peeked: [bool; 2],
     /// Whether the current poll has called `yield_now`.
     pub(crate) has_yielded: bool,
+    /// Whether intervals never catch up, because [`idle`](crate::idle) has moved the clock.
+    pub(crate) skips_missed_ticks: bool,
     /// The wakers of the sleeps of length zero that end in the next step.
     pub(crate) next_tick: Vec<Waker>,
     /// The blocking functions that wait in one of tokio's `blocking_*` calls.

@@ -278,6 +278,21 @@ impl Sleeps {
         sleeps.any(|sleep| matches!(sleep.state, State::Timed | State::Working))
     }
 
+    fn timed(&self) -> impl Iterator<Item = &Sleep> {
+        self.sleeps.iter().flatten().filter(|sleep| sleep.state == State::Timed)
+    }
+
+    /// Returns whether a sleep that had started by this step has yet to end.
+    pub(crate) fn is_pending_since(&self, step: u64) -> bool {
+        self.timed().any(|sleep| sleep.start_step <= step)
+    }
+
+    /// Returns whether sleeps are pending, and none is over `factor` times as long as another.
+    pub(crate) fn lengths_are_within(&self, factor: u32) -> bool {
+        let lengths = || self.timed().map(|sleep| sleep.length);
+        lengths().min().zip(lengths().max()).is_some_and(|(min, max)| max <= min * factor)
+    }
+
     fn predecessor(&self, sleep: &Sleep) -> Option<&Sleep> {
         self.sleeps.iter().flatten().find(|other| other.precedes(sleep))
     }

@@ -120,6 +120,12 @@ pub trait RuntimeHooks<P: Protocol> {
         Vec::new()
     }
 
+    /// Returns whether the node's timers can fire `timeouts` more times without any effect outside
+    /// it. For a service, whose states never repeat, that stands for a loop.
+    fn only_ticks(&self, _state: &P::State, _timeouts: u32) -> bool {
+        false
+    }
+
     /// Returns this protocol with a record of what its traces depend on outside of the scenario,
     /// such as real files, for a counterexample. Returns `None` if there is nothing to record.
     fn for_saving(&self) -> Option<P> {
@@ -240,6 +246,10 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn sleeps(&self, state: &P::State) -> Vec<(String, bool)> {
         P::state_in(state).map_or(Vec::new(), |state| self.wrapped().runtime().sleeps(state))
+    }
+
+    fn only_ticks(&self, state: &P::State, timeouts: u32) -> bool {
+        P::state_in(state).is_some_and(|state| self.wrapped().runtime().only_ticks(state, timeouts))
     }
 
     fn for_saving(&self) -> Option<P> {

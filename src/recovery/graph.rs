@@ -248,6 +248,17 @@ impl<'a> Graph<'a> {
 
     /// Returns why the invariant does not hold in a state, or nothing if it does.
     pub(super) fn reason(&self, key: &[u32]) -> String {
+        let reason = self.predicate_reason(key);
+        match self.parts.silent_timeouts(key) {
+            Some(timeouts) => format!(
+                "{reason}; periodic tasks go on, without an effect in {timeouts} more timeouts \
+                 (a higher RecoveryConfig::timeouts tries more)"
+            ),
+            None => reason,
+        }
+    }
+
+    fn predicate_reason(&self, key: &[u32]) -> String {
         self.check(key).err().map(|reason| reason.to_string()).unwrap_or_default()
     }
 

@@ -17,6 +17,7 @@ use crate::recovery::origins::OriginCache;
 use crate::recovery::responses::ResponseTables;
 use crate::recovery::tables::PairMap;
 use crate::recovery::terms::TermTables;
+use crate::recovery::ticking::Ticking;
 use crate::recovery::timing::{TimerModel, Timings, UNTRACKED};
 use crate::scenario::RecoveryRules;
 use crate::scenario::connections::Buffers;
@@ -177,6 +178,7 @@ pub(crate) struct InternedParts<'a> {
     /// By local state and the code of an action: the index in `calls`.
     pub(super) call_indices: PairMap,
     pub(super) timings: Timings,
+    pub(super) ticking: Option<Ticking>,
     pub(crate) responses: ResponseTables,
     pub(crate) terms: TermTables,
     pub(super) obsolete: ObsoleteCache,
@@ -219,6 +221,7 @@ impl<'a> InternedParts<'a> {
             reports: IndexMap::default(),
             has_repeats: false,
             has_samples: false,
+            ticking: Ticking::new(scenario, rules),
             out: scenario.outbox(),
         }
     }
@@ -626,6 +629,10 @@ impl<'a> InternedParts<'a> {
 
     /// Adds the timers that may fire. Returns whether only an overtake count keeps another from it.
     fn timeouts(&self, key: &[u32], actions: &mut Vec<NodeAction>) -> bool {
+        if self.silent_timeouts(key).is_some() {
+            return false;
+        }
+
         let (timings, timing) = (&self.timings, key[self.timing_index()]);
         let running = self.timers(key, false);
         if timing == UNTRACKED {

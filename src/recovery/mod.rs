@@ -28,6 +28,7 @@
 //! - `interned` implements the rules, with `calls` for handlers, `timing` for timers, `reports` for
 //!   the failure detector, `outages` for TCP and `responses` for obligations;
 //! - `origins` converts the states of the main search; `terms` and `obsolete` merge equivalent ones;
+//! - `ticking` ends the runs of services whose timers have no effect;
 //! - `search` decides which searches a verdict needs;
 //! - `graph` is one search, `loops` finds its components, and `fairness` classifies their loops;
 //! - `acyclic` is tried first, and proves the common case without storing edges;
@@ -56,6 +57,7 @@ mod sampling;
 mod search;
 mod tables;
 pub(crate) mod terms;
+mod ticking;
 mod timing;
 
 use crate::protocol::cuts::Cuts;

@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use super::time::{Duration, Instant, MissedTickBehavior, Sleep};
+use crate::shared::current_node;
 use crate::sleeps::FOREVER;
 
 /// A tick that is at most this late does not count as missed, as on tokio.
@@ -53,6 +54,9 @@ impl Interval {
         let next = if due == now { now } else { due } + self.period;
         self.reset_at(match self.missed {
             _ if now <= due + MISSED_TICK_TOLERANCE => next,
+            _ if current_node().is_some_and(|node| node.inner().skips_missed_ticks) => {
+                now + self.period
+            }
             MissedTickBehavior::Burst => next,
             MissedTickBehavior::Delay => now + self.period,
             MissedTickBehavior::Skip => {
