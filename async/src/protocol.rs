@@ -397,6 +397,7 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
     fn profile(&self) -> RuntimeProfile {
         let mut profile = RuntimeProfile::of::<Self>(self);
         profile.is_service = true;
+        profile.keeps_history = self.alike == MergeTable::default();
         profile.has_uneven_load = self.bounds().is_revised;
         profile
     }

@@ -83,6 +83,8 @@ pub(super) struct Diagnosis {
     pub(super) growing: Vec<(Driver, Vec<String>)>,
     /// Whether states get larger along a path.
     pub(super) has_growing_size: bool,
+    /// Whether a service can take steps forever.
+    pub(super) has_endless_history: bool,
 }
 
 pub(super) fn diagnose(scenario: &AnyScenario) -> Diagnosis {
@@ -117,10 +119,15 @@ impl Diagnosis {
         driver: Driver,
     ) -> bool {
         let rng = &mut stream(0, 0, Purpose::Run);
+        // No field shows that every step extends the state of a service.
+        let has_history = scenario.profile().keeps_history;
+        let mut repeats = false;
         let growth = starts
             .iter()
             .filter_map(|start| self.repeat(scenario, start.clone(), &driver, rng))
+            .inspect(|_| repeats = true)
             .find(|growth| !growth.growing(scenario).is_empty());
+        self.has_endless_history |= has_history && repeats;
         let Some(growth) = growth else { return false };
         self.has_growing_size |= growth.has_growing_size();
         self.growing.push((driver, growth.growing(scenario)));

@@ -89,6 +89,10 @@ impl Check {
                 self.main.look_briefly(observer, work, may_reduce)?;
             }
             (Job::Search { of, work, if_endless }, _) => {
+                // Such a search cannot end, and its states would fill the memory.
+                if self.has_required_work && self.has_endless_history(observer) {
+                    return Ok(());
+                }
                 let is_postponed = if_endless < work && self.seems_endless(observer);
                 self.search(of, if is_postponed { if_endless } else { work }, observer)?;
             }
@@ -174,8 +178,14 @@ impl Check {
             return false;
         }
 
-        let mut growing = self.diagnosis(observer).into_iter().flat_map(|it| &it.growing);
-        growing.any(|(cause, _)| *cause != Driver::OtherSteps)
+        self.diagnosis(observer).is_some_and(|it| {
+            it.has_endless_history || it.growing.iter().any(|(cause, _)| *cause != Driver::OtherSteps)
+        })
+    }
+
+    fn has_endless_history(&mut self, observer: &dyn Observer) -> bool {
+        self.diagnosis.as_ref().is_some_and(|it| it.has_endless_history)
+            && self.seems_endless(observer)
     }
 
     /// Returns what grows in the scenario, unless its steps are too costly to find out.

@@ -34,8 +34,10 @@ pub struct RuntimeProfile {
     pub final_node: Option<NodeId>,
     /// Set if the nodes depend on the times of steps and are slow to start.
     pub timed_shrinking: Option<TimedShrinking>,
-    /// Whether the nodes are async services. Their timers are sleeps, and their state is their history.
+    /// Whether the nodes are async services. Their timers are sleeps.
     pub is_service: bool,
+    /// Whether the state of a node is its whole history, so that none repeats.
+    pub keeps_history: bool,
     /// Whether simulated clients sometimes send bursts, and are sometimes idle for hours.
     pub has_uneven_load: bool,
 }
@@ -74,6 +76,7 @@ impl RuntimeProfile {
             final_node: None,
             timed_shrinking: None,
             is_service: false,
+            keeps_history: false,
             has_uneven_load: false,
         }
     }
