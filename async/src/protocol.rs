@@ -428,6 +428,13 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
         process.only_ticks(timeouts)
     }
 
+    fn widened(&self) -> Option<(Self, String)> {
+        let (orders, preemptions) = (self.orders.max(1), self.preemptions.max(1));
+        let wider = self.scheduled_like(&Async { orders, preemptions, ..self.clone() })?;
+        let except = if self.preempt_ready_awaits { "" } else { " (not at ready awaits)" };
+        Some((wider, format!("`orders = {orders}` and `preemptions = {preemptions}`{except}")))
+    }
+
     fn learns(&self) -> Option<bool> {
         self.alike.refine()
     }

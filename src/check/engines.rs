@@ -12,6 +12,7 @@ use crate::check::sampling::Sampling;
 use crate::check::scheduler::Round;
 use crate::check::search::Search;
 use crate::check::turn::{COSTLY_DEPTH, Ending, Turn};
+use crate::check::wider::WiderSearch;
 use crate::observer::Observer;
 use crate::system::untyped::AnyScenario;
 
@@ -30,6 +31,7 @@ pub(super) struct Check {
     pub(super) diagnosis: Option<Diagnosis>,
     /// The searches within narrower bounds, once the main search has used up its budget.
     pub(super) climb: Option<Climb>,
+    pub(super) wider: Option<WiderSearch>,
     /// Whether [`Job::EndRequiredWork`] was reached.
     pub(super) has_required_work: bool,
 }
@@ -55,6 +57,7 @@ impl Check {
             is_sampled_elsewhere: false,
             diagnosis: None,
             climb: None,
+            wider: None,
             has_required_work: false,
         }
     }
@@ -98,6 +101,9 @@ impl Check {
             }
             (Job::StopSearch, _) => self.main.stop(),
             (Job::ChooseBounds, _) => self.choose_bounds(observer),
+            (Job::SearchWider { work }, Some(_)) => {
+                self.wider = WiderSearch::run(&self.scenario, &self.request, work, observer);
+            }
             (Job::RenewSearches, _) => {
                 let searches = self.part.iter_mut().chain([&mut self.main]);
                 searches.for_each(|search| search.renew(self.schedule.budget.work));
@@ -221,6 +227,7 @@ impl Check {
     pub(super) fn is_violated(&self) -> bool {
         self.searches().any(|search| search.violation().is_some())
             || self.climb.iter().any(|climb| climb.violation().is_some())
+            || self.wider.iter().any(|wider| wider.search.violation().is_some())
             || self.sampling.iter().any(Sampling::has_failed)
     }
 

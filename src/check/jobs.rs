@@ -29,6 +29,8 @@ const FIRST_LOOK: u64 = 2 * FIRST_LAP;
 const LEAD: u64 = 4;
 /// A lap is divided by this for a search that seems endless, or only helps a declared one.
 const SHORT_DIVISOR: u64 = 6;
+/// The budget is divided by this for [`Job::SearchWider`], which also delays every proof of a service.
+const WIDER_DIVISOR: u64 = 128;
 /// The simulation of a model without a proof gets one more budget for each of these. Most rare bugs of
 /// drafts are found by paced runs and tail runs.
 const ADDED_RUNS: &[Sampler] =
@@ -58,6 +60,10 @@ pub(super) enum Job {
     StopSearch,
     /// Searches within narrower bounds.
     ChooseBounds,
+    /// Searches a service beyond the bounds of its scheduler, if the simulation goes there too.
+    SearchWider {
+        work: u64,
+    },
     /// Gives the searches that have seemed endless their whole budget again.
     RenewSearches,
     /// Simulates on the calling thread, even after a proof, because runs go beyond the bounds.
@@ -262,7 +268,8 @@ fn added_work(budget: Budget, samplers: &[Sampler]) -> Vec<Job> {
         Job::SimulateMinimum { quota, after_proof: budget.quota(budget.work / 4) }
     };
 
-    let mut jobs = vec![minimum, Job::RenewSearches];
+    let mut jobs = vec![minimum, Job::SearchWider { work: budget.work / WIDER_DIVISOR }];
+    jobs.push(Job::RenewSearches);
     for (lap, &sampler) in (1..).zip(samplers) {
         let quota = Quota { sampler, ..budget.quota((1 + lap) * budget.work) };
         let work = budget.work * lap / laps;

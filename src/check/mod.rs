@@ -5,7 +5,7 @@
 //! - `jobs` converts the request into jobs with budgets, and `engines` gives them to `search` and
 //!   `sampling`. `batch` spreads runs over threads, and `turn` counts work.
 //! - `drivers` finds what keeps a search from ending, and `climb` then searches within narrower
-//!   `bounds`.
+//!   `bounds`. `wider` searches a service beyond the bounds of its scheduler.
 //! - `report` says what was found, proved and sampled, and `advice` what to try next. `summary` is the
 //!   short form for a pass.
 //! - `after_fix` runs the check before a regression test accepts a sample.
@@ -26,6 +26,7 @@ mod scheduler;
 mod search;
 pub(crate) mod summary;
 mod turn;
+mod wider;
 
 pub use model::{ModelCheck, ModelReport};
 pub use request::CheckRequest;

@@ -60,7 +60,8 @@ impl CheckSize {
 
 /// The report of a check. Its counterexample is not yet confirmed.
 pub(crate) struct Report {
-    /// The user's scenario, and how the request has changed its simulation.
+    /// The user's scenario, with the scheduler's bounds of the finding, and how the request has
+    /// changed its simulation.
     pub(crate) declared: AnyScenario,
     pub(crate) simulation: SimulationSetting,
     /// The copy of it in which the finding was made.
@@ -138,7 +139,11 @@ impl Check {
             }
             Finding::Explored(_) | Finding::Unfinished(_) => self.request.simulation_setting(),
         };
-        let (declared, only) = (self.scenario.clone(), self.request.only.clone());
+        // The choices in a trace depend on the bounds of the scheduler that has made them.
+        let wider = self.wider.as_ref().map(|wider| &wider.search);
+        let found_in = wider.filter(|search| search.violation().is_some());
+        let declared = found_in.map_or(&self.scenario, |search| &search.scenario).clone();
+        let only = self.request.only.clone();
         Report {
             declared,
             simulation,
@@ -208,6 +213,12 @@ impl Check {
         self.choose_bounds(observer);
         if let Some(result) = self.searches().find_map(Search::violation) {
             return Some(explored(&self.scenario, result.clone()));
+        }
+
+        if let Some(wider) = &self.wider
+            && let Some(result) = wider.violation()
+        {
+            return Some(explored(&wider.search.scenario, result));
         }
 
         let climb = self.climb.as_ref()?;
@@ -316,6 +327,7 @@ impl Check {
             facts.notes.extend(self.property_notes());
         }
         facts.notes.extend(self.limit_note(observer));
+        facts.notes.extend(self.wider.iter().filter(|_| !self.lacks_scripts()).map(|it| it.note()));
         if let Some(sampling) = &self.sampling {
             facts.notes.extend(sampling.shortfall(self.is_proved()));
             facts.notes.extend(sampling.notes());

@@ -126,6 +126,12 @@ pub trait RuntimeHooks<P: Protocol> {
         false
     }
 
+    /// Returns this protocol with search bounds that allow one of each scheduling decision that a
+    /// simulation samples, and those bounds in words. Returns `None` if it has no such bounds.
+    fn widened(&self) -> Option<(P, String)> {
+        None
+    }
+
     /// Returns this protocol with a record of what its traces depend on outside of the scenario,
     /// such as real files, for a counterexample. Returns `None` if there is nothing to record.
     fn for_saving(&self) -> Option<P> {
@@ -250,6 +256,11 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn only_ticks(&self, state: &P::State, timeouts: u32) -> bool {
         P::state_in(state).is_some_and(|state| self.wrapped().runtime().only_ticks(state, timeouts))
+    }
+
+    fn widened(&self) -> Option<(P, String)> {
+        let (inner, bounds) = self.wrapped().runtime().widened()?;
+        Some((self.rewrap(inner), bounds))
     }
 
     fn for_saving(&self) -> Option<P> {

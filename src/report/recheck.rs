@@ -30,6 +30,8 @@ const RUNS_FACTOR: u64 = 20;
 const DEFAULT_RUNS: (u64, u64) = (1_000, 100_000);
 /// The default state limit of a search.
 const DEFAULT_STATES: usize = 1_000_000;
+/// The same for the search of a service with wider bounds, which need not end.
+const WIDER_STATES: usize = 20_000;
 /// The least budget of the default check. With less, it would hardly finish a run.
 const MIN_BUDGET: f64 = 0.01;
 /// The most walks that are sampled near the saved trace.
@@ -44,6 +46,8 @@ const MAX_WALKS: u64 = 1_000;
 /// 2. The saved trace may lie outside that search: it may have other nodes, or more requests, timeouts or
 ///    faults. Then, or if the first search did not end, every schedule is searched that spends no more of
 ///    these than the trace did. An async service gets the scheduler and the bounds of the file there.
+///    If the file is from a simulation or has such bounds, the whole service is also searched with one
+///    reordering and one preemption.
 /// 3. If a search did not end, random walks near the trace are sampled.
 /// 4. If a simulation found the violation, the scenario is simulated with the same seed, for 20 times
 ///    the runs that it took then: at least 1,000 and at most 100,000. Clients send their inputs as
@@ -263,6 +267,16 @@ fn with_scheduler_of(file: &Counterexample, scenario: &AnyScenario) -> Option<An
     (protocol != scenario.protocol).then(|| Scenario { protocol, ..scenario.clone() })
 }
 
+/// Returns whether the trace may depend on samples. A fix can change what its steps choose, so it is
+/// also replayed with the file's own configuration of the protocol.
+pub(crate) fn is_beyond_search(file: &Counterexample, restored: &AnyScenario) -> bool {
+    let rescheduled = with_scheduler_of(file, restored);
+    let restored = rescheduled.as_ref().unwrap_or(restored);
+    file.found_by != FoundBy::Explore
+        && may_depend_on_samples(restored, &file.steps)
+        && may_depend_on_samples(&restored.clone().configured(&file.protocol), &file.steps)
+}
+
 /// Returns the scenario with only the file's invariant.
 fn with_only_invariant(scenario: &AnyScenario, file: &Counterexample) -> AnyScenario {
     let mut scenario = scenario.clone();
@@ -344,7 +358,7 @@ impl<'a> Rechecker<'a> {
         }
         let same_cluster = (declared.nodes, declared.links) == (restored.nodes, restored.links);
         let is_same = same_cluster && with_scheduler_of(file, declared).is_none();
-        if self.is_beyond_search() {
+        if is_beyond_search(file, restored) {
             let why = "the trace may depend on random choices that no search makes";
             self.unproved.get_or_insert(why.to_string());
         }
@@ -378,6 +392,7 @@ impl<'a> Rechecker<'a> {
             }
             self.is_near_trace = false;
         }
+        self.search_wider()?;
         match file.found_by {
             FoundBy::Simulate { seed, .. } => self.simulate(seed),
             // The scenario may not be made for simulation, which ignores its budgets.
@@ -443,13 +458,29 @@ impl<'a> Rechecker<'a> {
         })
     }
 
-    /// Returns whether the trace may depend on samples. A fix can change what its steps choose, so it is
-    /// also replayed with the file's own configuration of the protocol.
-    fn is_beyond_search(&self) -> bool {
-        let Rechecker { file, restored, .. } = *self;
-        file.found_by != FoundBy::Explore
-            && may_depend_on_samples(restored, &file.steps)
-            && may_depend_on_samples(&restored.clone().configured(&file.protocol), &file.steps)
+    /// Searches a service with the wider bounds of the default check, unless a search within narrower
+    /// ones has found the file. As in that check, only a violation changes the result.
+    fn search_wider(&mut self) -> ControlFlow<RecheckEnd> {
+        let Rechecker { file, declared, .. } = *self;
+        let Some((protocol, _)) = declared.protocol.runtime().widened() else { return Continue(()) };
+        let was_wide = file.protocol.runtime().widened().is_some_and(|it| it.0 == file.protocol);
+        if protocol == declared.protocol || file.found_by == FoundBy::Explore && !was_wide {
+            return Continue(());
+        }
+
+        let wider = Scenario { protocol, ..declared.clone() };
+        let states = Some(self.effort.states.unwrap_or(WIDER_STATES));
+        let limits = Limits { states, only: Some(file.invariant.clone()), ..Limits::default() };
+        let Ok(explored) = explore(&wider, &limits, self.observer) else { return Continue(()) };
+        if let Some(found) = explored.found.iter().find(|found| found.invariant == file.invariant) {
+            self.witness = Some(Witness::explored(&wider, found));
+            return Break(found_in(&found.trace, found.violation()));
+        }
+        if explored.found.is_empty() && explored.evidence.omitted.is_empty() {
+            self.states += explored.states as u64;
+            self.proved.push("the default check's bounds on scheduling");
+        }
+        Continue(())
     }
 
     fn after_stalled_run(&mut self, run: &Rerun) -> ControlFlow<RecheckEnd> {

@@ -82,10 +82,10 @@ fn run_check(
     let (request, mut observer) = options.prepare(&scenario.name)?;
     let observer = &mut observer;
     let report = check_scenario(scenario.clone(), timer_type, request.clone(), observer);
-    let Report { scenario: copy, simulation, finding, sampled, lacks_only_proof, summary, .. } =
+    let Report { declared, scenario: copy, simulation, finding, sampled, lacks_only_proof, summary, .. } =
         report.map_err(|why| scenario.invalid(&why))?;
 
-    let given = Given { simulation, ..Given::new(scenario) };
+    let given = Given { simulation, ..Given::new(&declared) };
     let mut checked = match finding {
         Finding::Explored(explored) => from_exploration(&copy, *explored, given, None, observer),
         Finding::Simulated(campaign, simulated) => {

@@ -386,7 +386,14 @@ impl AnyScenario {
 impl Checked {
     pub(super) fn typed<P: Protocol>(self, original: &Scenario<P>) -> Checked<P> {
         let typed = |(scenario, file): (AnyScenario, Counterexample)| {
-            (original.with_nodes(scenario.nodes), file.typed())
+            let (mut scenario, file) = (original.with_nodes(scenario.nodes), file.typed::<P>());
+            // A check may have widened the bounds of the scheduler.
+            if let Some((wider, _)) = scenario.protocol.runtime().widened()
+                && wider == file.protocol
+            {
+                scenario.protocol = wider;
+            }
+            (scenario, file)
         };
         let counterexample = self.counterexample.map(typed);
         let Checked { verdict, covered, system, facts, caveats, preempted, .. } = self;

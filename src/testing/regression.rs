@@ -13,7 +13,7 @@ use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::lists::{SharedSort, distinct};
 use crate::protocol::Saved;
 use crate::reason_format::is_panic;
-use crate::report::recheck::{Recheck, Witness, recheck};
+use crate::report::recheck::{Recheck, Witness, is_beyond_search, recheck};
 use crate::scenario::failure::FailureFacts;
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::FixStatus;
@@ -232,6 +232,7 @@ fn check_file(saved: &SavedFile<'_>, effort: &Recheck) -> Result<Option<FixStatu
             verdict @ Verdict::Inconclusive { .. } if is_sample => {
                 let search = match file.run {
                     Some(_) => "",
+                    None if is_beyond_search(file, fixed) => "",
                     None => {
                         " To get a proof, allow more with `Recheck::states`, or pass a smaller scenario."
                     }
