@@ -81,6 +81,7 @@ mod running;
 mod runtime;
 mod saves;
 mod schedule;
+mod seeding;
 mod service;
 mod shared;
 mod sleeps;

@@ -63,6 +63,7 @@ pub(crate) struct Summary<S: Service> {
     /// Whether a search has cut off its tasks, which could still run.
     pub(crate) is_cut_off: bool,
     pub(crate) collects_burst: bool,
+    is_seeded: bool,
     pub(crate) randoms: u64,
     /// What remains of the bounds of a search.
     remaining: [u32; 3],
@@ -84,6 +85,7 @@ impl<S: Service> Summary<S> {
             has_ended: tasks.has_ended(),
             is_cut_off: tasks.is_cut_off(),
             collects_burst: tasks.collects_burst(),
+            is_seeded: tasks.is_seeded,
             randoms: inner.random_count,
             remaining: inner.schedule.remaining(is_paused),
         }
@@ -97,14 +99,18 @@ fn run_step<S: Service>(
     choices: &mut Choices,
 ) -> (RunningProcess<S>, Script, Effects<S>, TimerChanges) {
     let mut script = Script::new();
+    let mut needs_seed = false;
     loop {
         let mut running = restore();
+        running.tasks.is_seeded |= needs_seed;
         match running.step(stimulus, script, choices) {
             Ok((script, effects, timers)) => return (running, script, effects, timers),
             Err(Retry::Preempted(preempted)) => script = preempted,
+            Err(Retry::Unseeded(answers)) => (script, needs_seed) = (answers, true),
             Err(Retry::OutsideRuntime(script)) => {
                 let mut running = restore();
                 running.tasks.enters_runtime = false;
+                running.tasks.is_seeded = true;
                 let _ = running.step(stimulus, script, &mut Choices::default());
                 panic!("a task uses the real tokio runtime, which does not run in a check");
             }
@@ -241,6 +247,7 @@ impl<S: Service> Process<S> {
     /// Replays its history. Returns an error message if the service behaves differently.
     fn replay(&self) -> Result<RunningProcess<S>, String> {
         let mut running = RunningProcess::new(&self.start);
+        running.tasks.is_seeded = self.summary.is_seeded;
         let later = self.events.iter().map(|event| (Some(&event.0), &event.1, &event.2));
         for (stimulus, script, expected) in
             [(None, &self.first.0, &self.first.1)].into_iter().chain(later)

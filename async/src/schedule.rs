@@ -46,6 +46,8 @@ pub(crate) type Script = Vec<u64>;
 pub(crate) enum Retry {
     /// A poll that has already run should have been preempted.
     Preempted(Script),
+    /// A task created the node's first `watch` channel, so tokio's generator needs a seed.
+    Unseeded(Script),
     /// A task used the real runtime. Outside its context, tokio reports where.
     OutsideRuntime(Script),
 }
@@ -132,6 +134,21 @@ impl Schedule {
     /// equally late, so they keep their order, and a chain of sleeps drifts as it does on tokio.
     pub(crate) fn lateness(&self) -> Duration {
         self.lateness.unwrap_or_default()
+    }
+
+    /// Returns a seed for tokio's generator in the step that has just begun.
+    pub(crate) fn seed(&self, step: u64) -> u64 {
+        mix(self.noise ^ step)
+    }
+
+    /// Returns the number of answers that the step has so far.
+    pub(crate) fn answered(&self) -> usize {
+        self.script.len()
+    }
+
+    /// Returns the first `count` of them.
+    pub(crate) fn answers(&self, count: usize) -> Script {
+        self.script[..count].to_vec()
     }
 
     /// Ends the step, and returns the script that repeats it.

@@ -64,6 +64,8 @@ pub(crate) struct Inner {
     pub(crate) has_waited: [bool; 2],
     /// Whether a task has asked for a message, and for an input, and given up within the same step.
     pub(crate) has_peeked: [bool; 2],
+    /// Whether a task has created a `watch` channel.
+    pub(crate) needs_seed: bool,
     /// Whether the current poll has called `yield_now`.
     pub(crate) has_yielded: bool,
     /// Whether intervals never catch up, because [`idle`](crate::idle) has moved the clock.

@@ -127,6 +127,8 @@ pub(crate) struct Executor {
     is_v1: bool,
     /// Whether a step runs inside the context of a runtime. See [`runtime`].
     pub(crate) enters_runtime: bool,
+    /// Whether that runtime has a [seed](crate::seeding). Without one, a search notices the real `select!`.
+    pub(crate) is_seeded: bool,
 }
 
 impl Executor {
@@ -146,6 +148,7 @@ impl Executor {
             resumed: 0,
             is_v1,
             enters_runtime: true,
+            is_seeded: false,
         }
     }
 
@@ -153,10 +156,17 @@ impl Executor {
     pub(crate) fn step(&mut self, cause: Cause<'_>, script: Script) -> Result<Script, Retry> {
         let _node = NodeGuard::enter(&self.shared);
         let _watchdog = watchdog::begin();
+        let is_event = !matches!(cause, Cause::Timer(RESUME));
+        let seed = {
+            let inner = &mut *self.shared.inner();
+            inner.schedule.begin(script, is_event);
+            inner.sleeps.next_step(is_event);
+            self.is_seeded.then(|| inner.schedule.seed(inner.sleeps.now().step))
+        };
         let result = if self.enters_runtime {
-            runtime::enter(|| self.advance(cause, script))
+            runtime::enter(seed, || self.advance(cause, is_event))
         } else {
-            Ok(self.advance(cause, script))
+            Ok(self.advance(cause, is_event))
         };
         let script = self.shared.inner().schedule.end();
         match result {
@@ -165,20 +175,14 @@ impl Executor {
         }
     }
 
-    fn advance(&mut self, cause: Cause<'_>, script: Script) -> Result<(), Retry> {
+    fn advance(&mut self, cause: Cause<'_>, is_event: bool) -> Result<(), Retry> {
         assert!(
             !self.shared.woken.from_outside.load(Ordering::Relaxed),
             "a task was woken from outside of its node: by a thread, a real clock, or something \
              that nodes share, and none of these can happen again in the same way"
         );
-        let is_event = !matches!(cause, Cause::Timer(RESUME));
         self.resumed = if is_event { 0 } else { self.resumed.saturating_add(1) };
-        let next_tick = {
-            let inner = &mut *self.shared.inner();
-            inner.schedule.begin(script, is_event);
-            inner.sleeps.next_step(is_event);
-            std::mem::take(&mut inner.next_tick)
-        };
+        let next_tick = std::mem::take(&mut self.shared.inner().next_tick);
         if !next_tick.is_empty() {
             next_tick.into_iter().for_each(Waker::wake);
             self.queue(|_| true);
@@ -344,7 +348,10 @@ impl Executor {
         task.is_queued = false;
         let origin = task.origin;
         watchdog::polls((id > 0).then_some(origin.location));
-        let poll_budget = self.shared.inner().schedule.poll_budget();
+        let (answered, poll_budget) = {
+            let schedule = &mut self.shared.inner().schedule;
+            (schedule.answered(), schedule.poll_budget())
+        };
         let mut context = Context::from_waker(&task.waker);
         let mut poll = || {
             let is_ready = task.future.as_mut().poll(&mut context).is_ready();
@@ -368,6 +375,9 @@ impl Executor {
             self.tasks[id] = None;
         }
         let inner = &mut *self.shared.inner();
+        if inner.needs_seed && !self.is_seeded {
+            return Err(Retry::Unseeded(inner.schedule.answers(answered)));
+        }
         if let Some((index, operations)) = undecided {
             inner.schedule.choose_preemption(index, operations)?;
         }

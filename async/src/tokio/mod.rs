@@ -6,12 +6,13 @@
 mod instant;
 mod interval;
 mod join_set;
+pub mod sync;
 pub mod task;
 pub mod time;
 
 use std::hash::{BuildHasher, RandomState};
 
-pub use ::tokio::{join, pin, sync, task_local, try_join};
+pub use ::tokio::{join, pin, task_local, try_join};
 pub use task::spawn;
 
 pub use crate::select;
