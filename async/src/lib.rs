@@ -74,6 +74,7 @@ mod isolate;
 mod locations;
 mod merge;
 mod parker;
+mod probe;
 mod process;
 mod protocol;
 mod real;

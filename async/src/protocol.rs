@@ -10,6 +10,7 @@ use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, violated};
 
 use crate::deviations::{self, Deviation};
 use crate::merge::MergeTable;
+use crate::probe::UNPREEMPTED;
 use crate::process::Process;
 use crate::running::{Start, Stimulus};
 use crate::saves::{self, Withheld};
@@ -433,6 +434,17 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
         let wider = self.scheduled_like(&Async { orders, preemptions, ..self.clone() })?;
         let except = if self.preempt_ready_awaits { "" } else { " (not at ready awaits)" };
         Some((wider, format!("`orders = {orders}` and `preemptions = {preemptions}`{except}")))
+    }
+
+    fn missing_schedules(&self, is_search: bool) -> Option<String> {
+        let is_requested = self.preempt_ready_awaits && (self.preemptions > 0 || !is_search);
+        (is_requested && !UNPREEMPTED.is_empty()).then(|| {
+            format!(
+                "with this version of tokio, no task can be preempted before `{}`: use another \
+                 version, or set `preempt_ready_awaits = false`",
+                UNPREEMPTED.join("`, `")
+            )
+        })
     }
 
     fn learns(&self) -> Option<bool> {

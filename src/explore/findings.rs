@@ -480,6 +480,7 @@ fn report<'a, S: Search<'a>>(
         reason.push_str(&growth_hint);
     }
     evidence.omitted.extend(recovered.unknown.iter().cloned());
+    evidence.omitted.extend(scenario.missing_schedules(true));
     facts.recovery.retain(|(name, _)| {
         findings.found.iter().all(|(violation, _)| violation.invariant != *name)
     });

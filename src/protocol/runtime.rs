@@ -132,6 +132,12 @@ pub trait RuntimeHooks<P: Protocol> {
         None
     }
 
+    /// Returns why the runtime cannot produce schedules that its settings ask of a search, or else of
+    /// a simulation. The result is then inconclusive.
+    fn missing_schedules(&self, _is_search: bool) -> Option<String> {
+        None
+    }
+
     /// Returns this protocol with a record of what its traces depend on outside of the scenario,
     /// such as real files, for a counterexample. Returns `None` if there is nothing to record.
     fn for_saving(&self) -> Option<P> {
@@ -261,6 +267,10 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
     fn widened(&self) -> Option<(P, String)> {
         let (inner, bounds) = self.wrapped().runtime().widened()?;
         Some((self.rewrap(inner), bounds))
+    }
+
+    fn missing_schedules(&self, is_search: bool) -> Option<String> {
+        self.wrapped().runtime().missing_schedules(is_search)
     }
 
     fn for_saving(&self) -> Option<P> {

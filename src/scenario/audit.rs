@@ -1,6 +1,7 @@
 //! Goals that only a whole simulated run can decide, such as "a crash comes between an update and a
 //! read". Checks of real programs use them to show that a pass has tested something.
 
+use crate::verdict::Omission;
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
@@ -153,6 +154,11 @@ impl<P: Protocol> Goal<P> {
 impl<P: Protocol> Scenario<P> {
     pub(crate) fn profile(&self) -> RuntimeProfile {
         self.protocol.runtime().profile()
+    }
+
+    /// Returns the omission if the runtime cannot produce the requested schedules.
+    pub(crate) fn missing_schedules(&self, is_search: bool) -> Option<Omission> {
+        self.protocol.runtime().missing_schedules(is_search).map(Omission::Unchecked)
     }
 
     /// Returns whether the nodes are real programs, which run on a simulated kernel.

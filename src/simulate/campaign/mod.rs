@@ -501,6 +501,7 @@ impl CampaignTotals {
             omitted.push(Omission::Unchecked("every run ended at a known violation".to_string()));
         }
         omitted.extend(not_injected(scenario, &campaign.plans));
+        omitted.extend(scenario.missing_schedules(false));
         let may_lose = scenario.allows_loss() || results.tally.lost + results.tally.cut > 0;
         omitted.extend(scenario.impossible_loss(only).filter(|_| !may_lose));
         let down = match &campaign.plans {
