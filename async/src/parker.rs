@@ -21,6 +21,14 @@ const EMPTY: usize = 0;
 const PARKED: usize = 1;
 const NOTIFIED: usize = 2;
 
+/// Waits for a future on this thread's parker, as tokio's `blocking_*` functions do.
+#[track_caller]
+pub(crate) fn block_on<F: Future>(future: F) -> F::Output {
+    static RUNTIME: LazyLock<Runtime> =
+        LazyLock::new(|| Builder::new_current_thread().build().expect("a runtime without drivers"));
+    RUNTIME.handle().block_on(future)
+}
+
 /// tokio's parker of one thread.
 pub(crate) struct Parker(Waker);
 
@@ -28,10 +36,7 @@ impl Parker {
     /// Returns the parker of this thread, which must be new. Returns `None` if it does not behave
     /// as this module expects.
     pub(crate) fn current() -> Option<Parker> {
-        static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
-            Builder::new_current_thread().build().expect("a runtime without drivers")
-        });
-        let waker = RUNTIME.handle().block_on(poll_fn(|cx| Poll::Ready(cx.waker().clone())));
+        let waker = block_on(poll_fn(|cx| Poll::Ready(cx.waker().clone())));
         let state = waker.data().cast::<AtomicUsize>();
         let parker = (!state.is_null() && state.is_aligned()).then_some(Parker(waker))?;
         let before = parker.state().load(SeqCst);

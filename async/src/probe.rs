@@ -43,3 +43,9 @@ fn is_preempted<F: Future>(operation: F, had_no_effect: impl FnOnce() -> bool) -
     let mut operation = pin!(operation);
     poll(operation.as_mut(), 0).is_pending() && had_no_effect() && poll(operation, 2) == 1.into()
 }
+
+/// Whether a task can also be preempted before it takes one of tokio's locks that is not wrapped.
+pub(crate) static PREEMPTS_REAL_LOCKS: LazyLock<bool> = LazyLock::new(|| {
+    let mutex = tokio::sync::Mutex::new(());
+    isolated(|| is_preempted(mutex.lock(), || mutex.try_lock().is_ok()))
+});

@@ -10,7 +10,7 @@ use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, violated};
 
 use crate::deviations::{self, Deviation};
 use crate::merge::MergeTable;
-use crate::probe::UNPREEMPTED;
+use crate::probe::{PREEMPTS_REAL_LOCKS, UNPREEMPTED};
 use crate::process::Process;
 use crate::running::{Start, Stimulus};
 use crate::saves::{self, Withheld};
@@ -23,6 +23,10 @@ use crate::watchdog;
 /// What searches and simulations both assume.
 const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes no time, and that \
                            a node gets no input before it first asks for one";
+
+/// What preemptions leave out with tokio 1.54 and later.
+const LATE_PREEMPTION: &str = "a preempted task already has its slot in a bounded channel, or a \
+                               lock that is not from `splitbrain_async::tokio`";
 
 /// The [`Protocol`] that runs a service, with the settings of its scheduler.
 ///
@@ -301,6 +305,8 @@ fn describe_bounds(
     });
     if preemptions == 0 {
         parts.push("no message while no task awaits one or has ever peeked for one".to_string());
+    } else if !*PREEMPTS_REAL_LOCKS {
+        parts.push(LATE_PREEMPTION.to_string());
     }
     parts.push(format!(
         "at most {MAX_SPIN_POLLS} polls between two events, after which a node is not quiescent"
@@ -432,7 +438,11 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
     fn widened(&self) -> Option<(Self, String)> {
         let (orders, preemptions) = (self.orders.max(1), self.preemptions.max(1));
         let wider = self.scheduled_like(&Async { orders, preemptions, ..self.clone() })?;
-        let except = if self.preempt_ready_awaits { "" } else { " (not at ready awaits)" };
+        let except = match (self.preempt_ready_awaits, *PREEMPTS_REAL_LOCKS) {
+            (false, _) => " (not at ready awaits)".to_string(),
+            (true, false) => format!(" ({LATE_PREEMPTION})"),
+            (true, true) => String::new(),
+        };
         Some((wider, format!("`orders = {orders}` and `preemptions = {preemptions}`{except}")))
     }
 

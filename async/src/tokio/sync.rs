@@ -2,6 +2,8 @@
 
 pub use ::tokio::sync::*;
 
+pub use super::locks::{Mutex, RwLock, Semaphore};
+
 /// tokio's `watch` channel.
 pub mod watch {
     pub use ::tokio::sync::watch::*;
