@@ -72,7 +72,7 @@ jobs:
           - install full servers systems deep planted speed
           - bugs deep-modes deep-sizes deep-random deep-tests
           - mutants benchmarks
-          - runtimes workloads languages old-tests
+          - runtimes workloads languages tokio old-tests
           - projects adapters
     steps:
       - uses: actions/checkout@v7

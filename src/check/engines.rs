@@ -185,7 +185,8 @@ impl Check {
         }
 
         self.diagnosis(observer).is_some_and(|it| {
-            it.has_endless_history || it.growing.iter().any(|(cause, _)| *cause != Driver::OtherSteps)
+            it.has_endless_history
+                || it.growing.iter().any(|(cause, _)| *cause != Driver::OtherSteps)
         })
     }
 

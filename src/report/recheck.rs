@@ -462,7 +462,9 @@ impl<'a> Rechecker<'a> {
     /// ones has found the file. As in that check, only a violation changes the result.
     fn search_wider(&mut self) -> ControlFlow<RecheckEnd> {
         let Rechecker { file, declared, .. } = *self;
-        let Some((protocol, _)) = declared.protocol.runtime().widened() else { return Continue(()) };
+        let Some((protocol, _)) = declared.protocol.runtime().widened() else {
+            return Continue(());
+        };
         let was_wide = file.protocol.runtime().widened().is_some_and(|it| it.0 == file.protocol);
         if protocol == declared.protocol || file.found_by == FoundBy::Explore && !was_wide {
             return Continue(());

@@ -1,12 +1,12 @@
 //! Goals that only a whole simulated run can decide, such as "a crash comes between an update and a
 //! read". Checks of real programs use them to show that a pass has tested something.
 
-use crate::verdict::Omission;
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
 use crate::scenario::text::intern;
 use crate::scenario::{Goal, Scenario, Violation};
+use crate::verdict::Omission;
 use crate::words::pluralize;
 
 /// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.

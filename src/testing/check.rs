@@ -82,8 +82,16 @@ fn run_check(
     let (request, mut observer) = options.prepare(&scenario.name)?;
     let observer = &mut observer;
     let report = check_scenario(scenario.clone(), timer_type, request.clone(), observer);
-    let Report { declared, scenario: copy, simulation, finding, sampled, lacks_only_proof, summary, .. } =
-        report.map_err(|why| scenario.invalid(&why))?;
+    let Report {
+        declared,
+        scenario: copy,
+        simulation,
+        finding,
+        sampled,
+        lacks_only_proof,
+        summary,
+        ..
+    } = report.map_err(|why| scenario.invalid(&why))?;
 
     let given = Given { simulation, ..Given::new(&declared) };
     let mut checked = match finding {

@@ -10,14 +10,17 @@ use std::sync::Arc;
 
 use ::tokio::sync::{self as real, AcquireError, TryAcquireError, TryLockError};
 use ::tokio::sync::{MutexGuard, OwnedMutexGuard, OwnedSemaphorePermit, SemaphorePermit};
-use ::tokio::sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard, RwLockReadGuard, RwLockWriteGuard};
+use ::tokio::sync::{
+    OwnedRwLockReadGuard, OwnedRwLockWriteGuard, RwLockReadGuard, RwLockWriteGuard,
+};
 use ::tokio::task::coop::{has_budget_remaining, poll_proceed};
 
 use crate::shared::current_node;
 
 /// In a check, waits until the task has some budget, and spends none.
 async fn preemption_point() {
-    if !has_budget_remaining() && current_node().is_some_and(|it| it.inner().schedule.is_revised()) {
+    if !has_budget_remaining() && current_node().is_some_and(|it| it.inner().schedule.is_revised())
+    {
         poll_fn(|context| poll_proceed(context).map(drop)).await;
     }
 }
@@ -224,13 +227,19 @@ impl Semaphore {
     }
 
     /// Like [`acquire_many`](Self::acquire_many), with a result that owns the `Arc`.
-    pub async fn acquire_many_owned(self: Arc<Self>, n: u32) -> Result<OwnedSemaphorePermit, AcquireError> {
+    pub async fn acquire_many_owned(
+        self: Arc<Self>,
+        n: u32,
+    ) -> Result<OwnedSemaphorePermit, AcquireError> {
         preemption_point().await;
         self.into_tokio().acquire_many_owned(n).await
     }
 
     /// Takes `n` permits, or fails if it would have to wait.
-    pub fn try_acquire_many_owned(self: Arc<Self>, n: u32) -> Result<OwnedSemaphorePermit, TryAcquireError> {
+    pub fn try_acquire_many_owned(
+        self: Arc<Self>,
+        n: u32,
+    ) -> Result<OwnedSemaphorePermit, TryAcquireError> {
         self.into_tokio().try_acquire_many_owned(n)
     }
 
@@ -242,7 +251,10 @@ impl Semaphore {
 
     /// Blocks the thread until it has `n` permits, or fails if the semaphore is closed.
     #[track_caller]
-    pub fn blocking_acquire_many_owned(self: Arc<Self>, n: u32) -> Result<OwnedSemaphorePermit, AcquireError> {
+    pub fn blocking_acquire_many_owned(
+        self: Arc<Self>,
+        n: u32,
+    ) -> Result<OwnedSemaphorePermit, AcquireError> {
         // Older versions of tokio lack this method.
         crate::parker::block_on(self.into_tokio().acquire_many_owned(n))
     }

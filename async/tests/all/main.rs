@@ -4,6 +4,7 @@ mod blocking;
 mod bounds;
 mod bugs;
 mod crashes;
+mod default_check;
 mod differential;
 #[path = "../../../tests/effort.rs"]
 mod effort;
@@ -12,6 +13,7 @@ mod generated_tests;
 #[path = "../../../tests/golden.rs"]
 mod golden;
 mod merging;
+mod missing_schedules;
 mod order;
 mod real;
 mod recheck;

@@ -30,7 +30,8 @@ pub(super) fn longest_phase<P: Protocol>(scenario: &Scenario<P>) -> Option<Span>
     let longest = if has_defaults { GAPS[0] * GAPS_PER_RUN } else { config.stormy };
 
     // After hours, a finite workload would have nothing left to show progress with.
-    let is_endless = config.generates_requests() || scenario.repeats() && !scenario.lanes.is_empty();
+    let is_endless =
+        config.generates_requests() || scenario.repeats() && !scenario.lanes.is_empty();
     let applies = scenario.profile().has_uneven_load && (is_endless || config.progress.is_none());
     (applies && longest >= SHORTEST_GAP * FEWEST_GAPS).then_some(longest)
 }

@@ -255,6 +255,13 @@ fn a_task_can_lose_its_turn_at_a_ready_await() {
 }
 
 #[test]
+fn another_task_can_take_a_free_lock_first() {
+    for name in ["free_mutex", "free_rw_lock", "free_semaphore"] {
+        Case { preemptions: 1, ..case(name, Real, 0) }.assert_outcomes(&["first", "overtaken"]);
+    }
+}
+
+#[test]
 fn messages_can_queue_up_before_a_task_runs() {
     Case { preemptions: 1, runs: 1_000, ..case("batch", Real, 2) }
         .assert_outcomes(&["batch of 1", "batch of 2"]);

@@ -206,6 +206,34 @@ async fn long_lock_race(_: Inbox) -> String {
     add(200).await
 }
 
+/// Wakes a task, and then takes a free lock, which that task tries to take too.
+async fn wake_then_lock(
+    take: impl Future,
+    is_free: impl FnOnce() -> bool + Send + 'static,
+) -> String {
+    let (wake, woken) = oneshot::channel();
+    let other = tokio::spawn(woken.map(|_| is_free()));
+    sleep(ms(1)).await;
+    wake.send(()).unwrap();
+    let _guard = take.await;
+    if other.await.unwrap() { "overtaken" } else { "first" }.to_string()
+}
+
+async fn free_mutex(_: Inbox) -> String {
+    let (lock, other) = clone_pair(Arc::new(tokio::sync::Mutex::new(())));
+    wake_then_lock(lock.lock_owned(), move || other.try_lock_owned().is_ok()).await
+}
+
+async fn free_rw_lock(_: Inbox) -> String {
+    let (lock, other) = clone_pair(Arc::new(tokio::sync::RwLock::new(())));
+    wake_then_lock(lock.write(), move || other.try_read().is_ok()).await
+}
+
+async fn free_semaphore(_: Inbox) -> String {
+    let (permits, other) = clone_pair(Arc::new(tokio::sync::Semaphore::new(2)));
+    wake_then_lock(permits.acquire_many(2), move || other.try_acquire().is_ok()).await
+}
+
 async fn batch(inbox: Inbox) -> String {
     let (queue, mut receiver) = mpsc::unbounded_channel();
     tokio::spawn(async move {
@@ -371,6 +399,6 @@ pub fn by_name(name: &str, inbox: Inbox) -> BoxFuture<String> {
         empty_sleep_spin busy_timeout overtaking select_is_fair select_evaluates_in_order
         same_deadline same_deadline_sleep_first endless_timeouts endless_interval deadline
         other_methods peeks chain_of_sleeps deadline_just_passed unpolled_sleep blocking_send
-        blocking_worker polled_once
+        blocking_worker polled_once free_mutex free_rw_lock free_semaphore
     )
 }
