@@ -30,7 +30,7 @@ const LEAD: u64 = 4;
 /// A lap is divided by this for a search that seems endless, or only helps a declared one.
 const SHORT_DIVISOR: u64 = 6;
 /// The budget is divided by this for [`Job::SearchWider`], which also delays every proof of a service.
-const WIDER_DIVISOR: u64 = 128;
+const WIDER_DIVISOR: u64 = 256;
 /// The simulation of a model without a proof gets one more budget for each of these. Most rare bugs of
 /// drafts are found by paced runs and tail runs.
 const ADDED_RUNS: &[Sampler] =

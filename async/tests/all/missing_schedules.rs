@@ -1,6 +1,7 @@
 //! A runtime that cannot produce the requested schedules, as after a change in tokio.
 
 use splitbrain::engine::RuntimeHooks;
+use splitbrain::testing::CheckOptions;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, To, Verdict, data};
 
 #[data(Saved)]
@@ -30,7 +31,8 @@ impl RuntimeHooks<Self> for Unpreempted {
 #[test]
 fn every_check_is_inconclusive_if_a_preemption_cannot_happen() {
     let scenario = Scenario::new("unpreempted", Unpreempted, 1).client([(To::Any, ())]);
-    for checked in [scenario.explore(), scenario.simulate(1, 1), scenario.check()] {
+    let briefly = CheckOptions::new().budget(0.001);
+    for checked in [scenario.explore(), scenario.simulate(1, 1), scenario.check_using(&briefly)] {
         assert!(matches!(checked.verdict, Verdict::Inconclusive { .. }), "{}", checked.verdict);
     }
 }

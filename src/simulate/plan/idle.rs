@@ -13,8 +13,8 @@ use crate::simulate::plan::strategy::PlanStrategy;
 
 /// One timed run in this many has idle gaps.
 pub(super) const PERIOD: u64 = 10;
-/// The most steps in its fault phase.
-pub(super) const MAX_STEPS: u64 = 5_000;
+/// The most steps in its fault phase: enough for an hour with a tick in each second.
+pub(super) const MAX_STEPS: u64 = 4_000;
 /// The mean gaps, which these runs take in turn.
 const GAPS: [Span; 3] = [Span::seconds(3 * 3_600), Span::seconds(120), Span::seconds(1_200)];
 /// The number of gaps in a run, and in one that `SimulationConfig::lasts` shortens.
