@@ -1,6 +1,7 @@
 //! Describes how a step departed from the default schedule, for traces.
 
 use std::fmt;
+use std::time::Duration;
 
 use crate::tasks::{Origin, name};
 
@@ -20,6 +21,8 @@ pub(crate) enum Deviation {
     Pause,
     /// The node began to collect messages and inputs before it runs its tasks.
     Burst,
+    /// The node's clock had advanced by a long time, to this reading.
+    LateTime(Duration),
     /// This task lost its turn at a ready await.
     Preemption(usize, Origin),
     /// The step stopped before a `save`.
@@ -39,6 +42,7 @@ impl fmt::Display for Deviation {
                 write!(f, "to preempt {} at a ready await", name(task, origin))
             }
             Deviation::Burst => f.write_str("to collect a burst"),
+            Deviation::LateTime(clock) => write!(f, "the time {}s", clock.as_secs()),
             Deviation::SlowSave => f.write_str("to stop before a save"),
             Deviation::LostSave => f.write_str("a crash before the last save"),
         }

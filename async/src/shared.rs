@@ -4,11 +4,16 @@ use std::cell::RefCell;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Wake, Waker};
+use std::time::Duration;
 
 use crate::blocking::Gate;
+use crate::deviations::Deviation;
 use crate::schedule::{Bounds, Schedule, mix};
 use crate::sleeps::{Sleeps, StepTime};
 use crate::tasks::{Origin, TaskFuture, locked};
+
+/// A trace shows the time of a step if the clock has advanced by this much.
+const LONG_GAP: Duration = Duration::from_secs(30);
 
 thread_local! {
     /// The node whose tasks run on this thread.
@@ -97,6 +102,9 @@ impl Shared {
         if std::mem::replace(clock_read_step, known.step) != known.step {
             let elapsed = schedule.time_after(known.clock, schedule.sim_time());
             sleeps.advance(elapsed);
+            if elapsed >= LONG_GAP {
+                schedule.record(Deviation::LateTime(sleeps.now().clock));
+            }
             // Old traces record times relative to deadlines without this correction.
             if !schedule.is_v1() {
                 sleeps.advance_started(elapsed);

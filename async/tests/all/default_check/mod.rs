@@ -91,7 +91,8 @@ fn a_token_expires_unless_lasts_rules_that_out() {
         let token = || safety(Case::Token { seconds }, 1, 2);
         let lasting = |time| token().simulation(SimulationConfig::default().lasts(time, 1.s()));
         let lifetime = u64::from(seconds).s();
-        token().check().assert_violates("right");
+        let report = panic_message(|| token().check().assert_holds());
+        assert!(report.contains("choosing the time"), "{report}");
         lasting(lifetime * 20).check().assert_violates("right");
         lasting(lifetime * 9 / 10).check().assert_holds();
     }
