@@ -92,11 +92,11 @@ impl Check {
                 self.main.look_briefly(observer, work, may_reduce)?;
             }
             (Job::Search { of, work, if_endless }, _) => {
-                // Such a search cannot end, and its states would fill the memory.
-                if self.has_required_work && self.has_endless_history(observer) {
+                let is_postponed = if_endless < work && self.seems_endless(observer);
+                // Such a search cannot end, and its states would fill the memory. It keeps its first lap.
+                if (is_postponed || self.has_required_work) && self.has_endless_history(observer) {
                     return Ok(());
                 }
-                let is_postponed = if_endless < work && self.seems_endless(observer);
                 self.search(of, if is_postponed { if_endless } else { work }, observer)?;
             }
             (Job::StopSearch, _) => self.main.stop(),
