@@ -11,13 +11,14 @@ use splitbrain::NodeId;
 use splitbrain::engine::Choices;
 
 use crate::deviations::Deviation;
+use crate::idle::stays_idle;
 use crate::isolate::isolated;
 use crate::merge::ClassKey;
 use crate::running::{Effects, RunningProcess, Start, Stimulus, TimerChanges};
 use crate::saves::{self, Withheld};
 use crate::schedule::{Retry, Script};
 use crate::service::Service;
-use crate::sleeps::{RESUME, Timer};
+use crate::sleeps::{RESUME, Timer, WORK};
 use crate::tasks::{Executor, locked};
 
 /// A step in the history of a process: its stimulus, its decisions and its effects.
@@ -61,6 +62,8 @@ pub(crate) struct Summary<S: Service> {
     has_ended: bool,
     /// Whether a search has cut off its tasks, which could still run.
     pub(crate) is_cut_off: bool,
+    pub(crate) collects_burst: bool,
+    is_seeded: bool,
     pub(crate) randoms: u64,
     /// What remains of the bounds of a search.
     remaining: [u32; 3],
@@ -81,6 +84,8 @@ impl<S: Service> Summary<S> {
             is_stuck,
             has_ended: tasks.has_ended(),
             is_cut_off: tasks.is_cut_off(),
+            collects_burst: tasks.collects_burst(),
+            is_seeded: tasks.is_seeded,
             randoms: inner.random_count,
             remaining: inner.schedule.remaining(is_paused),
         }
@@ -94,14 +99,18 @@ fn run_step<S: Service>(
     choices: &mut Choices,
 ) -> (RunningProcess<S>, Script, Effects<S>, TimerChanges) {
     let mut script = Script::new();
+    let mut needs_seed = false;
     loop {
         let mut running = restore();
+        running.tasks.is_seeded |= needs_seed;
         match running.step(stimulus, script, choices) {
             Ok((script, effects, timers)) => return (running, script, effects, timers),
             Err(Retry::Preempted(preempted)) => script = preempted,
+            Err(Retry::Unseeded(answers)) => (script, needs_seed) = (answers, true),
             Err(Retry::OutsideRuntime(script)) => {
                 let mut running = restore();
                 running.tasks.enters_runtime = false;
+                running.tasks.is_seeded = true;
                 let _ = running.step(stimulus, script, &mut Choices::default());
                 panic!("a task uses the real tokio runtime, which does not run in a check");
             }
@@ -222,7 +231,7 @@ impl<S: Service> Process<S> {
     }
 
     /// Calls `f` with its tasks, unless they cannot be restored.
-    fn with_tasks<T>(&self, f: impl FnOnce(&Executor) -> T) -> Option<T> {
+    pub(crate) fn with_tasks<T>(&self, f: impl FnOnce(&Executor) -> T) -> Option<T> {
         let mut running = locked(&self.running);
         if running.is_none() {
             *running = isolated(|| self.replay().ok());
@@ -238,6 +247,7 @@ impl<S: Service> Process<S> {
     /// Replays its history. Returns an error message if the service behaves differently.
     fn replay(&self) -> Result<RunningProcess<S>, String> {
         let mut running = RunningProcess::new(&self.start);
+        running.tasks.is_seeded = self.summary.is_seeded;
         let later = self.events.iter().map(|event| (Some(&event.0), &event.1, &event.2));
         for (stimulus, script, expected) in
             [(None, &self.first.0, &self.first.1)].into_iter().chain(later)
@@ -257,6 +267,17 @@ impl<S: Service> Process<S> {
             }
         }
         Ok(running)
+    }
+
+    /// Returns whether its last step was a timeout without an effect, and this many more would be too.
+    pub(crate) fn only_ticks(&self, timeouts: u32) -> bool {
+        let has_ticked = self.events.last().is_some_and(|event| {
+            matches!(event.0, Stimulus::Timer(..WORK)) && event.2.outputs.is_empty()
+        });
+        // With merging, a search finds the loop itself.
+        has_ticked
+            && self.class.is_none()
+            && isolated(|| self.replay().is_ok_and(|copy| stays_idle(copy, timeouts)))
     }
 
     fn try_waits(&self) -> Result<Vec<(String, String)>, String> {

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use splitbrain::engine::RuntimeHooks;
+use splitbrain::engine::{RuntimeHooks, RuntimeProfile};
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, violated};
 
 use crate::deviations::{self, Deviation};
 use crate::merge::MergeTable;
+use crate::probe::{PREEMPTS_REAL_LOCKS, UNPREEMPTED};
 use crate::process::Process;
 use crate::running::{Start, Stimulus};
 use crate::saves::{self, Withheld};
@@ -22,6 +23,10 @@ use crate::watchdog;
 /// What searches and simulations both assume.
 const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes no time, and that \
                            a node gets no input before it first asks for one";
+
+/// What preemptions leave out with tokio 1.54 and later.
+const LATE_PREEMPTION: &str = "a preempted task already has its slot in a bounded channel, or a \
+                               lock that is not from `splitbrain_async::tokio`";
 
 /// The [`Protocol`] that runs a service, with the settings of its scheduler.
 ///
@@ -63,6 +68,8 @@ pub struct Async<S: Service> {
     pub crash_points: bool,
     #[serde(default)]
     scheduler: Scheduler,
+    #[serde(default, skip_serializing_if = "Revision::is_first")]
+    revision: Revision,
     #[serde(skip)]
     alike: MergeTable<S>,
 }
@@ -85,6 +92,25 @@ enum Scheduler {
     #[default]
     V1,
     V2,
+}
+
+/// The revision of [`Scheduler::V2`]. All revisions ask for the same choices.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+#[serde(crate = "splitbrain::serde", rename_all = "snake_case")]
+enum Revision {
+    /// The revision of files that name none.
+    #[default]
+    R1,
+    /// See [`Bounds::is_revised`].
+    R2,
+}
+
+impl Revision {
+    fn is_first(&self) -> bool {
+        *self == Revision::R1
+    }
 }
 
 /// A timer of an async service. Small numbers end the sleep at that place of the node. Numbers from
@@ -110,6 +136,7 @@ impl<S: Service> Async<S> {
             preempt_ready_awaits: true,
             crash_points: true,
             scheduler: Scheduler::V2,
+            revision: Revision::R2,
             alike: merge_table,
         }
     }
@@ -148,7 +175,8 @@ impl<S: Service> Async<S> {
             Scheduler::V1 => Bounds { orders, is_v1: true, ..Bounds::default() },
             Scheduler::V2 => {
                 let has_full_budget = !self.preempt_ready_awaits;
-                Bounds { orders, delays, preemptions, has_full_budget, is_v1: false }
+                let is_revised = !self.revision.is_first();
+                Bounds { orders, delays, preemptions, has_full_budget, is_v1: false, is_revised }
             }
         }
     }
@@ -277,6 +305,8 @@ fn describe_bounds(
     });
     if preemptions == 0 {
         parts.push("no message while no task awaits one or has ever peeked for one".to_string());
+    } else if !*PREEMPTS_REAL_LOCKS {
+        parts.push(LATE_PREEMPTION.to_string());
     }
     parts.push(format!(
         "at most {MAX_SPIN_POLLS} polls between two events, after which a node is not quiescent"
@@ -371,6 +401,14 @@ impl<S: Service> Protocol for Async<S> {
 }
 
 impl<S: Service> RuntimeHooks<Self> for Async<S> {
+    fn profile(&self) -> RuntimeProfile {
+        let mut profile = RuntimeProfile::of::<Self>(self);
+        profile.is_service = true;
+        profile.keeps_history = self.alike == MergeTable::default();
+        profile.has_uneven_load = self.bounds().is_revised;
+        profile
+    }
+
     fn describe_choices(&self, process: &Process<S>) -> Option<String> {
         process.deviations.as_deref().map(deviations::describe)
     }
@@ -383,6 +421,40 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
         let merge_table =
             self.alike.probe_count().map_or_else(MergeTable::default, |_| MergeTable::enabled());
         Some(Async { service: self.service.clone(), alike: merge_table, ..saved.clone() })
+    }
+
+    fn collects_burst(&self, process: &Process<S>) -> bool {
+        process.summary.collects_burst
+    }
+
+    fn sleeps(&self, process: &Process<S>) -> Vec<(String, bool)> {
+        process.with_tasks(|tasks| tasks.shared.inner().sleeps.places()).unwrap_or_default()
+    }
+
+    fn only_ticks(&self, process: &Process<S>, timeouts: u32) -> bool {
+        process.only_ticks(timeouts)
+    }
+
+    fn widened(&self) -> Option<(Self, String)> {
+        let (orders, preemptions) = (self.orders.max(1), self.preemptions.max(1));
+        let wider = self.scheduled_like(&Async { orders, preemptions, ..self.clone() })?;
+        let except = match (self.preempt_ready_awaits, *PREEMPTS_REAL_LOCKS) {
+            (false, _) => " (not at ready awaits)".to_string(),
+            (true, false) => format!(" ({LATE_PREEMPTION})"),
+            (true, true) => String::new(),
+        };
+        Some((wider, format!("`orders = {orders}` and `preemptions = {preemptions}`{except}")))
+    }
+
+    fn missing_schedules(&self, is_search: bool) -> Option<String> {
+        let is_requested = self.preempt_ready_awaits && (self.preemptions > 0 || !is_search);
+        (is_requested && !UNPREEMPTED.is_empty()).then(|| {
+            format!(
+                "with this version of tokio, no task can be preempted before `{}`: use another \
+                 version, or set `preempt_ready_awaits = false`",
+                UNPREEMPTED.join("`, `")
+            )
+        })
     }
 
     fn learns(&self) -> Option<bool> {

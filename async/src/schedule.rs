@@ -34,6 +34,9 @@ pub(crate) struct Bounds {
     pub(crate) has_full_budget: bool,
     /// Whether to ask only what the first version of the scheduler asked, to replay its traces.
     pub(crate) is_v1: bool,
+    /// Whether there are bursts, idle gaps, preemptions before a lock is taken, and a seed for
+    /// `watch`. Older traces replay without them.
+    pub(crate) is_revised: bool,
 }
 
 /// The answers to the decisions of one step, in order. Missing answers are 0.
@@ -43,6 +46,8 @@ pub(crate) type Script = Vec<u64>;
 pub(crate) enum Retry {
     /// A poll that has already run should have been preempted.
     Preempted(Script),
+    /// A task created the node's first `watch` channel, so tokio's generator needs a seed.
+    Unseeded(Script),
     /// A task used the real runtime. Outside its context, tokio reports where.
     OutsideRuntime(Script),
 }
@@ -69,6 +74,8 @@ pub(crate) struct Schedule {
     picks: u32,
     polls: u32,
     delay_points: u32,
+    /// The number of bursts since the node has started.
+    bursts: u64,
     empty_sleeps_wait: Option<bool>,
     /// The state of the generator for decisions that are too frequent to record one by one.
     noise: u64,
@@ -89,6 +96,10 @@ pub(crate) fn mix(value: u64) -> u64 {
 impl Schedule {
     pub(crate) fn new(bounds: Bounds) -> Schedule {
         Schedule { bounds, remaining: bounds, ..Schedule::default() }
+    }
+
+    pub(crate) fn is_revised(&self) -> bool {
+        self.bounds.is_revised
     }
 
     pub(crate) fn is_v1(&self) -> bool {
@@ -123,6 +134,21 @@ impl Schedule {
     /// equally late, so they keep their order, and a chain of sleeps drifts as it does on tokio.
     pub(crate) fn lateness(&self) -> Duration {
         self.lateness.unwrap_or_default()
+    }
+
+    /// Returns a seed for tokio's generator in the step that has just begun.
+    pub(crate) fn seed(&self, step: u64) -> u64 {
+        mix(self.noise ^ step)
+    }
+
+    /// Returns the number of answers that the step has so far.
+    pub(crate) fn answered(&self) -> usize {
+        self.script.len()
+    }
+
+    /// Returns the first `count` of them.
+    pub(crate) fn answers(&self, count: usize) -> Script {
+        self.script[..count].to_vec()
     }
 
     /// Ends the step, and returns the script that repeats it.
@@ -272,6 +298,15 @@ impl Schedule {
     pub(crate) fn empty_sleeps_wait(&mut self) -> bool {
         let wait = self.empty_sleeps_wait.unwrap_or_else(|| self.delay(1) > 0);
         *self.empty_sleeps_wait.insert(wait)
+    }
+
+    /// Decides whether the node collects further messages and inputs before its tasks see this one.
+    /// Only a simulation does, and less often after each burst.
+    pub(crate) fn starts_burst(&mut self) -> bool {
+        let is_possible = self.bounds.is_revised && self.perturbation_odds > 0;
+        let starts = is_possible && mix(!self.noise).is_multiple_of(2 + 4 * self.bursts);
+        self.bursts += u64::from(starts);
+        starts
     }
 
     fn may_preempt(&self) -> bool {

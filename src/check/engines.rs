@@ -12,6 +12,7 @@ use crate::check::sampling::Sampling;
 use crate::check::scheduler::Round;
 use crate::check::search::Search;
 use crate::check::turn::{COSTLY_DEPTH, Ending, Turn};
+use crate::check::wider::WiderSearch;
 use crate::observer::Observer;
 use crate::system::untyped::AnyScenario;
 
@@ -30,6 +31,7 @@ pub(super) struct Check {
     pub(super) diagnosis: Option<Diagnosis>,
     /// The searches within narrower bounds, once the main search has used up its budget.
     pub(super) climb: Option<Climb>,
+    pub(super) wider: Option<WiderSearch>,
     /// Whether [`Job::EndRequiredWork`] was reached.
     pub(super) has_required_work: bool,
 }
@@ -55,6 +57,7 @@ impl Check {
             is_sampled_elsewhere: false,
             diagnosis: None,
             climb: None,
+            wider: None,
             has_required_work: false,
         }
     }
@@ -90,10 +93,17 @@ impl Check {
             }
             (Job::Search { of, work, if_endless }, _) => {
                 let is_postponed = if_endless < work && self.seems_endless(observer);
+                // Such a search cannot end, and its states would fill the memory. It keeps its first lap.
+                if (is_postponed || self.has_required_work) && self.has_endless_history(observer) {
+                    return Ok(());
+                }
                 self.search(of, if is_postponed { if_endless } else { work }, observer)?;
             }
             (Job::StopSearch, _) => self.main.stop(),
             (Job::ChooseBounds, _) => self.choose_bounds(observer),
+            (Job::SearchWider { work }, Some(_)) => {
+                self.wider = WiderSearch::run(&self.scenario, &self.request, work, observer);
+            }
             (Job::RenewSearches, _) => {
                 let searches = self.part.iter_mut().chain([&mut self.main]);
                 searches.for_each(|search| search.renew(self.schedule.budget.work));
@@ -174,8 +184,15 @@ impl Check {
             return false;
         }
 
-        let mut growing = self.diagnosis(observer).into_iter().flat_map(|it| &it.growing);
-        growing.any(|(cause, _)| *cause != Driver::OtherSteps)
+        self.diagnosis(observer).is_some_and(|it| {
+            it.has_endless_history
+                || it.growing.iter().any(|(cause, _)| *cause != Driver::OtherSteps)
+        })
+    }
+
+    fn has_endless_history(&mut self, observer: &dyn Observer) -> bool {
+        self.diagnosis.as_ref().is_some_and(|it| it.has_endless_history)
+            && self.seems_endless(observer)
     }
 
     /// Returns what grows in the scenario, unless its steps are too costly to find out.
@@ -211,6 +228,7 @@ impl Check {
     pub(super) fn is_violated(&self) -> bool {
         self.searches().any(|search| search.violation().is_some())
             || self.climb.iter().any(|climb| climb.violation().is_some())
+            || self.wider.iter().any(|wider| wider.search.violation().is_some())
             || self.sampling.iter().any(Sampling::has_failed)
     }
 

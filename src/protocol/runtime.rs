@@ -109,6 +109,35 @@ pub trait RuntimeHooks<P: Protocol> {
         None
     }
 
+    /// Returns whether the node lets inputs queue up. A simulated client then sends its next at once.
+    fn collects_burst(&self, _state: &P::State) -> bool {
+        false
+    }
+
+    /// Returns the places at which the node has started a sleep since its last restart, each with
+    /// whether one has ended there.
+    fn sleeps(&self, _state: &P::State) -> Vec<(String, bool)> {
+        Vec::new()
+    }
+
+    /// Returns whether the node's timers can fire `timeouts` more times without any effect outside
+    /// it. For a service, whose states never repeat, that stands for a loop.
+    fn only_ticks(&self, _state: &P::State, _timeouts: u32) -> bool {
+        false
+    }
+
+    /// Returns this protocol with search bounds that allow one of each scheduling decision that a
+    /// simulation samples, and those bounds in words. Returns `None` if it has no such bounds.
+    fn widened(&self) -> Option<(P, String)> {
+        None
+    }
+
+    /// Returns why the runtime cannot produce schedules that its settings ask of a search, or else of
+    /// a simulation. The result is then inconclusive.
+    fn missing_schedules(&self, _is_search: bool) -> Option<String> {
+        None
+    }
+
     /// Returns this protocol with a record of what its traces depend on outside of the scenario,
     /// such as real files, for a counterexample. Returns `None` if there is nothing to record.
     fn for_saving(&self) -> Option<P> {
@@ -221,6 +250,27 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn scheduled_like(&self, saved: &P) -> Option<P> {
         Some(self.rewrap(self.wrapped().runtime().scheduled_like(saved.inner())?))
+    }
+
+    fn collects_burst(&self, state: &P::State) -> bool {
+        P::state_in(state).is_some_and(|state| self.wrapped().runtime().collects_burst(state))
+    }
+
+    fn sleeps(&self, state: &P::State) -> Vec<(String, bool)> {
+        P::state_in(state).map_or(Vec::new(), |state| self.wrapped().runtime().sleeps(state))
+    }
+
+    fn only_ticks(&self, state: &P::State, timeouts: u32) -> bool {
+        P::state_in(state).is_some_and(|state| self.wrapped().runtime().only_ticks(state, timeouts))
+    }
+
+    fn widened(&self) -> Option<(P, String)> {
+        let (inner, bounds) = self.wrapped().runtime().widened()?;
+        Some((self.rewrap(inner), bounds))
+    }
+
+    fn missing_schedules(&self, is_search: bool) -> Option<String> {
+        self.wrapped().runtime().missing_schedules(is_search)
     }
 
     fn for_saving(&self) -> Option<P> {

@@ -6,6 +6,7 @@ use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
 use crate::scenario::text::intern;
 use crate::scenario::{Goal, Scenario, Violation};
+use crate::verdict::Omission;
 use crate::words::pluralize;
 
 /// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.
@@ -153,6 +154,11 @@ impl<P: Protocol> Goal<P> {
 impl<P: Protocol> Scenario<P> {
     pub(crate) fn profile(&self) -> RuntimeProfile {
         self.protocol.runtime().profile()
+    }
+
+    /// Returns the omission if the runtime cannot produce the requested schedules.
+    pub(crate) fn missing_schedules(&self, is_search: bool) -> Option<Omission> {
+        self.protocol.runtime().missing_schedules(is_search).map(Omission::Unchecked)
     }
 
     /// Returns whether the nodes are real programs, which run on a simulated kernel.
