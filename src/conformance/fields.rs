@@ -15,7 +15,7 @@ use super::type_mismatch::TypeMismatch;
 use crate::lists::collect_by_insert;
 use crate::protocol::{NodeId, Protocol, Summary};
 use crate::shape::{MAX_DEPTH, Shape, folded, unquoted};
-use crate::system::untyped::{AnyProtocol, EXPLICIT, Value, ValueRole};
+use crate::system::untyped::{AnyProtocol, EXPLICIT, Value, ValueRole, normalized_chars};
 
 /// The column limit for displayed values.
 const MAX_WIDTH: usize = 160;
@@ -144,10 +144,6 @@ fn snake_case(name: &str) -> String {
         snake.extend(ch.to_lowercase());
     }
     snake
-}
-
-fn normalized_chars(name: &str) -> impl Iterator<Item = char> {
-    name.chars().filter(|ch| !matches!(ch, '_' | '-')).map(|ch| ch.to_ascii_lowercase())
 }
 
 /// Normalizes a name: lowercase, without `_` and `-`.

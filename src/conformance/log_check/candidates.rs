@@ -7,7 +7,8 @@ use super::checker::{LogChecker, StepCause, cost, link_key};
 use super::cuts::SearchCut;
 use super::explanation::Explanation;
 use super::line::{LogLine, Verb};
-use crate::conformance::fields::{Side, abbreviate, kind, shape_hash};
+use crate::conformance::fields::{Side, abbreviate, is_explicit, kind, shape_hash};
+use crate::counterexample::what_is_wrong;
 use crate::lists::SharedSort;
 use crate::protocol::{Act, ClientId, NodeId, Protocol};
 use crate::shape::simplified_debug;
@@ -286,20 +287,25 @@ impl LogChecker<'_> {
     /// Parses the input of a line, or returns why it is incomplete. Where the model expects a text,
     /// the log may have any JSON value.
     pub(super) fn parse_input(&mut self, line: &LogLine) -> Result<Value, String> {
-        let files = self.scenario.protocol.codec();
-        let read = |value: &Json| files.read(ValueRole::Input, &value.to_string());
-        let input = read(&line.value).or_else(|error| {
-            let raw = line.raw_value.iter().find_map(|text| read(text).ok());
-            raw.or_else(|| stringified_variants(&line.value).find_map(|text| read(&text).ok()))
-                .ok_or(error)
-        });
-        let input = input.map_err(|error| crate::counterexample::what_is_wrong(&error))?;
-        let matches = self.view(Verb::Input, &input).matches(&self.lines.reader.names, line);
-        if matches || crate::conformance::fields::is_explicit(&line.value) {
-            Ok(input)
-        } else {
-            Err(format!("the model reads it as {}", simplified_debug(&input)))
+        let codec = self.scenario.protocol.codec();
+        let exact = |value: &Json| codec.read(ValueRole::Input, &value.to_string());
+        if is_explicit(&line.value) {
+            let raw = |error| line.raw_value.as_ref().map_or(Err(error), exact);
+            return exact(&line.value).or_else(raw).map_err(|error| what_is_wrong(&error));
         }
+
+        let lenient = |value: &Json| codec.read_logged_input(value);
+        let whole = [&line.value].into_iter().chain(&line.raw_value);
+        let as_text = stringified_variants(&line.value).flat_map(|it| [exact(&it), lenient(&it)]);
+        for input in whole.clone().map(exact).chain(whole.map(lenient)).chain(as_text).flatten() {
+            if self.view(Verb::Input, &input).matches(&self.lines.reader.names, line) {
+                return Ok(input);
+            }
+        }
+        Err(match exact(&line.value).or_else(|_| lenient(&line.value)) {
+            Ok(input) => format!("the model reads it as {}", simplified_debug(&input)),
+            Err(error) => what_is_wrong(&error),
+        })
     }
 
     /// Returns the line's input if it is complete, or else the matching requests of the scenario's

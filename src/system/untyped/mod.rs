@@ -11,9 +11,10 @@
 //! - `scenario` converts scenarios and steps.
 //! - `numbered_cluster` is the simulator's interface to a running cluster, and `typed_cluster`
 //!   implements it.
-//! - `saved_values` reads and writes values in files.
+//! - `saved_values` reads and writes values in files, and `lenient` reads the inputs of logs.
 
 mod adapter;
+mod lenient;
 pub(crate) mod numbered_cluster;
 mod protocol;
 mod saved_values;
@@ -24,6 +25,7 @@ mod typed_cluster;
 mod value;
 
 pub use adapter::Adapter;
+pub(crate) use lenient::normalized_chars;
 pub(crate) use protocol::{AnyProtocol, ErasedProtocol};
 pub(crate) use saved_values::{Codec, EXPLICIT, TypedCodec, ValueRole, decode};
 pub(crate) use scenario::{

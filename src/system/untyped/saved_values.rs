@@ -9,14 +9,15 @@ use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use serde::Serialize;
 use serde::de::{DeserializeOwned, DeserializeSeed, Error as _};
+use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Deserializer, Error, Result, from_str, to_string};
 
 use crate::explicit::Explicit;
 use crate::protocol::{Data, Embeds, Protocol, Saved};
 use crate::scenario::Scenario;
+use crate::system::untyped::lenient::Lenient;
 use crate::system::untyped::value::Value;
 use crate::system::untyped::{Adapter, AnyProtocol};
 
@@ -34,6 +35,8 @@ pub enum ValueRole {
 /// Reads and writes the values of a protocol.
 pub trait Codec: Send + Sync {
     fn read(&self, role: ValueRole, json: &str) -> Result<Value>;
+    /// Reads an input whose names need not have serde's spelling.
+    fn read_logged_input(&self, json: &serde_json::Value) -> Result<Value>;
     /// Returns plain JSON, as a real system would log it.
     fn write(&self, role: ValueRole, value: &Value) -> Result<String>;
     /// Returns JSON that [`read`](Self::read) turns into the same value.
@@ -107,6 +110,10 @@ impl<P: Saved> Codec for TypedCodec<P> {
             ValueRole::Timer => decode(json).map(self.0.timer),
             ValueRole::Input => decode(json).map(self.0.input),
         }
+    }
+
+    fn read_logged_input(&self, json: &serde_json::Value) -> Result<Value> {
+        Deserialize::deserialize(Lenient(json.clone())).map(self.0.input)
     }
 
     fn write(&self, role: ValueRole, value: &Value) -> Result<String> {
