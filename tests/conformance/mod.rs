@@ -1,6 +1,7 @@
 //! Trace validation and generated tests.
 
 mod byzantine;
+mod counter;
 mod diary;
 mod formats;
 mod generated_tests;

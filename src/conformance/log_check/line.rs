@@ -6,6 +6,8 @@ use serde_json::{Map, Value as Json};
 
 use super::log_records::{LogTime, syntax_error};
 use super::repeated_keys;
+use super::unrelated::{self, Skipped};
+use super::vocabulary::Vocabulary;
 use crate::conformance::fields::{self, NodeNames, abbreviate, normalize, scalar, too_deep};
 use crate::lists::collect_by_insert;
 use crate::names::choose_among;
@@ -35,15 +37,6 @@ pub(super) const LOGGER_FIELDS: [&str; 17] = [
 
 /// A field with a name in [`LOGGER_FIELDS`]: the verb and the plain kind of its line, and the name.
 pub(super) type LoggerField = (Verb, String, String);
-
-/// Common wrong names of fields, each with the correct one.
-const COMMON_MISNAMES: [(&str, &str); 5] = [
-    ("recv", "receive"),
-    ("deliver", "receive"),
-    ("sent", "send"),
-    ("timer", "timeout"),
-    ("status", "state"),
-];
 
 /// The type of a line: a stimulus or an effect.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -109,10 +102,14 @@ impl LogLine {
     }
 }
 
+/// A line, or why it is not compared with the model.
+pub(super) type Reading = Result<LogLine, Skipped>;
+
 /// Parses the lines of a cluster's log.
 pub(super) struct LineReader {
     pub(super) names: NodeNames,
     pub(super) nodes: usize,
+    pub(super) vocabulary: Vocabulary,
     /// The fields to ignore.
     pub(super) ignored: Vec<String>,
     /// Fields that have the name of a logger's field, but are compared with the model's.
@@ -122,20 +119,20 @@ pub(super) struct LineReader {
 }
 
 impl LineReader {
-    /// Parses a line. Returns `None` if it is not relevant to the model.
-    pub(super) fn read(&self, text: &str) -> Result<Option<LogLine>, String> {
-        let Some(mut line) = self.parse(text, true)? else { return Ok(None) };
-        if line.verb == Some(Verb::Input) {
-            line.raw_value = self.parse(text, false).ok().flatten().map(|line| line.value);
+    /// Parses a line.
+    pub(super) fn read(&self, text: &str) -> Result<Reading, String> {
+        let mut reading = self.parse(text, true)?;
+        if let Ok(line @ LogLine { verb: Some(Verb::Input), .. }) = &mut reading {
+            line.raw_value = self.parse(text, false).ok().and_then(|raw| Some(raw.ok()?.value));
         }
-        Ok(Some(line))
+        Ok(reading)
     }
 
-    fn parse(&self, text: &str, normalizes: bool) -> Result<Option<LogLine>, String> {
+    fn parse(&self, text: &str, normalizes: bool) -> Result<Reading, String> {
         let (mut fields, mut repeated) = parse_object(text)?;
         let mut filters = self.ignored.iter().filter_map(|filter| filter.split_once('='));
         if filters.any(|(name, value)| has_field(&fields, name, value)) {
-            return Ok(None);
+            return Ok(Err(Skipped::Unrelated));
         }
         let in_span = node_of_spans(&fields);
         match fields.remove("fields") {
@@ -151,23 +148,29 @@ impl LineReader {
         let is_ignored = |name: &String| self.ignored.contains(name);
         let mut times = LOGGER_FIELDS[..3].iter().filter_map(|name| fields.get_key_value(*name));
         let time = times.find(|(name, _)| !is_ignored(name)).map(|(_, time)| LogTime::parse(time));
+        let source = ["target", "logger"]
+            .into_iter()
+            .find_map(|name| Some((name, fields.get(name)?.clone())));
         let mut ignored = self.take_ignored(&mut fields);
+        // With only one node, a `timeout` needs none to be the protocol's.
+        let has_node = in_span.is_some() || self.nodes == 1 && fields.contains_key("timeout");
+        if let Some(skipped) = unrelated::classify(&fields, has_node, &self.vocabulary)? {
+            return Ok(Err(skipped));
+        }
+
         fields.values_mut().filter(|_| normalizes).try_for_each(normalize_numbers)?;
         let mut fields = expand_dotted(fields)?;
         let node = fields.remove("node").or(in_span);
-        let verb = verb_of(&fields, node.is_some())?;
+        let verb = verb_of(&fields)?;
         let mut state =
             fields.remove("state").map(|state| parse_embedded(state, "state", &mut false));
-        if verb.is_none() && state.is_none() {
-            return Ok(None);
-        }
         if let Some(path) = repeated.iter().find(|path| self.is_read(path)) {
             return Err(format!("it has `{path}` twice, with different values; keep one"));
         }
         let node = match node {
             Some(name) => self.node(&name)?,
             None if self.nodes == 1 => NodeId(0),
-            None => return Err("it has no field `node`; say at which node it happened".to_string()),
+            None => return Err(missing_node(source)),
         };
         let peer = match verb {
             Some(Verb::Receive) => fields.remove("from"),
@@ -202,7 +205,7 @@ impl LineReader {
             ignored.extend(is_found.then(|| path.clone()));
         }
         let is_flat = is_flat && !is_debug;
-        Ok(Some(LogLine {
+        Ok(Ok(LogLine {
             node,
             verb,
             value,
@@ -252,7 +255,7 @@ impl LineReader {
         names
     }
 
-    fn node(&self, name: &Json) -> Result<NodeId, String> {
+    pub(super) fn node(&self, name: &Json) -> Result<NodeId, String> {
         scalar(name).and_then(|name| self.names.node(&name)).ok_or_else(|| {
             let known = self.names.0[..self.nodes].iter().map(|(name, _)| name.as_str());
             format!(
@@ -263,6 +266,14 @@ impl LineReader {
             )
         })
     }
+}
+
+/// Returns the error message for a line without a node. `source` is the field that says who wrote it.
+fn missing_node(source: Option<(&str, Json)>) -> String {
+    let filter = source.and_then(|(name, value)| {
+        Some(format!(", or skip the lines of a library (--ignore {name}={})", value.as_str()?))
+    });
+    format!("it has no field `node`; say at which node it happened{}", filter.unwrap_or_default())
 }
 
 /// Returns the fields of a line, and the paths of those that it repeats with another value.
@@ -370,7 +381,7 @@ fn is_structured(value: &Json) -> bool {
 }
 
 /// Parses a text that [has parts](is_structured). Returns any other value unchanged.
-fn parse_embedded(value: Json, field: &str, is_debug: &mut bool) -> Json {
+pub(super) fn parse_embedded(value: Json, field: &str, is_debug: &mut bool) -> Json {
     let Some(text) = value.as_str().filter(|_| is_structured(&value)) else { return value };
     serde_json::from_str(text).unwrap_or_else(|_| {
         *is_debug = true;
@@ -378,7 +389,7 @@ fn parse_embedded(value: Json, field: &str, is_debug: &mut bool) -> Json {
     })
 }
 
-fn verb_of(fields: &Map<String, Json>, has_node: bool) -> Result<Option<Verb>, String> {
+fn verb_of(fields: &Map<String, Json>) -> Result<Option<Verb>, String> {
     let mut verbs = Verb::ALL.into_iter().filter(|verb| fields.contains_key(verb.name()));
     match (verbs.next(), verbs.next()) {
         (Some(one), Some(other)) => Err(format!(
@@ -386,33 +397,8 @@ fn verb_of(fields: &Map<String, Json>, has_node: bool) -> Result<Option<Verb>, S
             one.name(),
             other.name()
         )),
-        (None, _) if has_node || fields.keys().any(|key| normalize(key) == "node") => {
-            match fields
-                .keys()
-                .filter(|key| *key != "state")
-                .find_map(|key| Some((key, suggest_field(key)?)))
-            {
-                Some((near, suggestion)) => Err(format!(
-                    "it has a field `{near}`; write `{suggestion}`, or leave the field out (--ignore {near})"
-                )),
-                None => Ok(None),
-            }
-        }
         (verb, _) => Ok(verb),
     }
-}
-
-/// Returns the field that a misspelt name probably means.
-fn suggest_field(name: &str) -> Option<&'static str> {
-    let name = name.trim().to_lowercase();
-    let mut long = ["receive", "timeout", "input", "event", "state"].into_iter();
-    let misspelt = long.find(|known| strsim::damerau_levenshtein(known, &name) == 1);
-    let mut exact = Verb::ALL.map(Verb::name).into_iter().chain(["state"]);
-    let misspelt = misspelt.or(exact.find(|known| *known == name));
-    misspelt.or(COMMON_MISNAMES
-        .iter()
-        .find(|(near, _)| *near == name)
-        .map(|(_, suggestion)| *suggestion))
 }
 
 /// Builds a line's value from its verb and remaining fields, and returns it with its kind.

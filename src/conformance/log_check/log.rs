@@ -9,9 +9,12 @@ use std::rc::Rc;
 
 use serde_json::Value as Json;
 
+use super::fragments::{self, Fragments, is_truncated};
 use super::line::{LOGGER_FIELDS, LineReader, LogLine, LoggerField, Verb};
 use super::log_order::{LineOrigin, order_files, ranks};
+use super::log_records::LogRecord;
 use super::log_source::{LogError, LogSource, TextRange};
+use super::unrelated::{FORMAT_FIELDS, Skipped};
 use super::vocabulary::Vocabulary;
 use crate::conformance::ProgressCallback;
 use crate::conformance::fields::{NodeNames, normalize, shape_hash};
@@ -163,6 +166,30 @@ struct LineLocation {
     rank: u32,
 }
 
+impl LineLocation {
+    fn new(record: &LogRecord<'_>, file: u32) -> LineLocation {
+        LineLocation { text: TextRange::from_record(record), file, number: record.line, rank: 0 }
+    }
+}
+
+/// What the first pass over the files has found.
+#[derive(Default)]
+struct Scan {
+    /// By node, where and when each line was written.
+    written: Vec<Vec<LineOrigin>>,
+    /// The number of those lines.
+    position: u64,
+    /// The first line that was left out for each reason, and the number of such lines.
+    skipped: BTreeMap<Skipped, (LineLocation, usize)>,
+    fragments: Fragments,
+}
+
+impl Scan {
+    fn skip(&mut self, reason: Skipped, location: LineLocation) {
+        self.skipped.entry(reason).or_insert((location, 0)).1 += 1;
+    }
+}
+
 /// A parsed line with its index among its node's lines.
 type CachedLine = (usize, Rc<LogLine>);
 
@@ -181,7 +208,6 @@ pub(super) struct NodeLines<'a> {
     pub(super) has_states: bool,
     /// Notes about skipped lines.
     pub(super) notes: Vec<String>,
-    pub(super) vocabulary: Vocabulary,
     /// The number of `input` lines.
     pub(super) inputs: usize,
     /// The names of the fields that are not compared.
@@ -205,6 +231,7 @@ impl<'a> NodeLines<'a> {
             reader: LineReader {
                 names: names_of(log, scenario)?,
                 nodes: scenario.nodes,
+                vocabulary: Vocabulary::new(scenario),
                 ignored: log.ignored.clone(),
                 compared: compared.clone(),
                 byzantine: scenario
@@ -219,7 +246,6 @@ impl<'a> NodeLines<'a> {
             timed: BTreeSet::new(),
             has_states: false,
             notes: Vec::new(),
-            vocabulary: Vocabulary::new(scenario),
             inputs: 0,
             ignored: BTreeSet::new(),
             ambiguous: BTreeSet::new(),
@@ -241,10 +267,7 @@ impl<'a> NodeLines<'a> {
         progress: ProgressCallback<'_>,
     ) -> Result<Vec<Vec<LineOrigin>>, LogError> {
         let log = self.log;
-        let mut written: Vec<Vec<LineOrigin>> = self.locations.iter().map(|_| Vec::new()).collect();
-        let mut others = Vec::new();
-        let mut byzantine = Vec::new();
-        let mut position = 0;
+        let mut scan = Scan { written: vec![Vec::new(); self.reader.nodes], ..Scan::default() };
         let mut read = 0;
         for ((name, source), file) in log.files.iter().zip(0..) {
             source.visit(name, &mut |record| {
@@ -254,53 +277,80 @@ impl<'a> NodeLines<'a> {
                 {
                     return Err(LogError::Stopped(format!("{reason}, reading {name}"), read));
                 }
-                let text = record.text;
-                let number = record.line;
-                let location =
-                    LineLocation { text: TextRange::from_record(&record), file, number, rank: 0 };
-                let at_line = |reason| format!("{name}, line {number}: {reason}");
-                match self.reader.read(text) {
-                    Ok(Some(line)) if self.is_byzantine(&line) => byzantine.push(location),
-                    Ok(Some(mut line)) => {
-                        self.vocabulary.check(&line).map_err(at_line)?;
-                        let time = line.time.take().or(record.time);
-                        let entries = &mut written[line.node.index()];
-                        let is_start = line.is_lifecycle() && line.kind == "start";
-                        entries.push(LineOrigin {
-                            index: entries.len(),
-                            position,
-                            file,
-                            time,
-                            is_start,
-                        });
-                        position += 1;
-                        self.add(location, line);
-                    }
-                    Ok(None) => others.push(location),
-                    Err(_) if record.is_unterminated && number > 1 && is_truncated(text) => {
-                        self.notes.push(format!("{name}, line {number} is cut off, and left out"));
-                    }
-                    Err(reason) => return Err(at_line(reason).into()),
-                }
-                Ok(())
+                Ok(self.read_record(&mut scan, file, record)?)
             })?;
+            scan.fragments.finish(name)?;
         }
-        let verbs = "`receive`, `timeout`, `input`, `life`, `send`, `event` or `state`";
-        if position == 0 && byzantine.is_empty() {
+
+        if scan.position == 0 && !scan.skipped.contains_key(&Skipped::Byzantine) {
             let names: Vec<&str> = log.files.iter().map(|(name, _)| name.as_str()).collect();
-            return Err(format!("no line of {} has a field {verbs}", names.join(", ")).into());
+            return Err(
+                format!("no line of {} has a field {FORMAT_FIELDS}", names.join(", ")).into()
+            );
         }
-        for (skipped, reason) in [
-            (others, format!("as ignored, or without {verbs}")),
-            (byzantine, "as written by a Byzantine node, or sent to one".to_string()),
-        ] {
-            if let Some(first) = skipped.first() {
-                let all = pluralize(skipped.len(), "line");
-                let first = self.describe(first);
-                self.notes.push(format!("{all} left out {reason}; the first: {first}"));
+        for (reason, (first, count)) in scan.skipped {
+            let (all, first) = (pluralize(count, "line"), self.describe(&first));
+            self.notes.push(format!("{all} left out {}; the first: {first}", reason.describe()));
+        }
+        Ok(scan.written)
+    }
+
+    fn read_record(
+        &mut self,
+        scan: &mut Scan,
+        file: u32,
+        record: LogRecord<'_>,
+    ) -> Result<(), String> {
+        let (name, number) = (&self.log.files[file as usize].0, record.line);
+        let location = LineLocation::new(&record, file);
+        let at_line = |reason| format!("{name}, line {number}: {reason}");
+        let reading = self.reader.read(record.text);
+        if let Ok(Ok(line)) = &reading {
+            scan.fragments.explain(line, name)?;
+        }
+
+        match reading {
+            Ok(Ok(line)) if self.is_byzantine(&line) => scan.skip(Skipped::Byzantine, location),
+            Ok(Ok(mut line)) => {
+                self.reader.vocabulary.check(&line).map_err(at_line)?;
+                let time = line.time.take().or(record.time);
+                let (entries, position) = (&mut scan.written[line.node.index()], scan.position);
+                let is_start = line.is_lifecycle() && line.kind == "start";
+                entries.push(LineOrigin { index: entries.len(), position, file, time, is_start });
+                scan.position += 1;
+                self.add(location, line);
             }
+            Ok(Err(reason)) => scan.skip(reason, location),
+            Err(_) if record.is_unterminated && number > 1 && is_truncated(record.text) => {
+                self.notes.push(format!("{name}, line {number} is cut off, and left out"));
+            }
+            Err(reason) => match fragments::split(&record, &self.reader) {
+                Some([first, second]) => {
+                    self.read_part(scan, file, first)?;
+                    self.read_record(scan, file, second)?;
+                }
+                None if record.text.starts_with('{') && is_truncated(record.text) => {
+                    self.read_part(scan, file, record)?;
+                }
+                None => return Err(at_line(reason)),
+            },
         }
-        Ok(written)
+        Ok(())
+    }
+
+    /// Reads a record that a crash may have cut off.
+    fn read_part(
+        &mut self,
+        scan: &mut Scan,
+        file: u32,
+        record: LogRecord<'_>,
+    ) -> Result<(), String> {
+        if !is_truncated(record.text) {
+            return self.read_record(scan, file, record);
+        }
+        scan.fragments.add(&record, &self.reader);
+        scan.skip(Skipped::CutOff, LineLocation::new(&record, file));
+        Ok(())
     }
 
     /// Returns whether a line is about what a Byzantine node does or is sent. The model has
@@ -379,7 +429,7 @@ impl<'a> NodeLines<'a> {
                 .reader
                 .read(&text_at(self.log, location))
                 .ok()
-                .flatten()
+                .and_then(Result::ok)
                 .expect("it was read before");
             *cache = Some((at, Rc::new(line)));
         }
@@ -413,10 +463,6 @@ fn text_at<'a>(log: &'a Log, location: &LineLocation) -> Cow<'a, str> {
     source.text(location.text).unwrap_or_else(|error| {
         resume_unwind(Box::new(LogError::Invalid(format!("cannot read {name}: {error}"))))
     })
-}
-
-fn is_truncated(text: &str) -> bool {
-    serde_json::from_str::<Json>(text).is_err_and(|error| error.is_eof())
 }
 
 /// Returns the accepted names of the nodes, with the primary names first.

@@ -2,7 +2,8 @@
 //!
 //! - `log_source` reads a file, `log_records` splits it, `line` parses a record, `log_order` orders
 //!   them, and `log` holds them all. `repeated_keys` and `vocabulary` recognise format problems, and
-//!   `views` converts the model's values to JSON.
+//!   `views` converts the model's values to JSON. `unrelated` and `fragments` find the lines to leave
+//!   out.
 //! - `explanation` is a run that explains the lines so far, `channel` its messages in flight, and
 //!   `chain` the list that runs share.
 //! - `checker` calls handlers, `candidates` lists possible stimuli, `advance` takes a node over its
@@ -20,6 +21,7 @@ mod channel;
 mod checker;
 mod cuts;
 mod explanation;
+mod fragments;
 mod inevitable;
 mod line;
 pub(super) mod log;
@@ -30,6 +32,7 @@ mod mismatch;
 mod repeated_keys;
 pub(super) mod report;
 mod torn_writes;
+mod unrelated;
 mod views;
 mod vocabulary;
 mod witness;

@@ -41,7 +41,7 @@ impl Vocabulary {
     }
 
     /// Returns what the values of a verb are called, and their variants.
-    fn variants(&self, verb: Verb) -> Option<(&'static str, &[String])> {
+    pub(super) fn variants(&self, verb: Verb) -> Option<(&'static str, &[String])> {
         let (noun, known) = match verb {
             Verb::Receive | Verb::Send => ("message", &self.messages),
             Verb::Timeout => ("timer", &self.timers),
@@ -133,7 +133,7 @@ impl LogChecker<'_> {
 
     /// Rejects a kind that `Debug` printed, if the model has no variant of that name.
     fn unknown_debug_kind(&self, line: &LogLine) -> Option<String> {
-        let (noun, known) = self.lines.vocabulary.variants(line.verb?)?;
+        let (noun, known) = self.lines.reader.vocabulary.variants(line.verb?)?;
         let is_unknown = line.is_debug
             && !line.kind.is_empty()
             && known.iter().all(|variant| normalize(variant) != normalize(&line.kind));
@@ -146,7 +146,7 @@ impl LogChecker<'_> {
     /// Rejects a plain value, such as a duration, that no variant of the model's timers can hold,
     /// and fields of a timer that has none.
     fn unreadable_timer(&self, line: &LogLine) -> Option<String> {
-        let known = self.lines.vocabulary.timers.as_ref()?;
+        let known = self.lines.reader.vocabulary.timers.as_ref()?;
         let files = self.scenario.protocol.codec();
         let is_timer = |timer: Json| files.read(ValueRole::Timer, &timer.to_string()).is_ok();
         if let Some((kind, Json::Object(fields))) = fields::split_wrapper(&line.value) {

@@ -1,0 +1,79 @@
+//! Lines that a crash has cut off. The next record may follow without a line break.
+//!
+//! A node logs before it acts, so such a line has had no effect. That holds only if the node did
+//! crash there, which its next line must show.
+
+use serde_json::Value as Json;
+
+use super::line::{LineReader, LogLine};
+use super::log_records::LogRecord;
+use crate::protocol::NodeId;
+
+/// The number of places, from the end of a line, at which another record is looked for.
+const MAX_SPLITS: usize = 1_024;
+
+/// Returns whether `text` is the start of a JSON value.
+pub(super) fn is_truncated(text: &str) -> bool {
+    let ends_early = |text: &str| text.parse::<Json>().is_err_and(|error| error.is_eof());
+    // A number that ends in its sign or its point is invalid.
+    ends_early(text) || ends_early(&format!("{text}0"))
+}
+
+/// Splits a record that lacks its end, or only its line break, from a whole one that follows it.
+pub(super) fn split<'a>(record: &LogRecord<'a>, reader: &LineReader) -> Option<[LogRecord<'a>; 2]> {
+    let text = record.text;
+    let is_whole = |text: &str| text.parse::<Json>().is_ok();
+    let mut starts = text.rmatch_indices('{').map(|(at, _)| at).take(MAX_SPLITS);
+    let (first, second) = text.split_at(starts.find(|at| is_whole(&text[*at..]))?);
+    if !first.starts_with('{') || !is_truncated(first) && !is_whole(first) {
+        return None;
+    }
+
+    // Where a value is due, the second part may be that value.
+    if is_truncated(text) {
+        let line = reader.read(second).ok()?.ok()?;
+        if first.ends_with(r#""fields":"#) && !line.is_restart() {
+            return None;
+        }
+    }
+    let offset = record.offset + first.len() as u64;
+    Some([
+        LogRecord { text: first, time: record.time.clone(), is_unterminated: false, ..*record },
+        LogRecord { text: second, time: record.time.clone(), offset, ..*record },
+    ])
+}
+
+/// The fragments of one file that no crash explains yet: their line numbers and, if known, their nodes.
+#[derive(Default)]
+pub(super) struct Fragments(Vec<(u32, Option<NodeId>)>);
+
+impl Fragments {
+    pub(super) fn add(&mut self, record: &LogRecord<'_>, reader: &LineReader) {
+        let node = record
+            .text
+            .split_once(r#""node":"#)
+            .and_then(|(_, rest)| reader.node(&rest.split_once([',', '}'])?.0.parse().ok()?).ok());
+        self.0.push((record.line, node));
+    }
+
+    /// Takes the next line of the file `name` into account.
+    pub(super) fn explain(&mut self, line: &LogLine, name: &str) -> Result<(), String> {
+        let own = self.0.extract_if(.., |(_, node)| node.is_none_or(|node| node == line.node));
+        match own.min() {
+            Some((number, _)) if !line.is_lifecycle() => Err(unexplained(name, number)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if a fragment remains at the end of the file `name`.
+    pub(super) fn finish(&self, name: &str) -> Result<(), String> {
+        self.0.first().map_or(Ok(()), |(number, _)| Err(unexplained(name, *number)))
+    }
+}
+
+fn unexplained(name: &str, number: u32) -> String {
+    format!(
+        "{name}, line {number}: it is cut off, and no restart of its node follows; write each object \
+         whole on one line, or remove the incomplete one"
+    )
+}
