@@ -53,9 +53,18 @@ struct Message {
     length: usize,
     received: usize,
     last_delivery: Option<Moment>,
+    /// Each step that has delivered a part, with the number of bytes.
+    parts: BTreeMap<usize, usize>,
 }
 
 impl Message {
+    /// Describes a delivery in several steps, between which the receiver can read a part.
+    fn describe_parts(&self) -> Option<String> {
+        let (step, bytes) = self.parts.first_key_value().filter(|_| self.parts.len() > 1)?;
+        let (count, bytes) = (self.parts.len(), pluralize(*bytes, "byte"));
+        Some(format!("in {count} parts, first {bytes} at step {step}"))
+    }
+
     fn row(self, at: Moment, kind: RowKind, remark: Option<String>) -> Option<Row> {
         let sender = Some((self.sent.node, self.sent.step));
         Some(Row { sender, remark, position: self.position, ..at.row(kind, self.text?) })
@@ -128,6 +137,7 @@ impl Links {
             length,
             received: 0,
             last_delivery: None,
+            parts: BTreeMap::new(),
         });
         channel.sent += 1;
     }
@@ -152,7 +162,8 @@ impl Links {
         message.length = length;
         message.text = text;
         let arrival = message.last_delivery.filter(|_| message.received >= length)?;
-        queue.pop_back()?.row(arrival, RowKind::Message, None)
+        let remark = message.describe_parts();
+        queue.pop_back()?.row(arrival, RowKind::Message, remark)
     }
 
     /// Returns the rows of the messages that a delivery completes.
@@ -174,6 +185,9 @@ impl Links {
                 while let Some(message) = queue.front_mut() {
                     message.received += length;
                     message.last_delivery = Some(now);
+                    if length > 0 {
+                        *message.parts.entry(now.step).or_default() += length;
+                    }
                     let Some(rest) = message.received.checked_sub(message.length) else { break };
                     length = rest;
                     complete.extend(queue.pop_front());
@@ -186,8 +200,11 @@ impl Links {
         let row = |message: Message| {
             let delay = message.sent.delay_from(late, now.time);
             let delay = delay.map(|delay| format!("sent {} earlier", seconds(delay)));
-            let remark = is_duplicate.then(|| "duplicate".to_string()).or(delay);
-            message.row(now, RowKind::Message, remark)
+            let lateness = is_duplicate.then(|| "duplicate".to_string()).or(delay);
+            let is_late = lateness.is_some();
+            let remarks = lateness.into_iter().chain(message.describe_parts());
+            let remark = remarks.reduce(|first, second| format!("{first}; {second}"));
+            Some(Row { is_late, ..message.row(now, RowKind::Message, remark)? })
         };
         complete.into_iter().filter_map(row).collect()
     }

@@ -62,6 +62,8 @@ pub struct Row {
     pub repeats: usize,
     /// What was unusual about the delivery of a message.
     remark: Option<String>,
+    /// Whether the message was delayed or duplicated.
+    is_late: bool,
     /// The number of messages before this one in its stream.
     position: Option<usize>,
 }
@@ -103,6 +105,7 @@ impl Row {
             text,
             repeats: 0,
             remark: None,
+            is_late: false,
             position: None,
         }
     }

@@ -153,7 +153,7 @@ fn scores(
 ) -> Vec<i32> {
     let frequencies = count(patterns.iter().copied());
     let bursts = count(rows.iter().filter(|row| is_log(row)).map(|row| row.step));
-    let late = rows.iter().filter(|row| is_late(row)).count();
+    let late = rows.iter().filter(|row| row.is_late).count();
     let mut scores = Vec::new();
     for (index, row) in rows.iter().enumerate() {
         let burst = if is_log(row) { bursts[&row.step] } else { 1 };
@@ -165,7 +165,7 @@ fn scores(
             (_, None) => -penalty,
         };
         let bonus = role_bonus(roles[index]).map_or(bonus, |least| least.max(bonus));
-        let bonus = bonus + if is_late(row) && late <= MAX_LATE { LATE } else { 0 };
+        let bonus = bonus + if row.is_late && late <= MAX_LATE { LATE } else { 0 };
         scores.push(base_score(row.kind) + (RECENCY * index / rows.len()) as i32 + bonus);
         // The reply before an event shows which server has answered.
         if row.kind == RowKind::Event
@@ -192,10 +192,6 @@ fn scores(
         scores[index] += CLUE;
     }
     scores
-}
-
-fn is_late(row: &Row) -> bool {
-    row.kind == RowKind::Message && row.remark.is_some()
 }
 
 fn is_log(row: &Row) -> bool {
@@ -336,6 +332,7 @@ mod tests {
             text,
             repeats: 0,
             remark: None,
+            is_late: false,
             position: None,
         };
         let rows = Vec::from_iter(('a'..='z').enumerate().flat_map(|(step, name)| {

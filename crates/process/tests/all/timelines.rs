@@ -32,6 +32,8 @@ enum Case {
     UnsyncedFile,
     Panic,
     TwoWrites,
+    /// The server reads a request whole, and then complains if that took several reads.
+    SplitRead,
     ExitedReceiver,
     /// The client writes to connections that have been idle.
     IdleConnections,
@@ -50,6 +52,16 @@ impl Program for Case {
 
     fn run(self, host: Host<Self>) {
         match (self, host.name()) {
+            (Case::SplitRead, "server") => {
+                let stream = TcpListener::bind("0.0.0.0:7").unwrap().accept().unwrap().0;
+                let (mut stream, mut line) = (BufReader::new(stream), String::new());
+                let first = stream.fill_buf().unwrap().len();
+                let is_whole = stream.read_line(&mut line).unwrap() == first;
+                host.emit(if is_whole { Ok(line) } else { Err("a short read".into()) });
+            }
+            (Case::SplitRead, _) => {
+                TcpStream::connect("server:7").unwrap().write_all(b"one request\n").unwrap();
+            }
             (Case::Echo(_) | Case::Lose(_), "server") => serve(),
             (Case::Echo(count) | Case::Lose(count), _) => {
                 let mut stream = BufReader::new(TcpStream::connect("server:7").unwrap());
@@ -364,4 +376,12 @@ fn a_failure_fits_on_a_screen() {
     assert!(message.lines().count() <= 40, "{message}");
     assert!(message.contains(&timeline(&checked).summary().to_string()));
     pin(&timeline(&checked).summary().to_string());
+}
+
+#[test]
+fn a_message_that_arrives_in_parts_says_so() {
+    let scenario = crate::scenario(Case::SplitRead, &["server", "client"]);
+    let checked = scenario.simulate(100, 1);
+    let timeline = checked.assert_violates("correct").timeline(&scenario).unwrap().to_string();
+    assert!(timeline.contains("(in 2 parts, first "), "{timeline}");
 }
