@@ -94,7 +94,10 @@ fn a_certificate_from_the_future_suggests_a_start_date() {
 #[test]
 fn localhost_has_an_address_of_each_family() {
     let script = "import socket as s
-assert s.getaddrinfo('localhost', 1)[0][4][0] == '127.0.0.1'
+assert [it[4][0] for it in s.getaddrinfo('localhost', 1, 0, s.SOCK_STREAM)] == ['::1', '127.0.0.1']
+server = s.create_server(('::1', 7001), family=s.AF_INET6)
+s.create_connection(('localhost', 7001))
+assert s.getaddrinfo('localhost', 1, s.AF_INET)[0][4][0] == '127.0.0.1'
 assert s.getaddrinfo('localhost', 1, s.AF_INET6)[0][4][0] == '::1'";
     let node = format!("[[nodes]]\nprepare = ['python3', '-Sc', {script:?}]");
     Project::new(&[("[[nodes]]", &node)])

@@ -20,13 +20,16 @@ pub enum Model {
     /// Resets are retransmitted, traces misread HTTP/2 after a `PUSH_PROMISE`, and a healthcheck
     /// that fails loses its events.
     V4,
-    /// The latest version.
+    /// A thread that wakes another runs on until its next system call, and a lookup of `localhost`
+    /// gives one address.
     V5,
+    /// The latest version.
+    V6,
 }
 
 impl Model {
     /// The version of new runs.
-    pub const LATEST: Model = Model::V5;
+    pub const LATEST: Model = Model::V6;
 
     /// Returns what distinguishes the campaigns of this version from those of others.
     pub fn fingerprint_salt(self) -> u64 {
@@ -230,6 +233,11 @@ impl Model {
         self >= Model::V5
     }
 
+    /// Returns whether a lookup of `localhost` in any family gives both of its addresses.
+    pub fn lists_all_addresses(self) -> bool {
+        self >= Model::V6
+    }
+
     /// Returns whether keepalive and `TCP_USER_TIMEOUT` take effect.
     pub fn has_tcp_timeouts(self) -> bool {
         self >= Model::V3
@@ -267,6 +275,11 @@ impl Model {
     /// Returns whether a thread of an executable pauses if it keeps locking mutexes.
     pub fn counts_locks(self) -> bool {
         self >= Model::V3
+    }
+
+    /// Returns whether a thread can be preempted after a call that wakes or starts another.
+    pub fn preempts_wakers(self) -> bool {
+        self >= Model::V6
     }
 
     /// Returns whether a spinning thread of a Go executable yields.
@@ -390,6 +403,11 @@ impl Model {
     /// Returns whether a cluster file must declare lasting refusals and repeated clean exits.
     pub fn requires_declarations(self) -> bool {
         self >= Model::V5
+    }
+
+    /// Returns whether a cluster must grant conditional updates of each key that is free.
+    pub fn tracks_free_keys(self) -> bool {
+        self >= Model::V6
     }
 
     /// Returns whether an exit with 0 can emit an event, which may add a crash point to its step.

@@ -36,6 +36,8 @@ pub(super) const INFINITE_TIMEOUT: u64 = 1 << 52;
 /// Seeds with this bit preempt a thread at one in `PREEMPT_ONE_IN` system calls.
 const PREEMPT_SEED_BIT: u32 = 4;
 const PREEMPT_ONE_IN: usize = 4;
+/// They also do so after one in this many calls that wake or start another thread.
+const PREEMPT_WAKER_ONE_IN: usize = 2;
 
 /// A runtime's back-off of up to this many microseconds takes no time, `PROMPT_BACK_OFFS` times
 /// for each thread in a step. Otherwise it is stretched by a factor, up to a limit.
@@ -128,6 +130,8 @@ pub(crate) struct Threads {
     last_id: usize,
     polls: u32,
     tickets: u64,
+    /// The number of runnable threads when the current one was last chosen or allowed to go on.
+    known_runnable: usize,
     /// When the next `timerfd`, alarm or timeout of a connection expires.
     pub next_timer: Option<u64>,
     /// When the next attempt of the healthcheck starts, or the running one times out.
@@ -155,6 +159,7 @@ impl Threads {
             last_id,
             polls: 0,
             tickets: 0,
+            known_runnable: 1,
             next_timer: None,
             next_probe: None,
         }
@@ -209,6 +214,10 @@ impl Threads {
     /// Returns the thread that runs, or that has run last.
     pub(super) fn running(&self) -> &Thread {
         &self.all[self.current]
+    }
+
+    fn runnable(&self) -> usize {
+        self.all.iter().filter(|thread| thread.wait.is_none() && !thread.is_stopped).count()
     }
 
     pub fn awaits_sync(&self) -> bool {
@@ -383,7 +392,25 @@ impl Kernel {
         let Some(next) = next.or_else(idler) else { return false };
         *current = next;
         all[next].wait = None;
+        if self.preempts_wakers() {
+            self.threads.known_runnable = self.threads.runnable();
+        }
         true
+    }
+
+    fn preempts_wakers(&self) -> bool {
+        self.seed & PREEMPT_SEED_BIT != 0 && self.model.preempts_wakers()
+    }
+
+    /// Returns whether the current thread has woken or started another that may run first.
+    pub fn has_woken_thread(&self) -> bool {
+        self.preempts_wakers() && self.threads.runnable() > self.threads.known_runnable
+    }
+
+    /// Returns whether the current thread should give way, now that it has woken another.
+    pub fn should_preempt_waker(&mut self) -> bool {
+        self.threads.known_runnable = self.threads.runnable();
+        self.decisions.below(PREEMPT_WAKER_ONE_IN) == 0
     }
 
     /// Returns whether the current thread should give way before a system call. Half of the seeds

@@ -270,6 +270,12 @@ impl<P: Program> Process<P> {
         self.settings.model.requires_declarations()
     }
 
+    /// Returns whether lasting refusals count for each key that is free. The runs that earlier
+    /// releases saved do not wait for such keys.
+    pub fn tracks_free_keys(&self) -> bool {
+        self.settings.model.tracks_free_keys()
+    }
+
     /// Returns whether a run can repeat healthchecks. Those that earlier releases saved cannot.
     #[doc(hidden)]
     pub fn can_check_health(&self) -> bool {

@@ -363,6 +363,17 @@ pub(super) fn call_with_fallback<T>(
     }
 }
 
+/// May let other threads run before a call returns, if it has woken or started one. Returns whether
+/// it did.
+pub(super) fn preempt_waker() -> bool {
+    let is_preempted = inspect_kernel(Kernel::has_woken_thread) == Some(true)
+        && with_kernel(Kernel::should_preempt_waker);
+    if is_preempted {
+        reschedule(with_kernel(|kernel| kernel.threads.current().id));
+    }
+    is_preempted
+}
+
 pub(crate) fn report(effect: Effect) {
     with_kernel(|kernel| calls::reconciled(kernel, |kernel| kernel.report(effect)));
     limit_output();
@@ -506,6 +517,7 @@ fn start_thread(
         (stack as *mut usize).copy_from(frame.as_ptr(), frame.len());
         (parent_tid as *mut i32).write(id as i32);
     }
+    preempt_waker();
     id as isize
 }
 

@@ -211,27 +211,47 @@ unsafe extern "C" fn getaddrinfo(name: usize, service: usize, hints: usize, list
     let Some(ip) = ip else { return EAI_NONAME as isize };
     let port = if service == 0 { Ok(0) } else { port.parse() };
     let Ok(port) = port else { return EAI_SERVICE as isize };
-    let bytes = Address::Ip(SocketAddr::new(ip, port)).encode();
+    let has_both = text == "localhost"
+        && family == AF_UNSPEC
+        && node::with_kernel(|kernel| kernel.model.lists_all_addresses());
+    let kind = hints.map_or(SOCK_STREAM, |hints| hints.ai_socktype);
+
+    // glibc sorts the IPv6 address first.
+    let mut first = std::ptr::null_mut();
+    for ip in [ip].into_iter().chain(has_both.then(|| loopback(true))) {
+        let Some(entry) = prepend_address(SocketAddr::new(ip, port), kind, first) else {
+            // SAFETY: the list is empty, or is allocated as glibc expects.
+            unsafe { libc::freeaddrinfo(first) };
+            return EAI_MEMORY as isize;
+        };
+        first = entry;
+    }
+    // SAFETY: `list` is valid (invariant 3).
+    unsafe { (list as *mut *mut addrinfo).write(first) };
+    0
+}
+
+/// Allocates an entry of the result of `getaddrinfo`, unless memory runs out.
+fn prepend_address(address: SocketAddr, kind: i32, next: *mut addrinfo) -> Option<*mut addrinfo> {
+    let bytes = Address::Ip(address).encode();
     // glibc's `freeaddrinfo` expects the entry and its address in one allocation.
     // SAFETY: the call takes no pointer.
-    let entry = unsafe { malloc(size_of::<addrinfo>() + bytes.len()) } as usize;
-    if entry == 0 {
-        return EAI_MEMORY as isize;
+    let entry = unsafe { malloc(size_of::<addrinfo>() + bytes.len()) }.cast::<addrinfo>();
+    if entry.is_null() {
+        return None;
     }
-    let address = entry + size_of::<addrinfo>();
-    // SAFETY: the allocation has room for both, all zeros is a valid entry, and `list` is valid
-    // (invariant 3).
+    // SAFETY: the allocation has room for both, and all zeros is a valid entry.
     unsafe {
-        (address as *mut u8).copy_from(bytes.as_ptr(), bytes.len());
         let mut info: addrinfo = std::mem::zeroed();
-        info.ai_family = if ip.is_ipv6() { AF_INET6 } else { AF_INET };
-        info.ai_socktype = hints.map_or(SOCK_STREAM, |hints| hints.ai_socktype);
-        info.ai_addr = address as _;
+        info.ai_family = if address.is_ipv6() { AF_INET6 } else { AF_INET };
+        info.ai_socktype = kind;
+        info.ai_addr = entry.add(1).cast();
+        info.ai_addr.cast::<u8>().copy_from(bytes.as_ptr(), bytes.len());
         info.ai_addrlen = bytes.len() as _;
-        (entry as *mut addrinfo).write(info);
-        (list as *mut usize).write(entry);
+        info.ai_next = next;
+        entry.write(info);
     }
-    0
+    Some(entry)
 }
 
 /// Looks up a user. A node without `/etc/passwd` knows only its own, whose home is `/`.

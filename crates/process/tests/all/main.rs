@@ -19,6 +19,7 @@ mod golden;
 mod isolation;
 mod keepalive;
 mod kills;
+mod localhost;
 mod pitfalls;
 mod planted;
 mod power_failures;
@@ -37,6 +38,7 @@ mod snapshots;
 mod spinning;
 mod timelines;
 mod transparency;
+mod wakeups;
 mod workloads;
 
 use splitbrain::testing::Checked;

@@ -66,3 +66,12 @@ fn every_new_descriptor_obeys_the_limit() {
 fn dotnet_can_measure_the_speed_of_the_processor() {
     compare("calibration");
 }
+
+#[test]
+fn a_woken_thread_can_run_first() {
+    let folder = crate::compile("overtaking");
+    for (seed, expected) in [(0, "in order"), (4, "overtaken")] {
+        let command = crate::Command::new("./program").folder(folder.path());
+        assert_eq!(crate::simulate_with_seed(command, seed).unwrap(), [expected]);
+    }
+}

@@ -70,11 +70,12 @@ impl Kernel {
         for (index, name) in self.names.iter().enumerate() {
             hosts += &format!("{} {name}\n", address(NodeId::at(index)));
         }
+        let resolver = if self.model.lists_all_addresses() { "multi on\n" } else { "" };
         // glibc finds the stack of the first thread here.
         let maps = format!("{:x}-{:x} rw-p 00000000 00:00 0 [stack]\n", STACK.start, STACK.end);
         let files = [
             ("/etc/group", "user:x:1000:\n".into()),
-            ("/etc/host.conf", String::new()),
+            ("/etc/host.conf", resolver.into()),
             ("/etc/hostname", format!("{}\n", self.names[self.me.index()])),
             ("/etc/hosts", hosts),
             ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n".into()),

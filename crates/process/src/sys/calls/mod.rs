@@ -74,7 +74,12 @@ pub(super) unsafe fn handle_service(number: c_long, arguments: [usize; 6]) -> is
     stall_if_planned(number);
     // SAFETY: handlers use an argument only as the manual page of the call says.
     let arguments = arguments.map(|argument| unsafe { Pointer::trusted(argument) });
-    match handler(&Request { number, arguments, caller, flags }, None) {
+    let outcome = handler(&Request { number, arguments, caller, flags }, None);
+    // An allocator may make the calls with these flags.
+    if flags & (UNCOUNTED | READS_CLOCK) == 0 && node::preempt_waker() {
+        run_handlers();
+    }
+    match outcome {
         Ok(value) => value as isize,
         Err(error) => -error as isize,
     }

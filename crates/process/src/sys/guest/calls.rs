@@ -41,5 +41,9 @@ pub(super) fn handle(context: &mut Context<'_>) -> Outcome {
         spaces::protect_files();
     }
     node::with_kernel(|kernel| refusals::note_call(kernel, number, arguments, result));
+    // Another thread could take the signal that has interrupted a call.
+    if result.is_ok() {
+        node::preempt_waker();
+    }
     result
 }
