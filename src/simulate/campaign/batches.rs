@@ -96,7 +96,10 @@ impl CampaignTotals {
                     .flatten()
                     .find_map(|round| Some((round.entry, round.outcome.violation?)));
             }
-            stopped = interrupted.or_else(|| observer.look(&self.progress(campaign)));
+            self.abandoned = interrupted.as_mut().and_then(|round| round.abandoned.take());
+            stopped = interrupted
+                .map(|round| round.why)
+                .or_else(|| observer.look(&self.progress(campaign)));
             if self.results.virtual_micros == elapsed && campaign.until != Until::Runs {
                 stopped.get_or_insert(format!(
                     "no virtual time passes in {}",

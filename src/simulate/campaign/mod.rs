@@ -2,13 +2,14 @@
 //!
 //! - `batches` is the main loop, and `runner` executes the runs, which `sampler` numbers.
 //! - `recording` records a failing run, and `confirmation` decides whether it counts.
-//!   `announcement` reports it before that.
+//!   `announcement` reports it before that. `abandoned` counts a run that is inconclusive.
 //! - `corpus` holds runs to repeat.
 //! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `fitted` says how well the runs have fitted the timers.
 //! - `shards` divides a campaign among machines, and `open` leaves its rounds to the default check.
 //! - `rerun` is a saved run, and `determinism` checks determinism.
 
+pub(super) mod abandoned;
 mod announcement;
 mod batches;
 mod confirmation;
@@ -302,11 +303,17 @@ pub(crate) fn simulate(
         .guided
         .as_ref()
         .map(|guidance| guidance.report(totals.results.runs, failed.chain(last)));
+    let abandoned = totals.abandoned.take();
+    abandoned.iter().for_each(|round| round.count_in(&mut totals));
     let mut simulation = totals.finish(scenario, campaign, failures, &kinds, stopped);
     simulation.qualify(&runner, &interrupt);
     announcement.correct(&simulation, observer);
     if let Some(entry) = undecided.filter(|_| simulation.failure.is_none()) {
         simulation.set_undecided(runner.record_undecided(&entry, &interrupt));
+    }
+    if let Some(note) = abandoned.map(|round| round.describe()) {
+        simulation.untested.insert(0, note.clone());
+        simulation.notes.insert(0, Note::Other(note));
     }
     if !runner.lacks.is_empty() {
         let kinds = runner.lacks.join(", ");

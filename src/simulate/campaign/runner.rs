@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, mpsc};
 use std::thread;
 
-use splitbrain_invariants::interrupt::Interrupt;
+use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 use crate::facts::TailRuns;
 use crate::lists::SharedSort;
@@ -12,6 +12,7 @@ use crate::protocol::Span;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::{NO_PANIC, Violation};
 use crate::simulate::campaign::Campaign;
+use crate::simulate::campaign::abandoned::{self, AbandonedRound, Unfinished};
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, RunKey, Sampler};
@@ -255,8 +256,12 @@ impl<'a> Runner<'a> {
             return round;
         }
 
-        if self.adds_paced && round.outcome.violation.is_none() {
-            self.add_paced(&mut round, run);
+        if self.adds_paced
+            && round.outcome.violation.is_none()
+            && let Err(why) = Interrupt::default().run(|| self.add_paced(&mut round, run))
+        {
+            AbandonedRound::add_earlier(&round);
+            abandon(why);
         }
         // Latency matters only to a protocol that sends messages.
         if self.adds_tail && round.outcome.violation.is_none() && round.outcome.tally.delivered > 0
@@ -382,7 +387,7 @@ impl<'a> Runner<'a> {
         interrupt: &Interrupt,
         last_start: &Interrupt,
         on_failure: &mut dyn FnMut(Entry, Violation),
-    ) -> Vec<Result<Round, String>> {
+    ) -> Vec<Result<Round, Unfinished>> {
         let Campaign { threads, keep_going, .. } = *self.campaign;
         let next = AtomicU64::new(first);
         let end = Arc::new(AtomicU64::new(first + count));
@@ -398,7 +403,8 @@ impl<'a> Runner<'a> {
                     return done;
                 }
                 let cancellable = cancels.then(|| cancel_past(&end, index, interrupt));
-                let round = cancellable.as_ref().unwrap_or(interrupt).run(|| self.round(index));
+                let interrupt = cancellable.as_ref().unwrap_or(interrupt);
+                let round = abandoned::attempt(interrupt, || self.round(index));
                 if let Ok(Round { entry, outcome, .. }) = &round
                     && let Some(violation) = &outcome.violation
                 {
@@ -411,7 +417,7 @@ impl<'a> Runner<'a> {
                 done.push((index, round));
             }
         };
-        let mut rounds: Vec<(u64, Result<Round, String>)> = if threads <= 1 {
+        let mut rounds: Vec<(u64, Result<Round, Unfinished>)> = if threads <= 1 {
             work(on_failure)
         } else {
             thread::scope(|scope| {

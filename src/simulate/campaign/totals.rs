@@ -9,6 +9,7 @@ use crate::facts::Note;
 use crate::protocol::{Links, Span};
 use crate::scenario::capturing::Capture;
 use crate::scenario::{DETERMINISTIC, Violation};
+use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::fitted::Fitted;
 use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
@@ -145,6 +146,8 @@ pub(in crate::simulate) struct CampaignTotals {
     pub(in crate::simulate) is_outdated: bool,
     /// A run that failed while an earlier one was interrupted. The totals end before it.
     pub(super) later_failure: Option<(Entry, Violation)>,
+    /// The round that has ended the campaign as inconclusive. The totals end before it too.
+    pub(super) abandoned: Option<Box<AbandonedRound>>,
 }
 
 /// The outcome of resuming a saved campaign.
@@ -216,6 +219,7 @@ impl CampaignTotals {
             capture: capture_in(scenario),
             is_outdated: false,
             later_failure: None,
+            abandoned: None,
         }
     }
 
