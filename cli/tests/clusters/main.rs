@@ -16,6 +16,7 @@ mod golden;
 mod histories;
 mod kernel;
 mod layout;
+mod locks;
 #[path = "../../../tests/released/cluster.rs"]
 mod released;
 mod sampler;

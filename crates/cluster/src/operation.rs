@@ -52,7 +52,7 @@ impl Access {
 
 /// What an operation does to one key.
 pub(crate) struct Part {
-    f: String,
+    pub f: String,
     pub key: Option<String>,
     value: Option<Value>,
 }

@@ -83,6 +83,21 @@ pub fn is_cas(f: &str) -> bool {
     function::Function::from_name(f) == function::Function::Cas
 }
 
+/// Returns whether the operation called `f` replaces a value.
+pub fn is_write(f: &str) -> bool {
+    function::Function::from_name(f) == function::Function::Write
+}
+
+/// Returns whether the operation called `f` acquires a lock.
+pub fn is_acquire(f: &str) -> bool {
+    function::Function::from_name(f) == function::Function::Acquire
+}
+
+/// Returns whether the operation called `f` releases a lock.
+pub fn is_release(f: &str) -> bool {
+    function::Function::from_name(f) == function::Function::Release
+}
+
 /// Returns whether the result of the operation called `f` depends on the state of the object.
 pub fn has_answer(f: &str) -> bool {
     function::Function::from_name(f).has_answer()

@@ -68,6 +68,17 @@ impl Availability {
         kinds.map(|((_, f), attempts)| (f, attempts.failures > 0))
     }
 
+    /// Returns whether something has yet to be tried again.
+    pub fn has_untried(&self) -> bool {
+        self.pending().any(|(_, it)| it.period.is_none())
+    }
+
+    /// Returns the number of successes since the cluster settled.
+    pub fn successes(&self) -> i32 {
+        let kinds = self.0.iter().filter(|((group, _), _)| matches!(group, Group::Kinds(_)));
+        kinds.map(|(_, attempts)| attempts.successes).sum()
+    }
+
     /// Returns whether something that was tried by the time `begun` has yet to work.
     pub fn is_in_doubt(&self, begun: Span) -> bool {
         self.pending().any(|(_, it)| it.period.is_some_and(|(first, _)| first <= begun))

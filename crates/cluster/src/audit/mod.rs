@@ -6,6 +6,7 @@
 mod activity;
 mod availability;
 mod coverage;
+mod free_keys;
 mod goals;
 mod heuristics;
 mod obligations;
@@ -59,6 +60,14 @@ enum Cause {
     Undecided,
 }
 
+/// The rules that apply. Runs that earlier releases have saved lack some.
+#[derive(Clone, Copy)]
+struct Rules {
+    checks_health: bool,
+    requires_declarations: bool,
+    tracks_free_keys: bool,
+}
+
 struct Audit {
     cluster: Nodes,
     /// False in the runs that earlier releases have saved, which keep their phases.
@@ -84,15 +93,17 @@ struct Audit {
 
 /// Starts the audit of a run.
 pub(crate) fn start(cluster: &Cluster) -> Box<dyn RunAudit<Cluster>> {
-    Box::new(Audit::new(
-        cluster.program.clone(),
-        cluster.can_check_health(),
-        cluster.requires_declarations(),
-    ))
+    let rules = Rules {
+        checks_health: cluster.can_check_health(),
+        requires_declarations: cluster.requires_declarations(),
+        tracks_free_keys: cluster.tracks_free_keys(),
+    };
+    Box::new(Audit::new(cluster.program.clone(), rules))
 }
 
 impl Audit {
-    fn new(mut cluster: Nodes, checks_health: bool, requires_declarations: bool) -> Audit {
+    fn new(mut cluster: Nodes, rules: Rules) -> Audit {
+        let Rules { checks_health, requires_declarations, .. } = rules;
         if !checks_health {
             cluster.checks.progress.get_or_insert(Progress::Final);
             cluster.nodes.iter_mut().for_each(|node| node.lifecycle.healthcheck = None);
@@ -100,7 +111,7 @@ impl Audit {
         // No later phase may be skipped, and `SIGTERM` does not stop with the faults of the plan.
         let may_end_early = cluster.nodes.iter().all(|node| node.role != Role::Tester)
             && !cluster.faults.kinds.contains(&FaultKind::Sigterm);
-        let recovery = || Recovery::new(&cluster, requires_declarations);
+        let recovery = || Recovery::new(&cluster, rules);
         let hosts = vec![Host::default(); cluster.nodes.len()];
         Audit {
             checks_health,

@@ -8,17 +8,21 @@ use splitbrain::Span;
 
 use super::activity::{Activity, Host};
 use super::availability::{Availability, UNAVAILABLE};
+use super::free_keys::FreeKeys;
 use super::heuristics::refusals::Refusals;
 use super::heuristics::requests::Requests;
 use super::obligations::Obligations;
 use super::step::Step;
-use super::{Cause, Stall};
+use super::{Cause, Rules, Stall};
 use crate::file::Progress;
 use crate::nodes::Nodes;
 use crate::operation::{Access, Type};
 
 pub(super) const STOPPED: &str = "although faults have stopped";
 pub(super) const REMEDY: &str = "if that is intended, set may_be_silent = true";
+
+/// The number of grants after which a run no longer waits for clients to try the other keys.
+const ENOUGH_GRANTS: i32 = 4;
 
 fn has_both(accesses: &BTreeSet<Access>) -> bool {
     accesses.len() == 2
@@ -38,6 +42,12 @@ pub(super) struct Recovery {
     succeeded: BTreeMap<usize, BTreeSet<Access>>,
     availability: Availability,
     refusals: Refusals,
+    /// `None` in the runs that earlier releases have saved.
+    free_keys: Option<FreeKeys>,
+    /// The conditional updates of free keys, for which a refusal is a failure.
+    grants: Availability,
+    /// When `ENOUGH_GRANTS` of those had succeeded.
+    granted: Option<Span>,
     /// `None` if operations are not awaited, and in the runs that earlier releases have saved.
     obligations: Option<Obligations>,
     requests: Requests,
@@ -46,10 +56,11 @@ pub(super) struct Recovery {
 }
 
 impl Recovery {
-    pub fn new(cluster: &Nodes, requires_declarations: bool) -> Recovery {
-        let has_obligations = requires_declarations && cluster.checks.awaits_operations();
+    pub fn new(cluster: &Nodes, rules: Rules) -> Recovery {
+        let has_obligations = rules.requires_declarations && cluster.checks.awaits_operations();
         let obligations = has_obligations.then(|| Obligations::new(cluster));
-        Recovery { obligations, ..Recovery::default() }
+        let free_keys = rules.tracks_free_keys.then(FreeKeys::default);
+        Recovery { obligations, free_keys, ..Recovery::default() }
     }
 
     pub fn unmet_obligation(&self, cluster: &Nodes, activity: &Activity) -> Option<Stall> {
@@ -74,12 +85,19 @@ impl Recovery {
             if let Some(obligations) = &mut self.obligations {
                 obligations.record(cluster, me, [invocation, operation], start.is_some());
             }
+            let is_free =
+                self.free_keys.as_mut().is_some_and(|keys| keys.record(invocation, operation));
             let may_fail = cluster.checks.may_fail.contains(&invocation.f);
             if !cluster.nodes[me].may_be_silent && !may_fail && cluster.checks.awaits_operations() {
                 let is_wrong = start.is_some()
                     && checks_answers
                     && self.refusals.record(invocation, operation);
                 self.availability.record(invocation, start, operation.works() && !is_wrong);
+                if is_free {
+                    self.grants.record(invocation, start, operation.kind == Type::Ok);
+                    self.granted =
+                        self.granted.or((self.grants.successes() >= ENOUGH_GRANTS).then_some(now));
+                }
             }
             let succeeded = start.map(|_| self.succeeded.entry(me).or_default());
             let is_ok = operation.kind == Type::Ok;
@@ -107,6 +125,14 @@ impl Recovery {
             && self.availability.pending_kinds().next().is_none()
             && self.find_stall(cluster, activity, self.recovered, None).is_none()
             && !self.recovered.is_some_and(|recovered| self.availability.is_in_doubt(recovered))
+            && !self.awaits_grants(now)
+    }
+
+    /// Returns whether a free key has yet to be granted again. Clients may never return to a key, so
+    /// it counts only if they try it before a few grants of others.
+    fn awaits_grants(&self, now: Span) -> bool {
+        self.grants.is_in_doubt(self.granted.unwrap_or(now))
+            || self.granted.is_none() && self.grants.has_untried()
     }
 
     /// Returns whether an operation that has worked is now always refused.
@@ -114,11 +140,20 @@ impl Recovery {
         activity.last_failure.as_ref().is_some_and(|last| last.kind == Type::Fail)
             && (self.recovered.is_none()
                 && self.availability.pending_kinds().any(|(_, was_tried)| was_tried)
-                || self.find_failing(Span::ZERO, UNAVAILABLE).is_some())
+                || self.find_unavailable(Span::ZERO, UNAVAILABLE).is_some())
     }
 
     /// Describes a kind of operation or a key that [keeps failing](Availability::find_failing).
     pub fn find_failing(&self, asked: Span, chance: f64) -> Option<String> {
+        self.find_unavailable(asked, chance).or_else(|| self.find_refused(asked, chance))
+    }
+
+    fn find_refused(&self, asked: Span, chance: f64) -> Option<String> {
+        let what = self.grants.find_failing(asked, chance)?;
+        Some(format!("{what} after {}, {STOPPED} and the history shows no conflict", self.settled?))
+    }
+
+    fn find_unavailable(&self, asked: Span, chance: f64) -> Option<String> {
         let what = self.availability.find_failing(asked, chance)?;
         Some(format!("{what} after {}, {STOPPED} and it worked before", self.settled?))
     }
@@ -224,6 +259,11 @@ impl Recovery {
         // Only what has had half of `recovery` is overdue.
         let begun = activity.now.time.saturating_sub(cluster.checks.recovery.0 / 2).max(late);
         self.find_stall(cluster, activity, Some(begun), Some(late))
-            .or_else(|| Some((Cause::Unavailable, self.find_failing(late, UNAVAILABLE)?)))
+            .or_else(|| Some((Cause::Unavailable, self.find_unavailable(late, UNAVAILABLE)?)))
+            .or_else(|| {
+                // Something that the history does not show may hold the key.
+                let advice = "; if that is intended, list the operation in `may_fail` in [checks]";
+                Some((Cause::Undecided, self.find_refused(late, UNAVAILABLE)? + advice))
+            })
     }
 }

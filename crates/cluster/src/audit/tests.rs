@@ -112,7 +112,9 @@ impl Run {
         let (host, key) = script.declaration;
         let hosts = FILE.replace(&format!("['{host}']"), &format!("['{host}'], {key} = true"));
         let file = ClusterFile::parse(&format!("{hosts}{check}")).unwrap();
-        let audit = Audit::new(resolve(&file, ".".as_ref()).unwrap(), true, true);
+        let rules =
+            Rules { checks_health: true, requires_declarations: true, tracks_free_keys: true };
+        let audit = Audit::new(resolve(&file, ".".as_ref()).unwrap(), rules);
         let hosts = [(); 5].map(|()| Status { process: Process::Running, ..Status::default() });
         let mut run =
             Run { audit, script, time: 0, hosts, has_passed: false, stopped: None, checked: None };
@@ -433,6 +435,25 @@ fn a_lock_must_be_granted_at_least_once() {
     let never = Script { serves: |f, _| f != "acquire", ..locks };
     let table = [(locks, Holds), (never, Misses("successful `acquire`"))];
     expect(&[ASSERTIONS, "checks.may_fail = ['acquire']"], &table);
+}
+
+#[test]
+fn a_free_key_must_be_granted_even_if_another_is() {
+    // The key 1 is acquired at 18 and released at 19.
+    let locks = Script {
+        tries: |time| if time % 2 == 0 { "acquire" } else { "release" },
+        fields: |_, time| json!({"key": time / 2 % 2}),
+        crash: 21,
+        refuses: true,
+        ..GOOD
+    };
+    let free = Script { serves: |_, time| time < 20 || time / 2 % 2 == 0, ..locks };
+    let held = Script { serves: |_, time| time < 19 || time / 2 % 2 == 0, ..locks };
+    let cas = Script { serves: |f, time| time < 20 || f != "cas" || time / 3 % 2 == 1, ..MIXED };
+    // The other key is tried first, so the run must not end at its success.
+    let undecided = |script| (script, Stalls(Cause::Undecided));
+    expect(&[ASSERTIONS], &[(locks, Holds), (held, Holds), undecided(free), undecided(cas)]);
+    expect(&["checks.may_fail = ['acquire', 'cas']"], &[(free, Holds), (cas, Holds)]);
 }
 
 #[test]
