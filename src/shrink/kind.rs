@@ -92,7 +92,8 @@ mod tests {
 
     #[test]
     fn only_the_wording_of_a_reason_decides_its_kind() {
-        let scenario = scenario(3).erased();
+        let typed = scenario(3);
+        let scenario = typed.erased();
         for (one, other, is_same) in [
             ("n0 knows n2 as suspect@1", "n1 knows n0 as alive@2", true),
             ("n0, n1 and n2 are missing 2 entries", "n1 is missing 1 entry", true),
