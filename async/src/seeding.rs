@@ -7,7 +7,6 @@
 //! Before `Cargo.toml` admits another version of tokio, compare `seed_generator` in its
 //! `runtime/builder.rs`, and `FastRand` in `util/rand.rs`.
 
-use std::hint::black_box;
 use std::sync::LazyLock;
 
 use tokio::runtime::Builder;
@@ -21,20 +20,38 @@ static GENERATOR: LazyLock<Option<usize>> = LazyLock::new(|| {
     // On some systems, the first use of a mutex allocates it.
     let [before, after] = [(); 2].map(|()| {
         drop(builder.build());
-        words(&mut builder)
+        words(&builder)
     });
+    let (before, after) = before.zip(after)?;
     match Vec::from_iter((0..WORDS).filter(|index| before[*index] != after[*index]))[..] {
         [first, second] if second == first + 1 => Some(first),
         _ => None,
     }
 });
 
-fn words(builder: &mut Builder) -> [u32; WORDS] {
-    let start = black_box(std::ptr::from_mut(builder)).cast::<u32>();
-    // SAFETY: each word is aligned and within the builder. Some are padding, for which Rust has no
-    // defined read. This relies on `black_box` and volatile loads to return whatever the memory holds.
-    #[expect(unsafe_code, reason = "tokio has no stable way to set a seed")]
-    std::array::from_fn(|index| unsafe { start.add(index).read_volatile() })
+/// Copies the builder's memory. Some of it is padding, which only assembly may read as integers.
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+#[expect(unsafe_code, reason = "tokio has no stable way to set a seed")]
+fn words(builder: &Builder) -> Option<[u32; WORDS]> {
+    Some(std::array::from_fn(|index| {
+        let address = std::ptr::from_ref(builder).cast::<u32>().wrapping_add(index);
+        let word;
+        // SAFETY: the word is aligned and within the builder, and no other thread uses that. The
+        // output of an `asm!` block is initialised, whatever the memory holds.
+        unsafe {
+            #[cfg(target_arch = "x86_64")]
+            std::arch::asm!("mov {:e}, [{}]", out(reg) word, in(reg) address, options(nostack));
+            #[cfg(target_arch = "aarch64")]
+            std::arch::asm!("ldr {:w}, [{}]", out(reg) word, in(reg) address, options(nostack));
+        }
+        word
+    }))
+}
+
+/// On other architectures, the generator gets no seed.
+#[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
+fn words(_: &Builder) -> Option<[u32; WORDS]> {
+    None
 }
 
 /// Makes the random numbers of the builder's runtime depend only on `seed`. If that is impossible, a
