@@ -8,7 +8,8 @@ use crate::budget;
 use crate::isolate::isolated;
 use crate::schedule::Bounds;
 use crate::shared::{NodeGuard, Shared};
-use crate::tokio::sync::{Mutex, RwLock, Semaphore, mpsc};
+use crate::sync::{Mutex, RwLock, Semaphore};
+use crate::tokio::sync::mpsc;
 
 /// The operations before which no task can be preempted, although one should be.
 pub(crate) static UNPREEMPTED: LazyLock<Vec<&str>> = LazyLock::new(|| isolated(unpreempted));

@@ -39,6 +39,9 @@ pub struct Process<S: Service> {
     pub(crate) timers: TimerChanges,
     /// How its last step departed from the default schedule. `None` if the step had other choices.
     pub(crate) deviations: Option<Vec<Deviation>>,
+    /// Whether a task has been preempted inside one of tokio's own locks. That can depend on the
+    /// build, so it is not in the summary, which merging compares.
+    pub(crate) has_met_real_lock: bool,
     running: Mutex<Option<RunningProcess<S>>>,
 }
 
@@ -63,7 +66,7 @@ pub(crate) struct Summary<S: Service> {
     /// Whether a search has cut off its tasks, which could still run.
     pub(crate) is_cut_off: bool,
     pub(crate) collects_burst: bool,
-    is_seeded: bool,
+    pub(crate) is_seeded: bool,
     pub(crate) randoms: u64,
     /// What remains of the bounds of a search.
     remaining: [u32; 3],
@@ -159,6 +162,7 @@ impl<S: Service> Process<S> {
                 class: None,
                 timers,
                 deviations: Some(running.deviations()),
+                has_met_real_lock: running.tasks.has_met_real_lock,
                 running: Mutex::new(Some(running)),
             }
         })
@@ -184,6 +188,7 @@ impl<S: Service> Process<S> {
                 run_step(&mut restore, Some(&stimulus), choices);
             self.summary = Summary::after(&self.summary.disk, &effects, &mut running.tasks);
             self.timers = timers;
+            self.has_met_real_lock = running.tasks.has_met_real_lock;
             self.deviations = Some(running.deviations());
             *locked(&self.running) = Some(running);
             let event = Arc::new((stimulus, script, effects));
@@ -226,6 +231,7 @@ impl<S: Service> Process<S> {
             class,
             timers: Vec::new(),
             deviations: None,
+            has_met_real_lock: self.has_met_real_lock,
             running,
         }
     }

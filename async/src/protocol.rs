@@ -8,6 +8,7 @@ use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, violated};
 
+use crate::caveats::{Caveat, Caveats};
 use crate::deviations::{self, Deviation};
 use crate::merge::MergeTable;
 use crate::probe::{PREEMPTS_REAL_LOCKS, UNPREEMPTED};
@@ -26,7 +27,10 @@ const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes 
 
 /// What preemptions leave out with tokio 1.54 and later.
 const LATE_PREEMPTION: &str = "a preempted task already has its slot in a bounded channel, or a \
-                               lock that is not from `splitbrain_async::tokio`";
+                               lock that is not from `splitbrain_async::sync`";
+
+/// The advice for a service that uses tokio's own locks.
+const USE_WRAPPERS: &str = "use `splitbrain_async::sync::{Mutex, RwLock, Semaphore}`";
 
 /// The [`Protocol`] that runs a service, with the settings of its scheduler.
 ///
@@ -72,6 +76,8 @@ pub struct Async<S: Service> {
     revision: Revision,
     #[serde(skip)]
     alike: MergeTable<S>,
+    #[serde(skip)]
+    caveats: Caveats<S>,
 }
 
 fn default_true() -> bool {
@@ -138,6 +144,7 @@ impl<S: Service> Async<S> {
             scheduler: Scheduler::V2,
             revision: Revision::R2,
             alike: merge_table,
+            caveats: Caveats::default(),
         }
     }
 
@@ -228,8 +235,27 @@ impl<S: Service> Async<S> {
         self.apply(process, &disk, out);
     }
 
+    fn record_caveats(&self, process: &Process<S>, is_search: bool) {
+        let record = |caveat| self.caveats.insert(&self.service, caveat);
+        if process.summary.is_seeded {
+            record(Caveat::Seeded);
+        }
+        if process.has_met_real_lock {
+            record(Caveat::RealLock);
+            if is_search {
+                record(Caveat::RealLockInSearch(self.bounds()));
+            }
+        }
+    }
+
+    fn has_caveat(&self, caveat: Caveat) -> bool {
+        self.caveats.contains(&self.service, caveat)
+    }
+
     /// Applies the effects of the last step, which started with `disk`: all, or up to a `save`.
     fn apply(&self, process: &mut Process<S>, disk: &S::Memory, out: &mut Outbox<Self>) {
+        self.record_caveats(process, sim_time(out).is_none());
+
         for &(id, delay) in &process.timers {
             match delay {
                 Some(delay) => out.set_timer(Ends(id), delay),
@@ -278,6 +304,7 @@ fn flush_outputs<S: Service>(outputs: &[Output<S>], out: &mut Outbox<Async<S>>) 
 fn describe_bounds(
     Bounds { orders, delays, preemptions, .. }: Bounds,
     crash_points: bool,
+    is_seeded: bool,
 ) -> String {
     let at_most = |n, noun| format!("at most {n} {noun}{}", if n == 1 { "" } else { "s" });
     let mut parts = vec!["one order of tasks and `select!` branches".to_string()];
@@ -314,6 +341,10 @@ fn describe_bounds(
     parts.extend((!crash_points).then(|| "no crash before a save that outputs follow".to_string()));
     parts.push("no timer fires late".to_string());
     parts.push("one sequence of random numbers".to_string());
+    if is_seeded {
+        let select = "one sequence of branches for the real `tokio::select!`";
+        parts.push(format!("{select} on a node that uses `watch`, whatever `orders` is"));
+    }
     parts.push("a node's clock advances only by its own sleeps".to_string());
     parts.join("; ")
 }
@@ -387,12 +418,21 @@ impl<S: Service> Protocol for Async<S> {
         let merged = self.alike.probe_count().map_or(String::new(), |n| {
             format!("; assuming that nodes with the same responses to {n} probes are equivalent")
         });
-        Some(describe_bounds(self.bounds(), self.crash_points) + &merged)
+        Some(
+            describe_bounds(self.bounds(), self.crash_points, self.has_caveat(Caveat::Seeded))
+                + &merged,
+        )
     }
 
     fn assumes(&self) -> Option<String> {
-        let no_preemption = "; and that no task is preempted at an await that is ready";
-        Some(ASSUMPTIONS.to_string() + if self.preempt_ready_awaits { "" } else { no_preemption })
+        let place = if !self.preempt_ready_awaits {
+            "at an await that is ready".to_string()
+        } else if self.has_caveat(Caveat::RealLock) {
+            format!("before it takes one of tokio's own locks (to check that, {USE_WRAPPERS})")
+        } else {
+            return Some(ASSUMPTIONS.to_string());
+        };
+        Some(format!("{ASSUMPTIONS}; and that no task is preempted {place}"))
     }
 
     fn action_at(&self, process: &Process<S>, Ends(id): &Ends) -> Option<String> {
@@ -420,7 +460,12 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
         // What merging has learned holds only for the scheduler that it was learned with.
         let merge_table =
             self.alike.probe_count().map_or_else(MergeTable::default, |_| MergeTable::enabled());
-        Some(Async { service: self.service.clone(), alike: merge_table, ..saved.clone() })
+        Some(Async {
+            service: self.service.clone(),
+            alike: merge_table,
+            caveats: self.caveats.clone(),
+            ..saved.clone()
+        })
     }
 
     fn collects_burst(&self, process: &Process<S>) -> bool {
@@ -437,9 +482,15 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
 
     fn widened(&self) -> Option<(Self, String)> {
         let (orders, preemptions) = (self.orders.max(1), self.preemptions.max(1));
-        let wider = self.scheduled_like(&Async { orders, preemptions, ..self.clone() })?;
+        let mut wider = self.scheduled_like(&Async { orders, preemptions, ..self.clone() })?;
+        wider.caveats.has_added_preemptions |= self.preemptions == 0;
+
         let except = match (self.preempt_ready_awaits, *PREEMPTS_REAL_LOCKS) {
             (false, _) => " (not at ready awaits)".to_string(),
+            (true, false) if self.has_caveat(Caveat::RealLock) => format!(
+                " ({LATE_PREEMPTION}; this service takes such a lock, so races before it are not \
+                 checked: {USE_WRAPPERS})"
+            ),
             (true, false) => format!(" ({LATE_PREEMPTION})"),
             (true, true) => String::new(),
         };
@@ -448,11 +499,24 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
 
     fn missing_schedules(&self, is_search: bool) -> Option<String> {
         let is_requested = self.preempt_ready_awaits && (self.preemptions > 0 || !is_search);
-        (is_requested && !UNPREEMPTED.is_empty()).then(|| {
-            format!(
+        if !is_requested {
+            return None;
+        }
+        if !UNPREEMPTED.is_empty() {
+            return Some(format!(
                 "with this version of tokio, no task can be preempted before `{}`: use another \
                  version, or set `preempt_ready_awaits = false`",
                 UNPREEMPTED.join("`, `")
+            ));
+        }
+
+        // A simulation and the added search name such a lock in their bounds instead.
+        let is_required = is_search && !self.caveats.has_added_preemptions;
+        (is_required && self.has_caveat(Caveat::RealLockInSearch(self.bounds()))).then(|| {
+            format!(
+                "since tokio 1.54, no task can be preempted before it takes one of tokio's own \
+                 locks: {USE_WRAPPERS}, or set `preempt_ready_awaits = false` (a `OnceCell` \
+                 counts as a lock, and so can a bounded `send` without debug information)"
             )
         })
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::blocking::Gate;
 use crate::deviations::Deviation;
+use crate::real_locks;
 use crate::schedule::{Bounds, Schedule, mix};
 use crate::sleeps::{Sleeps, StepTime};
 use crate::tasks::{Origin, TaskFuture, locked};
@@ -133,6 +134,7 @@ impl Wake for TaskWaker {
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
+        real_locks::on_wake();
         let is_same_node = CURRENT.try_with(|node| {
             node.borrow().as_ref().is_some_and(|node| Arc::ptr_eq(&node.woken, &self.woken))
         });

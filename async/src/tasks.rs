@@ -18,7 +18,7 @@ use crate::locations::{self, short_location};
 use crate::schedule::{Bounds, Retry, Script};
 use crate::shared::{NodeGuard, Shared, TaskWaker};
 use crate::sleeps::{RESUME, TICK, Timer, span, up_to};
-use crate::{budget, runtime, watchdog};
+use crate::{budget, real_locks, runtime, watchdog};
 
 /// The future of a task.
 pub(crate) type TaskFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -129,6 +129,8 @@ pub(crate) struct Executor {
     pub(crate) enters_runtime: bool,
     /// Whether that runtime has a [seed](crate::seeding). Without one, a search notices the real `select!`.
     pub(crate) is_seeded: bool,
+    /// Whether a task has been preempted inside one of [tokio's own locks](real_locks).
+    pub(crate) has_met_real_lock: bool,
 }
 
 impl Executor {
@@ -149,6 +151,7 @@ impl Executor {
             is_v1,
             enters_runtime: true,
             is_seeded: false,
+            has_met_real_lock: false,
         }
     }
 
@@ -348,9 +351,9 @@ impl Executor {
         task.is_queued = false;
         let origin = task.origin;
         watchdog::polls((id > 0).then_some(origin.location));
-        let (answered, poll_budget) = {
+        let (answered, poll_budget, is_revised) = {
             let schedule = &mut self.shared.inner().schedule;
-            (schedule.answered(), schedule.poll_budget())
+            (schedule.answered(), schedule.poll_budget(), schedule.is_revised())
         };
         let mut context = Context::from_waker(&task.waker);
         let mut poll = || {
@@ -362,13 +365,20 @@ impl Executor {
                 poll_budget.undecided.map(|index| (index, poll_budget.budget - budget::drain())),
             )
         };
-        let polled = catch_unwind(AssertUnwindSafe(|| {
+        let budgeted = AssertUnwindSafe(|| {
             if self.is_v1 {
                 poll()
             } else {
                 budget::with(poll_budget.budget, &task.waker, &mut poll)
             }
-        }));
+        });
+
+        let polled;
+        if is_revised && poll_budget.budget < budget::FULL && !self.has_met_real_lock {
+            (polled, self.has_met_real_lock) = real_locks::detect(|| catch_unwind(budgeted));
+        } else {
+            polled = catch_unwind(budgeted);
+        }
         let (is_ready, is_spent, undecided) =
             polled.unwrap_or_else(|panic| resume_with_context(panic, &name(id, origin)));
         if is_ready {

@@ -1,12 +1,11 @@
 //! The parts of tokio that a service uses, under the same names: `use splitbrain_async::tokio;`.
 //!
 //! In a check, tasks, time and randomness belong to the node. Outside a check they run on tokio's
-//! own tasks, timers and clock. Channels and macros are always tokio's, and locks wrap tokio's.
+//! own tasks, timers and clock. Channels, locks and macros are always tokio's.
 
 mod instant;
 mod interval;
 mod join_set;
-mod locks;
 pub mod sync;
 pub mod task;
 pub mod time;

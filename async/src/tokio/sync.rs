@@ -1,8 +1,9 @@
 //! Channels and locks, as in `tokio::sync`.
+//!
+//! These locks are tokio's own. Prefer those in [`crate::sync`], before which a task can be
+//! preempted with every version of tokio.
 
 pub use ::tokio::sync::*;
-
-pub use super::locks::{Mutex, RwLock, Semaphore};
 
 /// tokio's `watch` channel.
 pub mod watch {

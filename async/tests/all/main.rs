@@ -12,6 +12,7 @@ mod exercise;
 mod generated_tests;
 #[path = "../../../tests/golden.rs"]
 mod golden;
+mod locks;
 mod merging;
 mod missing_schedules;
 mod order;

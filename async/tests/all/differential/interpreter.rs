@@ -3,10 +3,11 @@
 use std::future::pending;
 use std::sync::Arc;
 
-use tokio::sync::{Mutex, mpsc};
+use tokio::sync::mpsc;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Duration, Instant, sleep, sleep_until, timeout};
 
+use super::locks::Mutex;
 use super::tokio;
 use crate::differential::BoxFuture;
 use crate::differential::generated::{Log, Op};

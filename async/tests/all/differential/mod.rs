@@ -11,6 +11,7 @@ mod generated;
 #[path = "."]
 mod real {
     use ::tokio;
+    use ::tokio::sync as locks;
 
     pub mod interpreter;
     pub mod programs;
@@ -23,7 +24,7 @@ mod real {
 
 #[path = "."]
 mod ours {
-    use splitbrain_async::tokio;
+    use splitbrain_async::{sync as locks, tokio};
 
     pub mod interpreter;
     pub mod programs;

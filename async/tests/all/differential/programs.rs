@@ -9,7 +9,7 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::{JoinSet, spawn_blocking, yield_now};
 use tokio::time::{Duration, Instant, interval, sleep, sleep_until, timeout};
 
-use super::tokio;
+use super::{locks, tokio};
 use crate::differential::{BoxFuture, Inbox};
 
 fn ms(millis: u64) -> Duration {
@@ -159,7 +159,7 @@ async fn blocking_send(_: Inbox) -> String {
 
 /// A blocking worker adds up jobs that arrive in later steps, under a lock that a task holds.
 async fn blocking_worker(inbox: Inbox) -> String {
-    let (sum, shared) = clone_pair(Arc::new(tokio::sync::Mutex::new(0)));
+    let (sum, shared) = clone_pair(Arc::new(locks::Mutex::new(0)));
     let (jobs, mut receiver) = mpsc::unbounded_channel();
     let mut guard = sum.lock().await;
     let worker = spawn_blocking(move || {
@@ -187,7 +187,7 @@ async fn polled_once(inbox: Inbox) -> String {
 
 /// Two tasks read under a lock, release it, and write under the lock.
 async fn add(times: u32) -> String {
-    let sum = Arc::new(tokio::sync::Mutex::new(0));
+    let sum = Arc::new(locks::Mutex::new(0));
     let adders = [sum.clone(), sum.clone()].map(|sum| async move {
         for _ in 0..times {
             let before = *sum.lock().await;
@@ -220,17 +220,17 @@ async fn wake_then_lock(
 }
 
 async fn free_mutex(_: Inbox) -> String {
-    let (lock, other) = clone_pair(Arc::new(tokio::sync::Mutex::new(())));
+    let (lock, other) = clone_pair(Arc::new(locks::Mutex::new(())));
     wake_then_lock(lock.lock_owned(), move || other.try_lock_owned().is_ok()).await
 }
 
 async fn free_rw_lock(_: Inbox) -> String {
-    let (lock, other) = clone_pair(Arc::new(tokio::sync::RwLock::new(())));
+    let (lock, other) = clone_pair(Arc::new(locks::RwLock::new(())));
     wake_then_lock(lock.write(), move || other.try_read().is_ok()).await
 }
 
 async fn free_semaphore(_: Inbox) -> String {
-    let (permits, other) = clone_pair(Arc::new(tokio::sync::Semaphore::new(2)));
+    let (permits, other) = clone_pair(Arc::new(locks::Semaphore::new(2)));
     wake_then_lock(permits.acquire_many(2), move || other.try_acquire().is_ok()).await
 }
 
@@ -274,7 +274,7 @@ async fn empty_sleep_spin(_: Inbox) -> String {
 
 /// The future under the timeout is always ready to go on.
 async fn busy_timeout(_: Inbox) -> String {
-    let lock = tokio::sync::Mutex::new(());
+    let lock = locks::Mutex::new(());
     let busy = async {
         loop {
             drop(lock.lock().await);

@@ -6,7 +6,9 @@
 use std::fmt;
 use std::future::poll_fn;
 use std::ops::{Deref, DerefMut};
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::ready;
 
 use ::tokio::sync::{self as real, AcquireError, TryAcquireError, TryLockError};
 use ::tokio::sync::{MutexGuard, OwnedMutexGuard, OwnedSemaphorePermit, SemaphorePermit};
@@ -17,12 +19,17 @@ use ::tokio::task::coop::{has_budget_remaining, poll_proceed};
 
 use crate::shared::current_node;
 
-/// In a check, waits until the task has some budget, and spends none.
-async fn preemption_point() {
-    if !has_budget_remaining() && current_node().is_some_and(|it| it.inner().schedule.is_revised())
-    {
-        poll_fn(|context| poll_proceed(context).map(drop)).await;
-    }
+/// In a check, polls `acquire` only while the task has some budget, as tokio did before 1.54.
+async fn preemptible<F: Future>(acquire: F) -> F::Output {
+    let is_checked = || current_node().is_some_and(|node| node.inner().schedule.is_revised());
+    let mut acquire = pin!(acquire);
+    poll_fn(|context| {
+        if !has_budget_remaining() && is_checked() {
+            drop(ready!(poll_proceed(context)));
+        }
+        acquire.as_mut().poll(context)
+    })
+    .await
 }
 
 /// Implements the conversions of a wrapper, and `Debug`.
@@ -91,14 +98,12 @@ impl<T> Mutex<T> {
 impl<T: ?Sized> Mutex<T> {
     /// Waits for the lock.
     pub async fn lock(&self) -> MutexGuard<'_, T> {
-        preemption_point().await;
-        self.0.lock().await
+        preemptible(self.0.lock()).await
     }
 
     /// Waits for the lock, with a guard that owns the `Arc`.
     pub async fn lock_owned(self: Arc<Self>) -> OwnedMutexGuard<T> {
-        preemption_point().await;
-        self.into_tokio().lock_owned().await
+        preemptible(self.into_tokio().lock_owned()).await
     }
 
     /// Takes the lock, or fails if it would have to wait.
@@ -150,14 +155,12 @@ impl<T> RwLock<T> {
 impl<T: ?Sized> RwLock<T> {
     /// Waits for shared access.
     pub async fn read(&self) -> RwLockReadGuard<'_, T> {
-        preemption_point().await;
-        self.0.read().await
+        preemptible(self.0.read()).await
     }
 
     /// Waits for shared access, with a guard that owns the `Arc`.
     pub async fn read_owned(self: Arc<Self>) -> OwnedRwLockReadGuard<T> {
-        preemption_point().await;
-        self.into_tokio().read_owned().await
+        preemptible(self.into_tokio().read_owned()).await
     }
 
     /// Takes shared access, or fails if it would have to wait.
@@ -167,14 +170,12 @@ impl<T: ?Sized> RwLock<T> {
 
     /// Waits for exclusive access.
     pub async fn write(&self) -> RwLockWriteGuard<'_, T> {
-        preemption_point().await;
-        self.0.write().await
+        preemptible(self.0.write()).await
     }
 
     /// Waits for exclusive access, with a guard that owns the `Arc`.
     pub async fn write_owned(self: Arc<Self>) -> OwnedRwLockWriteGuard<T> {
-        preemption_point().await;
-        self.into_tokio().write_owned().await
+        preemptible(self.into_tokio().write_owned()).await
     }
 
     /// Takes exclusive access, or fails if it would have to wait.
@@ -205,14 +206,12 @@ impl Semaphore {
 
     /// Waits for a permit, or fails if the semaphore is closed.
     pub async fn acquire(&self) -> Result<SemaphorePermit<'_>, AcquireError> {
-        preemption_point().await;
-        self.0.acquire().await
+        preemptible(self.0.acquire()).await
     }
 
     /// Like [`acquire`](Self::acquire), with a result that owns the `Arc`.
     pub async fn acquire_owned(self: Arc<Self>) -> Result<OwnedSemaphorePermit, AcquireError> {
-        preemption_point().await;
-        self.into_tokio().acquire_owned().await
+        preemptible(self.into_tokio().acquire_owned()).await
     }
 
     /// Takes a permit, or fails if it would have to wait.
@@ -222,8 +221,7 @@ impl Semaphore {
 
     /// Waits for `n` permits, or fails if the semaphore is closed.
     pub async fn acquire_many(&self, n: u32) -> Result<SemaphorePermit<'_>, AcquireError> {
-        preemption_point().await;
-        self.0.acquire_many(n).await
+        preemptible(self.0.acquire_many(n)).await
     }
 
     /// Like [`acquire_many`](Self::acquire_many), with a result that owns the `Arc`.
@@ -231,8 +229,7 @@ impl Semaphore {
         self: Arc<Self>,
         n: u32,
     ) -> Result<OwnedSemaphorePermit, AcquireError> {
-        preemption_point().await;
-        self.into_tokio().acquire_many_owned(n).await
+        preemptible(self.into_tokio().acquire_many_owned(n)).await
     }
 
     /// Takes `n` permits, or fails if it would have to wait.
