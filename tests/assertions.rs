@@ -49,6 +49,7 @@ fn folder(name: &str) -> PathBuf {
 fn path_in<'a>(message: &'a str, extension: &str) -> &'a str {
     let mut paths = message
         .lines()
+        .rev()
         .filter_map(|line| line.get(line.find('/')?..line.find(extension)? + extension.len()));
     paths.next().expect(message)
 }
@@ -60,7 +61,7 @@ fn a_failing_assertion_prints_the_trace_and_saves_it() {
     let saved = path_in(&message, ".json");
     let file = Counterexample::<election::Election>::load(Path::new(saved)).expect("a valid file");
     assert_eq!(file.invariant, "one-leader");
-    let diagram = path_in(&message, ".svg");
+    let diagram = Path::new(saved).with_extension("svg");
     assert!(read_text(diagram).starts_with("<svg"));
     let page = read_text(path_in(&message, ".html"));
     assert!(page.contains("id=\"recording\">{\"model\":\"") && page.contains("timeout ()"));

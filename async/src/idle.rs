@@ -13,6 +13,7 @@ use crate::service::Service;
 
 /// How far the clock jumps, for a task that compares it with a deadline at each tick.
 const JUMP: Duration = Duration::from_secs(365 * 86_400);
+const LATER_JUMP: Duration = Duration::from_secs(86_400);
 
 /// Returns whether `timeouts` more timeouts have no effect, and neither has any timer a year later.
 pub(crate) fn stays_idle<S: Service>(mut node: RunningProcess<S>, timeouts: u32) -> bool {
@@ -26,9 +27,11 @@ pub(crate) fn stays_idle<S: Service>(mut node: RunningProcess<S>, timeouts: u32)
 
     shared.inner().sleeps.advance(JUMP);
     shared.inner().skips_missed_ticks = true;
-    // A task that has seen its deadline pass may sleep before it acts.
-    (0..timeouts / 10).all(|_| ticks_silently(&mut node))
-        && ends_each_sleep_silently(&mut node, timeouts)
+    // A task that has seen its deadline pass may wait several more times before it acts.
+    (0..timeouts / 10).all(|_| {
+        shared.inner().sleeps.advance(LATER_JUMP);
+        ends_each_sleep_silently(&mut node, timeouts)
+    })
 }
 
 /// Returns whether the pending sleeps are all over within this many silent timeouts.

@@ -161,7 +161,8 @@ pub struct Effort {
     /// If steps are costly, as those of real processes are, the default stands for as many attempts
     /// as fit in a fixed number of steps, and [`shrink_run`] uses all of any other value.
     pub tries: u64,
-    /// The state limit of the final exhaustive search.
+    /// The state limit of the final exhaustive search. For a simulated run, the default stands for a
+    /// tenth as many.
     pub states: usize,
     /// The maximum number of runs to reproduce the failure with fewer nodes, and to find others
     /// of its kind.
@@ -170,7 +171,7 @@ pub struct Effort {
 
 impl Default for Effort {
     fn default() -> Self {
-        Effort { tries: 200_000, states: 20_000, runs: 2_000 }
+        Effort { tries: 200_000, states: 200_000, runs: 2_000 }
     }
 }
 

@@ -19,6 +19,8 @@ use crate::system::{LivenessViolation, Replay};
 
 /// The number of steps above which kinds of step and rounds of requests are removed first.
 const LATE_FAILURE: usize = 500;
+/// The default state limit of the searches for a simulated run. More states rarely shorten it.
+const STATES_FOR_RUNS: usize = 20_000;
 
 /// Where a trace came from, which decides the rules that it keeps.
 #[derive(Clone, Copy)]
@@ -64,6 +66,9 @@ pub(crate) fn shrink_trace(
     let origin = if let Source::Run(origin) = source { Some(origin) } else { None };
     let failing = trace[..steps].to_vec();
     let mut shrinker = Shrinker::new(scenario, failing, violation, known, effort, observer);
+    if origin.is_some() && !scenario.runs_programs() && effort.states == Effort::default().states {
+        shrinker.effort.states = STATES_FOR_RUNS;
+    }
     let mut in_order = None;
     let mut minimality = shrinker.until_interrupted(|shrinker| {
         // Removing steps would break the loop of a lasso, and exploration finds a short one.

@@ -144,7 +144,15 @@ fn a_crash_may_cut_a_line_anywhere() {
         }
     }
     assert_sum(&[&format!("{INCREMENT}{OTHER_START}")], 1);
-    assert_sum(&[&format!(r#"{{"node":1,"input":{INCREMENT}"#), OTHER_START], 1);
+    assert_sum(&[r#"{"peer":{"node":1},"node":0,"inp"#, START, INCREMENT], 1);
+}
+
+#[test]
+fn a_line_that_may_be_the_protocols_is_neither_skipped_nor_guessed() {
+    let nested = format!(r#"{{"node":1,"input":{INCREMENT}"#);
+    for line in [&nested, r#"{"node":0,"State":99}"#, r#"{"node":0,"sent":"Bogus","to":1}"#] {
+        assert!(validate(&[line, OTHER_START], 0).is_err(), "{line}");
+    }
 }
 
 #[test]

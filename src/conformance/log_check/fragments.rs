@@ -11,6 +11,7 @@ use crate::protocol::NodeId;
 
 /// The number of places, from the end of a line, at which another record is looked for.
 const MAX_SPLITS: usize = 1_024;
+const NODE_KEY: &str = r#""node":"#;
 
 /// Returns whether `text` is the start of a JSON value.
 pub(super) fn is_truncated(text: &str) -> bool {
@@ -43,16 +44,26 @@ pub(super) fn split<'a>(record: &LogRecord<'a>, reader: &LineReader) -> Option<[
     ])
 }
 
+/// Returns whether `second`, the end of `record`, may be a value in it rather than another record.
+pub(super) fn is_ambiguous(
+    record: &LogRecord<'_>,
+    second: &LogRecord<'_>,
+    reader: &LineReader,
+) -> bool {
+    is_truncated(record.text)
+        && !matches!(reader.read(second.text), Ok(Ok(line)) if line.is_restart())
+}
+
 /// The fragments of one file that no crash explains yet: their line numbers and, if known, their nodes.
 #[derive(Default)]
 pub(super) struct Fragments(Vec<(u32, Option<NodeId>)>);
 
 impl Fragments {
     pub(super) fn add(&mut self, record: &LogRecord<'_>, reader: &LineReader) {
-        let node = record
-            .text
-            .split_once(r#""node":"#)
-            .and_then(|(_, rest)| reader.node(&rest.split_once([',', '}'])?.0.parse().ok()?).ok());
+        let node =
+            record.text.split_once(NODE_KEY).filter(|(_, rest)| !rest.contains(NODE_KEY)).and_then(
+                |(_, rest)| reader.node(&rest.split_once([',', '}'])?.0.parse().ok()?).ok(),
+            );
         self.0.push((record.line, node));
     }
 

@@ -325,6 +325,9 @@ impl<'a> NodeLines<'a> {
                 self.notes.push(format!("{name}, line {number} is cut off, and left out"));
             }
             Err(reason) => match fragments::split(&record, &self.reader) {
+                Some([_, second]) if fragments::is_ambiguous(&record, &second, &self.reader) => {
+                    return Err(at_line(reason));
+                }
                 Some([first, second]) => {
                     self.read_part(scan, file, first)?;
                     self.read_record(scan, file, second)?;

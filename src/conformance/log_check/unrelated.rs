@@ -76,7 +76,8 @@ pub(super) fn classify(
         let name = root(path);
         let Some(field) = suggest_field(name).filter(|_| name != "state") else { continue };
         let has_peer = field == "receive" && has("from") || field == "send" && has("to");
-        if has("state") || name != path || suits(field, value, has_peer, vocabulary) {
+        let is_respelt = name.trim().eq_ignore_ascii_case(field);
+        if is_respelt || has("state") || name != path || suits(field, value, has_peer, vocabulary) {
             return Err(format!(
                 "it has a field `{name}`; write `{field}`, or leave the field out (--ignore {path})"
             ));
@@ -98,7 +99,7 @@ fn suits(field: &str, value: &Json, has_peer: bool, vocabulary: &Vocabulary) -> 
         return value.is_object();
     };
     match vocabulary.variants(verb) {
-        _ if value.is_object() || value == true => true,
+        _ if value.is_object() || value == true || has_peer && value.is_string() => true,
         Some((_, known)) => known.iter().any(|name| normalize(name) == normalize(kind(&value))),
         None => has_peer || !value.is_number(),
     }

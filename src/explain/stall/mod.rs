@@ -162,7 +162,7 @@ pub(super) fn to_itf(scenario: &AnyScenario, run: &Rerun, goal: &str) -> String 
 
 /// Splits a run into the steps that are only counted and those that are shown.
 fn split_shown(steps: &[AnyStep], shown: usize) -> (&[AnyStep], &[AnyStep]) {
-    let counted = steps.len().saturating_sub(shown);
+    let counted = if steps.len() <= SHOWN_STEPS { 0 } else { steps.len() - shown };
     // The starts of the nodes stay together.
     steps.split_at(if counted < initial_step_count(steps) { 0 } else { counted })
 }

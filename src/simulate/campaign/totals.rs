@@ -163,6 +163,9 @@ fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
     if scenario.profile().servers.is_some() {
         return Some("had another kernel, or sampled other faults and start seeds");
     }
+    if scenario.profile().has_uneven_load {
+        return Some("had no bursts or idle gaps");
+    }
     let kinds = scenario.simulated_faults();
     let (crashes, loses, duplicates) = match plans {
         Plans::Given(plan) => (

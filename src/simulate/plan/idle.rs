@@ -13,7 +13,7 @@ use crate::simulate::plan::strategy::PlanStrategy;
 
 /// One timed run in this many has idle gaps.
 pub(super) const PERIOD: u64 = 10;
-/// The most steps in its fault phase: enough for an hour with a tick in each second.
+/// The most steps in its fault phase. With a tick in each second, it ends after about an hour.
 pub(super) const MAX_STEPS: u64 = 4_000;
 /// The mean gaps, which these runs take in turn.
 const GAPS: [Span; 3] = [Span::seconds(3 * 3_600), Span::seconds(120), Span::seconds(1_200)];
