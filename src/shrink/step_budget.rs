@@ -133,3 +133,24 @@ impl Observer for Metered<'_> {
 fn out_of_budget() -> String {
     super::EarlyStop::OutOfBudget.in_words().to_string()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explain::toy::scenario;
+    use crate::explore::{Limits, explore};
+    use crate::observer::NoObserver;
+
+    #[test]
+    fn a_search_ends_when_the_budget_is_spent() {
+        let scenario = scenario(3);
+        let mut budget = StepBudget::new(&scenario.erased(), "", Effort::default(), 0);
+        let reserved = budget.restrict(1);
+        let explored = explore(&scenario, &Limits::default(), &mut budget.meter(&mut NoObserver));
+        assert!(!explored.is_ok_and(|it| it.exhausted || !it.found.is_empty()));
+        assert!(budget.interrupts());
+
+        budget.release(reserved);
+        assert!((1..STEPS).contains(&budget.left()));
+    }
+}

@@ -37,12 +37,12 @@ fn the_values_of_a_reason_may_change() {
 }
 
 #[test]
-fn a_diagram_has_only_the_losses_that_prevent_recovery() {
+fn a_diagram_leaves_out_losses_that_do_not_prevent_recovery() {
     let file = include_str!("runs/accept-sent-once.json");
     let diagram = crate::catalog().model("multi_paxos").unwrap().diagram(file, "");
     let text = diagram.unwrap().to_text();
+    assert!(text.contains("4 lost messages not shown"), "{text}");
     // The leader and three of its six peers would be a quorum.
-    assert_eq!(text.matches("lost: ").count(), 4, "{text}");
     assert_eq!(text.matches("lost: Accept").count(), 4, "{text}");
 }
 

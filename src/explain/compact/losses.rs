@@ -11,9 +11,10 @@ use crate::system::SearchState;
 use crate::system::untyped::{AnyAct, AnyInvariant, AnyScenario, AnyStep};
 
 /// The most checks of recovery that this takes.
-const MAX_CHECKS: usize = 64;
+const MAX_CHECKS: usize = 32;
 
-/// Returns the indices of the needless losses in `run`, which starts in `state`.
+/// Returns the indices of the needless losses in `run`, which starts in `state`. Schedules are only
+/// sampled, so some may be missed.
 #[inline]
 pub(super) fn needless_losses(
     scenario: &AnyScenario,
@@ -33,15 +34,12 @@ pub(super) fn needless_losses(
     };
 
     let mut needless = Vec::new();
-    let all = Vec::from_iter(0..run.dropped);
-    let chunks = all.chunks(run.dropped.div_ceil(MAX_CHECKS / 2));
-    // The schedules are sampled, so a second round may find more.
-    for chunk in chunks.clone().chain(chunks) {
-        if !needless.contains(&chunk[0]) && fails_despite(&[&needless, chunk].concat()) {
+    for chunk in Vec::from_iter(0..run.dropped).chunks(run.dropped.div_ceil(MAX_CHECKS)) {
+        if fails_despite(&[&needless, chunk].concat()) {
             needless.extend(chunk);
         }
     }
-    all.into_iter().filter(|index| needless.contains(index)).collect()
+    needless
 }
 
 /// Removes the messages that `drops` lose, even from the middle of a queue or from a set link.

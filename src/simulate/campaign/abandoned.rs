@@ -51,7 +51,8 @@ impl AbandonedRound {
     /// Records the run that this thread is about to unwind from.
     pub(in crate::simulate) fn begin(key: RunKey, tally: Tally, counts: Counts, lasted: Span) {
         let steps = tally.steps;
-        let paced = key.id.is_paced().then_some(PacedRuns { runs: 1, steps }).unwrap_or_default();
+        let paced =
+            if key.id.is_paced() { PacedRuns { runs: 1, steps } } else { PacedRuns::default() };
         UNWINDING.set(Some(Box::new(AbandonedRound { key, steps, tally, counts, paced, lasted })));
     }
 
