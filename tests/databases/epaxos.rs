@@ -3,6 +3,8 @@
 use super::common;
 use crate::golden::pin;
 use crate::support::run_search;
+use splitbrain::engine::NoObserver;
+use splitbrain::shrink::Effort;
 use splitbrain_databases::epaxos::EPaxosModel;
 
 const MAX_STATES: usize = 1_000_000;
@@ -29,4 +31,13 @@ fn one_ballot_fails_at_the_second_recovery() {
     let (steps, reason) = found(23).expect("a violation");
     assert_eq!(steps, 16, "the model's prose has this number");
     pin(&reason);
+}
+
+#[test]
+fn a_local_read_shrinks_to_the_first_requests_of_two_clients() {
+    let run = include_str!("../shrunk/runs/local-reads.json");
+    let catalog = crate::catalog();
+    let report =
+        catalog.model("epaxos").unwrap().shrink(run, "", Effort::default(), &mut NoObserver);
+    assert_eq!(report.unwrap().counterexample.steps, 4);
 }
