@@ -133,71 +133,48 @@
 
 #![warn(missing_docs)]
 
-// Rustdoc lists methods in the order of their modules. It should start with `Scenario::new` and
-// `Scenario::check`, and end with the methods of `capturing`.
-mod constructors;
-pub mod testing;
+// The folders, in dependency order. The empty lines keep rustfmt from sorting them.
+mod util;
 
-// In dependency order.
 mod protocol;
 mod scenario;
 mod system;
 
 mod recovery;
-
 pub mod simulate;
 
 pub mod explain;
 pub mod explore;
-pub mod play;
 pub mod shrink;
 
-pub mod conformance;
 pub mod counterexample;
+pub mod play;
+
+pub mod conformance;
 pub mod report;
 
 pub mod catalog;
 // Shared with the command line and `check-raft`.
 #[doc(hidden)]
 pub mod check;
+pub mod testing;
 
+mod compat;
+#[cfg(test)]
+#[path = "../tests/golden.rs"]
+mod golden;
 // Only rustdoc sees the guide, so editing a page does not rebuild the crate. Its code blocks build
 // on each other, so they are not doctests.
 #[cfg(all(doc, not(doctest)))]
 pub mod guide;
 
-mod capturing;
-mod changes;
-mod compat;
-#[doc(hidden)]
-pub mod exact;
-// Shared with `splitbrain-drive`.
-#[doc(hidden)]
-pub mod explicit;
-mod facts;
-mod folder;
-#[cfg(test)]
-#[path = "../tests/golden.rs"]
-mod golden;
-mod graph;
-mod lists;
-mod names;
-mod offset_index;
-mod parallel;
-mod random;
-mod reason_format;
-mod shape;
-#[doc(hidden)]
-pub mod shell;
-mod verdict;
-mod words;
-
 use simulate::observer;
 
-/// Returns whether a field has its default value, which JSON output omits.
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
-    *value == T::default()
-}
+// Shared with the other crates of the workspace.
+#[doc(hidden)]
+pub use system::explicit;
+#[doc(hidden)]
+pub use util::{exact, shell};
 
 // Lets `#[data(Saved)]` work without a direct dependency on serde.
 pub use serde;
@@ -228,8 +205,8 @@ pub use scenario::recovery::RecoveryConfig;
 pub use scenario::refinement::Mapping;
 pub use scenario::responses::Obligations;
 pub use scenario::temporal::Temporal;
+pub use scenario::verdict::{Evidence, Omission, Verdict};
 pub use scenario::{Scenario, To};
-pub use verdict::{Evidence, Omission, Verdict};
 
 #[doc(hidden, no_inline)]
 pub use compat::root::*;
@@ -310,12 +287,12 @@ pub mod engine {
     pub use crate::protocol::watchdog::{LIMIT_ENV_VAR, begin_poll, idle};
     pub use crate::protocol::{Choice, Choices, Data, Embeds, Saved};
     #[doc(hidden)]
-    pub use crate::reason_format::{escape_controls, signed_reason};
-    #[doc(hidden)]
     pub use crate::scenario::audit::{
         AuditedStep, FailurePolicy, KnownViolation, Required, RunAudit, RunStatus,
     };
     pub use crate::scenario::budget::BudgetUsage;
+    #[doc(hidden)]
+    pub use crate::scenario::reason_format::{escape_controls, signed_reason};
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;
     pub use splitbrain_invariants::interrupt::Interrupt;

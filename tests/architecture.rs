@@ -41,7 +41,8 @@ fn with_parts(sources: &[(String, String)], parts: &[&str]) -> Vec<String> {
 }
 
 /// The engine's folders, in dependency order.
-const FOLDERS: [&str; 15] = [
+const FOLDERS: [&str; 16] = [
+    "util",
     "protocol",
     "scenario",
     "system",
@@ -82,13 +83,11 @@ fn no_folder_of_the_engine_uses_a_later_one() {
 }
 
 #[test]
-fn files_outside_the_folders_use_no_engine() {
+fn only_the_public_names_and_the_guide_are_outside_the_folders() {
     let mut files = sources("src");
-    let exempt = ["src/lib.rs", "src/compat.rs"];
-    files.retain(|(path, _)| path.matches('/').count() == 1 && !exempt.contains(&path.as_str()));
-    for folder in FOLDERS.iter().skip_while(|folder| **folder != "recovery") {
-        assert_eq!(with_parts(&files, &[&format!("crate::{folder}")]), [""; 0], "{folder}");
-    }
+    files.retain(|(path, _)| path.matches('/').count() == 1);
+    let paths = Vec::from_iter(files.iter().map(|(path, _)| path.as_str()));
+    assert_eq!(paths, ["src/compat.rs", "src/guide.rs", "src/lib.rs"]);
 }
 
 #[test]
@@ -185,7 +184,7 @@ fn only_one_function_derives_verdicts() {
         .flat_map(sources);
     let builders: Vec<String> =
         all.filter(|(_, code)| builds_verdict(code)).map(|(path, _)| path).collect();
-    assert_eq!(builders, ["src/verdict.rs"]);
+    assert_eq!(builders, ["src/scenario/verdict.rs"]);
 }
 
 #[test]
@@ -194,9 +193,9 @@ fn markers_are_converted_only_where_a_released_type_or_a_file_enters_or_leaves()
         Vec::from_iter(["src", "cli/src", "examples/exercises/src"].into_iter().flat_map(sources));
     let markers =
         ["[with restarts]", "[with drops]", "[simulation: ", "[signature ", "stop except for"];
-    assert_eq!(with_parts(&all, &markers), ["src/reason_format.rs"]);
+    assert_eq!(with_parts(&all, &markers), ["src/scenario/reason_format.rs"]);
 
-    all.retain(|(path, _)| path != "src/reason_format.rs");
+    all.retain(|(path, _)| path != "src/scenario/reason_format.rs");
     let users = |word| with_words(&all, &[word]);
     assert_eq!(users("MarkedReason"), ["src/counterexample/mod.rs", "src/scenario/failure.rs"]);
     assert_eq!(users("mark_reason"), ["src/counterexample/format.rs"]);

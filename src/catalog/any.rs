@@ -16,13 +16,13 @@ use crate::report::{
     Assumption, ExploreReport, Facts, Recheck, ReplayReport, ShrinkReport, SimulateReport,
     SystemReport,
 };
+use crate::scenario::verdict::Omission;
 use crate::shrink::Effort;
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::{
     Campaign, Entry, EntryError, PacedRuns, Plan, PlanError, Plans, Sampler, plan_under,
 };
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
-use crate::verdict::Omission;
 
 /// A request for one scenario of a model. Anything that is not given has its default.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -18,15 +18,15 @@ pub mod tables;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use crate::lists::collect_by_insert;
 use crate::play::Highlights;
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
+use crate::util::lists::collect_by_insert;
 
 #[doc(hidden, no_inline)]
 pub use crate::compat::catalog::*;
-pub use crate::names::choose_among;
 pub use crate::system::untyped::Adapter;
+pub use crate::util::names::choose_among;
 pub use any::{AnyModel, Catalog, Error, Request};
 #[doc(hidden)]
 pub use list_parameter::ListParameter;

@@ -1,7 +1,7 @@
 //! The operations on a model, compiled once for all protocols.
 //!
 //! Those that read or write files, and the Explorer, are `#[inline]` because they are cold: see
-//! `lists.rs`.
+//! `util/lists.rs`.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,6 @@ use crate::counterexample::finish::{Finished, Given, Shrinking};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
 use crate::explain::{CompactDiagram, Timeline};
 use crate::explore::{ExploreOptions, Limits};
-use crate::facts::Facts;
 use crate::observer::Observer;
 use crate::play::Play;
 use crate::report::limitations::simulated_facts;
@@ -25,6 +24,7 @@ use crate::report::{
     SimulateReport,
 };
 use crate::scenario::Violation;
+use crate::scenario::facts::Facts;
 use crate::shrink::{Effort, Minimality};
 use crate::simulate::campaign::{Extras, Preview, shards};
 use crate::simulate::{Campaign, CampaignState, PacedRuns, Sampler};

@@ -4,13 +4,13 @@
 use crate::check::climb::{Climb, Probe};
 use crate::check::engines::Check;
 use crate::check::jobs::Basis;
-use crate::facts::{Facts, Note, PropertyStatus};
 use crate::observer::Observer;
 use crate::report::Assumption;
 use crate::scenario::InvariantKind;
+use crate::scenario::facts::{Facts, Note, PropertyStatus};
 use crate::system::growth::keep_growing;
 use crate::system::untyped::AnyInvariant;
-use crate::words::{pluralize, to_strings};
+use crate::util::words::{pluralize, to_strings};
 
 /// The budget is divided by this for the search that finds what varies most.
 const HINT_DIVISOR: u64 = 9;

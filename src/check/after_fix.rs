@@ -12,14 +12,14 @@ use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::Counterexample;
 use crate::counterexample::findings::{finish_search, finish_simulation};
 use crate::counterexample::finish::{Finished, Given};
-use crate::lists::distinct;
 use crate::observer::Observer;
 use crate::report::{Recheck, ReplayReport};
 use crate::scenario::Violation;
 use crate::scenario::failure::SimulationSetting;
+use crate::scenario::verdict::Evidence;
 use crate::shrink::{Effort, FixStatus};
 use crate::system::untyped::AnyScenario;
-use crate::verdict::Evidence;
+use crate::util::lists::distinct;
 
 /// A violation that remains after a fix.
 pub(crate) struct Remaining {

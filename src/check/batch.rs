@@ -15,8 +15,8 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::check::jobs::Quota;
 use crate::check::turn::{POLLS_WORK, counting};
-use crate::parallel::STACK_BYTES;
 use crate::simulate::campaign::open::{OpenRound, RoundSource};
+use crate::util::parallel::STACK_BYTES;
 
 /// The least work of a run, because even one without steps samples a plan and starts its nodes.
 const MIN_RUN_WORK: u64 = 300;

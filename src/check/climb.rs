@@ -18,8 +18,8 @@ use crate::check::search::{Search, is_stop};
 use crate::explore::Exploration;
 use crate::observer::{LimitReached, Observer};
 use crate::report::Assumption;
-use crate::verdict::Omission;
-use crate::words::to_strings;
+use crate::scenario::verdict::Omission;
+use crate::util::words::to_strings;
 
 /// The counts that are tried.
 const LADDER: [u16; 14] = [1, 2, 3, 4, 6, 8, 12, 16, 24, 32, 48, 64, 96, 128];

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::Protocol;
-use crate::random::{Purpose, below, stream};
-use crate::shape::leading_name;
 use crate::system::SearchState;
 use crate::system::growth::{Growth, SECTIONS};
 use crate::system::replay::{walk, without_monitors};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
+use crate::util::random::{Purpose, below, stream};
+use crate::util::shape::leading_name;
 
 /// The number of random states from which each kind of step is repeated. The walk to each has one
 /// step more than the last.

@@ -8,10 +8,10 @@ use crate::check::engines::Check;
 use crate::check::report::{Finding, Report};
 use crate::check::scheduler::Scheduler;
 use crate::counterexample::finish::Given;
-use crate::facts::Facts;
 use crate::observer::Observer;
 use crate::report::limitations::simulated_facts;
 use crate::report::{Assumption, ExploreReport, SimulateReport, SystemReport};
+use crate::scenario::facts::Facts;
 use crate::scenario::failure::SimulationSetting;
 use crate::simulate::{PacedRuns, Sampler};
 

@@ -9,14 +9,14 @@ use crate::check::search::{Search, is_stop};
 use crate::check::summary::Summary;
 use crate::check::turn::OUT_OF_BUDGET;
 use crate::explore::Exploration;
-use crate::facts::{Facts, Note, PropertyStatus, UndecidedRun};
 use crate::observer::Observer;
 use crate::scenario::InvariantKind;
+use crate::scenario::facts::{Facts, Note, PropertyStatus, UndecidedRun};
 use crate::scenario::failure::SimulationSetting;
+use crate::scenario::verdict::Omission;
 use crate::simulate::{Campaign, Simulation};
 use crate::system::untyped::{AnyInvariant, AnyScenario};
-use crate::verdict::Omission;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// How much of a scenario a check covered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -10,18 +10,18 @@ use crate::check::jobs::{Budget, Quota};
 use crate::check::report::CheckSize;
 use crate::check::turn::{Ending, Turn};
 use crate::explain::liveness::render_undecided;
-use crate::facts::{Note, UndecidedRun};
 use crate::observer::{LimitReached, Observer, grace_for};
-use crate::parallel::max_threads;
 use crate::scenario::InvariantKind;
+use crate::scenario::facts::{Note, UndecidedRun};
+use crate::scenario::verdict::Omission;
 use crate::simulate::campaign::fitted::Fitted;
 use crate::simulate::campaign::open::{OpenCampaign, ROUNDS_PER_SEED, RoundSource};
 use crate::simulate::campaign::{Extras, left_to_search, simulate};
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::{Campaign, FaultKinds, Plans, Sampler, Simulation, Tally};
 use crate::system::untyped::AnyScenario;
-use crate::verdict::Omission;
-use crate::words::pluralize;
+use crate::util::parallel::max_threads;
+use crate::util::words::pluralize;
 
 /// The most steps of a sampled run, so that one storm of messages does not take a whole turn.
 const MAX_STEPS: u64 = 200_000;

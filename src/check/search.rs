@@ -5,11 +5,11 @@ use crate::check::jobs::Basis;
 use crate::check::turn::{Ending, Turn};
 use crate::explore::paused::PausedSearch;
 use crate::explore::{Exploration, ExploreOptions, reducible_part};
-use crate::facts::{Facts, StopReason};
 use crate::observer::Observer;
 use crate::scenario::InvariantKind;
+use crate::scenario::facts::{Facts, StopReason};
+use crate::scenario::verdict::Omission;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
-use crate::verdict::Omission;
 
 /// The number of pauses in the first turn of a search. Later turns pause as often.
 const PAUSES: u64 = 100;

@@ -2,13 +2,13 @@
 
 use crate::check::engines::Check;
 use crate::check::search::Search;
-use crate::facts::{Note, PropertyStatus, quote_all};
 use crate::report::limitations::scenario_notes;
 use crate::scenario::InvariantKind;
+use crate::scenario::facts::{Note, PropertyStatus, quote_all};
 use crate::system::CheckedBy;
 use crate::system::untested::caveats;
 use crate::system::untyped::AnyInvariant;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Summary {

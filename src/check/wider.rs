@@ -7,11 +7,11 @@ use crate::check::CheckRequest;
 use crate::check::jobs::Basis;
 use crate::check::search::Search;
 use crate::explore::Exploration;
-use crate::facts::{Note, quote_all};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
+use crate::scenario::facts::{Note, quote_all};
 use crate::system::untyped::AnyScenario;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 pub(super) struct WiderSearch {
     pub(super) search: Search,

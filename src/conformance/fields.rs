@@ -12,10 +12,10 @@ use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
 use super::type_mismatch::TypeMismatch;
-use crate::lists::collect_by_insert;
 use crate::protocol::{NodeId, Protocol, Summary};
-use crate::shape::{MAX_DEPTH, Shape, folded, unquoted};
 use crate::system::untyped::{AnyProtocol, EXPLICIT, Value, ValueRole, normalized_chars};
+use crate::util::lists::collect_by_insert;
+use crate::util::shape::{MAX_DEPTH, Shape, folded, unquoted};
 
 /// The column limit for displayed values.
 const MAX_WIDTH: usize = 160;

@@ -8,7 +8,7 @@ use std::process;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::FileError;
-use crate::folder::{create_dir_synced, parent_dir, sync_dir};
+use crate::util::folder::{create_dir_synced, parent_dir, sync_dir};
 
 /// Reads a text file in UTF-8, or in UTF-16 with a byte order mark.
 ///

@@ -7,6 +7,7 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
 use crate::observer::Observer;
 use crate::scenario::failure::{FailureFacts, SimulationSetting};
+use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::other_runs::shortest_other_run;
@@ -16,7 +17,6 @@ use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::{Failure, Plans, Rerun, RunId, Simulation, StallKind};
 use crate::system::LivenessViolation;
 use crate::system::untyped::AnyScenario;
-use crate::verdict::{Evidence, Omission};
 
 /// Returns the counterexamples of the first `max` violations of a search that are confirmed.
 /// `searched` is the scenario of that search.

@@ -5,10 +5,10 @@
 use crate::counterexample::confirm::{Refusal, confirm, later_faults};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
-use crate::reason_format::replace_cause;
 use crate::scenario::DETERMINISTIC;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::failure::{FailureFacts, SimulationSetting};
+use crate::scenario::reason_format::replace_cause;
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::{

@@ -10,7 +10,6 @@ use crate::counterexample::{
     Counterexample, FORMAT, FileError, FoundBy, VERSION, ViolationKind, what_has_changed,
     what_is_wrong,
 };
-use crate::exact;
 use crate::protocol::{Links, Protocol, Saved, Step};
 use crate::scenario::connections::advice_on_other_links;
 use crate::shrink::Minimality;
@@ -18,6 +17,7 @@ use crate::simulate::Rerun;
 use crate::system::untyped::{
     AnyAct, AnyProtocol, AnyScenario, AnyStep, Codec, SavedValue, Value, ValueRole,
 };
+use crate::util::exact;
 
 /// The fields of a counterexample that can be read without knowing its protocol.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]

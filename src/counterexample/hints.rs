@@ -3,11 +3,11 @@
 use super::{Counterexample, FoundBy};
 use crate::protocol::panic_site::recording;
 use crate::protocol::{Act, ClientId, Protocol};
-use crate::reason_format::is_panic;
+use crate::scenario::reason_format::is_panic;
 use crate::scenario::{InvariantKind, Scenario};
-use crate::shape::simplified_debug;
 use crate::system::Replay;
 use crate::system::replay::replay_all;
+use crate::util::shape::simplified_debug;
 
 impl<P: Protocol> Counterexample<P> {
     /// Returns a hint if the scenario, and not the protocol, may be the cause, and the location of a

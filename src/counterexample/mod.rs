@@ -21,17 +21,17 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::exact;
 use crate::protocol::{Embeds, Links, Protocol, Saved, Step};
-use crate::reason_format::MarkedReason;
 use crate::scenario::failure::FailureFacts;
+use crate::scenario::reason_format::MarkedReason;
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyProtocol, TypedCodec, typed_steps, untyped_steps};
+use crate::util::exact;
 
-pub use crate::reason_format::ViolationKind;
+pub use crate::scenario::reason_format::ViolationKind;
 pub use error::{FileError, what_has_changed, what_is_wrong};
 pub use files::{decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole};
 pub use format::Header;

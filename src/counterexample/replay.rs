@@ -9,7 +9,7 @@ use crate::explain::{
     unrecovered_to_itf,
 };
 use crate::protocol::{Act, Links, Protocol};
-use crate::reason_format::{matches_recorded, without_markers};
+use crate::scenario::reason_format::{matches_recorded, without_markers};
 use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Violation};
 use crate::system::Replay;
 use crate::system::replay::{replay, replay_all};

@@ -3,7 +3,7 @@
 use super::{Counterexample, FileError};
 use crate::protocol::{Act, Links, NodeId, Protocol, Step};
 use crate::scenario::Scenario;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 impl<P: Protocol> Counterexample<P> {
     /// Checks that the scenario permits every step or, for a run, its plan.

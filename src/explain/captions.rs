@@ -1,10 +1,10 @@
 //! Short captions for the SVG diagram. `Vote { term: 1, granted: true }` becomes a badge with a 1
 //! and the text "Vote granted".
 
-use crate::changes::{ARROW, WHOLE_STATE, split_change};
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{CHOOSING, CLOCK, RenderedStep, RenderedTrace, StepKind, TIMERS};
-use crate::shape::{Shape, folded};
+use crate::util::changes::{ARROW, WHOLE_STATE, split_change};
+use crate::util::shape::{Shape, folded};
 
 /// The maximum length of an event as a step's effect. A longer one is shown by its name alone.
 const MAX_EVENT_LEN: usize = 24;

@@ -2,11 +2,11 @@
 
 use serde::Serialize;
 
-use crate::changes::{ARROW, WHOLE_STATE};
 use crate::explain::notation::{Notation, abbreviate, add, split_outside};
 use crate::explain::rendered::{CLOCK, RenderedStep, RenderedTrace, StepKind, TIMERS};
 use crate::protocol::NodeId;
-use crate::words::pluralize;
+use crate::util::changes::{ARROW, WHOLE_STATE};
+use crate::util::words::pluralize;
 
 /// The most steps in a round, not counting ticks.
 const MAX_ROUND: usize = 24;

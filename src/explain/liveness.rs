@@ -3,15 +3,15 @@
 
 use crate::explain::CompactDiagram;
 use crate::explain::renderer::render_from;
-use crate::facts::UndecidedRun;
-use crate::lists::SharedSort;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::node::try_user_code;
 use crate::recovery::{FailingRun, UnfinishedRun};
 use crate::scenario::Violation;
+use crate::scenario::facts::UndecidedRun;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, SearchState};
+use crate::util::lists::SharedSort;
 
 /// A trace and its continuation after faults stop. Diagrams and the `play` page show both; a saved
 /// file holds only the trace. The trace of a lasso includes its loop, and has no continuation.

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::wrap;
-use crate::shape::folded;
+use crate::util::shape::folded;
 
 /// The widths at which a note and a message wrap.
 const NOTE_WIDTH: usize = 44;

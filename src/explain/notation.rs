@@ -1,9 +1,9 @@
 //! A short notation for `Debug` output: `Raft(Vote { term: Term(1), granted: true })` becomes
 //! `Vote(term 1, granted)`. It keeps every value, and drops only names that say nothing.
 
-use crate::changes::{ARROW, split_change};
 use crate::explain::rendered::RenderedStep;
-use crate::shape::{Shape, as_newtype, split_at_quotes};
+use crate::util::changes::{ARROW, split_change};
+use crate::util::shape::{Shape, as_newtype, split_at_quotes};
 
 /// Field names that add nothing to the name of the variant that they hold.
 const GENERIC_FIELDS: [&str; 8] =

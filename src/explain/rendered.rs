@@ -2,15 +2,15 @@
 
 use serde::{Serialize, Serializer};
 
-use crate::changes::split_change;
 use crate::explain::notation::add;
 use crate::protocol::NodeId;
-use crate::reason_format::escape_controls;
-use crate::shape::split_at_quotes;
+use crate::scenario::reason_format::escape_controls;
 use crate::simulate::StallKind;
 use crate::system::causality::CausalStep;
 use crate::system::untyped::AnyScenario;
-use crate::words::pluralize;
+use crate::util::changes::split_change;
+use crate::util::shape::split_at_quotes;
+use crate::util::words::pluralize;
 
 // `RenderedStep` is exhaustive and holds only text, so the renderer and the diagrams share markers.
 
@@ -37,7 +37,7 @@ pub struct RenderedTrace {
     /// The length and the description of the scenario's prefix, if the trace starts with it.
     pub prefix: Option<(usize, String)>,
     /// The number of steps that precede the first one in [`RenderedTrace::steps`].
-    #[serde(skip_serializing_if = "crate::is_default")]
+    #[serde(skip_serializing_if = "crate::util::is_default")]
     pub left_out: usize,
     /// The indices of the nodes that are down before the first step.
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -2,22 +2,22 @@
 
 use std::sync::Arc;
 
-use crate::changes::{ARROW, ParseCache, ParsedDebug, TRACE_WIDTH, WHOLE_STATE};
 use crate::explain::connections::{is_discarded, lost_connection, subject_on_connection};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::rendered::{
     CHOOSING, CLOCK, Ending, RenderedStep, RenderedTrace, Sent, StepKind, TIMERS, at_node,
 };
 use crate::protocol::{Links, NodeId, Protocol};
-use crate::reason_format::escape_controls;
 use crate::recovery::FailingRun;
-use crate::shape::{Shape, simplified_debug};
+use crate::scenario::reason_format::escape_controls;
 use crate::system::replay::{replay, try_step, without_monitors};
 use crate::system::sent_messages::SentMessages;
 use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
 use crate::system::{Replay, SearchState, Start};
-use crate::words::pluralize;
+use crate::util::changes::{ARROW, ParseCache, ParsedDebug, TRACE_WIDTH, WHOLE_STATE};
+use crate::util::shape::{Shape, simplified_debug};
+use crate::util::words::pluralize;
 
 /// See [`render`](super::render).
 pub(super) fn render(

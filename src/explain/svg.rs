@@ -9,8 +9,8 @@ use crate::explain::folds::Fold;
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::wrap;
-use crate::shape::folded;
 use crate::system::causality::conflicting_steps;
+use crate::util::shape::folded;
 
 /// The height of a step.
 const ROW: f64 = 34.0;

@@ -1,9 +1,9 @@
 //! The space-time diagram as text: one column per node, time downward, and notes on the right.
 
-use crate::changes::split_change;
 use crate::explain::notation::Notation;
 use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, RenderedTrace, StepKind, TIMERS};
-use crate::shape::{Shape, folded};
+use crate::util::changes::split_change;
+use crate::util::shape::{Shape, folded};
 
 /// The page width. Only large clusters exceed it.
 const PAGE_WIDTH: usize = 100;

@@ -215,7 +215,7 @@ pub(crate) fn rendered_step(subject: &str, changes: &[&str]) -> super::RenderedS
         sent_at: None,
         sends: Vec::new(),
         events: Vec::new(),
-        changes: crate::words::to_strings(changes),
+        changes: crate::util::words::to_strings(changes),
         up: true,
     }
 }

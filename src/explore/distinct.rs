@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 use crate::explore::findings::Findings;
 use crate::explore::reference::state_bytes;
 use crate::explore::{Exploration, Found, Limits};
-use crate::lists::collect_by_insert;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::{DETERMINISTIC, InvariantKind};
-use crate::shape::{Shape, simplified_debug};
 use crate::simulate::campaign::kinds::kind_of;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, ReachedBy, SearchTree, Start, replay};
+use crate::util::lists::collect_by_insert;
+use crate::util::shape::{Shape, simplified_debug};
 
 /// What distinguishes counterexamples: the reason without its values, and the kinds of step.
 struct CounterexampleKind {

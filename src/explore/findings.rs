@@ -9,11 +9,12 @@ use crate::explore::order::minimize_switches;
 use crate::explore::recovery::{RecoveryResults, check_recovery};
 use crate::explore::transition_search::why_not_used;
 use crate::explore::{Exploration, Found, Limits, SearchStats};
-use crate::facts::{Facts, Note, StopReason};
 use crate::observer::{Observer, Progress};
 use crate::protocol::Protocol;
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
+use crate::scenario::facts::{Facts, Note, StopReason};
+use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{Bound, Scope, Violation};
 use crate::system::convergence::convergence_marks;
 use crate::system::starts::{check_start_count, initial_step_count};
@@ -22,8 +23,7 @@ use crate::system::untested::{
 };
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, Observations, SearchState, Unaccepted, replay};
-use crate::verdict::{Evidence, Omission};
-use crate::words::{pluralize, to_strings};
+use crate::util::words::{pluralize, to_strings};
 
 /// A breadth-first search of one scenario.
 pub(super) trait Search<'a>: Sized {

@@ -13,8 +13,8 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::explore::Exploration;
 use crate::explore::paused::TAKEN_OVER;
 use crate::observer::{DiskUse, GRACE, Observer, Progress};
-use crate::verdict::{Evidence, Omission};
-use crate::words::pluralize;
+use crate::scenario::verdict::{Evidence, Omission};
+use crate::util::words::pluralize;
 
 /// Runs a search. If the observer's interrupt ends it, the result has the counts that it last
 /// reported.

@@ -5,10 +5,10 @@ use std::any::Any;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::lists::SharedSort;
 use crate::scenario::Violation;
 use crate::system::untyped::AnyScenario;
 use crate::system::{MappedStates, SearchState};
+use crate::util::lists::SharedSort;
 
 /// The number of entries at which the caches are cleared.
 const MAX_CACHED: usize = 1 << 16;

@@ -45,13 +45,13 @@ use crate::explore::coverage::Coverage;
 use crate::explore::findings::explore_via_waypoints;
 use crate::explore::liveness::separate_search::add_liveness;
 use crate::explore::transition_search::TransitionSearch;
-use crate::facts::{Facts, Note, Reduction, StopReason};
 use crate::observer::Observer;
 use crate::protocol::{Protocol, Step};
+use crate::scenario::facts::{Facts, Note, Reduction, StopReason};
+use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::scenario::{Bound, DETERMINISTIC, InvariantKind, Scenario, Violation};
 use crate::system::replay::{Replay, is_within_bounds, prefix, replay};
 use crate::system::untyped::{AnyProtocol, AnyScenario, ConvertSteps, typed_steps};
-use crate::verdict::{Evidence, Omission, Verdict};
 
 pub(crate) use distinct::add_counterexamples;
 pub(crate) use reduction::reducible_part;
@@ -322,7 +322,7 @@ impl Limits {
     fn for_protocol(&self, protocol: &impl Protocol) -> Limits {
         let threads = match self.threads {
             _ if protocol.runtime().needs_one_thread() => 1,
-            many @ 3.. if !self.force_parallel => many.min(crate::parallel::max_threads()),
+            many @ 3.. if !self.force_parallel => many.min(crate::util::parallel::max_threads()),
             threads => threads,
         };
         Limits { threads, ..self.clone() }

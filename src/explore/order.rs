@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::lists::{SharedSort, collect_by_insert};
 use crate::protocol::{NodeId, Protocol, step};
 use crate::scenario::{MonitorState, NO_PANIC, Violation};
 use crate::system::replay::{replay, step_in_place};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
 use crate::system::{Replay, SearchState};
+use crate::util::lists::{SharedSort, collect_by_insert};
 
 /// The number of states up to which the search is exhaustive. After that, it keeps only the `BEAM_WIDTH`
 /// steadiest in each layer.

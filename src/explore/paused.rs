@@ -13,7 +13,7 @@ use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 use crate::explore::Exploration;
 use crate::observer::{GRACE, Observer, Progress};
-use crate::parallel::STACK_BYTES;
+use crate::util::parallel::STACK_BYTES;
 
 pub(super) const TAKEN_OVER: &str = "another search takes over";
 

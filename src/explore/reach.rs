@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 use crate::explore::Exploration;
 use crate::invariants::{InvariantResult, violated};
-use crate::names::choose_among;
 use crate::scenario::Scope;
 use crate::scenario::invariant::{Goal, GoalCondition, Monitor, Observed, ObservedFn};
 use crate::system::Replay;
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyInvariant, AnyProtocol, AnyScenario, AnyStep};
+use crate::util::names::choose_among;
 
 /// Returns the run to a goal that `search` finds; see [`reach`](fn@super::reach).
 pub(super) fn reach(

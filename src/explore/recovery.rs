@@ -9,16 +9,16 @@ use splitbrain_invariants::interrupt;
 use crate::explain::liveness::render_undecided;
 use crate::explore::Limits;
 use crate::explore::findings::{Search, SearchEnd};
-use crate::facts::{RecoveryBound, StopReason, UndecidedRun};
 use crate::observer::{Observer, Progress};
 use crate::protocol::Protocol;
 use crate::protocol::cuts::Cuts;
 use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
+use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
+use crate::scenario::verdict::Omission;
 use crate::scenario::{Scope, Violation};
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{SearchState, Start};
-use crate::verdict::Omission;
 
 /// The [work](Observer::worked) of a state of the recovery search.
 const STATE_WORK: u64 = 20;

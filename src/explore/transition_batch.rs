@@ -25,12 +25,12 @@ use crate::explore::findings::{Findings, POLL_INTERVAL, Parent};
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_worker::TransitionWorker;
-use crate::offset_index::OffsetIndex;
-use crate::parallel::{WorkQueue, for_each, on_threads};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, StateList, StoredStates};
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{Labeller, SearchState};
+use crate::util::offset_index::OffsetIndex;
+use crate::util::parallel::{WorkQueue, for_each, on_threads};
 
 /// The number of stored states from which a search uses several threads.
 const PARALLEL_THRESHOLD: usize = 1 << 14;

@@ -23,15 +23,15 @@ use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_batch::{BatchContext, StateChunk, TransitionBatch};
 use crate::explore::transition_worker::{IMPURE, TransitionWorker};
 use crate::explore::{Limits, SearchStats};
-use crate::facts::StopReason;
 use crate::observer::{Observer, Progress};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Panicked, Protocol, Shared, Steps, StoredStates};
 use crate::recovery::{Origin, OriginVisitor};
+use crate::scenario::facts::StopReason;
 use crate::scenario::{Bound, RefinementKind, Scope, TimerBound, Violation};
-use crate::shape::Shape;
 use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep};
 use crate::system::{LivenessViolation, Start};
+use crate::util::shape::Shape;
 
 /// Returns whether this search can check the scenario: everything that matters is in the system's
 /// state.

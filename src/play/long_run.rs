@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde::Serialize;
 
 use super::{Annotations, Card, Detail, LONG_RUN, Play, PlayPosition, View};
-use crate::changes::ParseCache;
 use crate::explain::renderer::Renderer;
 use crate::protocol::{Act, Links, NodeId};
 use crate::system::SearchState;
 use crate::system::replay::step_in_place;
 use crate::system::untyped::{AnyStep, Value};
+use crate::util::changes::ParseCache;
 
 /// A window starts at a multiple of this, and has between one and two times as many steps.
 const STRIDE: usize = 20;

@@ -23,17 +23,17 @@ use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
 use crate::explain::{RenderedStep, Sent};
 use crate::explore::{Limits, explore, reach};
-use crate::lists::distinct;
 use crate::observer::Observer;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Links, Protocol, Step};
 use crate::scenario::{Scenario, Violation};
-use crate::shape::simplified_debug;
 use crate::system::causality::{causes, conflicting_steps};
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, untyped_steps};
 use crate::system::{SearchState, Start};
+use crate::util::lists::distinct;
+use crate::util::shape::simplified_debug;
 
 #[doc(hidden)]
 pub use self::long_run::RunWindow;
@@ -650,8 +650,8 @@ mod tests {
 
     #[test]
     fn the_page_has_the_markers_of_the_renderer() {
-        use crate::changes::ARROW;
         use crate::explain::rendered::{CHOOSING, CLOCK, TIMERS};
+        use crate::util::changes::ARROW;
         for marker in [format!("({CHOOSING} "), format!("{TIMERS}|{CLOCK}"), format!("'{ARROW}'")] {
             assert!(PAGE.contains(&marker), "{marker}");
         }

@@ -5,8 +5,8 @@ use serde::Serialize;
 use crate::explain::folds::Fold;
 use crate::explain::{Highlights, RenderedStep, Sent};
 use crate::protocol::{Shared, StateView};
-use crate::shape::{Shape, simplified_debug};
 use crate::system::untyped::{AnyNode, AnyScenario};
+use crate::util::shape::{Shape, simplified_debug};
 
 /// The steps taken so far and the steps enabled next.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]

@@ -7,7 +7,7 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::Span;
 use crate::protocol::activity::Activity;
 use crate::protocol::pacing::Pacing;
-use crate::random::below;
+use crate::util::random::below;
 
 /// The result of one call of [`Outbox::choose`](crate::Outbox::choose).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Serialize};
 
-use crate::shape::split_at_quotes;
+use crate::util::shape::split_at_quotes;
 
 /// The id of a node, printed as `n0`, `n1`, … [`NodeId::at`] creates one from a `usize`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::lists::map_vec;
 use crate::protocol::{Data, NodeId};
+use crate::util::lists::map_vec;
 
 /// The delivery guarantees of the network. They are printed with every verdict.
 #[doc(alias = "Network")]

@@ -12,7 +12,10 @@ use crate::protocol::connections::Outage;
 use crate::protocol::panic_site::{self, message_of};
 use crate::protocol::watchdog::{Call, Cause};
 use crate::protocol::{Delay, NodeId, Outbox, Protocol};
-use crate::reason_format::{GOAL_PANIC, is_goal_panic};
+
+// Saved reasons contain these markers, so they are frozen.
+const GOAL_PANIC: &str = "the goal `";
+pub(crate) const HANDLER_PANIC: &str = "'s handler panicked: ";
 
 /// A node as invariants and goals see it: its state, timers, clock, and whether it is up.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -70,7 +73,7 @@ impl Panicked {
     pub(crate) fn reason(&self, node: NodeId) -> String {
         let Panicked(message) = self;
         if self.is_from_handler() {
-            format!("{node}{}{message}", crate::reason_format::HANDLER_PANIC)
+            format!("{node}{HANDLER_PANIC}{message}")
         } else {
             message.clone()
         }
@@ -85,7 +88,7 @@ impl Panicked {
 
     /// Whether a handler panicked, as opposed to a goal.
     pub(crate) fn is_from_handler(&self) -> bool {
-        !is_goal_panic(&self.0)
+        !self.0.starts_with(GOAL_PANIC)
     }
 }
 

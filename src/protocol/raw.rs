@@ -2,7 +2,7 @@
 
 use crate::protocol::node::print_panics;
 use crate::protocol::{Choice, Chooser, Delay, Node, NodeId, Occurrence, Outbox, Protocol};
-use crate::random::{Purpose, stream};
+use crate::util::random::{Purpose, stream};
 
 /// A single node whose handlers you call directly, for unit tests. Each call updates its
 /// [`state`](RawNode::state) and returns the other [`Effects`].

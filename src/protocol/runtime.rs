@@ -1,9 +1,9 @@
 //! The hooks for protocols that stand for real programs, such as async services and processes.
 
-use crate::lists::map_vec;
 use crate::protocol::pacing::Flow;
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Span};
+use crate::util::lists::map_vec;
 
 /// A fault that a runtime injects by itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use serde::Serialize;
 
-use crate::shape::simplified_debug;
+use crate::util::shape::simplified_debug;
 
 /// The number of entries that a card shows of a log.
 const MAX_ENTRIES: usize = 8;

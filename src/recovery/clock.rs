@@ -3,9 +3,9 @@
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{Delay, Span};
-use crate::random::between;
 use crate::recovery::interned::{InternedParts, NodeAction, RecoveryAction};
 use crate::recovery::timing::{TimerChange, TimerModel, TimerSource};
+use crate::util::random::between;
 
 /// A schedule may take this many times as long to become stable as it must then stay so.
 const TIME_FACTOR: u128 = 10;

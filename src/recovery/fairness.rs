@@ -10,11 +10,11 @@ use std::collections::BTreeSet;
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
-use crate::graph::shortest_path;
-use crate::lists::collect_by_insert;
 use crate::recovery::graph::Graph;
 use crate::recovery::interned::{Obligation, RecoveryAction};
 use crate::recovery::terms::PartId;
+use crate::util::graph::shortest_path;
+use crate::util::lists::collect_by_insert;
 
 /// The classification of a component's loops.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,6 +1,5 @@
 //! Checks recovery from a single state, under each combination of cuts.
 
-use crate::lists::SharedSort;
 use crate::protocol::cuts::Cuts;
 use crate::recovery::interned::InFlightFate;
 use crate::recovery::loops::Recoverability;
@@ -9,6 +8,7 @@ use crate::recovery::{FIRST_ANALYSIS, FailingRun, Origin, Recovery, SHORTENING_S
 use crate::scenario::Violation;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
+use crate::util::lists::SharedSort;
 
 /// The size of a search that costs about as much as the sampled schedules.
 const FEW_STATES: usize = 1 << 10;

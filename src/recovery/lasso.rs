@@ -3,19 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use crate::graph::shortest_path;
-use crate::lists::collect_by_insert;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Act, Chooser, Envelope, Step};
-use crate::reason_format::{COULD_RECOVER, recovery_prefix};
 use crate::recovery::fairness::{Cycles, LoopFairness};
 use crate::recovery::graph::Graph;
 use crate::recovery::interned::{Key, RecoveryAction, WorldStep};
 use crate::recovery::loops::{LoopSummary, Recoverability, components_within};
 use crate::recovery::terms::PartId;
 use crate::recovery::timing::TimerModel;
+use crate::scenario::reason_format::{COULD_RECOVER, recovery_prefix};
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
-use crate::words::pluralize;
+use crate::util::graph::shortest_path;
+use crate::util::lists::collect_by_insert;
+use crate::util::words::pluralize;
 
 /// How many states of each kind of loop are tried as the start of a loop, the nearest first.
 const MAX_LOOP_STARTS: usize = 60;

@@ -6,12 +6,12 @@
 
 use std::ops::Range;
 
-use crate::parallel::for_each;
 use crate::protocol::node::try_user_code;
 use crate::recovery::FIRST_ANALYSIS;
 use crate::recovery::graph::{Graph, QueuedWorld};
 use crate::recovery::interned::{InternedParts, Key, NodeAction};
 use crate::recovery::tables::{KeySet, PackedKey};
+use crate::util::parallel::for_each;
 
 /// The number of states in a batch, and in the part of it that a thread takes at a time.
 const BATCH: usize = 2_048;

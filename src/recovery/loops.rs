@@ -6,8 +6,8 @@ use std::convert::Infallible;
 
 use splitbrain_invariants::interrupt;
 
-use crate::graph::{Tarjan, shortest_path};
 use crate::recovery::graph::{Edge, Graph};
+use crate::util::graph::{Tarjan, shortest_path};
 
 /// Whether the system can still recover from a state.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]

@@ -6,12 +6,12 @@ use rustc_hash::FxBuildHasher;
 use splitbrain_invariants::interrupt;
 
 use crate::protocol::Chooser;
-use crate::random::{Purpose, below, stream};
 use crate::recovery::clock::SampledClock;
 use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::{InternedParts, Key, NodeAction, WorldStep};
 use crate::recovery::lasso::FailingRun;
 use crate::recovery::timing::{TimerModel, UNTRACKED};
+use crate::util::random::{Purpose, below, stream};
 
 /// How many schedules are sampled.
 const SAMPLES: u64 = 4;

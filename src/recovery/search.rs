@@ -14,7 +14,7 @@ use crate::recovery::{
     FIRST_ANALYSIS, Origin, OriginVisitor, Origins, Recovery, RecoveryLimit, RecoveryResult,
     RecoverySize,
 };
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// The last case that was searched and its analysis, or why the search ended without an answer.
 type Searched = Result<(InFlightFate, Analysis), String>;

@@ -2,7 +2,7 @@
 
 use std::hint::black_box;
 
-use crate::offset_index::OffsetIndex;
+use crate::util::offset_index::OffsetIndex;
 
 /// An odd constant whose products mix all bits into the upper half.
 const MIX: u64 = 0x9e37_79b9_7f4a_7c15;

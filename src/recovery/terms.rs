@@ -5,11 +5,11 @@
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::lists::SharedSort;
 use crate::protocol::{Protocol, TermKind, Terms};
 use crate::recovery::calls::RecoveryOutcome;
 use crate::recovery::interned::{InFlightPayload, InternedParts, Key, RecoveryAction};
 use crate::recovery::tables::PairMap;
+use crate::util::lists::SharedSort;
 
 /// The highest term at which the invariant is tried on a loop. It fits every integer type.
 const MAX_TERM: u64 = 127;

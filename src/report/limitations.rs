@@ -3,16 +3,16 @@
 
 use crate::explain::liveness::render_undecided;
 use crate::explore::{Exploration, Found};
-use crate::facts::{Facts, Note};
 use crate::protocol::Protocol;
 use crate::scenario::InputGuard;
+use crate::scenario::facts::{Facts, Note};
+use crate::scenario::verdict::Verdict;
 use crate::scenario::{Faults, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::{Campaign, Simulation};
 use crate::system::untested::caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, SearchState};
-use crate::verdict::Verdict;
 
 /// Returns the facts of an exploration.
 pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> Facts {

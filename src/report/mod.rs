@@ -4,10 +4,10 @@ pub(crate) mod limitations;
 pub(crate) mod recheck;
 mod replayed_file;
 
-pub use crate::facts::{
+pub use crate::scenario::bounds::Assumption;
+pub use crate::scenario::facts::{
     Facts, InFlightLoss, Note, PropertyStatus, RecoveryBound, Reduction, StopReason, UndecidedRun,
 };
-pub use crate::scenario::bounds::Assumption;
 pub use recheck::Recheck;
 pub use replayed_file::{ReplayOutcome, ReplayReport};
 
@@ -22,19 +22,19 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::{Ending, RenderedTrace, describe_plan};
 use crate::explore::coverage::Coverage;
 use crate::explore::{Exploration, SearchStats};
-use crate::lists::collect_by_insert;
 use crate::observer::{LimitReached, NoObserver, Observer, grace_for};
 use crate::protocol::{Protocol, Saved};
-use crate::reason_format::without_signature;
 use crate::scenario::Scenario;
+use crate::scenario::reason_format::without_signature;
+use crate::scenario::verdict::{Evidence, Verdict};
 use crate::shrink::{EarlyStop, Effort, Minimality, Stage};
 use crate::simulate::{
     Campaign, DistinctFailure, Failure, Guided, Measured, Simulation, StallKind, Tally,
 };
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, untyped_steps};
-use crate::verdict::{Evidence, Verdict};
-use crate::words::to_strings;
+use crate::util::lists::collect_by_insert;
+use crate::util::words::to_strings;
 
 /// Returns the verdict of an exploration as users get it: vacuous if there was nothing to check.
 pub(crate) fn explored_verdict(scenario: &AnyScenario, explored: &Exploration) -> Verdict {
@@ -244,7 +244,7 @@ pub struct SimulateReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plans: Option<String>,
     /// Whether every run was repeated to check determinism.
-    #[serde(skip_serializing_if = "crate::is_default")]
+    #[serde(skip_serializing_if = "crate::util::is_default")]
     pub twice: bool,
     /// The number of failed runs.
     pub failures: u64,

@@ -11,6 +11,7 @@ use crate::explore::{Exploration, Found, Limits, explore};
 use crate::observer::{Observer, ProgressOnly};
 use crate::protocol::Protocol;
 use crate::scenario::failure::{FailureFacts, SimulationSetting};
+use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{DETERMINISTIC, InvariantKind, NO_PANIC, Scenario, Violation};
 use crate::shrink::fix_status::{
     bounded_by, contains, has_cause, may_depend_on_samples, walk_near,
@@ -21,8 +22,7 @@ use crate::system::replay::replay;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, Replay};
-use crate::verdict::{Evidence, Omission};
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// A simulation makes this many times the runs that first found the violation,
 const RUNS_FACTOR: u64 = 20;

@@ -8,11 +8,11 @@ use crate::observer::{NoObserver, Observer};
 use crate::protocol::Saved;
 use crate::report::recheck::{Recheck, recheck};
 use crate::scenario::Scenario;
+use crate::scenario::verdict::Verdict;
 use crate::shrink::FixStatus;
 use crate::system::Replay;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyScenario;
-use crate::verdict::Verdict;
 
 /// The result of replaying a saved counterexample.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -29,7 +29,7 @@ pub struct ReplayReport {
     /// The number of steps in the file.
     pub steps: usize,
     /// Whether the file holds a simulation run to repeat, rather than a list of steps.
-    #[serde(skip_serializing_if = "crate::is_default")]
+    #[serde(skip_serializing_if = "crate::util::is_default")]
     pub of_run: bool,
     /// How the replay ended.
     #[serde(flatten)]

@@ -5,9 +5,9 @@ use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
 use crate::scenario::text::intern;
+use crate::scenario::verdict::Omission;
 use crate::scenario::{Goal, Scenario, Violation};
-use crate::verdict::Omission;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.
 pub trait RunAudit<P: Protocol> {

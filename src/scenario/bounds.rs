@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::protocol::{Links, NodeId, Protocol, Span};
 use crate::scenario::{Bound, Clocks, Faults, Scenario, TimerBound, TimerRule};
-use crate::words::{pluralize, to_strings};
+use crate::util::words::{pluralize, to_strings};
 
 const CONNECTIONS: &str =
     "connections that have keep-alives and never overlap (plain TCP needs `with_tcp`)";

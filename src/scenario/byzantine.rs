@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::lists::map_vec;
 use crate::protocol::byzantine::{TimerOrForgery, WithByzantine};
 use crate::protocol::{NodeId, Protocol, World};
 use crate::scenario::invariant::nodes_in;
 use crate::scenario::{Scenario, TimerBound, TimerRule, Timers, To};
-use crate::shape::simplified_debug;
+use crate::util::lists::map_vec;
+use crate::util::shape::simplified_debug;
 
 /// # Byzantine nodes
 impl<P: Protocol> Scenario<P> {

@@ -10,8 +10,8 @@ use crate::protocol::{Data, Embeds, NodeId, Nodes, Protocol};
 use crate::scenario::bounds::Assumption;
 use crate::scenario::invariant::nodes_in;
 use crate::scenario::responses::{AnyObligations, Obligations};
+use crate::scenario::verdict::Omission;
 use crate::scenario::{Invariant, Scenario, Scope};
-use crate::verdict::Omission;
 
 /// The most combinations of cuts, each of which needs a search of its own.
 const MAX_CASES: usize = 10_000;

@@ -7,8 +7,8 @@ use std::borrow::Cow;
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Links, Protocol};
-use crate::reason_format::{MarkedReason, ViolationKind};
 use crate::scenario::cuts::CutRule;
+use crate::scenario::reason_format::{MarkedReason, ViolationKind};
 use crate::scenario::{Invariant, InvariantKind, RecoveryRules, Scenario, Violation};
 
 /// The faults that a failure needs after its last step, because a node is down there.

@@ -1,21 +1,26 @@
 //! Scenarios: the description of a system to check.
 //!
-//! - `builder`: the builder methods.
+//! - `constructors`: the defaults; `builder`: the builder methods.
 //! - `rules`: timer bounds, input guards, clocks and state constraints.
 //! - `budget`: how many faults and timeouts exploration allows.
 //! - `bounds`: the bounds and assumptions, as reports state them.
-//! - `invariant`, `goal`: what must hold and be reached; `capturing`: whether they capture values.
+//! - `invariant`, `goal`: what must hold and be reached.
+//! - `closures`: their constructors for closures that capture values; `capturing`: detects those.
 //! - `monitor`: the state of history invariants; `incremental`: faster checks for simulation.
 //! - `refinement`: mappings to a specification; `append_only_log`: a ready-made specification.
 //! - `recovery`: the assumptions after faults stop; `responses`: the obligations to meet then.
 //! - `simulation`: the fault and workload settings of a simulation.
 //! - `byzantine`, `connections`: the wrappers of a protocol; `wrapped`: what they share.
 //! - `cuts`: the links that stay cut after faults stop.
-//! - `failure`: a violation, with the faults and settings that it depends on.
+//! - `failure`: a violation, with the faults and settings that it depends on; `reason_format`: how
+//!   a reason encodes them.
+//! - `verdict`: the result of a check; `facts`: the notes that qualify it.
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties.
 
 // Rustdoc lists methods in the order of their modules.
+mod constructors;
+
 mod builder;
 pub(crate) mod invariant;
 
@@ -28,11 +33,13 @@ pub(crate) mod capturing;
 pub(crate) mod connections;
 pub(crate) mod cuts;
 pub(crate) mod document;
+pub(crate) mod facts;
 pub(crate) mod failure;
 pub(crate) mod function_id;
 mod goal;
 pub(crate) mod incremental;
 mod monitor;
+pub(crate) mod reason_format;
 pub(crate) mod recovery;
 pub(crate) mod refinement;
 pub(crate) mod replica;
@@ -43,7 +50,10 @@ pub(crate) mod states;
 mod step_monitor;
 pub(crate) mod temporal;
 pub(crate) mod text;
+pub(crate) mod verdict;
 mod wrapped;
+
+mod closures;
 
 pub(crate) use budget::{Bound, BudgetUsage, Faults, TimerBound};
 pub(crate) use function_id::FunctionId;
@@ -58,10 +68,10 @@ pub(crate) use temporal::{ClaimKind, Claims};
 
 use std::collections::BTreeMap;
 
-use crate::lists::SharedSort;
-use crate::names::choose_among;
 use crate::protocol::{ClientId, Links, NodeId, Outbox, Protocol, Span, Step};
 use crate::scenario::invariant::Goal;
+use crate::util::lists::SharedSort;
+use crate::util::names::choose_among;
 
 pub use rules::{
     ClientScript, Clocks, ConstraintPredicate, InputGuard, StateConstraint, TimerRule, Timers,
@@ -156,12 +166,12 @@ impl<P: Protocol> Scenario<P> {
 
     /// Replaces the node ids in `text` with their names, which invariants do not know.
     pub(crate) fn with_node_names(&self, text: &str) -> String {
-        let text = crate::reason_format::without_markers(text);
-        if let Some((as_written, _)) = crate::reason_format::split_signature(text) {
+        let text = crate::scenario::reason_format::without_markers(text);
+        if let Some((as_written, _)) = crate::scenario::reason_format::split_signature(text) {
             return as_written.to_string();
         }
         // A process knows only host names, so its panic has no ids.
-        let panic = crate::reason_format::split_handler_panic(text)
+        let panic = crate::scenario::reason_format::split_handler_panic(text)
             .filter(|_| self.profile().has_timeline());
         let (ours, as_written) = panic.unwrap_or((text, ""));
         self.with_client_names(NodeId::replace_ids(ours, &|node| self.node_name(node))) + as_written

@@ -1,10 +1,10 @@
 //! The assumptions under which recovery is checked.
 
-use crate::facts::InFlightLoss;
 use crate::protocol::{Links, Node, NodeId, Protocol, Span};
 use crate::scenario::Scenario;
 use crate::scenario::cuts::CutRule;
-use crate::verdict::Omission;
+use crate::scenario::facts::InFlightLoss;
+use crate::scenario::verdict::Omission;
 
 /// The fairness assumptions and limits that apply after faults stop; see
 /// [`Invariant::recovers`](crate::Invariant::recovers).

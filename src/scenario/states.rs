@@ -3,8 +3,8 @@
 use splitbrain_invariants::{InvariantResult, violated};
 
 use crate::protocol::Transitions;
-use crate::reason_format::DEADLOCK;
 use crate::scenario::invariant::Goal;
+use crate::scenario::reason_format::DEADLOCK;
 use crate::scenario::{Invariant, Scenario};
 
 /// # Transition systems

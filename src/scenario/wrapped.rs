@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::lists::map_vec;
 use crate::protocol::connections::ConnectionFault;
 use crate::protocol::{Embeds, Node, Protocol, Step, World};
 use crate::scenario::{ClientScript, Scenario, SimulationConfig, TimerRule, Timers};
+use crate::util::lists::map_vec;
 
 impl<P: Protocol> Scenario<P> {
     /// Returns the scenario for the protocol that `wrap` returns. `inner` converts a global state for

@@ -3,7 +3,6 @@
 use serde::Serialize;
 
 use crate::protocol::{Chooser, Node, Protocol};
-use crate::random::{Purpose, below, stream};
 use crate::recovery::Undecided;
 use crate::scenario::{BudgetUsage, Faults, InvariantKind, Violation};
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, adapt_step};
@@ -12,6 +11,7 @@ use crate::system::replay::{replay_with, sample_step, step_in_place, without_mon
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{SearchState, Start};
+use crate::util::random::{Purpose, below, stream};
 
 /// The result of searching again for the violation of a saved counterexample. See
 /// [`Recheck`](crate::report::Recheck).

@@ -1,12 +1,14 @@
 //! The kind of failure that every candidate must show, so that shrinking does not drift to another
 //! bug.
 
-use crate::reason_format::{split_signature, without_possible_answers, without_run_ending};
 use crate::scenario::audit::KnownViolation;
+use crate::scenario::reason_format::{
+    split_signature, without_possible_answers, without_run_ending,
+};
 use crate::scenario::{DETERMINISTIC, Violation};
-use crate::shape::split_at_quotes;
 use crate::simulate::campaign::kinds::kind_of;
 use crate::system::untyped::AnyScenario;
+use crate::util::shape::split_at_quotes;
 
 /// An invariant, and a reason without its values.
 #[derive(Clone)]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::explore::{Exploration, Limits, explore};
 use crate::observer::Observer;
 use crate::protocol::ClientId;
+use crate::scenario::verdict::Omission;
 use crate::scenario::{ClientScript, Faults, InvariantKind, TimerBound};
 use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::targets::Targets;
@@ -13,7 +14,6 @@ use crate::system::starts::{has_at_most_starts, initial_step_count};
 use crate::system::untyped::{
     AnyAct, AnyProtocol, AnyScenario, AnyStep, AnyTimerRule, AnyTimers, Value,
 };
-use crate::verdict::Omission;
 
 /// The longest trace that a search with other requests has a chance to shorten.
 const MAX_LEN_FOR_REQUESTS: usize = 20;

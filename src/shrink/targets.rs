@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use crate::lists::distinct;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::To;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
+use crate::util::lists::distinct;
 
 /// A shrunk trace lacks most requests of its run, so this many more than it has are generated.
 const MARGIN: usize = 2_000;

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::ProgramCounts;
+use crate::scenario::facts::ProgramCounts;
+use crate::scenario::verdict::Omission;
 use crate::simulate::{Plans, ProgramFault};
-use crate::verdict::Omission;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Counter {

@@ -7,8 +7,8 @@
 
 use std::num::NonZeroU8;
 
-use crate::facts::TailRuns;
 use crate::protocol::NodeId;
+use crate::scenario::facts::TailRuns;
 use crate::scenario::text::intern;
 use crate::simulate::campaign::sampler::PacedRuns;
 use crate::simulate::campaign::totals::CampaignState;

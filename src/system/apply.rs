@@ -11,7 +11,7 @@ use crate::protocol::{
 };
 use crate::scenario::Scenario;
 use crate::scenario::connections::Buffers;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 impl<P: Protocol> World<P> {
     /// Returns an initial global state by starting every node in order.

@@ -7,15 +7,15 @@
 
 use crate::protocol::node::try_user_code;
 use crate::protocol::{FairAction, Panicked, Protocol, StateExpander, StoredStates};
-use crate::reason_format::FAIRNESS;
 use crate::scenario::invariant::describe_check_panic;
+use crate::scenario::reason_format::FAIRNESS;
+use crate::scenario::verdict::Omission;
 use crate::scenario::{ClaimKind, Violation};
 use crate::system::labels::{LabelRows, LoopLabels, has_bit};
 use crate::system::replay::replay_all;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{ClaimLabels, Labeller, SearchState, Start};
-use crate::verdict::Omission;
 
 /// The violation of a liveness property by a trace.
 pub(crate) struct LivenessViolation {

@@ -28,12 +28,12 @@ use crate::protocol::node::try_user_code;
 use crate::protocol::{
     Chooser, Delay, Envelope, NodeId, Nodes, Occurrence, Outbox, Protocol, Shared, Span,
 };
-use crate::random::{Purpose, between, stream};
 use crate::scenario::{NodesFn, Scenario};
 use crate::system::untyped::{
     AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, Value,
     untyped_nodes, untyped_predicate,
 };
+use crate::util::random::{Purpose, between, stream};
 
 /// The latency of a message in a continuation.
 const LATENCY: Span = Span::millis(10);

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::shape::{Shape, leading_name};
 use crate::system::untyped::{AnyNode, AnyScenario, Value};
+use crate::util::shape::{Shape, leading_name};
 
 /// A run is divided into this many sections. A value grows if it reaches a new maximum in each.
 pub(crate) const SECTIONS: usize = 4;

@@ -1,11 +1,11 @@
 //! The result of a handler call. Comparing the results of two identical calls detects a
 //! nondeterministic handler.
 
-use crate::changes::changes;
 use crate::protocol::{Delay, NodeId, Panicked};
-use crate::reason_format::NONDETERMINISM;
+use crate::scenario::reason_format::NONDETERMINISM;
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyState, AnyStep, Value};
+use crate::util::changes::changes;
 
 /// The new state and the output of one handler call. Its field names appear in saved violation
 /// reasons.

@@ -12,13 +12,16 @@
 //!   accepted.
 //! - `search_tree` stores the states of a small search.
 //! - `replay` replays traces. `sent_messages` and `causality` find the causes of their steps.
-//! - `untyped` erases the protocol's type, so that the engines are compiled once.
+//! - `untyped` erases the protocol's type, so that the engines are compiled once. `explicit`
+//!   serializes the values that plain JSON loses.
 
 pub(crate) mod apply;
 pub(crate) mod behaviour;
 pub(crate) mod causality;
 pub(crate) mod checks;
 pub(crate) mod convergence;
+#[doc(hidden)]
+pub mod explicit;
 pub(crate) mod growth;
 pub(crate) mod handler_result;
 pub(crate) mod labels;

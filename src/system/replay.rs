@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::lists::distinct;
 use crate::protocol::{Act, NodeId, Outbox, Protocol, Step};
-use crate::random::{Purpose, below, stream};
 use crate::scenario::bounds::Assumption;
 use crate::scenario::{Bound, DETERMINISTIC, Faults, Scenario, TimerBound, Violation};
 use crate::system::starts::{check_start_count, initial_step_count};
@@ -14,7 +12,9 @@ use crate::system::untyped::{
     AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps,
 };
 use crate::system::{Answer, LivenessViolation, SearchState, Start};
-use crate::words::pluralize;
+use crate::util::lists::distinct;
+use crate::util::random::{Purpose, below, stream};
+use crate::util::words::pluralize;
 
 /// The result of replaying a trace.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,8 +1,8 @@
 //! Finds the scripted requests that no run of a check has accepted.
 
-use crate::facts::Note;
 use crate::protocol::{Act, ClientId, Step};
 use crate::scenario::To;
+use crate::scenario::facts::Note;
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyScenario, AnyStep, Value};
 use crate::system::{Dispatcher, Observations, SearchState};

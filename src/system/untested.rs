@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::Note;
 use crate::protocol::Protocol;
+use crate::scenario::facts::Note;
+use crate::scenario::verdict::Evidence;
 use crate::scenario::{InvariantKind, MonitorState, RefinementKind, Scenario};
 use crate::system::refinement::is_safety_only;
 use crate::system::search_state::initial_monitors;
 use crate::system::search_tree::{ReachedBy, SearchTree};
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{CheckedBy, SearchState, Start};
-use crate::verdict::Evidence;
 
 /// Tracks the monitors that are still in their initial state, by index among the history
 /// invariants.

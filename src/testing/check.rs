@@ -8,17 +8,17 @@ use crate::check::report::{Finding, Report};
 use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::finish::Given;
 use crate::counterexample::{Counterexample, FoundBy};
-use crate::facts::Note;
 use crate::protocol::{Protocol, Saved};
 use crate::report::Assumption;
 use crate::scenario::Scenario;
+use crate::scenario::facts::Note;
 use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::{AnyAct, AnyScenario};
 use crate::testing::checked::{from_exploration, from_simulation, use_this_machine};
 use crate::testing::pass::PassReport;
 use crate::testing::progress::TestObserver;
 use crate::testing::{CheckSize, Checked, LimitReached, SimulationOptions};
-use crate::words::to_strings;
+use crate::util::words::to_strings;
 
 /// The time after which the default budget counts as spent, however slow the handlers are.
 const DEFAULT_TIME: Duration = Duration::from_secs(300);

@@ -10,13 +10,14 @@ use crate::counterexample::finish::Given;
 use crate::explain::{CompactDiagram, RenderedTrace};
 use crate::explore::coverage::Coverage;
 use crate::explore::{Exploration, ExploreOptions};
-use crate::facts::{Facts, Note};
 use crate::protocol::{Protocol, Saved};
 use crate::report::limitations::{
     blocked_timers, drift_note, explored_facts, guard_note, simulated_facts, stall_note,
 };
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
+use crate::scenario::facts::{Facts, Note};
+use crate::scenario::verdict::Verdict;
 use crate::shrink::{EarlyStop, Effort};
 use crate::simulate::campaign::{Extras, simulate};
 use crate::simulate::{Campaign, Plans, RunId, Sampler, Simulation};
@@ -29,7 +30,6 @@ use crate::testing::memory::cores;
 use crate::testing::pass::PassReport;
 use crate::testing::progress::TestObserver;
 use crate::testing::{CheckSize, LimitReached, SimulationOptions};
-use crate::verdict::Verdict;
 
 /// The time limit for shrinking if steps are costly. The default budget ends long before it.
 const COSTLY_SHRINK_LIMIT: Duration = Duration::from_secs(600);

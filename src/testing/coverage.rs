@@ -2,7 +2,7 @@
 
 use crate::explore::coverage::{Category, Coverage, KindCount, Unreached};
 use crate::system::untyped::AnyScenario;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// Describes what happened, what never did, and what makes the state space large.
 pub(super) fn describe_coverage(scenario: &AnyScenario, coverage: &Coverage) -> String {

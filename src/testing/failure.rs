@@ -8,13 +8,13 @@ use std::time::Duration;
 use crate::counterexample::{Counterexample, FileError, Header, write_to_first_free, write_whole};
 use crate::explain::{RenderedTrace, Timeline};
 use crate::play::Play;
-use crate::reason_format::stable_hash;
-use crate::shell;
+use crate::scenario::reason_format::stable_hash;
 use crate::shrink::Minimality;
 use crate::simulate::RunId;
 use crate::system::untyped::AnyScenario;
 use crate::testing::watch::LimitWatcher;
-use crate::words::pluralize;
+use crate::util::shell;
+use crate::util::words::pluralize;
 
 /// Returns the failure message for a violation, and saves the counterexample.
 #[inline]

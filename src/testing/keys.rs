@@ -3,13 +3,13 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use crate::changes::changes;
 use crate::protocol::{Act, Saved, Shared};
-use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
 use crate::system::replay::sample_step;
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyScenario, AnyStep, Value};
 use crate::system::{SearchState, Start};
+use crate::util::changes::changes;
+use crate::util::random::{Purpose, stream};
 
 /// The maximum length of a walk, for scenarios whose bounds do not end it.
 const MAX_STEPS: usize = 200;

@@ -2,7 +2,7 @@
 
 use crate::check::summary::Summary;
 use crate::explain::text::wrap;
-use crate::facts::Note;
+use crate::scenario::facts::Note;
 
 /// The width of a line, and of the column of its label.
 const WIDTH: usize = 100;

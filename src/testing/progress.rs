@@ -10,7 +10,7 @@ use crate::observer::{LimitReached, Observer, Progress};
 use crate::testing::memory::{self, cores};
 use crate::testing::profile::profile_advice;
 use crate::testing::watch::LimitWatcher;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// On a terminal, the status line appears after this time.
 const STATUS_DELAY: Duration = Duration::from_secs(2);

@@ -10,11 +10,11 @@ use crate::counterexample::confirm::leaves_a_node_down;
 use crate::counterexample::finish::Finished;
 use crate::counterexample::{Counterexample, Header, parse, parse_for, read, write_whole};
 use crate::explain::renderer::{describe_refusal, describe_step};
-use crate::lists::{SharedSort, distinct};
 use crate::protocol::Saved;
-use crate::reason_format::is_panic;
 use crate::report::recheck::{Recheck, Witness, is_beyond_search, recheck};
 use crate::scenario::failure::FailureFacts;
+use crate::scenario::reason_format::is_panic;
+use crate::scenario::verdict::Verdict;
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::FixStatus;
 use crate::system::Replay;
@@ -22,8 +22,8 @@ use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 use crate::testing::CheckOptions;
 use crate::testing::failure::describe_failure;
 use crate::testing::progress::TestObserver;
-use crate::verdict::Verdict;
-use crate::words::pluralize;
+use crate::util::lists::{SharedSort, distinct};
+use crate::util::words::pluralize;
 
 /// The environment variable that lets [`assert_reproduces`] record new reasons.
 const REFRESH_ENV_VAR: &str = "SPLITBRAIN_REFRESH";

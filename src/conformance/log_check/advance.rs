@@ -13,9 +13,9 @@ use super::line::{LogLine, Verb};
 use super::views::{StateView, ValueView};
 use crate::conformance::fields::NodeNames;
 use crate::conformance::pairing::Pairing;
-use crate::lists::SharedSort;
 use crate::protocol::{Act, NodeId};
 use crate::system::untyped::AnyAct;
+use crate::util::lists::SharedSort;
 
 /// The number of subsets of a step's messages that are tried as sent when a node crashes during it.
 const MAX_SENT_SUBSETS: usize = 64;

@@ -8,8 +8,8 @@ use super::checker::{LogChecker, cost};
 use super::cuts::SearchCut;
 use super::explanation::{DistinctRuns, Explanation, NodePhase};
 use super::line::Verb;
-use crate::lists::SharedSort;
 use crate::protocol::NodeId;
+use crate::util::lists::SharedSort;
 
 /// The beam width while the search is still exhaustive.
 const EXHAUSTIVE_WIDTH: usize = 64;

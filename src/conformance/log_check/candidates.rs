@@ -9,10 +9,10 @@ use super::explanation::Explanation;
 use super::line::{LogLine, Verb};
 use crate::conformance::fields::{Side, abbreviate, is_explicit, kind, shape_hash};
 use crate::counterexample::what_is_wrong;
-use crate::lists::SharedSort;
 use crate::protocol::{Act, ClientId, NodeId, Protocol};
-use crate::shape::simplified_debug;
 use crate::system::untyped::{Value, ValueRole};
+use crate::util::lists::SharedSort;
+use crate::util::shape::simplified_debug;
 
 /// A message is overdue once this many were sent after it and none of them has arrived.
 const OVERDUE: u32 = 8;

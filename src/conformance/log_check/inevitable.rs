@@ -20,13 +20,13 @@ use super::cuts::SearchCut;
 use super::explanation::{Basis, DistinctRuns, Explanation, Move, NodePhase};
 use super::line::Verb;
 use super::witness::reads_messages;
-use crate::lists::distinct;
 use crate::protocol::{Act, Chooser, ClientId, Links, Mailbox, NodeId, Shared, World};
 use crate::scenario::{Invariant, MonitorState, RefinementKind, Scope};
 use crate::system::checks::check_invariant;
 use crate::system::search_state::is_observable;
 use crate::system::untyped::{AnyProtocol, Value};
 use crate::system::{Dispatcher, Observations};
+use crate::util::lists::distinct;
 
 /// The search gives up when more runs than this explain the same number of lines.
 const MAX_LAYER_SIZE: usize = 2_048;

@@ -9,10 +9,10 @@ use super::repeated_keys;
 use super::unrelated::{self, Skipped};
 use super::vocabulary::Vocabulary;
 use crate::conformance::fields::{self, NodeNames, abbreviate, normalize, scalar, too_deep};
-use crate::lists::collect_by_insert;
-use crate::names::choose_among;
 use crate::protocol::NodeId;
-use crate::shape::MAX_DEPTH;
+use crate::util::lists::collect_by_insert;
+use crate::util::names::choose_among;
+use crate::util::shape::MAX_DEPTH;
 
 /// Fields that loggers add to every line.
 pub(super) const LOGGER_FIELDS: [&str; 17] = [
@@ -361,7 +361,7 @@ fn normalize_numbers(value: &mut Json) -> Result<(), String> {
         Json::Array(items) => items.iter_mut().try_for_each(normalize_numbers)?,
         Json::String(text) => *value = fields::number(text).unwrap_or_else(|| value.take()),
         Json::Number(number) if number.is_f64() => match number.as_f64().unwrap_or_default() {
-            float if float.abs() >= crate::exact::ROUNDED_FROM as f64 => {
+            float if float.abs() >= crate::util::exact::ROUNDED_FROM as f64 => {
                 return Err(format!("the number {number} has lost digits; write it as text"));
             }
             float if float.fract() == 0.0 => *value = Json::from(float as i64),

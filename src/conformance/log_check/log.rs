@@ -19,10 +19,10 @@ use super::vocabulary::Vocabulary;
 use crate::conformance::ProgressCallback;
 use crate::conformance::fields::{NodeNames, normalize, shape_hash};
 use crate::counterexample::FileError;
-use crate::names::choose_among;
 use crate::protocol::NodeId;
 use crate::system::untyped::AnyScenario;
-use crate::words::pluralize;
+use crate::util::names::choose_among;
+use crate::util::words::pluralize;
 
 /// The number of parsed lines cached per node.
 const CACHED_LINES: usize = 1_024;
@@ -142,7 +142,7 @@ impl Log {
     pub(super) fn with_node_names(&self, text: &str) -> String {
         let name_of = |node: NodeId| self.names.get(node.index()).cloned().unwrap_or_default();
         let parts =
-            crate::shape::split_at_quotes(text).enumerate().map(|(at, part)| match at % 2 {
+            crate::util::shape::split_at_quotes(text).enumerate().map(|(at, part)| match at % 2 {
                 0 => NodeId::replace_standalone_ids(part, &name_of),
                 _ => part.to_string(),
             });

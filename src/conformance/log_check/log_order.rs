@@ -4,7 +4,7 @@
 //! written in order.
 
 use super::log_records::LogTime;
-use crate::lists::SharedSort;
+use crate::util::lists::SharedSort;
 
 /// Where and when a line was written.
 #[derive(Clone)]

@@ -15,11 +15,11 @@ use super::report::{Alternative, Mismatch};
 use super::views::{StateView, ValueView};
 use crate::conformance::fields::{self, Difference, normalize};
 use crate::conformance::pairing::Pairing;
-use crate::lists::SharedSort;
-use crate::names::suggestion;
 use crate::protocol::{Act, NodeId};
-use crate::shape::{Shape, folded};
 use crate::system::untyped::AnyStep;
+use crate::util::lists::SharedSort;
+use crate::util::names::suggestion;
+use crate::util::shape::{Shape, folded};
 
 /// The maximum number of alternatives reported.
 const MAX_ALTERNATIVES: usize = 4;

@@ -56,14 +56,14 @@ use self::report::{LogReport, Mismatch};
 use self::witness::{Extent, SAVED_STEPS, Truncation, Witness};
 use super::ProgressCallback;
 use crate::counterexample::{Counterexample, FoundBy};
-use crate::lists::collect_by_insert;
 use crate::protocol::{Act, Saved};
+use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::Minimality;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::verdict::{Evidence, Omission};
-use crate::words::pluralize;
+use crate::util::lists::collect_by_insert;
+use crate::util::words::pluralize;
 
 /// The default number of steps tried without progress.
 const DEFAULT_EFFORT: u64 = 1_000_000;

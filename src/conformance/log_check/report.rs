@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use crate::conformance::fields::Difference;
 use crate::protocol::NodeId;
-use crate::verdict::Verdict;
-use crate::words::pluralize;
+use crate::scenario::verdict::Verdict;
+use crate::util::words::pluralize;
 
 /// The result of checking a log against a model.
 #[derive(Clone, Debug, Serialize)]

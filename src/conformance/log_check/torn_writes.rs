@@ -15,9 +15,9 @@ use super::explanation::Explanation;
 use super::line::{LogLine, Verb};
 use super::views::{StateView, ValueView};
 use crate::conformance::fields::{self, NodeNames, normalize, unwrapped};
-use crate::lists::collect_by_insert;
 use crate::protocol::{Act, Chooser, NodeId, Occurrence};
 use crate::system::untyped::{AnyNode, AnyStep};
+use crate::util::lists::collect_by_insert;
 
 /// The last step before a crash, after which the logged state does not rule out a partial write.
 pub(super) struct TornStep {

@@ -11,8 +11,8 @@ use super::explanation::Explanation;
 use super::line::{LogLine, Verb};
 use super::report::Mismatch;
 use crate::conformance::fields::{self, Difference, abbreviate, normalize};
-use crate::names::choose_among;
 use crate::system::untyped::{AnyScenario, ValueRole};
+use crate::util::names::choose_among;
 
 /// The variants of the model's messages, timers and inputs, where those are enums.
 pub(super) struct Vocabulary {
@@ -67,7 +67,7 @@ impl Vocabulary {
         }
         let known: Vec<&str> = known.iter().map(String::as_str).collect();
         let hint = if known.is_empty() { "it has none".into() } else { choose_among(&known, name) };
-        let name = crate::shape::folded(name, 80);
+        let name = crate::util::shape::folded(name, 80);
         Err(format!(
             "the model has no {noun} `{name}`; {hint}; or skip such lines (--ignore {}={name})",
             verb.name()

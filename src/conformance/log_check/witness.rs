@@ -15,6 +15,7 @@ use super::channel::LinkFaults;
 use super::explanation::{Basis, Move};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Chooser, Envelope, Links, Node, NodeId, Shared, Step, World};
+use crate::scenario::verdict::Omission;
 use crate::scenario::{BudgetUsage, Invariant, Scope, Violation};
 use crate::system::checks::{Checks, check_invariant};
 use crate::system::refinement::check_initial_state;
@@ -22,7 +23,6 @@ use crate::system::replay::step_in_place;
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, Value};
 use crate::system::{CheckScope, Dispatcher, Observations, SearchState};
-use crate::verdict::Omission;
 
 /// The number of steps that are saved of a run that breaks no invariant.
 pub(super) const SAVED_STEPS: usize = 5_000;

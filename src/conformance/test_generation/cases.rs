@@ -10,13 +10,13 @@ use serde_json::Value as Json;
 
 use crate::conformance::fields::{self, kind, unwrapped};
 use crate::explore::coverage::debug_fields::{parts, variant};
-use crate::lists::collect_by_insert;
 use crate::protocol::{Act, Chooser, NodeId, Occurrence};
-use crate::shape::Shape;
 use crate::system::SearchState;
 use crate::system::untyped::{
     AnyNode, AnyOutbox, AnyProtocol, AnyState, AnyStep, Value, ValueRole,
 };
+use crate::util::lists::collect_by_insert;
+use crate::util::shape::Shape;
 
 /// A coverage target.
 #[derive(Clone, PartialEq, Eq, Hash)]

@@ -20,13 +20,13 @@ use self::cases::{Case, Cases, Lateness};
 use self::redelivery::late_runs;
 use self::suite::{Suite, Test};
 use super::ProgressCallback;
-use crate::lists::{SharedSort, distinct};
 use crate::protocol::Saved;
 use crate::scenario::Scenario;
 use crate::system::SearchState;
 use crate::system::replay::prefix;
 use crate::system::starts::check_start_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::util::lists::{SharedSort, distinct};
 
 /// The number of states searched from the end of a run for one more case.
 const MAX_EXTENSION_STATES: usize = 60;

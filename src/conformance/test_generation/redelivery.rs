@@ -17,10 +17,10 @@ use super::cases::{Case, Cases, Lateness};
 use super::{Candidate, MAX_STEPS};
 use crate::conformance::log_check::{LinkFaults, is_safety};
 use crate::protocol::{Act, ClientId, Envelope, Links, NodeId, Step};
-use crate::random::{Purpose, below, stream};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyOutbox, AnyScenario, AnyStep, Value};
 use crate::system::{SearchState, Start};
+use crate::util::random::{Purpose, below, stream};
 
 /// The search ends after this many walks in a row without a new case.
 const MAX_FRUITLESS_WALKS: u32 = 40;

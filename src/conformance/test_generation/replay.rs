@@ -13,13 +13,13 @@ use crate::conformance::fields::{
     Difference, LOSSY_NOTE, NodeNames, abbreviate, is_explicit, kind, normalize,
 };
 use crate::conformance::pairing::Pairing;
-use crate::lists::SharedSort;
 use crate::protocol::node::try_user_code;
 use crate::protocol::raw::RawNode;
 use crate::protocol::{NodeId, Occurrence, Panicked, Protocol};
+use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::untyped::decode;
-use crate::verdict::{Evidence, Omission};
-use crate::words::pluralize;
+use crate::util::lists::SharedSort;
+use crate::util::words::pluralize;
 
 /// The system under test. Closures implement this trait.
 pub trait System {

@@ -8,11 +8,11 @@ use serde_json::Value as Json;
 use crate::conformance::exchange::{Response, Stimulus, exchanges};
 use crate::conformance::fields::{is_too_deep, too_deep};
 use crate::counterexample::{Counterexample, FileError, FoundBy, read, write_whole};
-use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::scenario::Violation;
 use crate::shrink::Minimality;
 use crate::system::untyped::{AnyScenario, AnyStep, ValueRole};
+use crate::util::lists::SharedSort;
 
 /// The value of the `format` field in every test.
 const FORMAT: &str = "splitbrain-test";

@@ -6,7 +6,7 @@ use crate::explain::notation::abbreviate;
 use crate::system::Start;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// The most operations that are listed.
 const MAX_OPERATIONS: usize = 10;

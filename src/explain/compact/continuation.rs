@@ -5,10 +5,10 @@ use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent};
 use crate::explain::renderer::{label, name_clients, node_changes, subject};
 use crate::protocol::{ClientId, Occurrence};
 use crate::scenario::Scope;
-use crate::shape::simplified_debug;
 use crate::system::convergence::record_continuation;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, AnyWorld};
-use crate::words::pluralize;
+use crate::util::shape::simplified_debug;
+use crate::util::words::pluralize;
 
 /// The number of steps that are shown of the run, which may have thousands.
 const SHOWN_STEPS: usize = 14;

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use super::page::SHORT_TRACE;
 use super::states::is_recovery;
 use super::{CompactDiagram, parse_with_names};
-use crate::changes::{ARROW, WHOLE_STATE};
 use crate::explain::notation::{Notation, name_of, split_outside};
 use crate::explain::rendered::{
     CHOOSING, Ending, RenderedStep, Sent, StepKind, TIMERS, list_receivers,
 };
-use crate::reason_format::split_handler_panic;
-use crate::shape::Shape;
+use crate::scenario::reason_format::split_handler_panic;
+use crate::util::changes::{ARROW, WHOLE_STATE};
+use crate::util::shape::Shape;
 
 /// The longest `Debug` output that is shown whole in the violating step and in a final state.
 pub(super) const MAX_VALUE_LEN: usize = 2_000;

@@ -18,10 +18,10 @@ use crate::explain::stall::{COMPACT_STEPS, RenderedRun};
 use crate::explain::text::wrap;
 use crate::protocol::Protocol;
 use crate::scenario::InvariantKind;
-use crate::shape::{Shape, split_at_quotes};
 use crate::simulate::Rerun;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::util::shape::{Shape, split_at_quotes};
 
 /// The default width of the text, and the range of possible ones.
 const WIDTH: usize = 100;

@@ -8,10 +8,10 @@ use crate::explain::folds::Fold;
 use crate::explain::notation::abbreviate;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::{Style, TextRow};
-use crate::lists::SharedSort;
-use crate::reason_format::escape_controls;
 use crate::scenario::InvariantKind;
-use crate::words::pluralize;
+use crate::scenario::reason_format::escape_controls;
+use crate::util::lists::SharedSort;
+use crate::util::words::pluralize;
 
 /// The numbers of rows up to which a trace is short, and from which it is long. The shorter a trace,
 /// the more lines a step may take for its effects.

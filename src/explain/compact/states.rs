@@ -8,8 +8,8 @@ use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind, at
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Protocol, StateView};
 use crate::scenario::InvariantKind;
-use crate::shape::{Shape, as_newtype, simplified_debug};
 use crate::system::untyped::{AnyScenario, AnyWorld};
+use crate::util::shape::{Shape, as_newtype, simplified_debug};
 
 /// The number of items that are shown of each collection in a very large state.
 const MAX_ITEMS: usize = 4;

@@ -1,12 +1,12 @@
 //! The fields that long final states leave out, because no step has changed them.
 
 use super::states::{FinalState, pinned_fields};
-use crate::changes::{WHOLE_STATE, split_change};
 use crate::explain::notation::add;
 use crate::explain::rendered::{Ending, RenderedTrace, StepKind};
 use crate::protocol::NodeId;
-use crate::shape::{Shape, as_newtype};
 use crate::system::untyped::{AnyScenario, AnyWorld};
+use crate::util::changes::{WHOLE_STATE, split_change};
+use crate::util::shape::{Shape, as_newtype};
 
 /// The length of all distinct final states above which they are long.
 const LONG_STATES: usize = 500;

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use crate::explain::notation::abbreviate;
-use crate::lists::SharedSort;
 use crate::protocol::{ClientId, NodeId};
-use crate::shape::simplified_debug;
 use crate::system::Start;
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::numbered_cluster::Journal;
 use crate::system::untyped::{AnyAct, AnyScenario, Value};
-use crate::words::pluralize;
+use crate::util::lists::SharedSort;
+use crate::util::shape::simplified_debug;
+use crate::util::words::pluralize;
 
 /// What a run has achieved. Steps are identified by their indices.
 #[derive(Default)]

@@ -6,7 +6,6 @@ use std::ops::Range;
 use crate::explain::rendered::RenderedTrace;
 use crate::explain::renderer::render_at;
 use crate::explain::stall::course::Course;
-use crate::lists::SharedSort;
 use crate::protocol::Span;
 use crate::simulate::Plan;
 use crate::system::Start;
@@ -14,6 +13,7 @@ use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::numbered_cluster::Journal;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::util::lists::SharedSort;
 
 /// The numbers of steps that are shown after the last progress and after any other landmark. Clock
 /// ticks do not count.

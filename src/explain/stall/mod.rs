@@ -17,13 +17,13 @@ use crate::explain::renderer::{START, render_from, value_with_names};
 use crate::explain::stall::course::Course;
 use crate::explain::stall::landmarks::{Landmark, excerpts, landmarks, onset};
 use crate::explain::stall::unusual::unusual_steps;
-use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::scenario::Violation;
-use crate::shape::{Shape, simplified_debug};
 use crate::simulate::{Plan, Rerun};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWorld};
+use crate::util::lists::SharedSort;
+use crate::util::shape::{Shape, simplified_debug};
 
 /// The number of final steps that are shown. Earlier steps are only counted by kind.
 const SHOWN_STEPS: usize = 24;

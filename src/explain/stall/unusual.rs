@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 
 use crate::explain::stall::course::OpenRequest;
 use crate::explain::stall::{FirstWord, kind};
-use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::system::SearchState;
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::util::lists::SharedSort;
 
 /// The number of steps that are examined, and the most that are selected.
 const MAX_EXAMINED: usize = 20_000;

@@ -4,11 +4,11 @@ use super::links::{Links, Moment};
 use super::{Row, RowKind};
 use crate::protocol::activity::Activity;
 use crate::protocol::{NodeId, Protocol};
-use crate::shape::simplified_debug;
 use crate::system::Start;
 use crate::system::replay::{step_in_place, without_monitors};
 use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
+use crate::util::shape::simplified_debug;
 
 /// Returns the rows of `trace`, and notes, such as that one of its steps is impossible.
 pub(super) fn rows(scenario: &AnyScenario, trace: &[AnyStep]) -> (Vec<Row>, Vec<String>) {

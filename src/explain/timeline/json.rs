@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::text::seconds;
 use super::{Row, Timeline, builder, relevance};
 use crate::protocol::NodeId;
-use crate::reason_format::escape_controls;
+use crate::scenario::reason_format::escape_controls;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// The number of rows in the page's summary, which fit on a laptop's screen.

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::text::seconds;
 use super::{Row, RowKind};
-use crate::lists::SharedSort;
 use crate::protocol::activity::Transfer;
 use crate::protocol::{NodeId, Span};
 use crate::system::untyped::AnyScenario;
-use crate::words::pluralize;
+use crate::util::lists::SharedSort;
+use crate::util::words::pluralize;
 
 /// The shortest delay or silence that is pointed out.
 const LONG_DELAY: Span = Span::millis(500);

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::requests::{Role, roles};
 use super::words::{is_value, values, words};
 use super::{Row, RowKind};
-use crate::shape::folded;
+use crate::util::shape::folded;
 
 /// The bonus for the last rows on the causal chain to the violation, and their number.
 const CAUSE: i32 = 100;

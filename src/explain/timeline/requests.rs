@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::words::values;
 use super::{Row, RowKind};
-use crate::lists::SharedSort;
 use crate::protocol::NodeId;
+use crate::util::lists::SharedSort;
 
 /// The number of operations that are followed. A race takes two.
 const SUSPECTS: usize = 2;

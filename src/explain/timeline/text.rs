@@ -3,10 +3,10 @@
 use std::fmt;
 
 use super::{Row, RowKind, Timeline};
-use crate::lists::SharedSort;
 use crate::protocol::{NodeId, Span};
-use crate::reason_format::escape_controls;
-use crate::words::pluralize;
+use crate::scenario::reason_format::escape_controls;
+use crate::util::lists::SharedSort;
+use crate::util::words::pluralize;
 
 /// The least distance between two nodes' lines.
 const MIN_PITCH: usize = 4;

@@ -1,8 +1,8 @@
 //! Extracts kinds, variants and fields from the `Debug` output of values.
 
-use crate::lists::SharedSort;
-pub(in crate::explore) use crate::shape::leading_name as kind;
-use crate::shape::{Shape, as_newtype};
+use crate::util::lists::SharedSort;
+pub(in crate::explore) use crate::util::shape::leading_name as kind;
+use crate::util::shape::{Shape, as_newtype};
 
 /// A list of values is shown only if it has fewer characters than this.
 const MAX_LIST_CHARS: usize = 40;

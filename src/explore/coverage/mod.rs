@@ -11,8 +11,8 @@ pub(super) mod parts;
 
 use serde::Serialize;
 
-use crate::lists::SharedSort;
 use crate::protocol::NodeId;
+use crate::util::lists::SharedSort;
 
 #[doc(hidden, no_inline)]
 pub use crate::compat::coverage::*;

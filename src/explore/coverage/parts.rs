@@ -5,7 +5,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::explore::coverage::Part;
 use crate::explore::coverage::debug_fields::summarise;
-use crate::lists::SharedSort;
+use crate::util::lists::SharedSort;
 
 type Set<T> = IndexSet<T, FxBuildHasher>;
 

@@ -7,9 +7,9 @@
 
 use crate::explore::liveness::Poll;
 use crate::explore::liveness::state_graph::StateGraph;
-use crate::graph::Tarjan;
 use crate::system::labels::{LoopLabels, has_bit};
 use crate::system::{ClaimLabels, Labeller};
+use crate::util::graph::Tarjan;
 
 /// The component of a state that is in no fair one.
 const NO_COMPONENT: u32 = u32::MAX;

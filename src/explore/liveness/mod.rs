@@ -19,10 +19,10 @@ use crate::explore::liveness::state_graph::StateGraph;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Panicked, StateExpander, StoredStates};
 use crate::scenario::ClaimKind;
+use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::behaviour::LabelledTrace;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{ClaimLabels, Labeller};
-use crate::verdict::{Evidence, Omission};
 
 /// Asks whether the check may go on. The error is the reason to stop.
 pub(super) type Poll<'a> = dyn FnMut() -> Result<(), String> + 'a;

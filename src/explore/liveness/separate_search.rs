@@ -4,8 +4,8 @@ use crate::explore::findings::explore_via_waypoints;
 use crate::explore::transition_search::{TransitionSearch, is_used, why_not_used};
 use crate::explore::{Exploration, Limits};
 use crate::observer::Observer;
+use crate::scenario::verdict::Omission;
 use crate::system::untyped::AnyScenario;
-use crate::verdict::Omission;
 
 /// Adds the results for the liveness properties to those of the fast search. They remain
 /// omissions if more than other invariants rules out the search for transition systems.

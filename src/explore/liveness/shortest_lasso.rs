@@ -2,9 +2,9 @@
 
 use crate::explore::liveness::components::{ComponentKind, FairComponents};
 use crate::explore::liveness::state_graph::StateGraph;
-use crate::graph::{BreadthFirst, shortest_path};
 use crate::system::labels::has_bit;
 use crate::system::{ClaimLabels, Labeller};
+use crate::util::graph::{BreadthFirst, shortest_path};
 
 /// The number of loops that are compared, among those with an equally short prefix.
 const MAX_LOOP_CANDIDATES: usize = 8;

@@ -10,11 +10,11 @@ use crate::explore::packed::tables::{IMPURE, Tables};
 use crate::explore::packed::templates::id;
 use crate::explore::packed::values::{Cost, HandlerResult, Observation, Values};
 use crate::explore::threads::Threads;
-use crate::parallel;
 use crate::protocol::{Chooser, Envelope, NodeId, Panicked, Shared};
 use crate::system::search_state::is_observable;
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyStep, AnyWatch, Value};
 use crate::system::{Answer, Dispatcher, Observations};
+use crate::util::parallel;
 
 /// A handler call: the node, its local state and the cause.
 pub(super) type Call = (usize, u32, u32);

@@ -20,9 +20,9 @@ use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::values::{Values, bound_from_id};
 use crate::explore::packed::visited::Visited;
 use crate::explore::packed::worker::Worker;
-use crate::parallel;
 use crate::scenario::{Bound, ConstraintPredicate};
 use crate::system::Observations;
+use crate::util::parallel;
 
 /// The most successors outside the state constraint that are cached. Evicted ones are only checked
 /// again.

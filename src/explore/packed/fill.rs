@@ -17,11 +17,11 @@ use crate::explore::packed::tables::{
 use crate::explore::packed::templates::{ActionKind, Template, TemplateRequest, WantsOutcomes, id};
 use crate::explore::packed::values::{Calls, Values};
 use crate::explore::threads::Threads;
-use crate::parallel;
 use crate::protocol::NodeId;
 use crate::system::MessageAction;
 use crate::system::search_state::message_actions;
 use crate::system::untyped::AnyScenario;
+use crate::util::parallel;
 
 /// The smallest number of misses that is worth several threads.
 const PARALLEL_THRESHOLD: usize = 64;

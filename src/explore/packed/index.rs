@@ -15,7 +15,7 @@ use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
 
 use crate::explore::packed::key::{KeyList, Narrow};
-use crate::parallel;
+use crate::util::parallel;
 
 /// Finds keys by hash. The caller owns the keys and passes them in.
 #[derive(Debug, Default)]

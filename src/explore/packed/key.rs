@@ -11,7 +11,7 @@ use std::fmt::Debug;
 use std::mem::MaybeUninit;
 
 use crate::explore::packed::tree::Tree;
-use crate::parallel;
+use crate::util::parallel;
 
 /// An integer that holds a key.
 pub(super) trait Word: Copy + Eq + Default + Debug + Send + Sync + 'static {

@@ -34,10 +34,10 @@ use crate::explore::packed::work::Work;
 use crate::explore::packed::worker::Worker;
 use crate::explore::peers::Peers;
 use crate::explore::threads::Threads;
-use crate::facts::StopReason;
 use crate::observer::{Observer, Progress};
-use crate::parallel;
+use crate::scenario::facts::StopReason;
 use crate::system::untyped::AnyScenario;
+use crate::util::parallel;
 
 /// The most states in a batch.
 pub(super) const BATCH_LEN: usize = 1 << 14;

@@ -68,10 +68,10 @@ mod worker;
 use crate::explore::{Exploration, Limits, ObsoleteMessages, findings, reference};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
+use crate::scenario::verdict::Omission;
 use crate::scenario::{DETERMINISTIC, RefinementKind};
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::verdict::Omission;
 use reduced::Rules;
 use search::Packed;
 

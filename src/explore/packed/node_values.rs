@@ -8,11 +8,11 @@ use crate::explore::packed::reduced::lazy::LazySlots;
 use crate::explore::packed::rows::{Cells, RowSpan, Rows};
 use crate::explore::packed::tables::{NodeTable, SlotHead};
 use crate::explore::packed::templates::id;
-use crate::lists::SharedSort;
 use crate::protocol::{Envelope, InFlightRef, Links, Mailbox, NodeId, Protocol, Shared};
 use crate::scenario::connections::Buffers;
 use crate::system::MessageAction;
 use crate::system::untyped::{AnyNode, AnyScenario, Value};
+use crate::util::lists::SharedSort;
 
 /// The ids of a local state and a mailbox.
 type Pair = (u32, u32);

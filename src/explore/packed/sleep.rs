@@ -26,7 +26,7 @@ use std::ops::Range;
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::tables::Class;
-use crate::parallel;
+use crate::util::parallel;
 
 /// The sleep set of a state.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]

@@ -10,7 +10,7 @@ use crate::explore::packed::index::Index;
 use crate::explore::packed::key::{KeyList, Layout, Word};
 use crate::explore::packed::sleep::{SleepQueue, SleepSet};
 use crate::explore::packed::tree::Tree;
-use crate::parallel;
+use crate::util::parallel;
 
 /// The states found so far, in keys of one width.
 #[derive(Debug)]

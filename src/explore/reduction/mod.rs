@@ -6,10 +6,10 @@ mod unordered;
 
 use crate::explore::packed::reduced::Rules;
 use crate::explore::{Exploration, Limits, packed};
-use crate::facts::Reduction;
 use crate::observer::Observer;
 use crate::protocol::{Links, Protocol};
 use crate::scenario::InvariantKind;
+use crate::scenario::facts::Reduction;
 use crate::scenario::invariant::GoalCondition;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 

@@ -16,7 +16,7 @@ use crate::protocol::connections::ConnectionFault;
 pub struct Segment<M> {
     pub(super) body: Body<M>,
     /// The number of ended connections that the sender has learned of since its last segment.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     pub(super) confirms: u32,
 }
 

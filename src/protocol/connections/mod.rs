@@ -48,7 +48,7 @@ pub struct WithConnections<P> {
     /// The protocol.
     pub inner: P,
     /// Whether the rules are those of `with_tcp`.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     tcp: bool,
 }
 

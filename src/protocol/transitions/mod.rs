@@ -17,7 +17,7 @@ use crate::protocol::{
     Data, Fairness, Node, NodeId, Nothing, Outbox, Protocol, Shared, Span, StateExpander,
     StateView, World,
 };
-use crate::shape::unquoted;
+use crate::util::shape::unquoted;
 
 /// A transition system in the style of TLA+: states and actions, without nodes or messages.
 ///

@@ -4,10 +4,10 @@
 use std::any::Any;
 use std::mem::{replace, take};
 
-use crate::lists::map_vec;
 use crate::protocol::transitions::storage::{StateDraft, StateDrafts};
 use crate::protocol::transitions::{ACTION_DELAY, ActionsTaken, Enabled};
 use crate::protocol::{FairAction, Fairness, Node, StateList, StoredStates, Transitions};
+use crate::util::lists::map_vec;
 
 /// This many states are expanded twice to check purity, whatever the storage.
 const MIN_PURITY_CHECKS: usize = 10_000;

@@ -1,7 +1,7 @@
 //! The visited states of a transition system.
 
-use crate::offset_index::OffsetIndex;
 use crate::protocol::{StateExpander, StateList};
+use crate::util::offset_index::OffsetIndex;
 
 /// The number of places at which a search ends. It leaves room for the successors of one state.
 const MAX_OFFSET: usize = 3_000_000_000;

@@ -7,7 +7,6 @@
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{NodeId, Span};
-use crate::random::{Purpose, below, between, stream};
 use crate::scenario::Violation;
 use crate::shrink::costly::delays;
 use crate::shrink::costly::workers::Attempt;
@@ -18,6 +17,7 @@ use crate::simulate::plan::strategy::pick;
 use crate::simulate::{Fault, Plan, RunId, record};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::util::random::{Purpose, below, between, stream};
 
 /// Removing steps is the better way to shrink a trace of this length.
 const SHORT_ENOUGH: usize = 100;

@@ -3,10 +3,10 @@
 //!
 //! This assumes that every step but a crash first reads its time.
 
-use crate::lists::SharedSort;
 use crate::protocol::{Protocol, Span};
 use crate::shrink::costly::baseline::{Baseline, Record};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::util::lists::SharedSort;
 
 /// The number of choices that hold a time.
 const TIME_CHOICES: usize = 2;

@@ -11,8 +11,8 @@ use std::thread::{Builder, JoinHandle};
 
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
-use crate::parallel::STACK_BYTES;
 use crate::shrink::{Shrinkable, Shrinker};
+use crate::util::parallel::STACK_BYTES;
 
 /// Returns its cost in steps, and what it has found.
 pub(super) type Attempt<T> = Box<dyn FnOnce() -> (u64, Option<T>) + Send>;

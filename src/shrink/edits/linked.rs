@@ -8,7 +8,6 @@ use std::ops::Range;
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{InFlightRef, NodeId};
-use crate::random::below;
 use crate::scenario::Violation;
 use crate::shrink::edits::{MAX_LEN, count_drops, one_in, pick};
 use crate::shrink::kind::FailureKind;
@@ -17,6 +16,7 @@ use crate::shrink::requests::{Clients, Requests};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
 use crate::system::{SearchState, Start};
+use crate::util::random::below;
 
 /// In a trace of more than [`MAX_LEN`] steps, one in this many states is kept.
 const SPARSE_STATES: usize = 128;

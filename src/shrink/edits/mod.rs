@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::random::{Purpose, below, stream};
 use crate::scenario::{DETERMINISTIC, InvariantKind, Violation};
 use crate::shrink::TraceShrinker;
 use crate::shrink::edits::linked::{EditedReplay, LinkedTrace, Orphans, Slot};
@@ -20,6 +19,7 @@ use crate::shrink::search::is_recovery;
 use crate::shrink::targets::Targets;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyStep, Value};
+use crate::util::random::{Purpose, below, stream};
 
 /// The longest trace that is edited at random. A state is kept for each of its steps.
 const MAX_LEN: usize = 2_000;

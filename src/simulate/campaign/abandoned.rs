@@ -12,7 +12,7 @@ use crate::simulate::campaign::sampler::{PacedRuns, RunKey};
 use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::counts::Counts;
 use crate::simulate::run::outcome::Tally;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 thread_local! {
     static UNWINDING: Cell<Option<Box<AbandonedRound>>> = const { Cell::new(None) };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::observer::Observer;
-use crate::reason_format::{escape_controls, without_signature};
+use crate::scenario::reason_format::{escape_controls, without_signature};
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::recording::repeat_failure;

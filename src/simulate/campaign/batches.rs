@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::facts::{Note, TailRuns};
 use crate::observer::{Observer, Progress};
 use crate::scenario::DETERMINISTIC;
+use crate::scenario::facts::{Note, TailRuns};
 use crate::simulate::campaign::announcement::Announcement;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::runner::{Round, Runner};
@@ -16,7 +16,7 @@ use crate::simulate::campaign::{Campaign, Failure, Simulation, Until};
 use crate::simulate::counts::Counter;
 use crate::system::untested::{checked_monitors, untested};
 use crate::system::untyped::AnyScenario;
-use crate::words;
+use crate::util::words;
 
 /// The number of requested runs distributed to the threads at a time.
 const BATCH: u64 = 32;

@@ -5,16 +5,16 @@
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::facts::Note;
-use crate::reason_format::without_signature;
 use crate::scenario::audit::Required;
+use crate::scenario::facts::Note;
+use crate::scenario::reason_format::without_signature;
+use crate::scenario::verdict::Omission;
 use crate::scenario::{DETERMINISTIC, FaultKinds};
 use crate::simulate::campaign::{Failure, Simulation};
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::{Plan, Plans, RunId, RunKey};
 use crate::system::untyped::AnyScenario;
-use crate::verdict::Omission;
-use crate::words::to_strings;
+use crate::util::words::to_strings;
 
 impl Simulation {
     /// Replaces the failures that do not count with what they leave unchecked.

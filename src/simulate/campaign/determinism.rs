@@ -9,7 +9,7 @@ use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::RunKey;
 use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::system::untyped::numbered_cluster::{DynHash, HandlerOutput, Listener};
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// A listener that hashes the inputs and outputs of handlers.
 #[derive(Default)]

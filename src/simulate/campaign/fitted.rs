@@ -1,10 +1,10 @@
 //! Reports how well the runs of a campaign have fitted the timers of a model.
 
-use crate::facts::Note;
 use crate::protocol::Span;
+use crate::scenario::facts::Note;
 use crate::simulate::counts::{Counter, Counts};
 use crate::system::untyped::{AnyScenario, TimerUse};
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fitted {

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::exact;
 use crate::protocol::NodeId;
-use crate::reason_format::{split_signature, without_recovery_prefix};
 use crate::scenario::Violation;
+use crate::scenario::reason_format::{split_signature, without_recovery_prefix};
 use crate::system::untyped::AnyScenario;
+use crate::util::exact;
 
 /// The first failing run of its kind.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -31,10 +31,11 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::facts::{Note, ProgramCounts, TailRuns};
 use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
 use crate::scenario::audit::KnownViolation;
+use crate::scenario::facts::{Note, ProgramCounts, TailRuns};
+use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::scenario::{InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::announcement::Announcement;
 pub(crate) use crate::simulate::campaign::announcement::Preview;
@@ -58,8 +59,7 @@ use crate::system::CheckedBy;
 use crate::system::untested::{checked_monitors, missed_by_livelock, qualify};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
-use crate::verdict::{Evidence, Omission, Verdict};
-use crate::words::{pluralize, to_strings};
+use crate::util::words::{pluralize, to_strings};
 
 /// The settings of a campaign: a series of simulated runs.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::facts::TailRuns;
 use crate::observer::Progress;
 use crate::scenario::Violation;
+use crate::scenario::facts::TailRuns;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;

@@ -4,8 +4,8 @@ use std::borrow::Cow;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::reason_format::{split_signature, without_signature};
 use crate::scenario::failure::FailureFacts;
+use crate::scenario::reason_format::{split_signature, without_signature};
 use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::corpus::Entry;

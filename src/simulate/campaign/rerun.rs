@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::exact;
 use crate::protocol::Span;
 use crate::scenario::Violation;
 use crate::simulate::counts::Counter;
@@ -15,7 +14,8 @@ use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Journal, RecordLevel};
-use crate::words::pluralize;
+use crate::util::exact;
+use crate::util::words::pluralize;
 
 /// The inputs that, with a scenario, reproduce a run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

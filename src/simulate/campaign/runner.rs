@@ -6,10 +6,9 @@ use std::thread;
 
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
-use crate::facts::TailRuns;
-use crate::lists::SharedSort;
 use crate::protocol::Span;
 use crate::scenario::audit::KnownViolation;
+use crate::scenario::facts::TailRuns;
 use crate::scenario::{NO_PANIC, Violation};
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::abandoned::{self, AbandonedRound, Unfinished};
@@ -28,6 +27,7 @@ use crate::simulate::run::recovery_check::UndecidedSample;
 use crate::system::Unaccepted;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
+use crate::util::lists::SharedSort;
 
 /// A run that has ended at the known violation `name`.
 #[derive(Clone, Debug)]

@@ -6,8 +6,8 @@ use std::str::FromStr;
 use rand_chacha::ChaCha8Rng;
 use serde::Serialize;
 
-use crate::random::{Purpose, stream};
-use crate::words::pluralize;
+use crate::util::random::{Purpose, stream};
+use crate::util::words::pluralize;
 
 /// Selects the kinds of run that a simulation makes.
 ///

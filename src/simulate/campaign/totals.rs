@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::facts::Note;
 use crate::protocol::{Links, Span};
 use crate::scenario::capturing::Capture;
+use crate::scenario::facts::Note;
+use crate::scenario::verdict::Evidence;
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::corpus::Entry;
@@ -23,8 +24,7 @@ use crate::simulate::run::outcome::Tally;
 use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::untyped::{AnyScenario, TimerUse};
 use crate::system::{Unaccepted, UnchangedMonitors};
-use crate::verdict::Evidence;
-use crate::words::{pluralize, to_strings};
+use crate::util::words::{pluralize, to_strings};
 
 /// The saved state of a campaign, from which it can be resumed.
 ///
@@ -40,10 +40,10 @@ pub struct CampaignState {
     /// Runs truncated at the step limit.
     pub cut_short: u64,
     /// Runs after which a `recovers` invariant was neither confirmed nor refuted.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     pub recovery_undecided: u64,
     /// Runs that ended at the state constraint.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     pub at_boundary: u64,
     /// How often the system was quiescent: no message was in flight to a live node.
     pub quiet: u64,
@@ -55,7 +55,7 @@ pub struct CampaignState {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmoved: Vec<usize>,
     /// Runs in which clients were almost never answered.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     pub unserved: u64,
     /// One such run, as an offset from the first run. Older files lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -83,7 +83,7 @@ pub struct CampaignState {
     pub kept: Vec<DistinctFailure>,
     /// Whether the scenario named no fault kinds, so that runs sampled those that its fault budget
     /// allows. False in older files, whose runs sampled every basic kind.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     pub as_allowed: bool,
 }
 

@@ -1,10 +1,10 @@
 //! Limits faults so that enough nodes stay alive: up, not paused, and connected to each other.
 
-use crate::lists::SharedSort;
 use crate::protocol::{NodeId, Span};
 use crate::scenario::simulation::MinAvailable;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
-use crate::words::pluralize;
+use crate::util::lists::SharedSort;
+use crate::util::words::pluralize;
 
 /// Accepts or rejects the faults of a run, in the order in which they begin.
 pub(in crate::simulate) struct FaultFilter {

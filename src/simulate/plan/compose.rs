@@ -1,10 +1,10 @@
 //! Builders for hand-written plans and compound faults.
 
-use crate::lists::SharedSort;
 use crate::protocol::{NodeId, Span, Units};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
+use crate::util::lists::SharedSort;
 
 impl Fault {
     /// Returns a partition that cuts off a largest minority of `nodes` nodes, starting at `first`

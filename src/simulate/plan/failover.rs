@@ -10,10 +10,10 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::pacing::StepSummary;
 use crate::protocol::{NodeId, Span};
-use crate::random::{Purpose, below, between};
 use crate::simulate::RunKey;
 use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
+use crate::util::random::{Purpose, below, between};
 
 /// A failover run follows one in this many timed runs.
 pub(in crate::simulate) const PERIOD: u64 = 2;

@@ -5,10 +5,10 @@ use std::fmt::Write;
 
 use crate::golden::golden;
 use crate::protocol::{NodeId, Span, Units};
-use crate::random::{Purpose, stream};
 use crate::simulate::plan::Fault;
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::topology::{Link, Network, Topology};
+use crate::util::random::{Purpose, stream};
 
 /// The side of a square panel, excluding its title.
 const SIDE: f64 = 132.0;

@@ -3,7 +3,6 @@
 use std::sync::OnceLock;
 
 use crate::protocol::Span;
-use crate::random::Purpose;
 use crate::simulate::plan::added_scales::{AddedScale, LONG_RUN_TICKS, Reason};
 use crate::simulate::plan::pace::{Profile, Timeout};
 use crate::simulate::plan::strategy::PlanStrategy;
@@ -13,6 +12,7 @@ use crate::simulate::run::outcome::RunResult;
 use crate::simulate::run::routing::MAX_SLOWED_DELAY;
 use crate::simulate::{Fault, Plan, RunId, RunKey};
 use crate::system::untyped::AnyScenario;
+use crate::util::random::Purpose;
 
 /// The strategy of the runs that have one scale.
 pub(in crate::simulate) struct ScaledStrategy {

@@ -3,7 +3,7 @@
 
 use rand::rand_core::Rng;
 
-use crate::random::minus_ln;
+use crate::util::random::minus_ln;
 
 /// Samples the standard normal distribution, in units of `2^-32`.
 ///
@@ -77,7 +77,7 @@ const fn exp2_table() -> [u64; 257] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::random::{Purpose, stream};
+    use crate::util::random::{Purpose, stream};
 
     const ONE: f64 = 4_294_967_296.0;
 

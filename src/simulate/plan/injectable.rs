@@ -1,14 +1,14 @@
 //! Finds the requested faults that no run can inject.
 
 use crate::protocol::cuts::Cuts;
+use crate::scenario::verdict::Omission;
 use crate::scenario::{FaultKinds, InvariantKind};
 use crate::simulate::plan::preset::{Plans, Preset};
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::{Fault, Plan, permanent_cuts};
 use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::untyped::AnyScenario;
-use crate::verdict::Omission;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 impl PlanStrategy {
     /// Returns the enabled kinds of fault that have something to act on in this cluster.

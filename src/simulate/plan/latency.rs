@@ -6,9 +6,9 @@ use rand::rand_core::Rng;
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::Span;
-use crate::random::{between, chance, exponential, minus_ln};
 use crate::simulate::plan::fixed_point::{mul_exp, normal};
 use crate::simulate::plan::spans;
+use crate::util::random::{between, chance, exponential, minus_ln};
 
 /// A distribution of message latencies.
 ///
@@ -240,7 +240,7 @@ mod tests {
     use super::*;
     use crate::golden::pin;
     use crate::protocol::time::Units;
-    use crate::random::{Purpose, stream};
+    use crate::util::random::{Purpose, stream};
 
     fn each_kind() -> [Latency; 8] {
         [

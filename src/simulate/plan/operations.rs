@@ -2,14 +2,14 @@
 
 use rand::rand_core::Rng;
 
-use crate::lists::collect_by_insert;
 use crate::protocol::{Protocol, Units};
-use crate::random::{below, between};
 use crate::scenario::{Operations, Scenario};
 use crate::simulate::plan::strategy::pick;
 use crate::simulate::plan::time_scale::Scale;
 use crate::simulate::plan::workload::{Arrivals, Keys, Retries, Spacing, Workload};
-use crate::words::pluralize;
+use crate::util::lists::collect_by_insert;
+use crate::util::random::{below, between};
+use crate::util::words::pluralize;
 
 impl<P: Protocol> Scenario<P> {
     /// Returns the space of workloads to sample, if the scenario has operations.

@@ -7,10 +7,10 @@
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{NodeId, Span, Units};
-use crate::random::{below, exponential};
 use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::time_scale::Delays;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
+use crate::util::random::{below, exponential};
 
 /// The limits on the length of the fault phase, in steps.
 const MIN_STEPS: u64 = 50;

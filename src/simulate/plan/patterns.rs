@@ -4,13 +4,13 @@
 use rand::rand_core::Rng;
 
 use crate::protocol::{NodeId, Span, Units};
-use crate::random::{below, between, exponential};
 use crate::scenario::FaultKinds;
 use crate::simulate::plan::strategy::{
     FaultChoice, PlanStrategy, pick, sample_signed, whole_millis,
 };
 use crate::simulate::plan::topology::{Link, Loss, Network, Topology};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
+use crate::util::random::{below, between, exponential};
 
 impl PlanStrategy {
     /// Returns the enabled choices beyond the basic faults.

@@ -7,7 +7,6 @@ use serde::de::{Error, MapAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use toml::ser::ValueSerializer;
 
-use crate::lists::SharedSort;
 use crate::protocol::{Protocol, Span};
 use crate::scenario::Scenario;
 use crate::simulate::plan::json::Json;
@@ -16,6 +15,7 @@ use crate::simulate::plan::topology::Network;
 use crate::simulate::plan::validate::{PlanError, PlanPart, max_clients};
 use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault, spans};
+use crate::util::lists::SharedSort;
 
 /// A plan as it is written. Omitted fields default to [`Plan::fault_free`].
 #[derive(Deserialize)]

@@ -6,12 +6,12 @@
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{NodeId, Span, Units};
-use crate::random::{below, between};
 use crate::scenario::FaultKinds;
 use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
 use crate::simulate::run::routing::MAX_SLOWED_DELAY;
 use crate::simulate::{Fault, Latency, Plan, RunId, TimedFault};
+use crate::util::random::{below, between};
 
 /// The mean time between two partitions, and the mean think time, in percent of a timeout.
 const TURN_PERCENT: [u64; 3] = [60, 100, 150];

@@ -4,9 +4,7 @@ use proptest::strategy::{NewTree, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use rand::rand_core::Rng;
 
-use crate::lists::SharedSort;
 use crate::protocol::{NodeId, Protocol, Span, Units};
-use crate::random::{below, between, chance, exponential};
 use crate::scenario::simulation::MinAvailable;
 use crate::scenario::{FaultKinds, Scenario};
 use crate::simulate::plan::availability::FaultFilter;
@@ -18,6 +16,8 @@ use crate::simulate::plan::preset::{Plans, Preset};
 use crate::simulate::plan::time_scale::Scale;
 use crate::simulate::plan::workload::{Arrivals, Keys, Workload};
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
+use crate::util::lists::SharedSort;
+use crate::util::random::{below, between, chance, exponential};
 
 /// The mean times between the requests of a client, in milliseconds. Each run samples one.
 const THINK_TIMES: [u64; 8] = [2, 10, 50, 200, 500, 1_000, 2_000, 4_000];

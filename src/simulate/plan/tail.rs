@@ -6,9 +6,9 @@
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::facts::TailRuns;
 use crate::protocol::{Protocol, Span, Units};
 use crate::scenario::Scenario;
+use crate::scenario::facts::TailRuns;
 use crate::simulate::plan::strategy::{PlanStrategy, pick};
 use crate::simulate::{Latency, Plan, Plans, RunId};
 

@@ -4,11 +4,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::graph::BreadthFirst;
 use crate::protocol::{NodeId, Span};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::spans;
-use crate::words::pluralize;
+use crate::util::graph::BreadthFirst;
+use crate::util::words::pluralize;
 
 /// A network: a topology and the properties of its links.
 ///
@@ -68,18 +68,18 @@ pub struct Link {
     /// The latency, excluding time in the queue.
     pub latency: Latency,
     /// How messages are lost in the fault phase.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     pub loss: Loss,
     /// How many messages in a million are duplicated in the fault phase. FIFO links duplicate none.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     #[serde(deserialize_with = "super::script::millionths")]
     pub duplication: u32,
     /// The bandwidth in messages per second, or 0 for no limit. Excess messages queue. A message
     /// reserves its place in every queue on its route when it is sent.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     pub per_second: u32,
     /// Whether messages arrive in order.
-    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
     pub fifo: bool,
 }
 

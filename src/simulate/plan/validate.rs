@@ -6,7 +6,7 @@ use crate::protocol::{NodeId, Protocol, Span};
 use crate::scenario::{FaultKinds, Scenario};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// An error in a plan.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]

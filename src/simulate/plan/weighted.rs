@@ -2,9 +2,9 @@
 
 use rand::rand_core::Rng;
 
-use crate::random::{below, minus_ln};
 use crate::simulate::plan::fixed_point::mul_exp;
 use crate::simulate::plan::workload::Keys;
+use crate::util::random::{below, minus_ln};
 
 /// A discrete distribution.
 pub(in crate::simulate) struct WeightedIndex {
@@ -57,7 +57,7 @@ fn zipf(k: u32, exponent: u32) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::random::{Purpose, stream};
+    use crate::util::random::{Purpose, stream};
 
     /// Returns how often each index occurs in 100,000 samples.
     fn counts(weighted: &WeightedIndex, of: usize) -> Vec<u32> {

@@ -9,7 +9,7 @@ use crate::protocol::{Span, Units};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::spans;
 use crate::simulate::plan::validate::MAX_FAULT_PHASE;
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// The behaviour of the clients in a run. Omitted fields take their default when deserialized.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -41,7 +41,7 @@ pub struct Workload {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retries: Option<Retries>,
     /// Whether clients repeat their scripts.
-    #[serde(skip_serializing_if = "crate::is_default")]
+    #[serde(skip_serializing_if = "crate::util::is_default")]
     pub repeats: bool,
 }
 

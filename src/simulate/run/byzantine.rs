@@ -1,8 +1,8 @@
 //! Decides which forged messages of Byzantine nodes are delivered, when, and how often.
 
 use crate::protocol::{NodeId, Protocol};
-use crate::random::{below, chance};
 use crate::simulate::run::Run;
+use crate::util::random::{below, chance};
 
 /// The probabilities, in sixteenths, that a forged message is delivered, or delivered once more.
 /// Each run samples one: some protocols fail under silence, some under a single message, and some

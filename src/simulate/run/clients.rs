@@ -1,11 +1,11 @@
 //! The clients of a run: when they send, retry and give up requests.
 
 use crate::protocol::{ClientId, NodeId, Span};
-use crate::random::{below, chance, exponential};
 use crate::simulate::plan::idle::SHORTEST_GAP;
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::SimEvent;
 use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent};
+use crate::util::random::{below, chance, exponential};
 
 /// The maximum mean think time after faults stop.
 pub(super) const HEALED_THINK: Span = Span::millis(200);

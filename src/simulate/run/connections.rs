@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 
 use crate::protocol::NodeId;
 use crate::protocol::connections::{Arrival, ConnectionFault};
-use crate::random::{below, chance};
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::Delivery;
 use crate::simulate::run::tcp::TcpLink;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::ClusterEvent;
+use crate::util::random::{below, chance};
 
 /// A probability of one half, in millionths.
 pub(super) const HALF: u32 = 500_000;

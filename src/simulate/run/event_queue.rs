@@ -141,7 +141,7 @@ mod tests {
     use rand::rand_core::Rng;
 
     use super::*;
-    use crate::random::{Purpose, below, stream};
+    use crate::util::random::{Purpose, below, stream};
 
     #[test]
     fn events_pop_by_time_then_insertion_order() {

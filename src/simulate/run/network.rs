@@ -3,11 +3,11 @@
 //! A `slot` is the index at which the cluster stores a message in flight.
 
 use crate::protocol::{Links, NodeId};
-use crate::random::chance;
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
 use crate::simulate::run::routing::Trip;
 use crate::system::untyped::numbered_cluster::{ClusterEvent, LastChange};
+use crate::util::random::chance;
 
 impl Run<'_> {
     /// Returns the index of a link in per-link tables.

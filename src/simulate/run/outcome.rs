@@ -82,13 +82,13 @@ pub struct Tally {
     /// Clocks that jumped, got stuck or were corrected.
     pub jumps: u64,
     /// Nodes and links that became slow.
-    #[serde(skip_serializing_if = "crate::is_default")]
+    #[serde(skip_serializing_if = "crate::util::is_default")]
     pub slowed: u64,
     /// Unsynced records that a power failure lost.
-    #[serde(skip_serializing_if = "crate::is_default")]
+    #[serde(skip_serializing_if = "crate::util::is_default")]
     pub unsynced: u64,
     /// Lost records that were torn (partly written).
-    #[serde(skip_serializing_if = "crate::is_default")]
+    #[serde(skip_serializing_if = "crate::util::is_default")]
     pub torn: u64,
 }
 

@@ -6,7 +6,6 @@
 
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::{NodeId, Protocol, Span};
-use crate::random::Purpose;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::pace::{Pace, Profile};
@@ -16,6 +15,7 @@ use crate::simulate::run::programs::FaultSource;
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::simulate::{RunId, RunKey};
 use crate::system::untyped::numbered_cluster::RecordLevel;
+use crate::util::random::Purpose;
 
 /// Samples faults, and rejects those that the scenario forbids.
 pub(super) struct Pacer<'a> {

@@ -6,7 +6,6 @@
 use splitbrain_invariants::interrupt;
 
 use crate::protocol::Span;
-use crate::random::Purpose;
 use crate::scenario::NO_PANIC;
 use crate::simulate::plan::added_scales::Ticks;
 use crate::simulate::plan::pace::Profile;
@@ -18,6 +17,7 @@ use crate::simulate::run::{PreparedScenario, Run};
 use crate::simulate::{Plan, RunId, RunKey};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::RecordLevel;
+use crate::util::random::Purpose;
 
 const RUNS: u64 = 8;
 /// The most steps in a pilot of paced runs.

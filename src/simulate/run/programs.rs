@@ -4,7 +4,6 @@ use rand::rand_core::Rng;
 
 use crate::protocol::pacing::{Pacing, ThreadStall};
 use crate::protocol::{Links, NodeId, Span};
-use crate::random::{Purpose, stream};
 use crate::scenario::text::intern;
 use crate::simulate::counts::{Counter, Counts};
 use crate::simulate::plan::failover::Failover;
@@ -15,6 +14,7 @@ use crate::simulate::run::{PreparedScenario, Run};
 use crate::simulate::{RunId, RunKey};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Cluster, RecordLevel};
+use crate::util::random::{Purpose, stream};
 
 /// Clients start with new random seeds after this many timed runs.
 const RUNS_PER_CLIENT_START: u64 = 4;

@@ -4,8 +4,8 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Links, NodeId};
-use crate::random::{Purpose, below, stream};
 use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun, sample_failure};
+use crate::scenario::verdict::Omission;
 use crate::scenario::{Faults, InvariantKind, Scope, Violation};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
@@ -16,8 +16,8 @@ use crate::system::checks::check_invariant;
 use crate::system::convergence::converges_with_messages;
 use crate::system::untyped::numbered_cluster::{LastChange, RecordLevel};
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
-use crate::verdict::Omission;
-use crate::words::pluralize;
+use crate::util::random::{Purpose, below, stream};
+use crate::util::words::pluralize;
 
 /// How many combinations of cuts a run tries, besides the one without any.
 const SAMPLED_CUTS: usize = 2;

@@ -4,12 +4,12 @@
 use rand::rand_core::Rng;
 
 use crate::protocol::{NodeId, Span};
-use crate::random::chance;
 use crate::simulate::plan::tail::HEALED_LATENCY;
 use crate::simulate::plan::topology::{Link, Loss, Network};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::Delivery;
+use crate::util::random::chance;
 
 /// The state that determines message delays in a run.
 pub(in crate::simulate) struct RunNetwork<'a> {

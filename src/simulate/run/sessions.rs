@@ -9,7 +9,6 @@ use std::collections::VecDeque;
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{ClientId, Span};
-use crate::random::{Purpose, chance, exponential, stream};
 use crate::scenario::{Operations, SampledOperation, SimulationConfig};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::weighted::WeightedIndex;
@@ -18,6 +17,7 @@ use crate::simulate::run::Run;
 use crate::simulate::run::clients::HEALED_THINK;
 use crate::system::untyped::AnyProtocol;
 use crate::system::untyped::numbered_cluster::AnyRequest;
+use crate::util::random::{Purpose, chance, exponential, stream};
 
 /// The sessions of a run and their random distributions.
 pub(in crate::simulate) struct Sessions {

@@ -5,11 +5,11 @@
 
 use crate::protocol::NodeId;
 use crate::protocol::connections::{ConnectionFault, ConnectionWork, Segment};
-use crate::random::{below, chance};
 use crate::simulate::run::Run;
 use crate::simulate::run::connections::{ALWAYS, HALF};
 use crate::simulate::run::event_queue::SimEvent;
 use crate::system::untyped::numbered_cluster::ClusterEvent;
+use crate::util::random::{below, chance};
 
 /// The microseconds after which the first send to an unreachable peer fails.
 const FIRST_ATTEMPT: u64 = 1_000;

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use crate::protocol::node::catch_panic;
 use crate::protocol::{NodeId, Span};
-use crate::random::Purpose;
 use crate::scenario::NO_PANIC;
 use crate::simulate::plan::added_scales::Ticks;
 use crate::simulate::plan::pace::Timeout;
@@ -19,6 +18,7 @@ use crate::simulate::run::{PreparedScenario, Run};
 use crate::simulate::{Plan, RunId, RunKey};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::RecordLevel;
+use crate::util::random::Purpose;
 
 /// The healthy start ends after this many timeouts of one node, or this many events.
 const HEALTHY_TICKS: u64 = 50;

@@ -5,10 +5,10 @@
 
 use std::cmp::Reverse;
 
-use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::SimEvent;
+use crate::util::lists::SharedSort;
 
 pub(super) struct WaitingTimer {
     node: NodeId,

@@ -135,7 +135,7 @@ pub(crate) fn observe_action<P: Protocol>(monitors: &mut [MonitorState<P>], acti
     }
 }
 
-/// What produced some [`Evidence`](crate::verdict::Evidence).
+/// What produced some [`Evidence`](crate::scenario::verdict::Evidence).
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CheckedBy {
     Exploration,

@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Deserializer, Error, Result, from_str, to_string};
 
-use crate::explicit::Explicit;
 use crate::protocol::{Data, Embeds, Protocol, Saved};
 use crate::scenario::Scenario;
+use crate::system::explicit::Explicit;
 use crate::system::untyped::lenient::Lenient;
 use crate::system::untyped::value::Value;
 use crate::system::untyped::{Adapter, AnyProtocol};

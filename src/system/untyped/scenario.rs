@@ -5,7 +5,6 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use crate::invariants::InvariantResult;
-use crate::lists::map_vec;
 use crate::protocol::{Data, Node, NodeId, Nodes, Protocol, Saved, Shared, Step, World};
 use crate::scenario::invariant::lift_check;
 use crate::scenario::simulation::{Answered, ClientRequest, Count};
@@ -16,6 +15,7 @@ use crate::scenario::{
 use crate::system::untyped::saved_values::{Codec, TypedCodec};
 use crate::system::untyped::value::{AnyState, Value};
 use crate::system::untyped::{Adapter, AnyNode, AnyProtocol, AnyScenario, AnyStep, AnyWorld};
+use crate::util::lists::map_vec;
 
 impl<P: Protocol> Scenario<P> {
     /// Returns the type-erased scenario that the engines run.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::scenario::text::intern;
-use crate::shape::leading_name;
+use crate::util::shape::leading_name;
 
 /// The most timers whose kind is remembered, so that their `Debug` output is not needed again.
 const MAX_KNOWN: usize = 64;

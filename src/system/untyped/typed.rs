@@ -5,7 +5,6 @@ use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use crate::lists::map_vec;
 use crate::protocol::connections::{
     Arrival, ConnectionFault, ConnectionWork, Outage, PeerStatus, Segment,
 };
@@ -24,6 +23,7 @@ use crate::system::untyped::value::{AnyState, Value, digest};
 use crate::system::untyped::{
     AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, ErasedProtocol,
 };
+use crate::util::lists::map_vec;
 
 /// A protocol with its scenario, as wrapped by [`AnyProtocol`].
 pub(super) struct Typed<P: Protocol> {

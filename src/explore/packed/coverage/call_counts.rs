@@ -8,9 +8,9 @@ use rustc_hash::FxBuildHasher;
 use crate::explore::coverage::{Arm, Category, KindCount, Unreached, debug_fields};
 use crate::explore::packed::coverage::PartsByNode;
 use crate::explore::packed::coverage::snapshot::{NodeSnapshot, TableSnapshot};
-use crate::lists::distinct;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::Faults;
+use crate::util::lists::distinct;
 
 /// An enum with more variants than this is not treated as a role.
 const MAX_ROLES: usize = 8;
@@ -272,7 +272,7 @@ fn variants(parts: &PartsByNode) -> (Vec<String>, Vec<Vec<Option<usize>>>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shape::Shape;
+    use crate::util::shape::Shape;
 
     /// Returns the roles of a node with these local states, and the role of each.
     fn roles_of(locals: &[&str]) -> (Vec<String>, Vec<Option<usize>>) {

@@ -8,7 +8,7 @@ mod value_summaries;
 use crate::explore::coverage::{Coverage, debug_fields};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
-use crate::shape::Shape;
+use crate::util::shape::Shape;
 use snapshot::{NodeSnapshot, TableSnapshot};
 
 /// By node and analysed local state: its parts.

@@ -13,9 +13,9 @@ use crate::explore::packed::values::{Cause, HandlerResult, Values};
 use crate::protocol::{Links, NodeId};
 use crate::scenario::invariant::GoalCondition;
 use crate::scenario::{BudgetUsage, Faults};
-use crate::shape::simplified_debug;
 use crate::system::MessageAction;
 use crate::system::untyped::{AnyAct, Value};
+use crate::util::shape::simplified_debug;
 
 /// A snapshot of a search's tables.
 pub(super) struct TableSnapshot {

@@ -5,9 +5,9 @@ use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{MOST, NodeStates, Part, ValueSummary, debug_fields};
 use crate::explore::packed::coverage::PartsByNode;
 use crate::explore::packed::coverage::snapshot::{LocalSnapshot, NodeSnapshot, TableSnapshot};
-use crate::lists::{SharedSort, distinct};
 use crate::protocol::NodeId;
-use crate::shape::Shape;
+use crate::util::lists::{SharedSort, distinct};
+use crate::util::shape::Shape;
 
 /// Summarises the local states and mailboxes of each node.
 pub(super) fn of_nodes(snapshot: &TableSnapshot, parts: PartsByNode) -> Vec<NodeStates> {

@@ -17,10 +17,10 @@ use std::path::{Path, PathBuf};
 use crate::explore::packed::large::block::{BlockSummary, StateBlock};
 use crate::explore::packed::large::checkpoint::Checkpoint;
 use crate::explore::packed::large::encoding::{checksum, try_value, value_part};
-use crate::folder::sync_dir;
-use crate::lists::SharedSort;
-use crate::shell;
-use crate::words::pluralize;
+use crate::util::folder::sync_dir;
+use crate::util::lists::SharedSort;
+use crate::util::shell;
+use crate::util::words::pluralize;
 
 /// The first byte of a record says what it holds.
 const STATES: u8 = 1;

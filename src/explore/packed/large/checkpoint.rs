@@ -16,9 +16,9 @@ use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::{Values, bound_from_id, bound_id};
 use crate::explore::packed::visited::Visited;
 use crate::explore::threads::Threads;
-use crate::facts::StopReason;
 use crate::observer::{DiskUse, Observer};
 use crate::protocol::node;
+use crate::scenario::facts::StopReason;
 use crate::scenario::{Bound, Violation};
 
 /// The bytes of the miss log that a resumed search replays before it first checks its limits.

@@ -14,10 +14,10 @@ use crate::explore::Limits;
 use crate::explore::packed::large::archive::{archives_in, io_context, open_or_create, verify};
 use crate::explore::packed::large::encoding::checksum;
 use crate::explore::peers::{Peers, gather};
-use crate::folder::{create_dir_synced, sync_dir};
 use crate::scenario::FunctionId;
 use crate::scenario::capturing::Capture;
 use crate::system::untyped::AnyScenario;
+use crate::util::folder::{create_dir_synced, sync_dir};
 
 /// The file that identifies the search whose checkpoints a folder holds.
 const FILE: &str = "search.txt";

@@ -26,8 +26,8 @@ use crate::explore::peers::{Peers, others};
 use crate::explore::{Exploration, Limits};
 use crate::observer::Observer;
 use crate::scenario::Violation;
+use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::untyped::AnyScenario;
-use crate::verdict::{Evidence, Omission};
 
 /// The most states that a worker expands in a round.
 const MAX_SHARE: usize = 2 * BATCH_LEN;

@@ -23,9 +23,9 @@ use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
 use crate::explore::threads::Threads;
-use crate::facts::StopReason;
 use crate::observer::Observer;
 use crate::scenario::Violation;
+use crate::scenario::facts::StopReason;
 
 /// The current window. While it is open, the search numbers its states from 0.
 pub(crate) struct OpenWindow {

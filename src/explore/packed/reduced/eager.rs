@@ -10,8 +10,8 @@ use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::tables::{Tables, UNKNOWN};
 use crate::explore::packed::values::Values;
-use crate::lists::SharedSort;
 use crate::protocol::{Links, NodeId};
+use crate::util::lists::SharedSort;
 
 /// The most replies of one slot. Without a limit, two nodes could answer each other forever.
 pub(super) const MAX_REPLIES: usize = 128;

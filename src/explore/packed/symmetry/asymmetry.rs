@@ -19,13 +19,13 @@ use splitbrain_invariants::interrupt::poll;
 
 use crate::explore::packed::symmetry::group::Renaming;
 use crate::explore::packed::symmetry::matching::renamed_text;
-use crate::lists::{SharedSort, collect_by_insert};
 use crate::protocol::{Chooser, ClientId, Node, NodeId};
-use crate::random::{Purpose, below, stream};
 use crate::system::starts::has_at_most_starts;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, AnyWorld};
 use crate::system::{SearchState, Start};
-use crate::words::pluralize;
+use crate::util::lists::{SharedSort, collect_by_insert};
+use crate::util::random::{Purpose, below, stream};
+use crate::util::words::pluralize;
 
 /// The most handler calls of the whole search.
 const MAX_CALLS: u32 = 100_000;

@@ -14,7 +14,7 @@ use crate::explore::packed::symmetry::MAX_NODES;
 use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::UNKNOWN;
-use crate::lists::SharedSort;
+use crate::util::lists::SharedSort;
 
 /// The ids of a state: a slot for each node, the budget usage and the monitors.
 type Ids = [u32; MAX_NODES + 2];

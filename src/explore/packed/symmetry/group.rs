@@ -2,10 +2,10 @@
 
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::symmetry::MAX_RENAMINGS;
-use crate::lists::distinct;
 use crate::protocol::NodeId;
 use crate::scenario::{TimerBound, To};
 use crate::system::untyped::{AnyScenario, Value};
+use crate::util::lists::distinct;
 
 /// A permutation of the nodes, and of the clients that go with them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

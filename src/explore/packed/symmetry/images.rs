@@ -17,9 +17,9 @@ use crate::explore::packed::symmetry::proof::{ValueImages, describe_asymmetry};
 use crate::explore::packed::tables::{NodeTable, Tables};
 use crate::explore::packed::values::Values;
 use crate::explore::threads::Threads;
-use crate::parallel;
 use crate::protocol::{Mailbox, NodeId};
 use crate::system::untyped::AnyScenario;
+use crate::util::parallel;
 
 /// The smallest number of slots that is worth several threads.
 const PARALLEL_THRESHOLD: usize = 64;

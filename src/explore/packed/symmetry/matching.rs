@@ -9,9 +9,9 @@ use std::fmt::Debug;
 
 use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::values::{HandlerResult, Values};
-use crate::lists::{SharedSort, distinct};
 use crate::protocol::NodeId;
 use crate::system::untyped::{AnyNode, AnyScenario, Value};
+use crate::util::lists::{SharedSort, distinct};
 
 /// Returns the `Debug` output of a value with its nodes renamed. Entries in braces are sorted,
 /// because renaming changes the order of sets and maps. Nodes beyond `permutation` keep their names.

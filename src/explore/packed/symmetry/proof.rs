@@ -47,11 +47,11 @@ use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::explore::packed::values::{Cause, HandlerResult, Values};
 use crate::explore::threads::Threads;
-use crate::lists::{SharedSort, collect_by_insert};
 use crate::protocol::{Envelope, InFlightRef, Mailbox, NodeId, Protocol};
 use crate::scenario::Violation;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
+use crate::util::lists::{SharedSort, collect_by_insert};
 
 /// The images of the interned values under every renaming.
 pub(crate) struct ValueImages {

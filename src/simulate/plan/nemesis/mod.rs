@@ -17,12 +17,12 @@ use self::traffic::{Occasion, Traffic};
 use self::triggers::TriggerState;
 use crate::protocol::pacing::StepSummary;
 use crate::protocol::{NodeId, Span};
-use crate::random::{Purpose, below, between};
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::simulate::{RunId, RunKey};
+use crate::util::random::{Purpose, below, between};
 
 /// The number of places by which each timed run advances the rotation of tactics.
 const ROTATION_STRIDE: u64 = 6;

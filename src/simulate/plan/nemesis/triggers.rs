@@ -8,7 +8,7 @@ use super::tactics::Trigger;
 use super::traffic::Occasion;
 use crate::protocol::Span;
 use crate::protocol::pacing::Shape;
-use crate::random::below;
+use crate::util::random::below;
 
 /// A shape is rare if it has not occurred for this many units of time.
 const RARE_GAP: u64 = 80;

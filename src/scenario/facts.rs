@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use crate::protocol::{ClientId, Span};
 use crate::scenario::bounds::Assumption;
-use crate::verdict::Omission;
-use crate::words::pluralize;
+use crate::scenario::verdict::Omission;
+use crate::util::words::pluralize;
 
 /// The bounds, notes and omissions of one check. Match on these rather than on a report's text.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -1,4 +1,4 @@
-//! The constructors of a scenario, which its documentation lists first.
+//! The constructors of a scenario, with its default settings.
 
 use std::collections::BTreeMap;
 

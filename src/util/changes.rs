@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::shape::{Shape, folded};
+use crate::util::shape::{Shape, folded};
 
 /// The width to which values are shortened in violation reasons, which are saved in files.
 const REASON_WIDTH: usize = 60;
@@ -29,19 +29,19 @@ pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
 }
 
 /// The `Debug` output of a value, parsed once for all comparisons.
-pub(super) struct ParsedDebug {
+pub(crate) struct ParsedDebug {
     text: String,
-    pub(super) shape: Shape,
+    pub(crate) shape: Shape,
 }
 
 /// A cache of the most recently used printouts. Parsing takes much longer than printing.
 #[derive(Default)]
-pub(super) struct ParseCache(Mutex<VecDeque<Arc<ParsedDebug>>>);
+pub(crate) struct ParseCache(Mutex<VecDeque<Arc<ParsedDebug>>>);
 
 impl ParseCache {
     const CAPACITY: usize = 128;
 
-    pub(super) fn parse(&self, value: &impl Debug) -> Arc<ParsedDebug> {
+    pub(crate) fn parse(&self, value: &impl Debug) -> Arc<ParsedDebug> {
         let text = format!("{value:?}");
         let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let cached = recent
@@ -58,14 +58,14 @@ impl ParseCache {
 }
 
 impl ParsedDebug {
-    pub(super) fn new(value: &impl Debug) -> Self {
+    pub(crate) fn new(value: &impl Debug) -> Self {
         let text = format!("{value:?}");
         ParsedDebug { shape: Shape::parse_simplified(&text), text }
     }
 
     /// Returns the differences, one per line: `term: 1 → 2`, `log: + [(1, x)]`.
     /// Values are shortened to `width` columns.
-    pub(super) fn changes_within(&self, after: &ParsedDebug, width: usize) -> Vec<String> {
+    pub(crate) fn changes_within(&self, after: &ParsedDebug, width: usize) -> Vec<String> {
         if self.text == after.text {
             return Vec::new();
         }

@@ -4,7 +4,7 @@ use std::hint::black_box;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::parallel::for_each;
+use crate::util::parallel::for_each;
 
 /// Finds the offsets of states by hash, with linear probing. Unlike hashbrown's table, it exposes
 /// where a lookup starts, so that cells can be prefetched.

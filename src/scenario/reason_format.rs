@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::NodeId;
 use crate::protocol::cuts::Cuts;
+use crate::protocol::node::HANDLER_PANIC;
 use crate::scenario::failure::{LaterFaults, SimulationSetting};
 
 const RECOVERY: &str = "after faults stop, ";
@@ -18,9 +19,7 @@ pub(crate) const COULD_RECOVER: &str = "; it could recover, but nothing forces i
 const LOST: &str = " lost";
 pub(crate) const FAIRNESS: &str = "the specification's";
 pub(crate) const DEADLOCK: &str = "no action is enabled in ";
-pub(crate) const GOAL_PANIC: &str = "the goal `";
 pub(crate) const NONDETERMINISM: &str = "the handler of `";
-pub(crate) const HANDLER_PANIC: &str = "'s handler panicked: ";
 /// Marks the panic of a handler, an invariant or a goal.
 const PANIC: &str = " panicked: ";
 const NOT_LINEARIZABLE: &str = " cannot be placed: ";
@@ -252,11 +251,6 @@ pub(crate) fn split_handler_panic(reason: &str) -> Option<(&str, &str)> {
 /// Returns whether `reason` reports a panic.
 pub(crate) fn is_panic(reason: &str) -> bool {
     reason.contains(PANIC)
-}
-
-/// Returns whether a panic message is marked as that of a goal.
-pub(crate) fn is_goal_panic(message: &str) -> bool {
-    message.starts_with(GOAL_PANIC)
 }
 
 /// Replaces the part of `reason` that describes a nondeterministic handler with `cause`. Returns

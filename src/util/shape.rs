@@ -132,7 +132,7 @@ impl Shape {
     }
 
     /// Formats in at most `width` columns, omitting the deepest parts first.
-    pub(super) fn folded(&self, width: usize) -> String {
+    pub(crate) fn folded(&self, width: usize) -> String {
         let fits = |text: &String| text.chars().count() <= width;
         let whole = self.to_string();
         if fits(&whole) {
@@ -204,7 +204,7 @@ pub(crate) fn simplified_debug(value: &impl fmt::Debug) -> String {
 }
 
 /// Truncates `text` to `width` columns, ending in `…` if it was cut.
-pub(super) fn folded(text: &str, width: usize) -> String {
+pub(crate) fn folded(text: &str, width: usize) -> String {
     if text.chars().count() <= width {
         return text.to_string();
     }
@@ -374,7 +374,7 @@ impl<'a> Scanner<'a> {
 }
 
 /// Returns the contents of a quoted string or character, undoing the escapes of `Debug`.
-pub(super) fn unquoted(literal: &str) -> Option<String> {
+pub(crate) fn unquoted(literal: &str) -> Option<String> {
     let quote = literal.chars().next().filter(|ch| matches!(ch, '"' | '\''))?;
     let mut rest = literal.strip_prefix(quote)?.strip_suffix(quote)?.chars();
     let mut text = String::new();

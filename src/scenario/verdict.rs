@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::Protocol;
 use crate::scenario::{Scenario, Violation};
-use crate::words::pluralize;
+use crate::util::words::pluralize;
 
 /// Requested work that a check did not do. Any omission rules out [`Verdict::Holds`].
 ///

@@ -1,0 +1,27 @@
+//! General helpers, which know nothing about protocols.
+//!
+//! - `graph`, `lists`, `offset_index`: algorithms and collections.
+//! - `parallel`: runs work on several threads; `random`: reproducible sampling.
+//! - `shape`: parses `Debug` output; `changes`: compares two such values.
+//! - `names`, `words`, `shell`: suggestions, plurals and quoting for messages.
+//! - `exact`: large integers in JSON; `folder`: folders that survive a power failure.
+
+pub(crate) mod changes;
+#[doc(hidden)]
+pub mod exact;
+pub(crate) mod folder;
+pub(crate) mod graph;
+pub(crate) mod lists;
+pub(crate) mod names;
+pub(crate) mod offset_index;
+pub(crate) mod parallel;
+pub(crate) mod random;
+pub(crate) mod shape;
+#[doc(hidden)]
+pub mod shell;
+pub(crate) mod words;
+
+/// Returns whether a field has its default value, which JSON output omits.
+pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
