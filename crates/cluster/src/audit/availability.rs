@@ -32,21 +32,26 @@ struct Attempts {
     period: Option<(Span, Span)>,
 }
 
-/// The kinds and the keys that have worked at some time.
+fn kind_and_keys(invocation: &Operation) -> BTreeSet<(Group, String)> {
+    let Some(&access) = invocation.accesses().last() else { return BTreeSet::new() };
+    let group =
+        if invocation.is_conditional() { Group::ConditionalKeys } else { Group::Keys(access) };
+
+    // A transaction that only reads a key does not show that the key can be updated.
+    let mut parts = invocation.parts();
+    parts.retain(|part| part.is_update() || access == Access::Read);
+    let keys = parts.into_iter().filter_map(|part| Some((group, part.key?)));
+    keys.chain([(Group::Kinds(access), invocation.f.clone())]).collect()
+}
+
+/// The kinds and the keys that have worked at some time, or are expected to.
 #[derive(Default)]
 pub(super) struct Availability(BTreeMap<(Group, String), Attempts>);
 
 impl Availability {
     /// Records the end of an operation. It has a `start` if it began after the cluster had settled.
     pub fn record(&mut self, invocation: &Operation, start: Option<Span>, works: bool) {
-        let Some(&access) = invocation.accesses().last() else { return };
-        let group =
-            if invocation.is_conditional() { Group::ConditionalKeys } else { Group::Keys(access) };
-        // A transaction that only reads a key does not show that the key can be updated.
-        let mut parts = invocation.parts();
-        parts.retain(|part| part.is_update() || access == Access::Read);
-        let keys = BTreeSet::from_iter(parts.into_iter().filter_map(|it| Some((group, it.key?))));
-        for id in keys.into_iter().chain([(Group::Kinds(access), invocation.f.clone())]) {
+        for id in kind_and_keys(invocation) {
             if works {
                 self.0.entry(id.clone()).or_default();
             }
@@ -54,6 +59,16 @@ impl Availability {
             attempts.successes += i32::from(works);
             attempts.failures += i32::from(!works);
             attempts.period.get_or_insert((start, start)).1 = start;
+        }
+    }
+
+    /// Expects an operation to work for its keys, if it has worked for any other.
+    pub fn expect(&mut self, invocation: &Operation) {
+        let ids = kind_and_keys(invocation);
+        if ids.iter().any(|id| self.0.contains_key(id)) {
+            for id in ids {
+                self.0.entry(id).or_default();
+            }
         }
     }
 

@@ -94,6 +94,10 @@ impl Recovery {
                     && self.refusals.record(invocation, operation);
                 self.availability.record(invocation, start, operation.works() && !is_wrong);
                 if is_free {
+                    // A crash may have leaked a lock before its first grant was reported.
+                    if start.is_some() {
+                        self.grants.expect(invocation);
+                    }
                     self.grants.record(invocation, start, operation.kind == Type::Ok);
                     self.granted =
                         self.granted.or((self.grants.successes() >= ENOUGH_GRANTS).then_some(now));

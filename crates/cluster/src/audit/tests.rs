@@ -453,6 +453,8 @@ fn a_free_key_must_be_granted_even_if_another_is() {
     // The other key is tried first, so the run must not end at its success.
     let undecided = |script| (script, Stalls(Cause::Undecided));
     expect(&[ASSERTIONS], &[(locks, Holds), (held, Holds), undecided(free), undecided(cas)]);
+    let never_granted = Script { serves: |_, time| time / 2 % 2 == 1, ..locks };
+    expect(&[ASSERTIONS], &[undecided(never_granted)]);
     expect(&["checks.may_fail = ['acquire', 'cas']"], &[(free, Holds), (cas, Holds)]);
 }
 
