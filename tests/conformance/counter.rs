@@ -121,6 +121,11 @@ fn unrelated_lines_are_counted() {
 }
 
 #[test]
+fn other_nodes_may_log_between_a_line_that_is_cut_off_and_the_restart() {
+    assert_sum(&[r#"{"no"#, INCREMENT, OTHER_START], 1);
+}
+
+#[test]
 fn a_line_that_may_be_the_protocols_is_an_error() {
     for line in [
         r#"{"node":0,"inputs":"increment"}"#,

@@ -54,9 +54,15 @@ pub(super) fn is_ambiguous(
         && !matches!(reader.read(second.text), Ok(Ok(line)) if line.is_restart())
 }
 
-/// The fragments of one file that no crash explains yet: their line numbers and, if known, their nodes.
+/// The fragments of one file that no crash explains yet.
 #[derive(Default)]
-pub(super) struct Fragments(Vec<(u32, Option<NodeId>)>);
+pub(super) struct Fragments(Vec<Fragment>);
+
+struct Fragment {
+    line: u32,
+    /// The nodes that may have written it, and have written nothing since.
+    writers: Vec<NodeId>,
+}
 
 impl Fragments {
     pub(super) fn add(&mut self, record: &LogRecord<'_>, reader: &LineReader) {
@@ -64,21 +70,28 @@ impl Fragments {
             record.text.split_once(NODE_KEY).filter(|(_, rest)| !rest.contains(NODE_KEY)).and_then(
                 |(_, rest)| reader.node(&rest.split_once([',', '}'])?.0.parse().ok()?).ok(),
             );
-        self.0.push((record.line, node));
+        let all = || (0..reader.nodes).map(NodeId::at).collect();
+        let writers = node.map_or_else(all, |node| vec![node]);
+        self.0.push(Fragment { line: record.line, writers });
     }
 
     /// Takes the next line of the file `name` into account.
     pub(super) fn explain(&mut self, line: &LogLine, name: &str) -> Result<(), String> {
-        let own = self.0.extract_if(.., |(_, node)| node.is_none_or(|node| node == line.node));
-        match own.min() {
-            Some((number, _)) if !line.is_lifecycle() => Err(unexplained(name, number)),
-            _ => Ok(()),
+        if line.is_lifecycle() {
+            self.0.retain(|fragment| !fragment.writers.contains(&line.node));
         }
+        for fragment in &mut self.0 {
+            fragment.writers.retain(|node| *node != line.node);
+            if fragment.writers.is_empty() {
+                return Err(unexplained(name, fragment.line));
+            }
+        }
+        Ok(())
     }
 
     /// Fails if a fragment remains at the end of the file `name`.
     pub(super) fn finish(&self, name: &str) -> Result<(), String> {
-        self.0.first().map_or(Ok(()), |(number, _)| Err(unexplained(name, *number)))
+        self.0.first().map_or(Ok(()), |fragment| Err(unexplained(name, fragment.line)))
     }
 }
 
