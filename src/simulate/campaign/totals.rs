@@ -102,6 +102,9 @@ const CORRECTION_SALT: u64 = 1;
 /// Chained to the first run's fingerprint if a predicate captures a value.
 const CAPTURE_SALT: u64 = 2;
 
+/// Chained to that of a service with bursts, whose older campaigns may already have a correction.
+const UNEVEN_LOAD_SALT: u64 = 3;
+
 impl CampaignState {
     /// Checks that the state has the scenario's goals and counts.
     fn check_compatible(&self, scenario: &AnyScenario) -> Result<(), String> {
@@ -140,6 +143,7 @@ pub(in crate::simulate) struct CampaignTotals {
     pub(in crate::simulate) first_digest: u64,
     /// How releases up to 0.1.1 simulated this campaign differently, if they did.
     correction: Option<&'static str>,
+    has_uneven_load: bool,
     /// The predicate that prevents resuming, if any.
     capture: Option<Capture>,
     /// Whether resuming failed because the saved state may be from such a release.
@@ -219,6 +223,7 @@ impl CampaignTotals {
             digest: 0,
             first_digest: 0,
             correction,
+            has_uneven_load: scenario.profile().has_uneven_load,
             capture: capture_in(scenario),
             is_outdated: false,
             later_failure: None,
@@ -230,9 +235,12 @@ impl CampaignTotals {
     /// run may be one that the correction does not affect. So does a captured value, so that the
     /// state is refused even by a scenario that no longer captures it.
     pub(in crate::simulate) fn stamped(&self, digest: u64) -> u64 {
-        let digest =
-            if self.capture.is_some() { chain_digest(digest, CAPTURE_SALT) } else { digest };
-        if self.correction.is_some() { chain_digest(digest, CORRECTION_SALT) } else { digest }
+        let salts = [
+            self.capture.map(|_| CAPTURE_SALT),
+            self.correction.map(|_| CORRECTION_SALT),
+            self.has_uneven_load.then_some(UNEVEN_LOAD_SALT),
+        ];
+        salts.into_iter().flatten().fold(digest, chain_digest)
     }
 
     /// Returns the state to save.

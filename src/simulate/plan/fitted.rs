@@ -114,7 +114,7 @@ impl FittedStrategies {
         let scaled @ ScaledStrategy { strategy, added, .. } = self.of(key.id);
         let stream = &mut key.stream(Purpose::Plan);
         let mut plan = if let Some(Reason::IdleGaps(longest)) = added.map(|added| added.reason) {
-            strategy.sample_idle(stream, key.id.timed(), longest)
+            strategy.sample_idle(stream, prepared, key, longest)
         } else if self.allows_splits && strategy.has_splits(key.id) {
             strategy.sample_splits(stream, scaled.profile(prepared.scenario))
         } else {

@@ -39,7 +39,18 @@ impl Run<'_> {
         let mean = if is_retry { self.retry_time() } else { self.plan.workload.think };
         let mean = self.cap_think_time(mean);
         let pause = exponential(&mut self.stream, mean.as_micros()).max(1);
-        self.schedule(client, self.now + pause);
+        self.schedule(client, self.end_of_think_time(pause));
+    }
+
+    /// Returns when a think time of `pause` microseconds ends. An idle gap ends shortly before the
+    /// fault phase does, so that even a shortened run has a request after all its time has passed.
+    pub(super) fn end_of_think_time(&self, pause: u64) -> u64 {
+        let end = self.now + pause;
+        if !self.has_idle_gaps() {
+            return end;
+        }
+        let last = self.fault_phase.saturating_sub(SHORTEST_GAP).as_micros();
+        if self.now < last { end.min(last) } else { end }
     }
 
     fn has_idle_gaps(&self) -> bool {

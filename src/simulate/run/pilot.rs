@@ -54,6 +54,16 @@ impl Fit {
 }
 
 impl PreparedScenario<'_> {
+    /// Returns the time at which a run has taken `steps`, or has ended.
+    pub(in crate::simulate) fn time_after(&self, plan: &Plan, key: RunKey, steps: u64) -> Span {
+        let only = Some(NO_PANIC);
+        let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
+        let mut run = Run::new(self, &mut *cluster, plan, key, only);
+        (run.step_limit, run.recovery_phase) = (steps, Span::ZERO);
+        run.execute();
+        whole_millis(run.now)
+    }
+
     /// Returns the length of the plan's fault phase, or the time by which it has taken `max_steps`.
     /// If the whole run fits, also returns its result.
     pub(in crate::simulate) fn affordable_fault_phase(

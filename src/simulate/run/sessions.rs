@@ -155,7 +155,7 @@ impl Run<'_> {
     /// Schedules the next request of a closed-loop client.
     fn schedule_next(&mut self, client: ClientId) {
         let pause = self.sample_pause(self.plan.workload.think);
-        self.schedule(client, self.now + pause);
+        self.schedule(client, self.end_of_think_time(pause));
     }
 
     /// Schedules the next arrival at an open-loop client.

@@ -3,7 +3,7 @@
 mod services;
 
 use splitbrain::engine::NoObserver;
-use splitbrain::simulate::{Campaign, SimulationConfig, simulate};
+use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, simulate};
 use splitbrain::testing::{CheckOptions, Checked, Recheck};
 use splitbrain::testing::{assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{ClientId, Scenario, Units, Verdict};
@@ -96,6 +96,33 @@ fn a_token_expires_unless_lasts_rules_that_out() {
         lasting(lifetime * 20).check().assert_violates("right");
         lasting(lifetime * 9 / 10).check().assert_holds();
     }
+}
+
+#[test]
+fn a_metrics_task_does_not_keep_a_token_from_expiring() {
+    let scenario = safety(Case::TokenWithMetrics { seconds: 3_600 }, 1, 1);
+    let simulated = simulate(&scenario, &Campaign::new(10, 1), &mut NoObserver).unwrap();
+    assert_eq!(simulated.failure.unwrap().violation.invariant, "right");
+}
+
+#[test]
+fn a_long_pause_makes_an_interval_catch_up() {
+    for (nodes, inputs) in [(2, 0), (1, 1)] {
+        safety(Case::Pings { catches_up: true }, nodes, inputs).check().assert_violates("right");
+        safety(Case::Pings { catches_up: false }, nodes, inputs).check().assert_holds();
+    }
+}
+
+#[test]
+fn a_long_pause_obeys_the_kinds_of_fault() {
+    let no_faults = SimulationConfig::default().fault_kinds(FaultKinds::NONE);
+    let scenario = safety(Case::Pings { catches_up: true }, 2, 0).simulation(no_faults);
+    scenario.simulate(40, 1).assert_holds();
+}
+
+#[test]
+fn a_long_pause_does_not_delay_the_retry_of_a_peer() {
+    safety(Case::PeerRetries, 2, 0).check().assert_holds();
 }
 
 #[test]
