@@ -45,6 +45,28 @@ pub struct Outcome {
     pub digest: u64,
 }
 
+impl Outcome {
+    /// Returns the outcome before the first step.
+    pub(super) fn initial() -> Outcome {
+        Outcome {
+            violation: None,
+            tally: Tally::default(),
+            goals: Vec::new(),
+            marks: BTreeMap::new(),
+            lasted: Span::ZERO,
+            quiet: 0,
+            came_to_rest: false,
+            unmoved: Vec::new(),
+            asked_to_settle: 0,
+            recovery_undecided: false,
+            cut_short: false,
+            at_boundary: false,
+            measures: Measures::default(),
+            digest: 0xcbf2_9ce4_8422_2325,
+        }
+    }
+}
+
 /// The result of a run, with what the released [`Outcome`] has no fields for.
 #[derive(PartialEq)]
 pub(in crate::simulate) struct RunResult {

@@ -7,12 +7,34 @@ use crate::simulate::Tally;
 use crate::simulate::run::Run;
 use crate::system::untyped::numbered_cluster::ClusterEvent;
 
+/// What the audit of a cluster, which replaces the progress goal, has seen.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum AuditState {
+    /// The scenario has no audit.
+    Absent,
+    Waiting,
+    Progressed,
+}
+
+/// The end of the recovery phase.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Deadline {
+    Ahead,
+    Reached,
+}
+
 impl Run<'_> {
+    #[inline]
+    pub(super) fn has_audit(&self) -> bool {
+        self.audit != AuditState::Absent
+    }
+
     /// Whether the progress goal was reached in the healed phase.
     #[inline]
     pub(super) fn progressed(&self) -> bool {
         let is_reached = || self.output.reached.get(self.scenario.goals.len()) == Some(&true);
-        !self.in_fault_phase && self.audited_progress.unwrap_or_else(is_reached)
+        !self.in_fault_phase
+            && if self.has_audit() { self.audit == AuditState::Progressed } else { is_reached() }
     }
 
     /// Doubles a recovery phase that has ended without progress, if it is too short for the timers of
@@ -44,7 +66,7 @@ impl Run<'_> {
         let Some(progress) = &self.scenario.storm.progress else { return };
         let reason = if self.only.is_some_and(|only| only != progress.name) {
             return;
-        } else if self.audited_progress.is_some() {
+        } else if self.has_audit() {
             self.cluster.audited_stall()
         } else {
             (!self.cluster.reaches(self.scenario.goals.len())).then(|| {
@@ -59,16 +81,20 @@ impl Run<'_> {
     #[cold]
     pub(super) fn audit(&mut self, me: NodeId) {
         let status = self.status();
-        self.audited_progress = self.cluster.audit(me, status, &self.output);
+        self.audit = match self.cluster.audit(me, status, &self.output) {
+            None => AuditState::Absent,
+            Some(false) => AuditState::Waiting,
+            Some(true) => AuditState::Progressed,
+        };
     }
 
     /// Gives the nodes the inputs that the audit has for them. Returns whether it had any.
     #[cold]
-    pub(super) fn give_audit_inputs(&mut self, is_time_up: bool) -> bool {
+    pub(super) fn give_audit_inputs(&mut self, deadline: Deadline) -> bool {
         let mut has_inputs = false;
         while !self.is_over()
             && let status = self.status()
-            && let Some(node) = self.cluster.audit_input(status, is_time_up)
+            && let Some(node) = self.cluster.audit_input(status, deadline == Deadline::Reached)
         {
             has_inputs = true;
             self.warm_up = Span::micros(self.now);

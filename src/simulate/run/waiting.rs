@@ -29,7 +29,7 @@ impl Run<'_> {
         // An audit and a handshake depend on the time of each poll.
         if let SimEvent::Fire { node, timer } = event
             && !self.is_suspended(node)
-            && self.audited_progress.is_none()
+            && !self.has_audit()
             && !(self.has_tcp && self.cluster.connection_work(node, timer).is_some())
             && self.cluster.is_timer_blocked(node, timer)
         {

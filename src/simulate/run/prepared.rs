@@ -1,0 +1,113 @@
+//! The entry point of a run: a scenario that is prepared once, and then executes any number of plans.
+
+use crate::protocol::Span;
+use crate::simulate::run::Run;
+use crate::simulate::run::outcome::{Outcome, RunResult};
+use crate::simulate::run::recovery_check::RecoveryCheck;
+use crate::simulate::{Plan, RunKey};
+use crate::system::untyped::AnyScenario;
+use crate::system::untyped::numbered_cluster::{ClusterFactory, Journal, Listener, RecordLevel};
+
+/// A scenario with the state that all its runs share.
+pub(crate) struct PreparedScenario<'a> {
+    pub(crate) scenario: &'a AnyScenario,
+    pub(in crate::simulate) clusters: Box<dyn ClusterFactory>,
+    /// The number of steps that ends a run. Unlike the scenario's limit, it affects no deadline.
+    pub(in crate::simulate) max_steps: u64,
+    /// The length to which a recovery phase without progress grows, even if the timers need less.
+    pub(in crate::simulate) extended_recovery: Option<Span>,
+}
+
+impl<'a> PreparedScenario<'a> {
+    pub(crate) fn new(scenario: &'a AnyScenario) -> PreparedScenario<'a> {
+        let clusters = scenario.protocol.clusters(scenario);
+        PreparedScenario {
+            scenario,
+            clusters,
+            max_steps: scenario.storm.steps,
+            extended_recovery: None,
+        }
+    }
+
+    /// Executes one run of `plan`. `key` has the seed and the run number. The run ends at the
+    /// first violation, of the invariant `only` if that is given.
+    pub(crate) fn run(&self, plan: &Plan, key: RunKey, only: Option<&str>) -> Outcome {
+        self.run_recorded(plan, key, only, RecordLevel::Nothing).0
+    }
+
+    /// Like `run`, but records steps as `level` says.
+    pub(crate) fn run_recorded(
+        &self,
+        plan: &Plan,
+        key: RunKey,
+        only: Option<&str>,
+        level: RecordLevel,
+    ) -> (Outcome, Journal) {
+        let (result, journal) = self.execute(plan, key, only, level, None);
+        (result.outcome, journal)
+    }
+
+    /// Like `run_recorded`, but notifies `listener` and also returns the counts.
+    pub(in crate::simulate) fn execute(
+        &self,
+        plan: &Plan,
+        key: RunKey,
+        only: Option<&str>,
+        level: RecordLevel,
+        listener: Option<&mut dyn Listener>,
+    ) -> (RunResult, Journal) {
+        let listener = listener.map(|listener| listener as &mut dyn Listener);
+        let mut cluster = self.clusters.create(key.streams(), only, level, listener);
+        let mut run = Run::new(self, &mut *cluster, plan, key, only);
+        run.execute();
+        let (mut result, recovery) = run.finish();
+        let shorter =
+            self.check_within_constraint(&mut result.outcome, recovery, plan, key, only, level);
+        (result, shorter.unwrap_or_else(|| cluster.journal()))
+    }
+
+    /// Checks recovery in the last state within the constraint, if a run left it unchecked. On a
+    /// violation, replaces `outcome` with that of the shorter run, and returns its steps.
+    pub(super) fn check_within_constraint(
+        &self,
+        outcome: &mut Outcome,
+        recovery: RecoveryCheck,
+        plan: &Plan,
+        key: RunKey,
+        only: Option<&str>,
+        level: RecordLevel,
+    ) -> Option<Journal> {
+        if !outcome.at_boundary || recovery != RecoveryCheck::Due {
+            return None;
+        }
+
+        // The run has overwritten that state, so repeat it up to there.
+        let Some(steps) = outcome.tally.steps.checked_sub(1) else {
+            outcome.recovery_undecided = true;
+            return None;
+        };
+        let mut repeated = self.clusters.create(key.streams(), only, level, None);
+        let mut run = Run::new(self, &mut *repeated, plan, key, only);
+        run.step_limit = steps;
+        run.recovery = RecoveryCheck::AtStepLimit;
+        run.execute();
+        let shorter = run.finish().0.outcome;
+        if shorter.violation.is_some() {
+            *outcome = shorter;
+            return Some(repeated.journal());
+        }
+
+        outcome.recovery_undecided |= shorter.recovery_undecided;
+        outcome.asked_to_settle = shorter.asked_to_settle;
+        // An obligation that only the last step has opened was not checked.
+        let responds = self.scenario.invariants.iter().filter(|one| one.responses.is_some());
+        for index in responds.filter_map(|one| self.scenario.monitor_index(one.name)) {
+            if shorter.unmoved.contains(&index)
+                && let Err(position) = outcome.unmoved.binary_search(&index)
+            {
+                outcome.unmoved.insert(position, index);
+            }
+        }
+        None
+    }
+}
