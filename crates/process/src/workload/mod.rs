@@ -5,6 +5,7 @@
 
 mod client;
 mod model;
+mod monitor;
 mod queue;
 mod register;
 mod set;
@@ -16,14 +17,13 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use splitbrain::engine::Data;
-use splitbrain::invariants::InvariantResult;
-use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::{Faults, Goal, Invariant, NodeId, Nothing, Observed, Scenario, Units};
+use splitbrain::{Faults, Goal, Invariant, NodeId, Nothing, Scenario, Units};
 
 use crate::program::{Host, Output, Program};
 use crate::protocol::Process;
 use model::Model;
+use monitor::ClientMonitor;
 pub use queue::Queue;
 pub use register::{KeyValue, Register};
 pub use set::Set;
@@ -40,7 +40,8 @@ pub trait Service: Data + Serialize + DeserializeOwned {
     /// The `main` function of a server, as [`Program::run`].
     fn serve(self, host: Host<Workload<Self>>);
 
-    /// Performs one operation at the host `server`. For async code, write `#[tokio::main] async fn`.
+    /// Performs one operation at the host `server`. For async code, write
+    /// `#[tokio::main] async fn`.
     ///
     /// It needs no timeout. A call that takes too long counts as [`Outcome::Unknown`] and keeps
     /// running, while the client continues on a new thread.
@@ -179,7 +180,7 @@ impl<S: Service> Workload<S> {
             self.duration + self.timeout + self.recovery * self.keys.div_ceil(KEYS_PER_RECOVERY);
         SimulationConfig::default()
             .lasts(span(self.duration), span(recovery_phase))
-            .progress(Self::finished("final-reads"))
+            .progress(Self::finished_goal("final-reads"))
     }
 
     /// Creates a scenario of `servers` and the clients `c1`, `c2` and so on, with packet loss,
@@ -191,59 +192,46 @@ impl<S: Service> Workload<S> {
         assert!(!servers.is_empty(), "a workload needs at least 1 server");
         let hosts = [servers, &CLIENT_NAMES[..self.clients]].concat();
         let simulation = self.simulation();
-        let guarantee = S::Operation::GUARANTEE;
+        let monitor = ClientMonitor::new(servers.len());
+        let consistent = Invariant::history(
+            "consistent",
+            S::Operation::GUARANTEE,
+            monitor,
+            ClientMonitor::observe,
+        );
+
         Process::scenario(name, self, &hosts)
             .faults(Faults { drops: 1, crashes: 1, restarts: 1, ..Faults::NONE })
             .may_crash((0..).map(NodeId).take(servers.len()))
             .simulation(simulation)
-            .invariant(Invariant::history("consistent", guarantee, (servers.len(), Default::default()), Self::observe))
-            .goal(Goal::event("written", "A write succeeds.", |event: &Output<Event<S::Operation>>| {
-                matches!(event, Output::Event(Event::Complete(operation, Outcome::Ok(_))) if operation.is_write())
-            }))
-            .goal(Goal::event("read", "A written value is read.", |event: &Output<Event<S::Operation>>| {
-                matches!(event, Output::Event(Event::Complete(operation, Outcome::Ok(reply)))
-                    if !operation.is_write() && *reply != Default::default())
-            }))
+            .invariant(consistent)
+            .goal(Self::written_goal())
+            .goal(Self::read_goal())
             // Searches have no progress goal, and a test may replace the simulation settings.
-            .goal(Self::finished("finished"))
+            .goal(Self::finished_goal("finished"))
     }
 
-    fn finished(name: &str) -> Goal<Process<Self>> {
-        Goal::event(name, "The final reads succeed.", |event| {
-            matches!(event, Output::Event(Event::Finished))
+    fn written_goal() -> Goal<Process<Self>> {
+        Goal::<Process<Self>>::event("written", "A write succeeds.", |event| match event {
+            Output::Event(Event::Complete(operation, Outcome::Ok(_))) => operation.is_write(),
+            _ => false,
         })
     }
 
-    fn observe(
-        (servers, monitor): &mut (usize, <S::Operation as Model>::Monitor),
-        observed: &Observed<'_, Process<Self>>,
-    ) -> InvariantResult {
-        match observed {
-            Observed::Event { node, event: Output::Event(event), .. } => {
-                let Some(client) = node.index().checked_sub(*servers) else {
-                    abandon("a server emitted an event of the workload's clients".to_string())
-                };
-                let client = model::ClientId(client);
-                match event {
-                    Event::Invoke(operation) => operation.invoke(client, monitor),
-                    Event::Complete(operation, outcome) => {
-                        operation.complete(client, outcome, monitor)?
-                    }
-                    Event::Finished => {}
-                    Event::Restarted => abandon(
-                        "a client restarted, and would reuse its values: list only servers in \
-                         `sigterm`"
-                            .to_string(),
-                    ),
-                }
+    fn read_goal() -> Goal<Process<Self>> {
+        Goal::<Process<Self>>::event("read", "A written value is read.", |event| match event {
+            Output::Event(Event::Complete(operation, Outcome::Ok(reply))) => {
+                // The default is the reply of an empty object.
+                !operation.is_write() && *reply != Default::default()
             }
-            Observed::Crash { node, .. } if node.index() >= *servers => abandon(
-                "a client crashed, and would reuse its values: list only servers in `may_crash`"
-                    .to_string(),
-            ),
-            _ => {}
-        }
-        Ok(())
+            _ => false,
+        })
+    }
+
+    fn finished_goal(name: &str) -> Goal<Process<Self>> {
+        Goal::event(name, "The final reads succeed.", |event| {
+            matches!(event, Output::Event(Event::Finished))
+        })
     }
 }
 
@@ -252,6 +240,7 @@ impl<S: Service> Program for Workload<S> {
     type Event = Event<S::Operation>;
 
     fn run(self, host: Host<Self>) {
+        // The clients are the last hosts.
         let servers = host.names().len() - self.clients;
         match host.id().index().checked_sub(servers) {
             Some(_) if host.restarts() > 0 => host.emit(Event::Restarted),
