@@ -240,7 +240,7 @@ pub(crate) struct Reply {
 }
 
 /// The size of the length that starts a frame.
-const HEADER_LEN: usize = size_of::<u32>();
+pub(crate) const HEADER_LEN: usize = size_of::<u32>();
 /// Takes the place of a request, to announce a command on the control socket.
 pub(crate) const EMPTY_FRAME: [u8; HEADER_LEN] = [0; HEADER_LEN];
 

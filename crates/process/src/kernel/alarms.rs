@@ -7,27 +7,68 @@ use super::threads::INFINITE_TIMEOUT;
 use super::usage::is_cpu_clock;
 use super::{Kernel, Result, Stop};
 
-/// The id of `ITIMER_REAL`, which every process has. Those of the other two are below it.
+/// The id of `ITIMER_REAL`. The other timers of `setitimer` have lower ids, and those of
+/// `timer_create` have higher ones.
 pub(crate) const INTERVAL_TIMER: i32 = -1;
 
+/// When a timer expires, as in an `itimerspec`.
+#[derive(Clone, Copy)]
+pub(crate) struct TimerSetting {
+    /// The period, or 0 if the timer expires only once.
+    pub interval: u64,
+    /// The time until the next expiration, or 0 if the timer is stopped.
+    pub delay: u64,
+}
+
+impl TimerSetting {
+    pub const STOPPED: TimerSetting = TimerSetting { interval: 0, delay: 0 };
+}
+
+/// The signal that a timer sends when it expires.
+#[derive(Clone, Copy)]
+struct Notification {
+    target: Target,
+    info: SignalInfo,
+}
+
+/// A timer of a process.
 #[derive(Clone, Copy)]
 pub(crate) struct Alarm {
     pub clock: clockid_t,
-    notice: Option<(Target, SignalInfo)>,
-    next: Option<u64>,
+    /// `None` for a timer that is only polled (`SIGEV_NONE`).
+    notification: Option<Notification>,
+    /// The time of the next expiration, unless the timer is stopped.
+    deadline: Option<u64>,
+    /// As [`TimerSetting::interval`].
     interval: u64,
     /// The expirations that were merged into the last signal that was taken.
     pub overruns: u32,
 }
 
 impl Alarm {
-    fn new(clock: clockid_t, notice: Option<(Target, SignalInfo)>) -> Alarm {
-        Alarm { clock, notice, next: None, interval: 0, overruns: 0 }
+    fn new(clock: clockid_t, notification: Option<Notification>) -> Alarm {
+        Alarm { clock, notification, deadline: None, interval: 0, overruns: 0 }
+    }
+
+    /// If the timer is due, stops it or starts its next period, and returns the signal to send.
+    fn expire(&mut self, now: u64) -> Option<Notification> {
+        let late = now.checked_sub(self.deadline?)?;
+        if self.interval == 0 {
+            self.deadline = None;
+            return self.notification;
+        }
+
+        // The timer keeps its phase, and sends one signal for all the periods that have passed.
+        let last_expiration = now - late % self.interval;
+        self.deadline = Some(last_expiration.saturating_add(self.interval));
+        let overruns = (late / self.interval) as u32;
+        let Notification { target, info } = self.notification?;
+        Some(Notification { target, info: info.with_overruns(overruns) })
     }
 }
 
 impl Kernel {
-    /// Creates a timer that sends a signal with `value`, or else with its id.
+    /// Creates a stopped timer, and returns its id. Its signal carries `value`, or else that id.
     pub fn create_alarm(
         &mut self,
         clock: clockid_t,
@@ -37,15 +78,13 @@ impl Kernel {
         let clock = self.resolve_clock(clock);
         let alarms = &mut self.process().alarms;
         let id = alarms.last_key_value().map_or(0, |(last, _)| (last + 1).max(0));
-        let info = SignalInfo { code: SI_TIMER, pid: id, ..Default::default() }
-            .with_value(value.unwrap_or(id as usize));
-        alarms.insert(
-            id,
-            Alarm::new(
-                clock,
-                signal.map(|(target, signal)| (target, SignalInfo { signal, ..info })),
-            ),
-        );
+
+        let value = value.unwrap_or(id as usize);
+        let notification = signal.map(|(target, signal)| Notification {
+            target,
+            info: SignalInfo::from_timer(signal, id).with_value(value),
+        });
+        alarms.insert(id, Alarm::new(clock, notification));
         id
     }
 
@@ -58,7 +97,7 @@ impl Kernel {
             .ok_or(Stop::Errno(EINVAL))
     }
 
-    /// Returns the id of a timer of `setitimer`.
+    /// Returns the id of a timer of `setitimer`, which is created on first use.
     pub fn interval_timer(&mut self, which: i32) -> Result<i32> {
         let (clock, signal) = match which {
             ITIMER_REAL => (CLOCK_MONOTONIC, SIGALRM),
@@ -67,13 +106,16 @@ impl Kernel {
             _ => return Err(Stop::Errno(EINVAL)),
         };
         let clock = self.resolve_clock(clock);
+
+        let id = INTERVAL_TIMER - which;
         let process = self.process();
-        let alarm =
-            Alarm::new(clock, Some((Target::Process(process.id), SignalInfo::from_kernel(signal))));
-        process.alarms.entry(INTERVAL_TIMER - which).or_insert(alarm);
-        Ok(INTERVAL_TIMER - which)
+        let target = Target::Process(process.id);
+        let notification = Notification { target, info: SignalInfo::from_kernel(signal) };
+        process.alarms.entry(id).or_insert(Alarm::new(clock, Some(notification)));
+        Ok(id)
     }
 
+    /// Deletes a timer of `timer_create`.
     pub fn delete_alarm(&mut self, id: i32) -> Result {
         self.alarm(id)?;
         self.process().alarms.remove(&id);
@@ -81,22 +123,24 @@ impl Kernel {
         Ok(0)
     }
 
-    /// Returns the interval and the remaining time, and replaces them with `new`. A time of 0
-    /// means that the timer is stopped.
-    pub fn set_alarm(&mut self, id: i32, new: Option<[u64; 2]>) -> Result<[u64; 2]> {
+    /// Returns a timer's setting, and replaces it if there is a `new` one.
+    pub fn set_alarm(&mut self, id: i32, new: Option<TimerSetting>) -> Result<TimerSetting> {
         let clock = self.process().alarms.get(&id).ok_or(Stop::Errno(EINVAL))?.clock;
         let now = if is_cpu_clock(clock) { self.cpu_time(clock) } else { self.now };
         let alarm = self.process().alarms.get_mut(&id).expect("it has just been found");
-        let old = [alarm.interval, alarm.next.map_or(0, |next| next.saturating_sub(now))];
-        if let Some([interval, delay]) = new {
+
+        let remaining = alarm.deadline.map_or(0, |deadline| deadline.saturating_sub(now));
+        let old = TimerSetting { interval: alarm.interval, delay: remaining };
+        if let Some(TimerSetting { interval, delay }) = new {
             alarm.interval = interval;
-            alarm.next = (delay > 0).then(|| now.saturating_add(delay));
+            alarm.deadline = (delay > 0).then(|| now.saturating_add(delay));
             self.update_timers();
         }
         Ok(old)
     }
 
-    /// Sends the signals that are due, and returns the time until the next one.
+    /// Sends the signals that are due, and returns the time until the next one, or
+    /// [`INFINITE_TIMEOUT`].
     pub(super) fn expire_alarms(&mut self) -> u64 {
         let mut shortest = INFINITE_TIMEOUT;
         let mut due = Vec::new();
@@ -104,21 +148,20 @@ impl Kernel {
             for alarm in process.alarms.values_mut() {
                 let used = self.processes.cpu_times.get(&alarm.clock).copied().unwrap_or(0);
                 let now = if is_cpu_clock(alarm.clock) { used } else { self.now };
-                if let Some(late) = alarm.next.and_then(|next| now.checked_sub(next)) {
-                    due.extend(alarm.notice.map(|(target, mut info)| {
-                        if info.code == SI_TIMER {
-                            info.uid = late.checked_div(alarm.interval).unwrap_or(0) as u32;
-                        }
-                        (target, info)
-                    }));
-                    let phase = late.checked_rem(alarm.interval);
-                    alarm.next = phase.map(|phase| (now - phase).saturating_add(alarm.interval));
+                due.extend(alarm.expire(now));
+
+                // Waiting does not advance a CPU clock.
+                if let Some(deadline) = alarm.deadline
+                    && !is_cpu_clock(alarm.clock)
+                {
+                    shortest = shortest.min(deadline - now);
                 }
-                let deadline = alarm.next.filter(|_| !is_cpu_clock(alarm.clock));
-                shortest = deadline.map_or(shortest, |next| shortest.min(next - now));
             }
         }
-        due.into_iter().for_each(|(target, info)| self.send_signal(target, info));
+
+        for Notification { target, info } in due {
+            self.send_signal(target, info);
+        }
         shortest
     }
 }

@@ -2,6 +2,7 @@
 
 use libc::*;
 
+use super::alarms::TimerSetting;
 use super::descriptors::Object;
 use super::threads::INFINITE_TIMEOUT;
 use super::{Kernel, Result, errno, unsupported};
@@ -57,11 +58,12 @@ impl Kernel {
     }
 
     /// Returns the interval, and the time until the next expiration or 0.
-    pub fn timer_setting(&mut self, fd: i32) -> Result<[u64; 2]> {
+    pub fn timer_setting(&mut self, fd: i32) -> Result<TimerSetting> {
         let now = self.now;
         let timer = self.timer(fd)?;
         let (_, next) = timer.expirations(now);
-        Ok([timer.interval, next.map_or(0, |next| (next - i128::from(now)) as u64)])
+        let delay = next.map_or(0, |next| (next - i128::from(now)) as u64);
+        Ok(TimerSetting { interval: timer.interval, delay })
     }
 
     /// Starts a timer, or stops it if there is no `delay`. A negative delay has passed already.

@@ -173,9 +173,9 @@ unsafe extern "C" fn clock() -> isize {
         return original!(clock(0usize));
     }
     if node::inspect_kernel(|kernel| kernel.model.has_cpu_timers()) == Some(true) {
-        node::pause_if_busy(true);
+        node::pause_if_polling_clock();
     }
-    node::cpu_time(false) as isize
+    node::process_cpu_time() as isize
 }
 
 /// # Safety

@@ -26,6 +26,16 @@ impl SignalInfo {
         SignalInfo { signal, code: SI_KERNEL, ..SignalInfo::default() }
     }
 
+    /// Returns the signal of a timer of `timer_create`. `si_timerid` overlaps `si_pid`.
+    pub fn from_timer(signal: i32, id: i32) -> SignalInfo {
+        SignalInfo { signal, code: SI_TIMER, pid: id, ..SignalInfo::default() }
+    }
+
+    /// Sets `si_overrun`, if the signal is that of such a timer. It overlaps `si_uid`.
+    pub fn with_overruns(self, overruns: u32) -> SignalInfo {
+        if self.code == SI_TIMER { SignalInfo { uid: overruns, ..self } } else { self }
+    }
+
     /// Sets `si_value`.
     pub fn with_value(mut self, value: usize) -> SignalInfo {
         self.status = value as i32;

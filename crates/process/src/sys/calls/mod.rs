@@ -69,7 +69,11 @@ pub(super) unsafe fn handle_service(number: c_long, arguments: [usize; 6]) -> is
     let caller = Callers::Services;
     let (handler, flags) = table::find(number, caller);
     if flags & UNCOUNTED == 0 {
-        node::pause_if_busy(flags & READS_CLOCK != 0);
+        if flags & READS_CLOCK != 0 {
+            node::pause_if_polling_clock();
+        } else {
+            node::pause_if_busy();
+        }
     }
     stall_if_planned(number);
     // SAFETY: handlers use an argument only as the manual page of the call says.

@@ -32,9 +32,8 @@ pub(in crate::sys) fn clock(id: clockid_t) -> u64 {
         CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_TAI => {
             (REALTIME_START + node::now()).saturating_add_signed(node::clock_offset())
         }
-        CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID => {
-            node::cpu_time(id == CLOCK_THREAD_CPUTIME_ID)
-        }
+        CLOCK_PROCESS_CPUTIME_ID => node::process_cpu_time(),
+        CLOCK_THREAD_CPUTIME_ID => node::thread_cpu_time(),
         _ => MONOTONIC_START + node::uptime(),
     }
 }

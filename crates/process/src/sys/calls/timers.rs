@@ -7,45 +7,50 @@ use super::time::{
     MICROS_PER_SECOND, TIMESPEC, TIMEVAL, check_clock, clock, read_duration, read_valid_duration,
     split_micros,
 };
+use crate::kernel::alarms::TimerSetting;
 use crate::kernel::signals::{Target, check_signal};
 use crate::kernel::usage::is_cpu_clock;
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
 use crate::sys::pointer::Pointer;
 
 /// Reads the interval and the value of an `itimerspec` or an `itimerval`.
-fn read_setting(setting: Pointer, units: u64) -> Result<[u64; 2]> {
+fn read_setting(setting: Pointer, units: u64) -> Result<TimerSetting> {
     let value = setting.offset(size_of::<timespec>());
-    Ok([read_valid_duration(setting, units)?, read_valid_duration(value, units)?])
+    Ok(TimerSetting {
+        interval: read_valid_duration(setting, units)?,
+        delay: read_valid_duration(value, units)?,
+    })
 }
 
-fn write_setting(dest: Pointer, setting: [u64; 2], units: u64) -> Result<()> {
-    dest.write_optional(setting.map(|micros| split_micros(micros, units)))
+fn write_setting(dest: Pointer, setting: TimerSetting, units: u64) -> Result<()> {
+    dest.write_optional([setting.interval, setting.delay].map(|micros| split_micros(micros, units)))
 }
 
 /// Reads the setting of a timer that sends a signal, unless the pointer is null.
-fn read_alarm(kernel: &Kernel, setting: Pointer, units: u64) -> Result<Option<[u64; 2]>> {
+fn read_alarm(kernel: &Kernel, setting: Pointer, units: u64) -> Result<Option<TimerSetting>> {
     if !setting.is_null() && kernel.model.checks_arguments() {
-        return read_setting(setting, units)
-            .map(|[interval, value]| Some([if value == 0 { 0 } else { interval }, value]));
+        let setting = read_setting(setting, units)?;
+        return Ok(Some(if setting.delay == 0 { TimerSetting::STOPPED } else { setting }));
     }
     let Some(interval) = read_duration(setting, units)? else { return Ok(None) };
-    Ok(read_duration(setting.offset(size_of::<timespec>()), units)?.map(|value| [interval, value]))
+    Ok(read_duration(setting.offset(size_of::<timespec>()), units)?
+        .map(|delay| TimerSetting { interval, delay }))
 }
 
 pub(super) fn alarm(kernel: &mut Kernel, seconds: u32) -> Result {
-    let new = [0, u64::from(seconds) * MICROS_PER_SECOND];
+    let new = TimerSetting { interval: 0, delay: u64::from(seconds) * MICROS_PER_SECOND };
     let id = kernel.interval_timer(ITIMER_REAL)?;
-    let [_, left] = kernel.set_alarm(id, Some(new))?;
+    let left = kernel.set_alarm(id, Some(new))?.delay;
     Ok(left.div_ceil(MICROS_PER_SECOND) as usize)
 }
 
 pub(super) fn setitimer(kernel: &mut Kernel, which: i32, new: Pointer, old: Pointer) -> Result<()> {
     if which != ITIMER_REAL && !kernel.model.has_cpu_timers() {
-        return write_setting(old, [0; 2], TIMEVAL);
+        return write_setting(old, TimerSetting::STOPPED, TIMEVAL);
     }
     let id = kernel.interval_timer(which)?;
-    let new =
-        read_alarm(kernel, new, TIMEVAL)?.or(kernel.model.checks_arguments().then_some([0; 2]));
+    let new = read_alarm(kernel, new, TIMEVAL)?
+        .or(kernel.model.checks_arguments().then_some(TimerSetting::STOPPED));
     write_setting(old, kernel.set_alarm(id, new)?, TIMEVAL)
 }
 
@@ -91,13 +96,14 @@ pub(super) fn timer_settime(
     old: Pointer,
 ) -> Result<()> {
     let base = kernel.alarm(id)?.clock;
-    let [interval, mut delay] = read_alarm(kernel, new, TIMESPEC)?.ok_or(Stop::Errno(EINVAL))?;
+    let TimerSetting { interval, mut delay } =
+        read_alarm(kernel, new, TIMESPEC)?.ok_or(Stop::Errno(EINVAL))?;
     if flags & TIMER_ABSTIME != 0 && delay > 0 {
         let now = if is_cpu_clock(base) { kernel.cpu_time(base) } else { clock(base) };
         // A time in the past is due at once.
         delay = delay.saturating_sub(now).max(1);
     }
-    write_setting(old, kernel.set_alarm(id, Some([interval, delay]))?, TIMESPEC)
+    write_setting(old, kernel.set_alarm(id, Some(TimerSetting { interval, delay }))?, TIMESPEC)
 }
 
 pub(super) fn timer_gettime(kernel: &mut Kernel, id: i32, old: Pointer) -> Result<()> {
@@ -124,7 +130,7 @@ pub(super) fn timerfd_settime(
     new: Pointer,
     old: Pointer,
 ) -> Result {
-    let [interval, value] = read_setting(new, TIMESPEC)?;
+    let TimerSetting { interval, delay: value } = read_setting(new, TIMESPEC)?;
     if flags & TFD_TIMER_CANCEL_ON_SET != 0 {
         return unsupported("`TFD_TIMER_CANCEL_ON_SET`");
     }

@@ -29,7 +29,7 @@ pub(super) fn handle(context: &mut Context<'_>) -> Outcome {
     if let Some(micros) = slow_read.or(is_exhausted.then_some(CLOCK_PAUSE)) {
         node::call(|kernel| kernel.pause_thread(micros))?;
     }
-    node::pause_if_busy(false);
+    node::pause_if_busy();
     let result = if launch().traces_calls {
         trace::traced(number, arguments, || handle_executable(context, number, arguments))
     } else {

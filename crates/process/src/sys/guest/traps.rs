@@ -135,7 +135,7 @@ extern "C" fn on_trap(frame: &mut Frame, tls: usize, top: usize) -> ! {
     if info.signal == SIGSYS {
         on_call(&mut context);
     } else if is_traced_step(context.frame) {
-        node::pause_if_busy(false);
+        node::pause_if_busy();
         node::call(Kernel::wait_in_spin).expect("a yield cannot fail");
         spin::resume();
         context.frame[REG_EFL] |= spin::TRAP_FLAG as usize;
