@@ -21,63 +21,104 @@ pub(crate) enum ServiceName {
     LinTso,
 }
 
+/// All services, in the order of their node ids.
 pub(crate) const SERVICES: [ServiceName; 4] =
     [ServiceName::LinKv, ServiceName::SeqKv, ServiceName::LwwKv, ServiceName::LinTso];
 
+/// The state of a service.
 #[data]
 pub(crate) enum Service {
     Linearizable(BTreeMap<Json, Json>),
     Sequential(Sequential),
     LastWriteWins([Replica; LWW_REPLICAS]),
+    /// The next timestamp.
     Timestamps(u64),
 }
 
+/// A sequentially consistent store. Its states are numbered, and callers may see older ones.
 #[data(Default)]
 pub(crate) struct Sequential {
     /// The recent values of each key, by the number of the first state that has them.
     versions: BTreeMap<Json, BTreeMap<u64, Json>>,
+    /// The number of the newest state.
     newest: u64,
     /// The newest state that each caller has seen.
     positions: BTreeMap<Address, u64>,
 }
 
+/// One replica of the last-write-wins store.
 #[data(Default)]
 pub(crate) struct Replica {
     /// A Lamport clock.
     clock: u64,
-    /// The timestamp and the value of each key.
+    /// The timestamp and the value of each key. The greater pair wins a merge.
     values: BTreeMap<Json, (u64, Json)>,
 }
 
+/// A request to a key-value store, without its key.
 enum Call {
     Read,
     Write(Json),
     Cas { from: Json, to: Json, creates: bool },
 }
 
-/// The fields of a reply as JSON without braces, and the value to store.
-type Applied = (String, Option<Json>);
+enum Reply {
+    ReadOk(Json),
+    WriteOk,
+    CasOk,
+    TsOk(u64),
+    Error { code: ErrorCode, text: String },
+}
+
+/// The result of a [`Call`].
+struct Applied {
+    reply: Reply,
+    /// The value to store.
+    written: Option<Json>,
+}
 
 impl Call {
+    /// Applies the call to the `current` value of its key.
     fn apply(&self, current: Option<&Json>) -> Applied {
+        let keep = |reply| Applied { reply, written: None };
+        let store = |value: &Json, reply| Applied { reply, written: Some(value.clone()) };
         match (self, current) {
-            (Call::Read, Some(value)) => (format!(r#""type":"read_ok","value":{value}"#), None),
-            (Call::Write(value), _) => (r#""type":"write_ok""#.to_string(), Some(value.clone())),
+            (Call::Read, Some(value)) => keep(Reply::ReadOk(value.clone())),
+            (Call::Write(value), _) => store(value, Reply::WriteOk),
             (Call::Read | Call::Cas { creates: false, .. }, None) => {
-                (error(ErrorCode::KEY_DOES_NOT_EXIST, "key does not exist"), None)
+                keep(Reply::error(ErrorCode::KEY_DOES_NOT_EXIST, "key does not exist"))
             }
             (Call::Cas { from, .. }, Some(value)) if from != value => {
                 let [value, from] = [value, from].map(|json| excerpt(json.as_str()));
                 let text = format!("current value {value} is not {from}");
-                (error(ErrorCode::PRECONDITION_FAILED, &text), None)
+                keep(Reply::error(ErrorCode::PRECONDITION_FAILED, &text))
             }
-            (Call::Cas { to, .. }, _) => (r#""type":"cas_ok""#.to_string(), Some(to.clone())),
+            (Call::Cas { to, .. }, _) => store(to, Reply::CasOk),
         }
     }
 }
 
-fn error(code: ErrorCode, text: &str) -> String {
-    format!(r#""type":"error","code":{},"text":{}"#, code.0, Json::string(text))
+impl Reply {
+    fn error(code: ErrorCode, text: &str) -> Reply {
+        Reply::Error { code, text: text.to_string() }
+    }
+
+    /// Returns the body of the reply to message `id`. Nodes read these bytes, so saved runs depend
+    /// on the order of the fields.
+    fn body(&self, id: &Json) -> String {
+        match self {
+            Reply::ReadOk(value) => {
+                format!(r#"{{"type":"read_ok","value":{value},"in_reply_to":{id}}}"#)
+            }
+            Reply::WriteOk => format!(r#"{{"type":"write_ok","in_reply_to":{id}}}"#),
+            Reply::CasOk => format!(r#"{{"type":"cas_ok","in_reply_to":{id}}}"#),
+            Reply::TsOk(ts) => format!(r#"{{"type":"ts_ok","ts":{ts},"in_reply_to":{id}}}"#),
+            Reply::Error { code: ErrorCode(code), text } => {
+                let text = Json::string(text);
+                format!(r#"{{"type":"error","code":{code},"text":{text},"in_reply_to":{id}}}"#)
+            }
+        }
+    }
 }
 
 impl Service {
@@ -95,6 +136,8 @@ impl Service {
         let body: Fields<'_> = serde_json::from_str(body).unwrap_or_default();
         let value = |name: &str| body.get(name).copied().map_or_else(Json::null, Json::new);
         let kind: String = field(&body, "type").unwrap_or_default();
+
+        // As in Clojure, all but `null` and `false` is true. `lww-kv` does not have this option.
         let creates = !matches!(value("create_if_not_exists").as_str(), "null" | "false")
             && !matches!(self, Service::LastWriteWins(_));
         let call = match kind.as_str() {
@@ -103,10 +146,11 @@ impl Service {
             "cas" => Some(Call::Cas { from: value("from"), to: value("to"), creates }),
             _ => None,
         };
+
         let key = value("key");
         let reply = match (self, call) {
             (Service::Linearizable(values), Some(call)) => {
-                let (reply, written) = call.apply(values.get(&key));
+                let Applied { reply, written } = call.apply(values.get(&key));
                 values.extend(written.map(|value| (key, value)));
                 reply
             }
@@ -115,32 +159,36 @@ impl Service {
                 last_write_wins(replicas, key, &call, choices)
             }
             (Service::Timestamps(next), _) if kind == "ts" => {
+                let timestamp = *next;
                 *next += 1;
-                format!(r#""type":"ts_ok","ts":{}"#, *next - 1)
+                Reply::TsOk(timestamp)
             }
             // Answering a reply could start an endless exchange of errors.
             _ if body.contains_key("in_reply_to") || !body.contains_key("msg_id") => return None,
-            _ => error(ErrorCode::NOT_SUPPORTED, "the service has no request of this type"),
+            _ => Reply::error(ErrorCode::NOT_SUPPORTED, "the service has no request of this type"),
         };
-        Some(format!(r#"{{{reply},"in_reply_to":{}}}"#, value("msg_id")))
+        Some(reply.body(&value("msg_id")))
     }
 }
 
 impl Sequential {
     /// Applies the call to a random state that is not older than the caller's last. If it would
     /// change that state, applies it to the newest instead.
-    fn handle(&mut self, caller: Address, key: Json, call: &Call, choices: &mut Choices) -> String {
+    fn handle(&mut self, caller: Address, key: Json, call: &Call, choices: &mut Choices) -> Reply {
         let oldest = self.newest.saturating_sub(VISIBLE_STATES - 1);
         let position = self.positions.entry(caller).or_default();
         let states = self.newest - oldest.max(*position) + 1;
         *position = self.newest - u64::from(choices.choose(states as u32));
+
         let versions = self.versions.entry(key).or_default();
         let seen = versions.range(..=*position).next_back().map(|(_, value)| value);
-        let (reply, written) = call.apply(seen);
+        let Applied { reply, written } = call.apply(seen);
         if written.is_none() || written.as_ref() == seen {
             return reply;
         }
-        let (reply, written) = call.apply(versions.values().next_back());
+
+        // Writes are totally ordered, so none may be based on a stale state.
+        let Applied { reply, written } = call.apply(versions.values().next_back());
         self.newest += 1;
         *position = self.newest;
         versions.extend(written.map(|value| (self.newest, value)));
@@ -157,13 +205,16 @@ fn last_write_wins(
     key: Json,
     call: &Call,
     choices: &mut Choices,
-) -> String {
-    let [source, target, serving] = [(); 3].map(|()| choices.choose(LWW_REPLICAS as u32) as usize);
+) -> Reply {
+    let mut choose = || choices.choose(LWW_REPLICAS as u32) as usize;
+    let (source, target, serving) = (choose(), choose(), choose());
+
     let merged = replicas[source].values.get(&key).max(replicas[target].values.get(&key)).cloned();
     replicas[target].clock = replicas[target].clock.max(replicas[source].clock);
     replicas[target].values.extend(merged.map(|version| (key.clone(), version)));
+
     let replica = &mut replicas[serving];
-    let (reply, written) = call.apply(replica.values.get(&key).map(|(_, value)| value));
+    let Applied { reply, written } = call.apply(replica.values.get(&key).map(|(_, value)| value));
     if let Some(value) = written {
         replica.values.insert(key, (replica.clock, value));
         replica.clock += 1;
