@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 
 use super::fragments::{self, Fragments, is_truncated};
 use super::line::{LOGGER_FIELDS, LineReader, LogLine, LoggerField, Verb};
-use super::log_order::{LineOrigin, order_files, ranks};
+use super::log_order::{DoubtfulOrder, LineOrigin, order_files, ranks};
 use super::log_records::LogRecord;
 use super::log_source::{LogError, LogSource, TextRange};
 use super::unrelated::{FORMAT_FIELDS, Skipped};
@@ -396,7 +396,7 @@ impl<'a> NodeLines<'a> {
     /// Orders each node's files, and guesses in which order the nodes wrote their lines.
     fn sort_lines(&mut self, mut written: Vec<Vec<LineOrigin>>) {
         for (entries, locations) in written.iter_mut().zip(&self.locations) {
-            if let Some((index, reason)) = order_files(entries) {
+            if let Err(DoubtfulOrder { index, reason }) = order_files(entries) {
                 self.format_warning = self
                     .format_warning
                     .take()

@@ -2,6 +2,7 @@
 //! ([`call_counts`]), and the values in which they ran ([`value_summaries`]).
 
 mod call_counts;
+mod roles;
 mod snapshot;
 mod value_summaries;
 
@@ -40,7 +41,7 @@ fn from_snapshot(snapshot: &TableSnapshot, goals: &[(&'static str, Option<u32>)]
         nodes: value_summaries::of_nodes(snapshot, parts),
         budgets: value_summaries::of_usages(snapshot),
         monitors: value_summaries::of_monitors(snapshot),
-        variants: counts.variants,
+        variants: counts.roles.names,
         kinds: counts.kinds,
     }
 }

@@ -62,8 +62,8 @@ pub(super) struct NodeSnapshot {
     /// The kind of each cause of a handler call.
     pub(super) causes: Vec<(Category, String)>,
     pub(super) calls: Vec<CallSnapshot>,
-    /// The local states in which a message was lost (`true`) or duplicated (`false`).
-    pub(super) faults: Vec<(u32, bool)>,
+    /// The local states in which a message was lost or duplicated.
+    pub(super) faults: Vec<(u32, Fault)>,
 }
 
 /// A local state as text.
@@ -196,26 +196,54 @@ fn acts(values: &Values<'_>) -> Vec<(Category, String)> {
     let messages = kind_names(messages).map(|name| (Category::Message, name));
     let timers = kind_names(timers).map(|name| (Category::Timer, name));
     let inputs = kind_names(inputs).map(|name| (Category::Input, name));
-    let happened: Vec<&str> = causes()
+    let happened: Vec<Fault> = causes()
         .filter_map(|(_, cause)| match cause {
             Cause::Other(act) => Some(fault(act)),
             Cause::Message(_) | Cause::Timer(_) | Cause::Input(_) => None,
         })
         .collect();
-    let faults = FAULTS.into_iter().filter(|name| happened.contains(name));
-    let faults = faults.map(|name| (Category::Fault, name.to_string()));
+    let faults = Fault::ALL.into_iter().filter(|fault| happened.contains(fault)).map(Fault::kind);
     messages.chain(timers).chain(inputs).chain(faults).collect()
 }
 
-/// The names of the environment's actions, in the order of `Act`.
-const FAULTS: [&str; 4] = ["tick", "crash", "restart", "wiped"];
+/// An action of the environment.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Fault {
+    Tick,
+    Crash,
+    Restart,
+    Wiped,
+    Drop,
+    Duplicate,
+}
 
-fn fault(act: &AnyAct) -> &'static str {
+impl Fault {
+    /// All faults, in the order of the report.
+    pub(super) const ALL: [Fault; 6] =
+        [Fault::Tick, Fault::Crash, Fault::Restart, Fault::Wiped, Fault::Drop, Fault::Duplicate];
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Fault::Tick => "tick",
+            Fault::Crash => "crash",
+            Fault::Restart => "restart",
+            Fault::Wiped => "wiped",
+            Fault::Drop => "drop",
+            Fault::Duplicate => "duplicate",
+        }
+    }
+
+    pub(super) fn kind(self) -> (Category, String) {
+        (Category::Fault, self.name().to_string())
+    }
+}
+
+fn fault(act: &AnyAct) -> Fault {
     match act {
-        AnyAct::Tick => FAULTS[0],
-        AnyAct::Crash => FAULTS[1],
-        AnyAct::Restart => FAULTS[2],
-        AnyAct::Wiped => FAULTS[3],
+        AnyAct::Tick => Fault::Tick,
+        AnyAct::Crash => Fault::Crash,
+        AnyAct::Restart => Fault::Restart,
+        AnyAct::Wiped => Fault::Wiped,
         AnyAct::Deliver { .. } | AnyAct::Timeout(_) | AnyAct::Input { .. } => {
             unreachable!("messages, timers and inputs have their own causes")
         }
@@ -271,7 +299,7 @@ fn node_snapshot(values: &Values<'_>, tables: &Tables, index: usize) -> NodeSnap
         }
         Cause::Timer(timer) => (Category::Timer, kind_of(timer)),
         Cause::Input(input) => (Category::Input, kind_of(&values.inputs[*input as usize].2)),
-        Cause::Other(act) => (Category::Fault, fault(act).to_string()),
+        Cause::Other(act) => fault(act).kind(),
     });
     NodeSnapshot {
         slots: node_data.slots.len(),
@@ -317,16 +345,18 @@ fn call_snapshots(values: &Values<'_>, index: usize) -> Vec<CallSnapshot> {
 }
 
 /// Returns the losses and duplications of messages at one node.
-fn fault_snapshots(tables: &Tables, index: usize) -> Vec<(u32, bool)> {
+fn fault_snapshots(tables: &Tables, index: usize) -> Vec<(u32, Fault)> {
     let table = &tables.nodes[index];
     let mut snapshot = Vec::new();
     for head in table.heads.iter().filter(|head| head.actions != UNKNOWN) {
         let actions = head.actions..head.actions + head.count.0;
         for action in actions.filter(|action| table.actions[*action as usize].count > 0) {
             match ActionKind::from_code(table.actions[action as usize].code) {
-                ActionKind::Message(MessageAction::Drop, _) => snapshot.push((head.local, true)),
+                ActionKind::Message(MessageAction::Drop, _) => {
+                    snapshot.push((head.local, Fault::Drop))
+                }
                 ActionKind::Message(MessageAction::Duplicate, _) => {
-                    snapshot.push((head.local, false))
+                    snapshot.push((head.local, Fault::Duplicate))
                 }
                 ActionKind::Message(MessageAction::Deliver, _)
                 | ActionKind::Input(_)
