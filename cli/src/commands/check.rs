@@ -1,9 +1,9 @@
 //! `check`: checks every scenario of a model with its engine, or looks for one bug with both.
 
+mod totals;
+
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use splitbrain::Evidence;
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::check::{CheckRequest, ModelCheck, ModelReport};
 use splitbrain::report::Facts;
@@ -12,9 +12,10 @@ use splitbrain_summary::{Overview, Summary};
 
 use super::{CheckOutput, explore, simulate, title};
 use crate::arguments::{Check, Invocation};
-use crate::print::{Page, Tone, quantity, undecided_runs};
+use crate::print::{Page, Tone, undecided_runs};
 use crate::progress::{Stopwatch, Watcher, interrupted};
 use crate::session::{CliError, Session, exit};
+use totals::Totals;
 
 /// Checks a model, a bug or everything.
 pub(super) fn check(
@@ -22,21 +23,17 @@ pub(super) fn check(
     invocation: &Invocation,
     flags: &Check,
 ) -> Result<u8, CliError> {
-    let mut request = CheckRequest::default();
-    request.threads = flags.threads.map_or_else(cores, usize::from);
-    (request.seed, request.runs) = (flags.seed, flags.runs);
-    (request.reduce, request.deep) = (flags.reduce, flags.deep);
-    request.saves_memory = flags.resources.memory.is_some();
-    request.keep_going = session.details || session.json || flags.bug.is_some();
+    let request = check_request(session, flags);
     let models: Vec<&dyn AnyModel> = match &flags.model {
         Some(name) => vec![session.catalog.model(name)?],
         None => session.catalog.models().collect(),
     };
+
     // Reject an invalid request before any check takes time.
     let selection = invocation.request("", flags.bug.as_deref());
     let checks = models.iter().map(|model| ModelCheck::new(*model, &selection, &request));
     let checks: Vec<ModelCheck<'_>> = checks.collect::<Result<_, _>>()?;
-    let skipped_deep = checks.iter().map(|check| check.skipped_deep).sum();
+
     let mut totals = Totals::default();
     for (model, check) in models.into_iter().zip(checks) {
         if let Some(bug) = &flags.bug
@@ -46,7 +43,19 @@ pub(super) fn check(
         }
         check_model(session, flags, model, check, &mut totals)?;
     }
-    totals.report(session, skipped_deep)
+    totals.report(session)
+}
+
+fn check_request(session: &Session<'_>, flags: &Check) -> CheckRequest {
+    let mut request = CheckRequest::default();
+    request.threads = flags.threads.map_or_else(cores, usize::from);
+    request.seed = flags.seed;
+    request.runs = flags.runs;
+    request.reduce = flags.reduce;
+    request.deep = flags.deep;
+    request.saves_memory = flags.resources.memory.is_some();
+    request.keep_going = session.details || session.json || flags.bug.is_some();
+    request
 }
 
 /// Gives the scenarios of a model their turns, and prints each report.
@@ -62,23 +71,23 @@ fn check_model(
             simulate::warn_of_omitted_fault(session, model, selection, &campaign);
         }
     }
-    let mut overview = Overview::new(&check.systems);
-    let mut outputs = BTreeMap::new();
-    let mut seconds = vec![0.0; check.scenarios.len()];
-    // Whether there is a violation, which later reports must not bury.
-    let mut has_failed = false;
+
+    let mut printer = ModelPrinter::new(&check);
     while let Some(index) = check.next_turn(interrupted() || session.closed) {
         let (selection, request) = check.scenarios[index].clone();
         let title = title(model, &selection);
         let mut watcher = Watcher::new(&title, &flags.resources, session.progress)?;
-        (watcher.threads, watcher.announces_shrinking) = (request.threads, true);
+        watcher.threads = request.threads;
+        watcher.announces_shrinking = true;
         watcher.offer_reduce_flag();
+
         let stopwatch = Stopwatch::start();
         let report = check.take_turn(&mut watcher)?;
-        seconds[index] += stopwatch.seconds();
+        printer.seconds[index] += stopwatch.seconds();
         let Some(report) = report else { continue };
+
         let summary = Summary::of(&report).filter(|_| flags.bug.is_none() && !session.details);
-        let mut page = Page::new(session.colour);
+        // Dropping the watcher clears its progress line, which must precede any output.
         let output = match (report, request.campaign()) {
             (ModelReport::Explored(report), _) => {
                 let report = explore::with_remedy(report, watcher.remedy(), session.json);
@@ -91,41 +100,100 @@ fn check_model(
             }
             (ModelReport::Unfinished(facts), _) => {
                 drop(watcher);
-                overview.add_report(
-                    &mut page,
-                    format_advice(session, model, &selection, &facts).text(),
-                );
-                // The standard output of `--json` is one object.
-                if session.json {
-                    session.eprintln(page.text())
-                } else {
-                    session.print(page.text())?
-                }
+                let advice = format_advice(session, model, &selection, &facts);
+                printer.print_advice(session, &advice)?;
                 continue;
             }
             _ => unreachable!("a report of the requested engine"),
         };
+
         let is_violated = output.code == exit::VIOLATED;
         totals.summarized |= summary.is_some();
-        match summary {
-            _ if has_failed && !is_violated => {}
-            Some(summary) => {
-                overview.add(&mut page, summary, session.terminal.then_some(seconds[index]));
-            }
-            None => overview.add_report(&mut page, output.page.text()),
+        printer.print_result(session, index, output, summary)?;
+
+        if is_violated && !request.keep_going {
+            printer.has_failed = true;
         }
-        if !session.json {
-            session.print(page.text())?;
+        // The other engine finds the same bug, and one diagram of it is enough.
+        if is_violated && flags.bug.is_some() && !session.details {
+            session.diagrams = false;
         }
-        has_failed |= is_violated && !request.keep_going;
-        // The other engine finds the same bug.
-        session.diagrams &= !(is_violated && flags.bug.is_some() && !session.details);
-        outputs.insert(index, output);
     }
-    let unfinished = if has_failed { &mut totals.skipped } else { &mut totals.not_started };
-    *unfinished += (seconds.len() - outputs.len()) as u64;
-    outputs.into_values().for_each(|output| totals.add(output));
-    if session.json { Ok(()) } else { session.print(&overview.finish()) }
+
+    totals.skipped_deep += check.skipped_deep;
+    printer.finish(session, totals)
+}
+
+/// Prints the results of one model's scenarios as they finish, and keeps them for the totals.
+struct ModelPrinter {
+    overview: Overview,
+    /// By scenario: the duration of its turns so far.
+    seconds: Vec<f64>,
+    /// The results by scenario, so that `--json` does not depend on which finishes first.
+    outputs: BTreeMap<usize, CheckOutput>,
+    /// Whether a violation has ended the model's check.
+    has_failed: bool,
+}
+
+impl ModelPrinter {
+    fn new(check: &ModelCheck<'_>) -> ModelPrinter {
+        ModelPrinter {
+            overview: Overview::new(&check.systems),
+            seconds: vec![0.0; check.scenarios.len()],
+            outputs: BTreeMap::new(),
+            has_failed: false,
+        }
+    }
+
+    /// Prints the advice for a search that will continue.
+    fn print_advice(&mut self, session: &mut Session<'_>, advice: &Page) -> Result<(), CliError> {
+        let mut page = Page::new(session.colour);
+        self.overview.add_report(&mut page, advice.text());
+        // The standard output of `--json` is one object.
+        if session.json {
+            session.eprintln(page.text());
+            return Ok(());
+        }
+        session.print(page.text())
+    }
+
+    /// Prints the result of scenario `index`: its `summary`, or else the whole report.
+    fn print_result(
+        &mut self,
+        session: &mut Session<'_>,
+        index: usize,
+        output: CheckOutput,
+        summary: Option<Summary>,
+    ) -> Result<(), CliError> {
+        let mut page = Page::new(session.colour);
+        // Other results must not bury a violation.
+        if !self.has_failed || output.code == exit::VIOLATED {
+            let seconds = session.terminal.then_some(self.seconds[index]);
+            match summary {
+                Some(summary) => self.overview.add(&mut page, summary, seconds),
+                None => self.overview.add_report(&mut page, output.page.text()),
+            }
+        }
+
+        self.outputs.insert(index, output);
+        if session.json { Ok(()) } else { session.print(page.text()) }
+    }
+
+    /// Adds the results to `totals`, and prints the end of the overview.
+    fn finish(self, session: &mut Session<'_>, totals: &mut Totals) -> Result<(), CliError> {
+        let scenarios = self.seconds.len();
+        let unfinished = (scenarios - self.outputs.len()) as u64;
+        if self.has_failed {
+            totals.skipped += unfinished;
+        } else {
+            totals.not_started += unfinished;
+        }
+        for output in self.outputs.into_values() {
+            totals.add(output);
+        }
+
+        if session.json { Ok(()) } else { session.print(&self.overview.finish()) }
+    }
 }
 
 /// Formats the findings and the advice of a search that has used up its budget.
@@ -146,93 +214,4 @@ fn format_advice(
     }
     page.row("next", "the search continues; Ctrl-C or --time ends it");
     page
-}
-
-/// The results of all checks.
-#[derive(Default)]
-struct Totals {
-    code: u8,
-    values: Vec<Value>,
-    /// The number of checks with each exit code.
-    by_code: [u64; 5],
-    not_started: u64,
-    /// The checks that were left unfinished because their model had a violation.
-    skipped: u64,
-    /// Whether a report was replaced by its summary.
-    summarized: bool,
-    save_error: Option<CliError>,
-}
-
-impl Totals {
-    fn add(&mut self, result: CheckOutput) {
-        self.code = exit::most_severe(self.code, result.code);
-        self.by_code[usize::from(result.code)] += 1;
-        self.values.push(result.value);
-        self.save_error = self.save_error.take().or(result.save_error);
-    }
-
-    fn report(mut self, session: &mut Session<'_>, skipped_deep: u64) -> Result<u8, CliError> {
-        if self.not_started > 0 {
-            self.code = exit::most_severe(self.code, exit::INCONCLUSIVE);
-        }
-        if self.values.is_empty() && self.not_started == 0 {
-            let unreached = vec!["anything to check".to_string()];
-            self.code = Evidence { unreached, ..Evidence::default() }.verdict().exit_code();
-        }
-        if session.json {
-            session.print_json(&json!({
-                "checks": self.values, "unbegun": self.not_started, "left_to_deep": skipped_deep,
-                "exit_code": self.code,
-            }))?;
-        } else {
-            let mut page = Page::new(session.colour);
-            self.summary(&mut page, skipped_deep);
-            session.print(&page.finish())?;
-        }
-        if let Some(error) = self.save_error {
-            session.eprintln(&format!("warning: {}", error.0));
-        }
-        Ok(self.code)
-    }
-
-    fn summary(&self, page: &mut Page, skipped_deep: u64) {
-        let labels = [
-            (exit::VIOLATED, "violated"),
-            (exit::INCONCLUSIVE, "inconclusive"),
-            (exit::VACUOUS, "vacuous"),
-            (exit::HOLDS, "passed"),
-        ];
-        let counts = labels.iter().map(|(code, word)| (self.by_code[usize::from(*code)], word));
-        let mut parts: Vec<String> = counts
-            .filter(|(count, _)| *count > 0)
-            .map(|(count, word)| format!("{count} {word}"))
-            .collect();
-        if self.not_started > 0 {
-            parts.push(format!("{} not started", self.not_started));
-        }
-        if self.skipped > 0 {
-            parts.push(format!("{} skipped", self.skipped));
-        }
-        if parts.is_empty() {
-            parts.push("nothing to check".to_string());
-        }
-        let tone = match self.code {
-            exit::HOLDS => Tone::Good,
-            exit::VIOLATED => Tone::Bad,
-            _ => Tone::Unsure,
-        };
-        let checks: u64 = self.by_code.iter().sum::<u64>() + self.not_started + self.skipped;
-        page.headline(tone, &format!("{}: {}", quantity(checks, "check"), parts.join(", ")));
-        let mut hints = Vec::new();
-        if skipped_deep > 0 {
-            let skipped = quantity(skipped_deep, "large scenario");
-            hints.push(format!("Not checked without --deep: {skipped}."));
-        }
-        if self.skipped > 0 {
-            hints.push("Add --details to finish every check.".to_string());
-        } else if self.summarized {
-            hints.push("Add --details for the full reports.".to_string());
-        }
-        page.block(&hints.join(" "));
-    }
 }
