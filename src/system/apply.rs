@@ -2,6 +2,9 @@
 //!
 //! These methods of `World` are the reference implementation. Tests compare every faster engine
 //! with them.
+//!
+//! Two public fields keep their released names: `World::mail` has the mailboxes, and
+//! `Scenario::patience` the timing assumptions.
 
 use std::sync::Arc;
 
@@ -11,7 +14,7 @@ use crate::protocol::{
 };
 use crate::scenario::Scenario;
 use crate::scenario::connections::Buffers;
-use crate::util::words::pluralize;
+use crate::system::disabled::Disabled;
 
 impl<P: Protocol> World<P> {
     /// Returns an initial global state by starting every node in order.
@@ -45,89 +48,78 @@ impl<P: Protocol> World<P> {
     /// Returns the reason why the step cannot happen.
     #[doc(alias = "enabled")]
     pub fn possible(&self, scenario: &Scenario<P>, step: &Step<P>) -> Result<(), String> {
+        self.check_enabled(scenario, step).map_err(|why| why.describe(scenario, self, step.node))
+    }
+
+    fn check_enabled<'a>(
+        &'a self,
+        scenario: &Scenario<P>,
+        step: &'a Step<P>,
+    ) -> Result<(), Disabled<'a, P>> {
         let me = step.node;
-        let Some(node) = self.nodes.get(me.index()) else {
-            return Err(format!("the cluster has no {me}: it ends at n{}", self.nodes.len() - 1));
+        let node = self.nodes.get(me.index()).ok_or(Disabled::NoSuchNode)?;
+        let in_mailbox = |from: NodeId, message: &'a P::Message| {
+            let sent = self.mail[me.index()].get_deliverable(scenario.links, from, message);
+            sent.ok_or(Disabled::NotDeliverable { from, message })
         };
-        let up = || ensure(node.up, || format!("{me} is down"));
-        let in_mailbox = |from: NodeId, message: &P::Message| {
-            self.mail[me.index()].get_deliverable(scenario.links, from, message).ok_or_else(|| {
-                format!("{message:?} from {from} is not in {me}'s mailbox, ready to arrive")
-            })
-        };
+
         match &step.act {
             Act::Deliver { from, message } => {
-                up()?;
+                ensure(node.up, Disabled::Down)?;
                 let message = in_mailbox(*from, message)?;
-                if node.can_receive(&scenario.protocol, me, *from, message) {
-                    Ok(())
-                } else {
-                    Err(format!("{me} defers {message:?} from {from} now"))
-                }
+                let can_receive = node.can_receive(&scenario.protocol, me, *from, message);
+                ensure(can_receive, Disabled::Deferred { from: *from, message })
             }
             Act::Drop { from, message } => {
-                ensure(!(node.up && scenario.lost_only_when_down), || {
-                    format!("{me} is up, and messages are lost only at nodes that are down")
-                })?;
+                ensure(!(node.up && scenario.lost_only_when_down), Disabled::NoLossWhileUp)?;
                 in_mailbox(*from, message).map(drop)
             }
             Act::Duplicate { from, message } => in_mailbox(*from, message).map(drop),
-            Act::Timeout(timer) => {
-                let is_optional = || {
-                    !step.choices.is_empty()
-                        && scenario.protocol.runtime().optional_timers(&node.state).contains(timer)
-                };
-                ensure(node.up && (node.has_set(timer) || is_optional()), || {
-                    // If the timer's meaning depends on the state, its name alone is not
-                    // informative.
-                    let by_state = node.up && scenario.protocol.action(timer).is_none();
-                    match by_state.then(|| scenario.protocol.action_at(&node.state, timer)) {
-                        Some(Some(action)) => format!("{timer:?} is not set at {me}: {action}"),
-                        _ => format!("{timer:?} is not set at {me}"),
-                    }
-                })?;
-                if let Some((fault, peer)) = scenario.connection_fault(timer) {
-                    let segments =
-                        self.mail[me.index()].messages().filter(|(from, _)| *from == peer);
-                    let segments = segments.map(|(_, segment)| segment);
-                    ensure(scenario.admits_fault(&node.state, (fault, peer), segments), || {
-                        format!("{timer:?} would affect no message in flight to {me}")
-                    })?;
-                }
-                ensure(self.peer_allows(scenario, timer), || {
-                    let state = if scenario.is_fault_timer(timer) { "up" } else { "down" };
-                    format!("{timer:?} cannot happen at {me}, because the peer is {state}")
-                })?;
-                match self.blocking_assumption(scenario, me, timer) {
-                    Some(assumption) => {
-                        Err(format!("{timer:?} is held back at {me}: {assumption}"))
-                    }
-                    None => Ok(()),
-                }
-            }
+            Act::Timeout(timer) => self.check_timeout(scenario, step, timer),
             Act::Input { input, .. } => {
-                up()?;
-                ensure(scenario.guard_allows(self, me, input), || {
-                    format!("{input:?} is not offered at {me} now")
-                })?;
-                ensure(node.accepts(&scenario.protocol, me, input), || {
-                    format!("{me} does not accept {input:?} now")
-                })
+                ensure(node.up, Disabled::Down)?;
+                ensure(scenario.guard_allows(self, me, input), Disabled::InputGuarded(input))?;
+                ensure(node.accepts(&scenario.protocol, me, input), Disabled::InputRefused(input))
             }
             Act::Tick => {
-                ensure(node.clock.is_some(), || format!("{me} has no clock"))?;
-                ensure(self.may_tick(scenario, me), || {
-                    let skew = pluralize(scenario.clocks.apart, "tick");
-                    format!(
-                        "{me}'s clock is {skew} ahead of the slowest, which is the assumed maximum"
-                    )
-                })
+                ensure(node.clock.is_some(), Disabled::NoClock)?;
+                ensure(self.may_tick(scenario, me), Disabled::MaxSkew)
             }
             Act::Crash => {
-                ensure(scenario.can_crash(me), || format!("{me} may not crash in this scenario"))?;
-                up()
+                ensure(scenario.can_crash(me), Disabled::MayNotCrash)?;
+                ensure(node.up, Disabled::Down)
             }
-            Act::Restart | Act::Wiped => ensure(!node.up, || format!("{me} is up")),
+            Act::Restart | Act::Wiped => ensure(!node.up, Disabled::Up),
+        }
+    }
+
+    /// Checks whether `step`, in which `timer` fires, is enabled.
+    fn check_timeout<'a>(
+        &self,
+        scenario: &Scenario<P>,
+        step: &Step<P>,
+        timer: &'a P::Timer,
+    ) -> Result<(), Disabled<'a, P>> {
+        let me = step.node;
+        let node = &self.nodes[me.index()];
+        let is_optional = || {
+            !step.choices.is_empty()
+                && scenario.protocol.runtime().optional_timers(&node.state).contains(timer)
+        };
+        ensure(node.up && (node.has_set(timer) || is_optional()), Disabled::TimerNotSet(timer))?;
+
+        // The faults of connections are timers too, but depend on more than their own node.
+        if let Some((fault, peer)) = scenario.connection_fault(timer) {
+            let from_peer = self.mail[me.index()].messages().filter(|(from, _)| *from == peer);
+            let segments = from_peer.map(|(_, segment)| segment);
+            let has_effect = scenario.admits_fault(&node.state, (fault, peer), segments);
+            ensure(has_effect, Disabled::FaultWithoutEffect(timer))?;
+        }
+        ensure(self.peer_allows(scenario, timer), Disabled::WrongPeerState(timer))?;
+
+        match self.blocking_assumption(scenario, me, timer) {
+            Some(assumption) => Err(Disabled::HeldBack { timer, assumption }),
+            None => Ok(()),
         }
     }
 
@@ -139,36 +131,48 @@ impl<P: Protocol> World<P> {
         me: NodeId,
         timer: &P::Timer,
     ) -> Option<&'static str> {
-        let rules =
-            (0..scenario.patience.len()).filter(|&rule| scenario.rules().is_held_back(rule, timer));
-        rules
-            .into_iter()
-            .find(|&rule| {
-                self.mail.iter().enumerate().any(|(to, mailbox)| {
-                    mailbox.envelopes().iter().any(|envelope| {
-                        let to = NodeId::at(to);
-                        let flight =
-                            InFlightRef { from: envelope.from, to, message: &envelope.message };
-                        scenario.rules().awaits(rule, me, &flight)
-                    })
-                }) || self.awaits_buffered(scenario, (rule, me), Buffers::Unread)
-            })
-            .map(|rule| scenario.patience[rule].sentence)
+        let assumptions = &scenario.patience;
+        let blocks = |&rule: &usize| {
+            scenario.rules().is_held_back(rule, timer)
+                && (self.awaits_in_flight(scenario, rule, me)
+                    || self.awaits_buffered(scenario, rule, me, Buffers::Unread))
+        };
+        (0..assumptions.len()).find(blocks).map(|rule| assumptions[rule].sentence)
     }
 
     /// Returns whether a timing assumption keeps a timer from firing before faults stop.
     pub(crate) fn holds_back(&self, scenario: &Scenario<P>, me: NodeId, timer: &P::Timer) -> bool {
         self.blocking_assumption(scenario, me, timer).is_some()
             || (0..scenario.patience.len()).any(|rule| {
-                self.awaits_buffered(scenario, (rule, me), Buffers::All)
+                self.awaits_buffered(scenario, rule, me, Buffers::All)
                     && scenario.rules().is_held_back(rule, timer)
             })
     }
 
-    fn awaits_buffered(&self, scenario: &Scenario<P>, rule: (usize, NodeId), of: Buffers) -> bool {
+    /// Returns whether the timing assumption at index `rule` makes `me` wait for a message in
+    /// flight.
+    fn awaits_in_flight(&self, scenario: &Scenario<P>, rule: usize, me: NodeId) -> bool {
+        self.mail.iter().enumerate().any(|(to, mailbox)| {
+            mailbox.envelopes().iter().any(|Envelope { from, message }| {
+                let in_flight = InFlightRef { from: *from, to: NodeId::at(to), message };
+                scenario.rules().awaits(rule, me, &in_flight)
+            })
+        })
+    }
+
+    /// Like [`Self::awaits_in_flight`], for the messages in the buffers of connections.
+    fn awaits_buffered(
+        &self,
+        scenario: &Scenario<P>,
+        rule: usize,
+        me: NodeId,
+        buffers: Buffers,
+    ) -> bool {
         let mut nodes = scenario.node_ids().zip(&self.nodes);
         scenario.has_tcp()
-            && nodes.any(|(owner, node)| scenario.awaits_buffered(rule, (owner, &node.state), of))
+            && nodes.any(|(owner, node)| {
+                scenario.awaits_buffered((rule, me), (owner, &node.state), buffers)
+            })
     }
 
     /// Returns `false` if `timer` is a step of a connection that needs its peer to be up or down, and
@@ -196,6 +200,8 @@ impl<P: Protocol> World<P> {
         let me = step.node;
         let index = me.index();
         let links = scenario.links;
+
+        // A loss or a duplication changes only the mailbox.
         let Some(mut occurrence) = step.act.occurrence() else {
             out.reset(me, None);
             let mailbox = Arc::make_mut(&mut self.mail[index]);
@@ -206,12 +212,15 @@ impl<P: Protocol> World<P> {
             };
             return Ok(());
         };
+
+        // The handler gets the value that was sent. The step's own copy only compares equal to it.
         if let Occurrence::Message { from, message } = &mut occurrence {
             let mailbox = Arc::make_mut(&mut self.mail[index]);
             let sent = mailbox.get_deliverable(links, *from, message).cloned();
             *message = sent.expect("only possible steps are applied");
             mailbox.take(links, *from, message);
         }
+
         let node = self.nodes[index].make_mut();
         node.try_handle(&scenario.protocol, me, occurrence, out)?;
         self.enqueue(scenario, me, out);
@@ -246,7 +255,6 @@ impl<P: Protocol> World<P> {
     }
 }
 
-/// Turns a condition into a result, building the error message only on failure.
-fn ensure(holds: bool, error: impl FnOnce() -> String) -> Result<(), String> {
-    if holds { Ok(()) } else { Err(error()) }
+fn ensure<E>(holds: bool, error: E) -> Result<(), E> {
+    if holds { Ok(()) } else { Err(error) }
 }

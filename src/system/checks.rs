@@ -73,12 +73,14 @@ impl<'a, P: Protocol> Checks<'a, P> {
             always = later;
         }
 
-        (!scope.quiescent
-            || self.quiescent.is_empty()
-            || self.quiescent.iter().all(|quiescent| holds(quiescent, scenario, world, None)))
-            && (!scope.must_converge
-                || self.convergence.iter().all(|invariant| holds(invariant, scenario, world, None)))
-            && (!scope.observed || monitors.iter().all(|monitor| monitor.violation.is_none()))
+        let passes = |invariant: &&Invariant<P>| holds(invariant, scenario, world, None);
+        if scope.quiescent && !self.quiescent.is_empty() && !self.quiescent.iter().all(passes) {
+            return false;
+        }
+        if scope.must_converge && !self.convergence.iter().all(passes) {
+            return false;
+        }
+        !scope.observed || monitors.iter().all(|monitor| monitor.violation.is_none())
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! - `apply` defines what a step does to nodes and messages. `search_state` adds budget usage and
 //!   monitors, giving the state that exploration compares. `starts` lists the initial states.
+//! - `disabled` says why a step cannot happen.
 //! - `monitors` passes steps to monitors and goals, and `checks` evaluates invariants.
 //! - `convergence` checks convergence on one fault-free run.
 //! - `labels` evaluates the fairness and liveness predicates of a transition system, and `behaviour`
@@ -20,6 +21,7 @@ pub(crate) mod behaviour;
 pub(crate) mod causality;
 pub(crate) mod checks;
 pub(crate) mod convergence;
+mod disabled;
 #[doc(hidden)]
 pub mod explicit;
 pub(crate) mod growth;
