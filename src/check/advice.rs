@@ -18,59 +18,78 @@ const HINT_DIVISOR: u64 = 9;
 impl Check {
     /// Adds the findings of the climb, and advice.
     pub(super) fn advise(&self, facts: &mut Facts, observer: &mut dyn Observer) {
-        let (mut notes, mut advice) = (Vec::new(), Vec::new());
         if self.needs_only_reduction() {
-            advice.push("a reduced search has ended: pass --reduce to use that one".to_string());
-        } else if let Some(climb) = self.climb.as_ref().filter(|_| self.main.is_too_large()) {
-            let growing = self.diagnosis.iter().flat_map(|diagnosis| &diagnosis.growing);
-            notes.extend(
-                growing.map(|(cause, what)| format!("{} {}", keep_growing(what), cause.describe())),
-            );
-            let is_explained = !notes.is_empty();
-            facts.proved_bounds = climb.chosen().map(|probe| climb.added(probe).0).collect();
-            notes.extend(self.proofs_note(climb));
-            if let Some(probe) = climb.undecided() {
-                notes.push(format!("{} is undecided", search_within(&climb.added(probe).0)));
-            } else if self.sampling.as_ref().is_some_and(|it| it.has_undecided_run()) {
-                // Bounds would hide the run.
-            } else if let Some(probe) = climb.chosen().next() {
-                facts.suggested_bounds = climb.added(probe).1;
-                advice.push(suggest(
-                    &facts.suggested_bounds,
-                    &climb.space.missing_faults(&probe.counts),
-                ));
-            } else if observer.reached_limit().is_none() {
-                if !is_explained {
-                    facts.growth_hint =
-                        self.main.growth_hint(observer, self.schedule.budget.work / HINT_DIVISOR);
-                    advice.extend(facts.growth_hint.clone());
-                }
-                let more = if self.schedule.basis == Basis::Search {
-                    "wait"
-                } else {
-                    "raise CheckOptions::budget"
-                };
-                advice.push(format!(
-                    "bounds on timeouts and faults did not let a short search end and reach the \
-                     goals: split the scenario into several, each with fewer nodes, requests or \
-                     kinds of fault, or {more}"
-                ));
-            }
+            let advice = "a reduced search has ended: pass --reduce to use that one";
+            facts.notes.push(Note::Advice(advice.to_string()));
+        } else if let Some(climb) = &self.climb
+            && self.main.is_too_large()
+        {
+            self.add_climb_findings(climb, facts);
+            self.advise_on_bounds(climb, facts, observer);
         }
+
         if !facts.undecided_runs.is_empty() {
-            let next = "a time limit decides whether such a run recovers: try Invariant::converges, or \
-                        a progress goal (SimulationConfig::progress)";
-            advice.push(next.to_string());
+            let advice = "a time limit decides whether such a run recovers: try \
+                          Invariant::converges, or a progress goal (SimulationConfig::progress)";
+            facts.notes.push(Note::Advice(advice.to_string()));
         }
-        facts
-            .notes
-            .extend(notes.into_iter().map(Note::Other).chain(advice.into_iter().map(Note::Advice)));
+    }
+
+    /// Adds what grows, and what the searches within narrower bounds have shown.
+    fn add_climb_findings(&self, climb: &Climb, facts: &mut Facts) {
+        for (cause, what) in self.diagnosis.iter().flat_map(|diagnosis| &diagnosis.growing) {
+            facts.notes.push(Note::Other(format!("{} {}", keep_growing(what), cause.describe())));
+        }
+
+        facts.proved_bounds = climb.chosen().map(|probe| climb.added(probe).bounds).collect();
+        facts.notes.extend(self.proofs_note(climb).map(Note::Other));
+        if let Some(probe) = climb.undecided() {
+            let search = search_within(&climb.added(probe).bounds);
+            facts.notes.push(Note::Other(format!("{search} is undecided")));
+        }
+    }
+
+    /// Suggests the bounds that the climb has chosen, or else a smaller scenario.
+    fn advise_on_bounds(&self, climb: &Climb, facts: &mut Facts, observer: &mut dyn Observer) {
+        // Bounds would hide an undecided run.
+        if climb.undecided().is_some()
+            || self.sampling.as_ref().is_some_and(|it| it.has_undecided_run())
+        {
+            return;
+        }
+
+        if let Some(probe) = climb.chosen().next() {
+            facts.suggested_bounds = climb.added(probe).calls;
+            let missing_faults = climb.space.missing_faults(&probe.counts);
+            facts.notes.push(Note::Advice(suggest(&facts.suggested_bounds, &missing_faults)));
+        } else if observer.reached_limit().is_none() {
+            self.advise_splitting(facts, observer);
+        }
+    }
+
+    fn advise_splitting(&self, facts: &mut Facts, observer: &mut dyn Observer) {
+        // The hint costs another search, so it only stands in for a diagnosis.
+        if self.diagnosis.as_ref().is_none_or(|diagnosis| diagnosis.growing.is_empty()) {
+            let work = self.schedule.budget.work / HINT_DIVISOR;
+            facts.growth_hint = self.main.growth_hint(observer, work);
+            facts.notes.extend(facts.growth_hint.clone().map(Note::Advice));
+        }
+
+        let alternative = match self.schedule.basis {
+            Basis::Search => "wait",
+            Basis::AllEngines | Basis::Simulation => "raise CheckOptions::budget",
+        };
+        facts.notes.push(Note::Advice(format!(
+            "bounds on timeouts and faults did not let a short search end and reach the goals: \
+             split the scenario into several, each with fewer nodes, requests or kinds of fault, \
+             or {alternative}"
+        )));
     }
 
     /// Returns whether the search is too large only because the request has not reduced it.
     pub(super) fn needs_only_reduction(&self) -> bool {
         self.main.is_too_large()
-            && self.part.as_ref().is_some_and(|part| part.has_ended)
+            && self.reducible.as_ref().is_some_and(|search| search.has_ended)
             && self.properties().iter().all(|(_, status)| *status == PropertyStatus::Proved)
     }
 
@@ -82,6 +101,7 @@ impl Check {
             && probe.search.proves(invariant)
     }
 
+    /// Lists the chosen bounds within which any invariant is proved.
     pub(super) fn proofs_note(&self, climb: &Climb) -> Option<String> {
         let invariants = &self.scenario.invariants;
         let describe = |probe: &Probe| {
@@ -93,12 +113,14 @@ impl Check {
             (open.len() < invariants.len())
                 .then(|| format!("\n  - {bounds} ({states}{except}{})", open.join(", ")))
         };
+
         let sets = String::from_iter(climb.chosen().filter_map(describe));
         let intro = "the invariants are proved within narrower bounds, which the check chose:";
         (!sets.is_empty()).then(|| format!("{intro}{sets}"))
     }
 }
 
+/// Returns the advice to add these builder `calls` to a copy of the scenario.
 fn suggest(calls: &[String], missing_faults: &[&str]) -> String {
     let missing = String::from_iter(missing_faults.iter().map(|kind| format!(" and no {kind}")));
     format!(

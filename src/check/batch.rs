@@ -1,5 +1,7 @@
 //! Spreads the simulated runs of one job over threads.
 //!
+//! A *round* is a timed run with the paced runs and tail runs that follow it.
+//!
 //! Threads take rounds by number, and count the work of each. The caller receives them in order, until
 //! their work fills the quota. Later rounds are discarded, so no result depends on the threads.
 
@@ -14,7 +16,7 @@ use std::thread::{Builder, JoinHandle};
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::check::jobs::Quota;
-use crate::check::turn::{POLLS_WORK, counting};
+use crate::check::turn::{EVALUATION_WORK, counting};
 use crate::simulate::campaign::open::{OpenRound, RoundSource};
 use crate::util::parallel::STACK_BYTES;
 
@@ -31,6 +33,7 @@ pub(super) struct Share {
     pub(super) counts_steps: bool,
 }
 
+/// How a round has ended.
 pub(super) enum RoundEnd {
     Finished(Box<OpenRound>),
     /// It needs more than [`Quota::per_run`].
@@ -39,8 +42,14 @@ pub(super) enum RoundEnd {
     Stopped(String),
 }
 
-/// How a round has ended, and its work. The error is a panic.
-type RoundResult = Result<(RoundEnd, u64), Box<dyn Any + Send>>;
+/// A round that has ended, with the work that it took.
+struct MeasuredRound {
+    end: RoundEnd,
+    work: u64,
+}
+
+/// The error is a panic, which the caller resumes only if the round counts.
+type RoundResult = Result<MeasuredRound, Box<dyn Any + Send>>;
 
 /// The rounds of a share.
 struct Queue {
@@ -66,6 +75,7 @@ impl Queue {
         let is_closed = Arc::<AtomicBool>::default();
         let flag = Arc::clone(&is_closed);
         let interrupt = Interrupt::when(move || {
+            // The rounds of a closed queue are discarded, so nobody reads their reason.
             flag.load(Relaxed).then(String::new).or_else(|| limits.reason())
         });
         Queue { share, state: Mutex::new(state), has_result: Condvar::new(), is_closed, interrupt }
@@ -76,15 +86,14 @@ impl Queue {
     }
 
     /// Executes the next round. Returns `false` if no other round can count.
-    fn work(&self, execute: &dyn Fn(u64) -> OpenRound) -> bool {
+    fn execute_next(&self, execute: &dyn Fn(u64) -> OpenRound) -> bool {
         let Some(index) = self.state().unclaimed.next() else { return false };
         let result = catch_unwind(AssertUnwindSafe(|| self.measure(&|| execute(index))));
 
         let mut state = self.state();
-        state.work += result.as_ref().map_or(0, |(_, work)| *work);
-        if state.work >= self.share.quota.work
-            || result.as_ref().map_or(true, |(end, _)| end.is_last())
-        {
+        state.work += result.as_ref().map_or(0, |round| round.work);
+        let may_continue = result.as_ref().is_ok_and(|round| !round.end.is_last());
+        if !may_continue || state.work >= self.share.quota.work {
             state.unclaimed = 0..0;
         }
         state.results.insert(index, result);
@@ -92,31 +101,37 @@ impl Queue {
         true
     }
 
-    fn measure(&self, execute: &dyn Fn() -> OpenRound) -> (RoundEnd, u64) {
+    /// Executes a round within [`Quota::per_run`].
+    fn measure(&self, execute: &dyn Fn() -> OpenRound) -> MeasuredRound {
         let (done, max) = (Arc::<AtomicU64>::default(), self.share.quota.per_run);
         let result = counting(self.interrupt.clone(), Arc::clone(&done), max).run(execute);
         let polled = done.load(Relaxed);
+
         match result {
             Ok(round) => {
                 let work =
-                    if self.share.counts_steps { round.steps() * POLLS_WORK } else { polled };
+                    if self.share.counts_steps { round.steps() * EVALUATION_WORK } else { polled };
                 let work = work.max(round.runs() * MIN_RUN_WORK);
-                (RoundEnd::Finished(Box::new(round)), work)
+                MeasuredRound { end: RoundEnd::Finished(Box::new(round)), work }
             }
-            Err(_) if polled >= max + POLLS_WORK => (RoundEnd::TooCostly, polled),
-            Err(reason) => (RoundEnd::Stopped(reason), polled),
+            // The evaluation that finds the limit reached is counted too.
+            Err(_) if polled >= max + EVALUATION_WORK => {
+                MeasuredRound { end: RoundEnd::TooCostly, work: polled }
+            }
+            Err(reason) => MeasuredRound { end: RoundEnd::Stopped(reason), work: polled },
         }
     }
 
     /// Returns a round that counts. Until it has ended, this thread executes rounds too.
-    fn receive(&self, index: u64, execute: &dyn Fn(u64) -> OpenRound) -> (RoundEnd, u64) {
+    fn receive(&self, index: u64, execute: &dyn Fn(u64) -> OpenRound) -> MeasuredRound {
         let is_missing = |state: &mut QueueState| !state.results.contains_key(&index);
         loop {
             let must_wait = is_missing(&mut self.state());
-            if !must_wait || !self.work(execute) {
+            if !must_wait || !self.execute_next(execute) {
                 break;
             }
         }
+
         let state = self.has_result.wait_while(self.state(), is_missing);
         let result = state.expect("no round runs under the lock").results.remove(&index);
         result.expect("it has ended").unwrap_or_else(|panic| resume_unwind(panic))
@@ -124,6 +139,7 @@ impl Queue {
 }
 
 impl RoundEnd {
+    /// Returns whether the later rounds of its share do not count.
     fn is_last(&self) -> bool {
         match self {
             RoundEnd::Finished(round) => round.has_failed(),
@@ -149,7 +165,7 @@ impl Batch {
             let help = move || {
                 for queue in &*queues {
                     let execute = queue.share.source.executor(queue.share.quota.sampler);
-                    while queue.work(&execute) {}
+                    while queue.execute_next(&execute) {}
                 }
             };
             Builder::new().stack_size(STACK_BYTES).spawn(help).ok()
@@ -164,7 +180,7 @@ impl Batch {
             let execute = share.source.executor(share.quota.sampler);
             let mut done = 0;
             for index in share.rounds.clone() {
-                let (end, work) = queue.receive(index, &execute);
+                let MeasuredRound { end, work } = queue.receive(index, &execute);
                 let is_last = end.is_last();
                 if !add(share, end, work) {
                     return;

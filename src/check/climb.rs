@@ -23,11 +23,17 @@ use crate::util::words::to_strings;
 
 /// The counts that are tried.
 const LADDER: [u16; 14] = [1, 2, 3, 4, 6, 8, 12, 16, 24, 32, 48, 64, 96, 128];
-/// The number of the largest searches that take as much work as the climb, and of the smallest.
+/// One search may take at most the budget divided by this.
 const MIN_SEARCHES: u64 = 5;
+/// Each search is charged at least the budget divided by this.
 const MAX_SEARCHES: u64 = 1_000;
+/// The factor by which each kind in use and each missing goal make a floor less attractive.
+const PENALTY: f64 = 8.0;
 /// The work for each state. The rest of a search's work does not grow with the bounds.
 const STATE_WORK: u64 = 20;
+
+/// The position of a kind of timeout or fault in [`Counts`].
+type KindIndex = usize;
 
 /// A search within some bounds.
 pub(super) struct Probe {
@@ -50,6 +56,13 @@ impl Probe {
         let is_open = |omission: &Omission| !matches!(omission, Omission::FaultNotInjected(_));
         self.has_ended() && self.result().evidence.omitted.iter().any(is_open)
     }
+}
+
+/// The bounds that a search has added to the scenario.
+pub(super) struct AddedBounds {
+    pub(super) bounds: Vec<Assumption>,
+    /// The builder calls that add them, as Rust source.
+    pub(super) calls: Vec<String>,
 }
 
 /// The searches of a climb.
@@ -75,6 +88,8 @@ impl Climb {
         let growth = BTreeMap::new();
         let mut ascent = Ascent { climb, request, observer, budget, growth };
         let sets = ascent.choose().unwrap_or_default();
+
+        // A proof within wider bounds includes those within narrower ones.
         let is_widest =
             |set: &&Counts| !sets.iter().any(|other| other != *set && is_within(set, other));
         for set in sets.iter().filter(is_widest) {
@@ -106,12 +121,14 @@ impl Climb {
     }
 
     pub(super) fn describe(&self, probe: &Probe) -> String {
-        to_strings(&self.added(probe).0).join("; ")
+        to_strings(&self.added(probe).bounds).join("; ")
     }
 
-    /// Returns the bounds of a search that are not the scenario's own, and the calls that add them.
-    pub(super) fn added(&self, probe: &Probe) -> (Vec<Assumption>, Vec<String>) {
-        self.space.added(&probe.counts, &probe.result().cut).into_iter().unzip()
+    /// Returns the bounds of a search that are not the scenario's own.
+    pub(super) fn added(&self, probe: &Probe) -> AddedBounds {
+        let (bounds, calls) =
+            self.space.added(&probe.counts, &probe.result().cut).into_iter().unzip();
+        AddedBounds { bounds, calls }
     }
 }
 
@@ -126,23 +143,30 @@ struct Ascent<'a> {
     observer: &'a mut dyn Observer,
     budget: u64,
     /// The factor by which the states grew when a kind was raised from a count.
-    growth: BTreeMap<(usize, u16), f64>,
+    growth: BTreeMap<(KindIndex, u16), f64>,
 }
 
 impl Ascent<'_> {
+    /// Returns the broad and the deep sets of bounds, or `None` if there is no floor.
     fn choose(&mut self) -> Option<Vec<Counts>> {
         let floor = self.floor()?;
         let all = Vec::from_iter(0..floor.len());
-        let (needed, unused): (Vec<usize>, Vec<usize>) =
+        let (needed, unused): (Vec<_>, Vec<_>) =
             self.raisable(&floor).iter().rev().partition(|kind| floor[**kind] > 0);
+
+        // Each unused kind is tried once before any set spends the budget.
         let raised = unused.iter().filter_map(|&kind| Some((kind, self.raise(&floor, kind)?)));
         let raised = Vec::from_iter(raised);
+
+        // Each broad set may take half of the remaining work.
         let mut chosen = vec![self.widen(floor.clone(), all.clone(), 2)];
         for (kind, counts) in raised {
             if chosen.iter().all(|set| set[kind] == 0) {
                 chosen.push(self.widen(counts, all.clone(), 2));
             }
         }
+
+        // The deep sets share the rest.
         let growing = self.climb.space.growing.clone();
         let alone = Vec::from_iter(growing.into_iter().filter(|kind| needed != [*kind]));
         chosen.push(self.widen(floor.clone(), needed, if alone.is_empty() { 1 } else { 2 }));
@@ -156,19 +180,16 @@ impl Ascent<'_> {
     fn floor(&mut self) -> Option<Counts> {
         let kinds = self.climb.space.kinds.iter();
         let mut counts = Vec::from_iter(kinds.map(|kind| u16::from(*kind == Kind::Depth)));
-        self.search(&counts, u64::MAX)?;
+        self.search(&counts, self.budget)?;
+
         let (mut open, mut expanded) = (Vec::new(), BTreeSet::new());
         while !self.result(&counts).evidence.unreached.is_empty() {
             if expanded.insert(counts.clone()) {
                 open.extend(self.raisable(&counts).into_iter().map(|kind| (counts.clone(), kind)));
             }
-            // Few kinds and few missing goals come first.
             let cost = |index: &usize| {
-                let (counts, kind): &(Counts, usize) = &open[*index];
-                let Exploration { states, evidence, .. } = self.result(counts);
-                let kinds = (0..counts.len()).filter(|other| counts[*other] > 0 || other == kind);
-                let penalty = 8_f64.powi((kinds.count() + evidence.unreached.len()) as i32);
-                *states as f64 * self.growth(counts, *kind) * penalty
+                let (from, kind) = &open[*index];
+                self.cost_of_raising(from, *kind)
             };
             let cheapest = (0..open.len()).rev().min_by(|a, b| cost(a).total_cmp(&cost(b)))?;
             let (from, kind) = open.remove(cheapest);
@@ -177,25 +198,39 @@ impl Ascent<'_> {
         Some(counts)
     }
 
+    /// Ranks a candidate for the floor. Few states, few kinds and few missing goals come first.
+    fn cost_of_raising(&self, counts: &Counts, kind: KindIndex) -> f64 {
+        let Exploration { states, evidence, .. } = self.result(counts);
+        let kinds = (0..counts.len()).filter(|&other| counts[other] > 0 || other == kind);
+        let penalty = PENALTY.powi((kinds.count() + evidence.unreached.len()) as i32);
+        *states as f64 * self.growth(counts, kind) * penalty
+    }
+
+    /// Returns the predicted work of the search in which `kind` is raised.
+    fn predicted_work(&self, counts: &Counts, kind: KindIndex) -> f64 {
+        let work = self.probe(counts).search.work;
+        let growing = work.min(self.result(counts).states as u64 * STATE_WORK);
+        work as f64 + growing as f64 * (self.growth(counts, kind) - 1.0)
+    }
+
     /// Raises the lowest of these counts, the cheapest first, while the search is predicted to fit
     /// in one of this many `parts` of the remaining work.
-    fn widen(&mut self, mut counts: Counts, mut kinds: Vec<usize>, parts: u64) -> Counts {
+    fn widen(&mut self, mut counts: Counts, mut kinds: Vec<KindIndex>, parts: u64) -> Counts {
         let budget = self.budget;
         let until = self.climb.work + budget.saturating_sub(self.climb.work) / parts;
         loop {
-            let work = self.probe(&counts).search.work;
-            let growing = work.min(self.result(&counts).states as u64 * STATE_WORK) as f64;
             let room = until.saturating_sub(self.climb.work).min(budget / MIN_SEARCHES) as f64;
-            let fits = |kind: &usize| {
-                let predicted = work as f64 + growing * (self.growth(&counts, *kind) - 1.0);
-                kinds.contains(kind) && predicted <= room
+            let fits = |kind: &KindIndex| {
+                kinds.contains(kind) && self.predicted_work(&counts, *kind) <= room
             };
             let order =
-                |kind: &usize| (counts[*kind], (self.growth(&counts, *kind) * 100.0) as u64);
+                |kind: &KindIndex| (counts[*kind], (self.growth(&counts, *kind) * 100.0) as u64);
             let Some(kind) = self.raisable(&counts).into_iter().filter(fits).min_by_key(order)
             else {
                 return counts;
             };
+
+            // A kind that leads to no new behaviour is not raised again.
             let next = self.raise(&counts, kind).unwrap_or(counts.clone());
             if !self.adds_calls(&counts, &next) {
                 kinds.retain(|other| *other != kind);
@@ -205,13 +240,15 @@ impl Ascent<'_> {
     }
 
     /// Raises one count, and returns the counts if their search ends.
-    fn raise(&mut self, counts: &Counts, kind: usize) -> Option<Counts> {
+    fn raise(&mut self, counts: &Counts, kind: KindIndex) -> Option<Counts> {
         let mut next = counts.clone();
         let higher = LADDER.into_iter().find(|count| *count > counts[kind])?;
         next[kind] = higher.min(self.climb.space.max(kind));
-        self.search(&next, u64::MAX)?;
+        self.search(&next, self.budget)?;
+
         let factor = self.result(&next).states as f64 / self.result(counts).states as f64;
         self.growth.insert((kind, counts[kind]), factor);
+
         // A timer that adds no calls may need no bound, and counting it multiplies the states.
         let is_timer = matches!(self.climb.space.kinds[kind], Kind::Timers(_));
         if is_timer && counts[kind] > 0 && !self.adds_calls(counts, &next) {
@@ -224,30 +261,37 @@ impl Ascent<'_> {
         Some(next)
     }
 
-    /// Searches within these bounds, for at most `work`. Returns `None` unless that search ends.
-    fn search(&mut self, counts: &Counts, work: u64) -> Option<()> {
+    /// Searches within these bounds for at most `work`, unless they have been tried. Returns the
+    /// search if it has ended.
+    fn search(&mut self, counts: &Counts, work: u64) -> Option<&Probe> {
         if self.position(counts).is_none() {
-            let rules_out = |probe: &Probe| {
-                probe.search.violation().is_some()
-                    || probe.is_undecided()
-                    || !probe.has_ended() && is_within(&probe.counts, counts)
-            };
-            // Memory is free again once the search that has used it up is stopped.
-            let limit = self.observer.reached_limit().map(|(limit, _)| limit);
-            if !matches!(limit, None | Some(LimitReached::Memory(_)))
-                || self.climb.work >= self.budget
-                || self.climb.probes.iter().any(rules_out)
-            {
+            if !self.may_search(counts) {
                 return None;
             }
-            let (mut search, _) =
-                Search::all(&self.climb.space.bounded(counts), &self.request, Basis::AllEngines);
+
+            let scenario = self.climb.space.bounded(counts);
+            let (mut search, _) = Search::all(&scenario, &self.request, Basis::AllEngines);
             let work = work.min(self.budget / MIN_SEARCHES).min(self.budget - self.climb.work);
             search.run_once(self.observer, work).ok()?;
+
             self.climb.work += search.work.max(self.budget.div_ceil(MAX_SEARCHES));
             self.climb.probes.push(Probe { counts: counts.clone(), search });
         }
-        self.probe(counts).has_ended().then_some(())
+        Some(self.probe(counts)).filter(|probe| probe.has_ended())
+    }
+
+    /// Returns `false` if the climb is over, or narrower bounds than `counts` were already too
+    /// wide.
+    fn may_search(&self, counts: &Counts) -> bool {
+        let rules_out = |probe: &Probe| {
+            probe.search.violation().is_some()
+                || probe.is_undecided()
+                || (!probe.has_ended() && is_within(&probe.counts, counts))
+        };
+        // Memory is free again once the search that has used it up is stopped.
+        matches!(self.observer.reached_limit(), None | Some((LimitReached::Memory(_), _)))
+            && self.climb.work < self.budget
+            && !self.climb.probes.iter().any(rules_out)
     }
 
     fn position(&self, counts: &Counts) -> Option<usize> {
@@ -271,12 +315,14 @@ impl Ascent<'_> {
         calls(wider) != calls(counts)
     }
 
-    fn growth(&self, counts: &Counts, kind: usize) -> f64 {
+    /// Predicts the factor by which raising `kind` multiplies the states, from the nearest
+    /// measurement.
+    fn growth(&self, counts: &Counts, kind: KindIndex) -> f64 {
         let earlier = self.growth.range((kind, 0)..=(kind, counts[kind])).next_back();
         earlier.map_or(1.0, |(_, factor)| *factor)
     }
 
-    fn raisable(&self, counts: &Counts) -> Vec<usize> {
+    fn raisable(&self, counts: &Counts) -> Vec<KindIndex> {
         let cut = &self.result(counts).cut;
         (0..counts.len()).filter(|kind| self.climb.space.can_raise(counts, *kind, cut)).collect()
     }

@@ -87,6 +87,7 @@ pub(super) struct Diagnosis {
     pub(super) has_endless_history: bool,
 }
 
+/// Repeats each kind of step that the walks meet, and records what grows.
 pub(super) fn diagnose(scenario: &AnyScenario) -> Diagnosis {
     let scenario = &without_monitors(scenario);
     let start = |run| match &scenario.prefix {
@@ -95,15 +96,20 @@ pub(super) fn diagnose(scenario: &AnyScenario) -> Diagnosis {
     };
     let starts = Vec::from_iter((0..STARTS).map(start));
     let mut diagnosis = Diagnosis::default();
+
     // Every walk takes these steps, so what they cause would be blamed on each other kind.
     if diagnosis.try_driver(scenario, &starts, Driver::OtherSteps) {
         return diagnosis;
     }
+
+    // A walk may enable further kinds.
     let mut tried = BTreeSet::from([Driver::OtherSteps]);
     while let Some(driver) = diagnosis.seen.difference(&tried).next().cloned() {
         tried.insert(driver.clone());
         diagnosis.try_driver(scenario, &starts, driver);
     }
+
+    // Growth may need several timers together.
     if !diagnosis.growing.iter().any(|(driver, _)| Driver::AllTimers.includes(driver)) {
         diagnosis.try_driver(scenario, &starts, Driver::AllTimers);
     }
@@ -119,19 +125,19 @@ impl Diagnosis {
         driver: Driver,
     ) -> bool {
         let rng = &mut stream(0, 0, Purpose::Run);
-        // No field shows that every step extends the state of a service.
-        let has_history = scenario.profile().keeps_history;
-        let mut repeats = false;
-        let growth = starts
-            .iter()
-            .filter_map(|start| self.repeat(scenario, start.clone(), &driver, rng))
-            .inspect(|_| repeats = true)
-            .find(|growth| !growth.growing(scenario).is_empty());
-        self.has_endless_history |= has_history && repeats;
-        let Some(growth) = growth else { return false };
-        self.has_growing_size |= growth.has_growing_size();
-        self.growing.push((driver, growth.growing(scenario)));
-        true
+        for start in starts {
+            let Some(growth) = self.repeat(scenario, start.clone(), &driver, rng) else { continue };
+            // No field shows that every step extends the state of a service.
+            self.has_endless_history |= scenario.profile().keeps_history;
+
+            let growing = growth.growing(scenario);
+            if !growing.is_empty() {
+                self.has_growing_size |= growth.has_growing_size();
+                self.growing.push((driver, growing));
+                return true;
+            }
+        }
+        false
     }
 
     /// Takes a step of the driver whenever one is enabled, and one of the other steps if not.
@@ -148,31 +154,58 @@ impl Diagnosis {
         for section in 0..SECTIONS {
             let mut is_driven = false;
             for index in 1..=SECTION_STEPS {
-                let (mut driven, mut others) = (Vec::new(), Vec::new());
-                for step in state.acts(scenario, &mut BTreeSet::new()) {
-                    let kind = Driver::of_step(scenario, &step);
-                    if driver.includes(&kind) {
-                        driven.push(step);
-                    } else if kind == Driver::OtherSteps {
-                        others.push(step);
-                    }
-                    self.seen.insert(kind);
-                }
+                let Candidates { driven, others } = self.candidates(scenario, &state, driver);
                 is_driven |= !driven.is_empty();
                 let steps = [driven, others].into_iter().find(|steps| !steps.is_empty())?;
+
                 state.take(scenario, &steps[below(rng, steps.len() as u64) as usize], &mut out);
                 if state.panicked.is_some() || !scenario.includes(&state.world) {
                     return None;
                 }
                 if index % MEASURE_INTERVAL == 0 {
-                    let nodes = Vec::from_iter(state.world.nodes.iter().map(|node| &**node));
-                    let envelopes = state.world.mail.iter().flat_map(|mailbox| mailbox.envelopes());
-                    let messages = Vec::from_iter(envelopes.map(|envelope| &envelope.message));
-                    growth.record(section, &nodes, &messages);
+                    measure(&state, section, &mut growth);
                 }
             }
-            is_driven.then_some(())?;
+            if !is_driven {
+                return None;
+            }
         }
         Some(growth)
     }
+
+    /// Returns the steps that a walk may take next, and records the kinds of all enabled steps.
+    fn candidates(
+        &mut self,
+        scenario: &AnyScenario,
+        state: &SearchState,
+        driver: &Driver,
+    ) -> Candidates {
+        let (mut driven, mut others) = (Vec::new(), Vec::new());
+        for step in state.acts(scenario, &mut BTreeSet::new()) {
+            let kind = Driver::of_step(scenario, &step);
+            if driver.includes(&kind) {
+                driven.push(step);
+            } else if kind == Driver::OtherSteps {
+                others.push(step);
+            }
+            self.seen.insert(kind);
+        }
+        Candidates { driven, others }
+    }
+}
+
+/// The enabled steps that a walk may take.
+struct Candidates {
+    /// Those of the walk's driver.
+    driven: Vec<AnyStep>,
+    /// Those of [`Driver::OtherSteps`].
+    others: Vec<AnyStep>,
+}
+
+/// Records the nodes and the messages in flight of a state.
+fn measure(state: &SearchState, section: usize, growth: &mut Growth) {
+    let nodes = Vec::from_iter(state.world.nodes.iter().map(|node| &**node));
+    let envelopes = state.world.mail.iter().flat_map(|mailbox| mailbox.envelopes());
+    let messages = Vec::from_iter(envelopes.map(|envelope| &envelope.message));
+    growth.record(section, &nodes, &messages);
 }

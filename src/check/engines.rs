@@ -6,7 +6,7 @@ use crate::check::CheckRequest;
 use crate::check::bounds::BoundSpace;
 use crate::check::climb::Climb;
 use crate::check::drivers::{Diagnosis, Driver, diagnose};
-use crate::check::jobs::{Basis, Job, Properties, Quota, Schedule};
+use crate::check::jobs::{Basis, Job, Properties, Quota, Runs, Schedule};
 use crate::check::report::Report;
 use crate::check::sampling::Sampling;
 use crate::check::scheduler::Round;
@@ -19,21 +19,26 @@ use crate::system::untyped::AnyScenario;
 /// A check in progress.
 pub(super) struct Check {
     pub(super) scenario: AnyScenario,
+    /// The full name of the protocol's type of timers, for suggested bounds.
     timer_type: &'static str,
     pub(super) request: CheckRequest,
     pub(super) schedule: Schedule,
-    /// The search of all properties, and a reduced search of some.
+    /// The search of all properties.
     pub(super) main: Search,
-    pub(super) part: Option<Search>,
+    /// The search of [`Properties::Reducible`], if there is one.
+    pub(super) reducible: Option<Search>,
+    /// The simulation, unless the check only searches.
     pub(super) sampling: Option<Sampling>,
     /// Whether another check has simulated the same scenario.
     pub(super) is_sampled_elsewhere: bool,
+    /// What grows in the scenario. It is computed when first needed.
     pub(super) diagnosis: Option<Diagnosis>,
     /// The searches within narrower bounds, once the main search has used up its budget.
     pub(super) climb: Option<Climb>,
+    /// The result of [`Job::SearchWider`].
     pub(super) wider: Option<WiderSearch>,
     /// Whether [`Job::EndRequiredWork`] was reached.
-    pub(super) has_required_work: bool,
+    pub(super) is_required_work_done: bool,
 }
 
 impl Check {
@@ -43,7 +48,7 @@ impl Check {
         request: CheckRequest,
     ) -> Check {
         let schedule = Schedule::new(&scenario, &request);
-        let (main, part) = Search::all(&scenario, &request, schedule.basis);
+        let (main, reducible) = Search::all(&scenario, &request, schedule.basis);
         let sampling =
             schedule.simulates.then(|| Sampling::new(&scenario, &request, schedule.budget));
         Check {
@@ -52,13 +57,13 @@ impl Check {
             request,
             schedule,
             main,
-            part,
+            reducible,
             sampling,
             is_sampled_elsewhere: false,
             diagnosis: None,
             climb: None,
             wider: None,
-            has_required_work: false,
+            is_required_work_done: false,
         }
     }
 
@@ -85,50 +90,63 @@ impl Check {
     }
 
     fn run(&mut self, job: Job, observer: &mut dyn Observer) -> Result<(), String> {
-        let (is_proved, wants_runs) = (self.is_proved(), self.wants_runs());
-        let unused = self.unused_work();
-        match (job, &mut self.sampling) {
-            (Job::SearchBriefly { work, may_reduce }, _) => {
+        match job {
+            Job::SearchBriefly { work, may_reduce } => {
                 self.main.look_briefly(observer, work, may_reduce)?;
             }
-            (Job::Search { of, work, if_endless }, _) => {
+            Job::Search { of, work, if_endless } => {
                 let is_postponed = if_endless < work && self.seems_endless(observer);
-                // Such a search cannot end, and its states would fill the memory. It keeps its first lap.
-                if (is_postponed || self.has_required_work) && self.has_endless_history(observer) {
-                    return Ok(());
+                let is_optional = is_postponed || self.is_required_work_done;
+                // With an endless history it cannot end, and its states would fill the memory.
+                if !(is_optional && self.has_endless_history(observer)) {
+                    self.search(of, if is_postponed { if_endless } else { work }, observer)?;
                 }
-                self.search(of, if is_postponed { if_endless } else { work }, observer)?;
             }
-            (Job::StopSearch, _) => self.main.stop(),
-            (Job::ChooseBounds, _) => self.choose_bounds(observer),
-            (Job::SearchWider { work }, Some(_)) => {
-                self.wider = WiderSearch::run(&self.scenario, &self.request, work, observer);
+            Job::StopSearch => self.main.stop(),
+            Job::ChooseBounds => self.choose_bounds(observer),
+            Job::SearchWider { work } => {
+                if self.sampling.is_some() {
+                    self.wider = WiderSearch::run(&self.scenario, &self.request, work, observer);
+                }
             }
-            (Job::RenewSearches, _) => {
-                let searches = self.part.iter_mut().chain([&mut self.main]);
-                searches.for_each(|search| search.renew(self.schedule.budget.work));
+            Job::RenewSearches => {
+                for search in self.reducible.iter_mut().chain([&mut self.main]) {
+                    search.renew(self.schedule.budget.work);
+                }
             }
-            (Job::EndRequiredWork, sampling) => {
-                self.has_required_work = true;
-                sampling.iter_mut().for_each(Sampling::end_required_work);
+            Job::Simulate(runs) => self.simulate(runs, observer)?,
+            Job::EndRequiredWork => {
+                self.is_required_work_done = true;
+                if let Some(sampling) = &mut self.sampling {
+                    sampling.end_required_work();
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn simulate(&mut self, runs: Runs, observer: &mut dyn Observer) -> Result<(), String> {
+        let is_proved = self.is_proved();
+        let wants_runs = self.wants_runs();
+        let unused = self.unused_work();
+        let Some(sampling) = &mut self.sampling else { return Ok(()) };
+
+        match runs {
+            Runs::Requested { limit } => sampling.run_requested(observer, limit)?,
+            Runs::First(quota) => sampling.sample_first(observer, quota)?,
+            Runs::Minimum { quota, after_proof } => {
+                let quota = if is_proved { after_proof } else { quota };
+                sampling.sample_minimum(observer, quota, is_proved);
             }
 
-            // The other jobs simulate.
-            (_, None) => {}
-            (Job::RequestedRuns { limit }, Some(runs)) => runs.run_requested(observer, limit)?,
-            (Job::SimulateFirst(quota), Some(runs)) => runs.sample_first(observer, quota)?,
-            (Job::SimulateMinimum { quota, after_proof }, Some(runs)) => {
-                runs.sample_minimum(
-                    observer,
-                    if is_proved { after_proof } else { quota },
-                    is_proved,
-                );
+            // The other runs only make up for a missing proof.
+            Runs::Ahead(_) | Runs::Lap(_) | Runs::WithUnusedWork(_) if !wants_runs => {
+                sampling.cancel()
             }
-            (_, Some(runs)) if !wants_runs => runs.cancel(),
-            (Job::SimulateAhead(quota), Some(runs)) => runs.start(observer, quota),
-            (Job::Simulate(quota), Some(runs)) => runs.sample(observer, quota),
-            (Job::SimulateUnused(quota), Some(runs)) => {
-                runs.sample(observer, Quota { work: quota.work + unused, ..quota });
+            Runs::Ahead(quota) => sampling.start(observer, quota),
+            Runs::Lap(quota) => sampling.sample(observer, quota),
+            Runs::WithUnusedWork(quota) => {
+                sampling.sample(observer, Quota { work: quota.work + unused, ..quota });
             }
         }
         Ok(())
@@ -143,12 +161,13 @@ impl Check {
     ) -> Result<(), String> {
         let Schedule { basis, budget, .. } = self.schedule;
         if self.main.depth >= COSTLY_DEPTH && !self.main.has_ended {
+            // From this depth on, the cost of a step depends on whether states grow.
             self.diagnosis(observer);
         }
 
         let search = match of {
             Properties::All => Some(&mut self.main),
-            Properties::Reducible => self.part.as_mut().filter(|_| self.main.is_too_large()),
+            Properties::Reducible => self.reducible.as_mut().filter(|_| self.main.is_too_large()),
         };
         let Some(search) = search.filter(|it| !it.has_ended && it.work < work) else {
             return Ok(());
@@ -162,7 +181,7 @@ impl Check {
 
     /// Searches within narrower bounds, if the scenario is too large and that has not been done.
     pub(super) fn choose_bounds(&mut self, observer: &mut dyn Observer) {
-        self.part.iter_mut().for_each(Search::stop);
+        self.reducible.iter_mut().for_each(Search::stop);
         let is_needed = self.main.is_too_large() && !self.needs_only_reduction();
         if !is_needed || self.climb.is_some() || self.is_violated() {
             return;
@@ -175,10 +194,10 @@ impl Check {
 
     /// Guesses whether an unbounded timer or fault keeps the main search from ending.
     fn seems_endless(&mut self, observer: &dyn Observer) -> bool {
-        let AnyScenario { depth, boundary, timers, .. } = &self.scenario;
+        let AnyScenario { depth, boundary: constraint, timers, .. } = &self.scenario;
         // The walks of the diagnosis are too short to meet a wide bound.
         let has_bounds = depth.is_some()
-            || boundary.is_some()
+            || constraint.is_some()
             || timers.iter().any(|rule| self.scenario.reset_budget(rule).is_none());
         if has_bounds || self.sampling.is_none() || self.main.has_ended {
             return false;
@@ -190,6 +209,7 @@ impl Check {
         })
     }
 
+    /// Returns whether a service without bounds is already known to take steps forever.
     fn has_endless_history(&mut self, observer: &dyn Observer) -> bool {
         self.diagnosis.as_ref().is_some_and(|it| it.has_endless_history)
             && self.seems_endless(observer)
@@ -215,10 +235,11 @@ impl Check {
     /// Returns whether more runs are useful. None are added to a check that cannot pass, so that it
     /// says why without delay.
     fn wants_runs(&self) -> bool {
-        let has_omission = self.main.has_ended && !self.main.is_complete()
+        let has_omission = (self.main.has_ended && !self.main.is_complete())
             || self.undecided_search().is_some()
             || self.sampling.iter().any(|sampling| !sampling.omitted().is_empty());
-        !(self.is_proved() || self.has_required_work && has_omission)
+        let cannot_pass = self.is_required_work_done && has_omission;
+        !self.is_proved() && !cannot_pass
     }
 
     fn may_continue(&self, observer: &dyn Observer) -> bool {
@@ -238,7 +259,7 @@ impl Check {
     }
 
     pub(super) fn searches(&self) -> impl Iterator<Item = &Search> {
-        self.part.iter().chain([&self.main])
+        self.reducible.iter().chain([&self.main])
     }
 
     pub(super) fn has_sampled_all(&self) -> bool {

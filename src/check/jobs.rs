@@ -37,53 +37,49 @@ const ADDED_RUNS: &[Sampler] =
     &[Sampler::Paced, Sampler::Tail, Sampler::Paced, Sampler::Tail, Sampler::Both];
 /// The same for services and programs, whose steps cost more.
 const ADDED_COSTLY_RUNS: &[Sampler] = &[Sampler::Both];
-/// The minimum number of runs in the default budget, and in any. A huge budget for a search must not
-/// delay its proof.
+/// The minimum number of runs in the default budget. It grows with the budget.
 const MIN_RUNS: f64 = 100.0;
+/// The cap on that minimum. A huge budget for a search must not delay its proof.
 const HIGHEST_MINIMUM: u64 = 1_000;
+/// More work than any search can do.
+const UNLIMITED: u64 = u64::MAX;
 
 /// A piece of work. It does nothing if earlier jobs have made it needless.
 #[derive(Clone, Copy)]
 pub(super) enum Job {
     /// Searches on the calling thread. That is enough for a small scenario.
-    SearchBriefly {
-        work: u64,
-        may_reduce: bool,
-    },
+    SearchBriefly { work: u64, may_reduce: bool },
     /// Continues a search. One that seems endless gets only `if_endless`.
-    Search {
-        of: Properties,
-        work: u64,
-        if_endless: u64,
-    },
+    Search { of: Properties, work: u64, if_endless: u64 },
     /// Stops the search of all properties, and frees its memory. It may start again later.
     StopSearch,
     /// Searches within narrower bounds.
     ChooseBounds,
     /// Searches a service beyond the bounds of its scheduler, if the simulation goes there too.
-    SearchWider {
-        work: u64,
-    },
+    SearchWider { work: u64 },
     /// Gives the searches that have seemed endless their whole budget again.
     RenewSearches,
-    /// Simulates on the calling thread, even after a proof, because runs go beyond the bounds.
-    SimulateFirst(Quota),
-    /// Lets other threads begin the next [`Job::Simulate`], beside the jobs before it.
-    SimulateAhead(Quota),
-    Simulate(Quota),
-    /// The same, plus the work that the searches have left unused.
-    SimulateUnused(Quota),
-    /// Simulates until the check has its minimum of runs.
-    SimulateMinimum {
-        quota: Quota,
-        after_proof: Quota,
-    },
-    /// Makes the runs of [`CheckRequest::runs`]. With a `limit`, they count only if they end within it.
-    RequestedRuns {
-        limit: Option<u64>,
-    },
+    /// Does nothing in a check that does not simulate.
+    Simulate(Runs),
     /// Ends the work that a pass needs. From here on, a limit on time or memory is only a note.
     EndRequiredWork,
+}
+
+/// The runs of a [`Job::Simulate`].
+#[derive(Clone, Copy)]
+pub(super) enum Runs {
+    /// Runs on the calling thread, even after a proof, because they go beyond the bounds.
+    First(Quota),
+    /// Lets other threads begin the next [`Runs::Lap`], beside the jobs before it.
+    Ahead(Quota),
+    /// Runs until the quota is filled.
+    Lap(Quota),
+    /// Like a lap, plus the work that the searches have left unused.
+    WithUnusedWork(Quota),
+    /// Runs until the check has its minimum number.
+    Minimum { quota: Quota, after_proof: Quota },
+    /// The runs of [`CheckRequest::runs`]. With a `limit`, they count only if they end within it.
+    Requested { limit: Option<u64> },
 }
 
 /// What a search checks.
@@ -113,10 +109,18 @@ pub(super) enum Basis {
     Simulation,
 }
 
+/// The jobs of each [`Round`].
+#[derive(Default)]
+struct Rounds {
+    first_look: Vec<Job>,
+    budget: Vec<Job>,
+    advice: Vec<Job>,
+    rest: Vec<Job>,
+}
+
 /// The jobs of a check, and the settings that they share.
 pub(super) struct Schedule {
-    /// By [`Round`].
-    rounds: [Vec<Job>; 4],
+    rounds: Rounds,
     pub(super) basis: Basis,
     pub(super) budget: Budget,
     pub(super) simulates: bool,
@@ -132,15 +136,21 @@ impl Schedule {
         };
         if request.only.is_some() {
             // The scenario is known to expose its bug.
-            rounds[Round::FirstLook as usize].clear();
+            rounds.first_look.clear();
         }
 
         let simulates = basis == Basis::Simulation || can_sample(scenario, request);
         Schedule { rounds, basis, budget, simulates }
     }
 
+    /// Removes and returns the jobs of `round`.
     pub(super) fn take(&mut self, round: Round) -> Vec<Job> {
-        std::mem::take(&mut self.rounds[round as usize])
+        std::mem::take(match round {
+            Round::FirstLook => &mut self.rounds.first_look,
+            Round::Budget => &mut self.rounds.budget,
+            Round::Advice => &mut self.rounds.advice,
+            Round::Rest => &mut self.rounds.rest,
+        })
     }
 }
 
@@ -158,8 +168,10 @@ pub(super) struct Budget {
     /// The work of each search, and of the simulation before any is added.
     pub(super) work: u64,
     pub(super) first_lap: u64,
+    /// The work of all searches within narrower bounds.
     pub(super) climb: u64,
     pub(super) min_runs: u64,
+    /// Whether steps run programs; see [`PROGRAM_COST`].
     pub(super) has_costly_steps: bool,
 }
 
@@ -188,6 +200,8 @@ impl Budget {
         successors(Some(self.first_lap), next).collect()
     }
 
+    /// Returns the quota of a lap that ends at `work`.
+    ///
     /// A run may take a whole lap. One run of programs needs more than their first laps have.
     fn quota(self, work: u64) -> Quota {
         let per_run = match self.has_costly_steps {
@@ -204,35 +218,41 @@ fn can_sample(scenario: &AnyScenario, request: &CheckRequest) -> bool {
     request.simulates && scenario.prefix.is_none()
 }
 
+/// Returns a search that gets all its `work` even if it seems endless.
 fn search(of: Properties, work: u64) -> Job {
     Job::Search { of, work, if_endless: work }
 }
 
 /// The jobs of [`Scenario::check`](crate::Scenario::check). It has no other scenario to wait for, so
 /// they are all in one round.
-fn all_engines(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -> [Vec<Job>; 4] {
+fn all_engines(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -> Rounds {
     // With Byzantine nodes, a reduced search takes seconds to start, so the simulation has a lead.
     let waits = can_sample(scenario, request) && scenario.protocol.byzantine_nodes().is_some();
     let first_search = if waits { LEAD * budget.first_lap } else { 0 };
 
     // Reductions cost more than they save in a small scenario.
     let mut jobs = vec![Job::SearchBriefly { work: budget.first_lap / 2, may_reduce: false }];
-    jobs.push(Job::SimulateFirst(budget.quota(budget.first_lap)));
+    jobs.push(Job::Simulate(Runs::First(budget.quota(budget.first_lap))));
     jobs.extend(shared_laps(budget, budget.first_look(), first_search));
-    jobs.push(Job::RequestedRuns { limit: Some(budget.first_look()) });
+    jobs.push(Job::Simulate(Runs::Requested { limit: Some(budget.first_look()) }));
+
+    // Work is counted in totals, so these laps do not repeat the work above.
     jobs.extend(shared_laps(budget, budget.work, first_search));
-    jobs.extend([Job::RequestedRuns { limit: None }, Job::StopSearch, Job::ChooseBounds]);
+    jobs.extend([
+        Job::Simulate(Runs::Requested { limit: None }),
+        Job::StopSearch,
+        Job::ChooseBounds,
+    ]);
     jobs.push(Job::EndRequiredWork);
-    jobs.extend(added_work(
-        budget,
-        if scenario.is_model() { ADDED_RUNS } else { ADDED_COSTLY_RUNS },
-    ));
+
+    let samplers = if scenario.is_model() { ADDED_RUNS } else { ADDED_COSTLY_RUNS };
+    jobs.extend(added_work(budget, samplers));
 
     if !scenario.is_model() {
         // What the search of a service learns may depend on the order of all calls.
-        jobs.retain(|job| !matches!(job, Job::SimulateAhead(_)));
+        jobs.retain(|job| !matches!(job, Job::Simulate(Runs::Ahead(_))));
     }
-    [Vec::new(), Vec::new(), jobs, Vec::new()]
+    Rounds { advice: jobs, ..Rounds::default() }
 }
 
 /// The laps up to `last`. The searches of each come before the runs of the next.
@@ -241,7 +261,7 @@ fn shared_laps(budget: Budget, last: u64, first_search: u64) -> Vec<Job> {
     let mut jobs = Vec::new();
     for (index, &lap) in laps.iter().enumerate() {
         let next = laps.get(index + 1).map(|next| budget.quota(*next));
-        jobs.extend(next.filter(|_| index > 0).map(Job::SimulateAhead));
+        jobs.extend(next.filter(|_| index > 0).map(Runs::Ahead).map(Job::Simulate));
         if lap >= first_search {
             for (of, work) in
                 [(Properties::All, last.min(lap * LEAD)), (Properties::Reducible, lap)]
@@ -250,7 +270,7 @@ fn shared_laps(budget: Budget, last: u64, first_search: u64) -> Vec<Job> {
                 jobs.push(Job::Search { of, work, if_endless });
             }
         }
-        jobs.extend(next.map(Job::Simulate));
+        jobs.extend(next.map(Runs::Lap).map(Job::Simulate));
     }
     jobs
 }
@@ -262,52 +282,62 @@ fn added_work(budget: Budget, samplers: &[Sampler]) -> Vec<Job> {
     let minimum = if budget.has_costly_steps {
         // A search of programs splits no reads, so a proof does not replace any run.
         let quota = budget.quota(budget.work * PROGRAM_COST as u64);
-        Job::SimulateMinimum { quota, after_proof: quota }
+        Runs::Minimum { quota, after_proof: quota }
     } else {
         let quota = budget.quota(total.work / 2);
-        Job::SimulateMinimum { quota, after_proof: budget.quota(budget.work / 4) }
+        Runs::Minimum { quota, after_proof: budget.quota(budget.work / 4) }
     };
 
-    let mut jobs = vec![minimum, Job::SearchWider { work: budget.work / WIDER_DIVISOR }];
+    let mut jobs =
+        vec![Job::Simulate(minimum), Job::SearchWider { work: budget.work / WIDER_DIVISOR }];
     jobs.push(Job::RenewSearches);
     for (lap, &sampler) in (1..).zip(samplers) {
         let quota = Quota { sampler, ..budget.quota((1 + lap) * budget.work) };
         let work = budget.work * lap / laps;
-        jobs.push(Job::SimulateAhead(quota));
+        jobs.push(Job::Simulate(Runs::Ahead(quota)));
         jobs.extend([search(Properties::All, work), search(Properties::Reducible, work)]);
-        jobs.push(Job::Simulate(quota));
+        jobs.push(Job::Simulate(Runs::Lap(quota)));
     }
-    jobs.extend([Job::StopSearch, Job::SimulateUnused(total)]);
+    jobs.extend([Job::StopSearch, Job::Simulate(Runs::WithUnusedWork(total))]);
     jobs
 }
 
 /// The jobs of a scenario that a model's table explores.
-fn declared_search(request: &CheckRequest, budget: Budget) -> [Vec<Job>; 4] {
+fn declared_search(request: &CheckRequest, budget: Budget) -> Rounds {
     let laps = |last: u64| {
         let laps = budget.laps(last).into_iter();
         laps.map(move |lap| search(Properties::All, last.min(lap * LEAD)))
     };
-    let to_the_end = vec![search(Properties::All, u64::MAX)];
+    let to_the_end = vec![search(Properties::All, UNLIMITED)];
 
     // The other scenarios of the model may need its memory.
     let mut first_look = vec![Job::SearchBriefly { work: budget.first_lap / 2, may_reduce: true }];
     first_look.extend(laps(budget.first_look()).chain([Job::StopSearch]));
     if request.only.is_some() || request.engine == Some(Engine::ExploreDeep) {
-        return [first_look, to_the_end.clone(), to_the_end, Vec::new()];
+        return Rounds {
+            first_look,
+            budget: to_the_end.clone(),
+            advice: to_the_end,
+            rest: Vec::new(),
+        };
     }
 
-    // Its second round may be left out, so the third includes it.
+    // The scheduler may skip `Round::Budget`, so `Round::Advice` includes its jobs.
     let stop = request.saves_memory.then_some(Job::StopSearch);
     let within_budget = Vec::from_iter(laps(budget.work).chain(stop));
     let mut advice = within_budget.clone();
     advice.extend([search(Properties::Reducible, budget.work / SHORT_DIVISOR), Job::ChooseBounds]);
-    [first_look, within_budget, advice, to_the_end]
+    Rounds { first_look, budget: within_budget, advice, rest: to_the_end }
 }
 
 /// The jobs of a scenario that a model's table simulates.
-fn declared_simulation(request: &CheckRequest, budget: Budget) -> [Vec<Job>; 4] {
-    // It would repeat its runs, and no violation that it finds saves any work.
-    let first_look =
-        (!request.keep_going).then_some(Job::RequestedRuns { limit: Some(budget.first_look()) });
-    [Vec::from_iter(first_look), vec![Job::RequestedRuns { limit: None }], Vec::new(), Vec::new()]
+fn declared_simulation(request: &CheckRequest, budget: Budget) -> Rounds {
+    // The runs of a first look are repeated, so it pays only if a violation ends the check.
+    let first_look = (!request.keep_going)
+        .then_some(Job::Simulate(Runs::Requested { limit: Some(budget.first_look()) }));
+    Rounds {
+        first_look: Vec::from_iter(first_look),
+        budget: vec![Job::Simulate(Runs::Requested { limit: None })],
+        ..Rounds::default()
+    }
 }

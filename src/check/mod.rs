@@ -6,8 +6,8 @@
 //!   `sampling`. `batch` spreads runs over threads, and `turn` counts work.
 //! - `drivers` finds what keeps a search from ending, and `climb` then searches within narrower
 //!   `bounds`. `wider` searches a service beyond the bounds of its scheduler.
-//! - `report` says what was found, proved and sampled, and `advice` what to try next. `summary` is the
-//!   short form for a pass.
+//! - `report` says what was found, proved and sampled, `gaps` what was not, and `advice` what to
+//!   try next. `summary` is the short form for a pass.
 //! - `after_fix` runs the check before a regression test accepts a sample.
 
 mod advice;
@@ -17,6 +17,7 @@ mod bounds;
 mod climb;
 mod drivers;
 mod engines;
+mod gaps;
 mod jobs;
 mod model;
 pub(crate) mod report;

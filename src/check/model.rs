@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::catalog::{AnyModel, Engine, Error, Request};
+use crate::catalog::{AnyModel, BugInfo, Engine, Error, Request};
 use crate::check::CheckRequest;
 use crate::check::engines::Check;
 use crate::check::report::{Finding, Report};
@@ -13,7 +13,13 @@ use crate::report::limitations::simulated_facts;
 use crate::report::{Assumption, ExploreReport, SimulateReport, SystemReport};
 use crate::scenario::facts::Facts;
 use crate::scenario::failure::SimulationSetting;
+use crate::shrink::Effort;
 use crate::simulate::{PacedRuns, Sampler};
+
+/// The default number of runs of a simulated scenario.
+const RUNS: u64 = 1_000;
+/// The default number of runs that look for an enabled bug.
+const RUNS_FOR_BUG: u64 = 10_000;
 
 /// The result of a turn at one scenario.
 #[non_exhaustive]
@@ -56,32 +62,29 @@ impl<'a> ModelCheck<'a> {
         request: &CheckRequest,
     ) -> Result<Self, Error> {
         let bug = selection.bug.as_deref().map(|name| model.bug(name)).transpose()?;
-        let mut entries = Vec::new();
-        for engine in [Engine::Explore, Engine::ExploreDeep, Engine::Simulate] {
-            let infos = model.scenarios().iter().filter(|info| info.engine == engine);
-            entries.extend(infos.map(|info| (info.name, engine)));
-        }
-        if let Some(bug) = bug {
-            entries = vec![(bug.explored.0, Engine::Explore), (bug.simulated.0, Engine::Simulate)];
-            entries.truncate(if model.why_only_explored(bug.name).is_some() { 1 } else { 2 });
-        }
+        let default_runs = if bug.is_some() { RUNS_FOR_BUG } else { RUNS };
+
         let (mut scenarios, mut systems, mut checks) = (Vec::new(), Vec::new(), Vec::new());
         let mut skipped_deep = 0;
-        for (name, engine) in entries {
-            let is_skipped = engine == Engine::ExploreDeep && !request.deep;
-            skipped_deep += u64::from(is_skipped);
-            if is_skipped || engine == Engine::Simulate && !request.simulates {
+        for (name, engine) in candidates(model, bug) {
+            if engine == Engine::ExploreDeep && !request.deep {
+                skipped_deep += 1;
                 continue;
             }
+            if engine == Engine::Simulate && !request.simulates {
+                continue;
+            }
+
             let selection = Request { scenario: name.to_string(), ..selection.clone() };
             let request = CheckRequest {
                 engine: Some(engine),
                 only: bug.map(|bug| bug.invariant.to_string()),
                 reduce: request.reduce || model.reduced_scenarios().contains(&name),
                 simulates: engine == Engine::Simulate,
-                runs: request.runs.or(Some(if bug.is_some() { 10_000 } else { 1_000 })),
+                runs: request.runs.or(Some(default_runs)),
                 ..request.clone()
             };
+
             let bounds = model.bounds(&selection, engine)?;
             systems.push((model.describe(&selection)?, engine, bounds));
             if let Some((scenario, timer_type)) = model.erased(&selection) {
@@ -89,6 +92,8 @@ impl<'a> ModelCheck<'a> {
             }
             scenarios.push((selection, request));
         }
+
+        // A model exposes either all its scenarios or none.
         let opaque = checks.len()..scenarios.len();
         let scheduler = Scheduler::new(checks);
         let simulation = request.simulation_setting();
@@ -98,11 +103,13 @@ impl<'a> ModelCheck<'a> {
     /// Returns the index of the scenario that has the next turn. Once the check `is_cancelled`, the
     /// remaining turns only deliver reports.
     pub fn next_turn(&mut self, is_cancelled: bool) -> Option<usize> {
-        let opaque = self.opaque.clone().next().filter(|_| !is_cancelled);
-        opaque.or_else(|| self.scheduler.next_turn(is_cancelled))
+        if !is_cancelled && !self.opaque.is_empty() {
+            return Some(self.opaque.start);
+        }
+        self.scheduler.next_turn(is_cancelled)
     }
 
-    /// Takes that turn, and returns a report if there is one to print.
+    /// Takes the next turn, and returns a report if there is one to print.
     ///
     /// # Errors
     /// The scenario is invalid.
@@ -115,6 +122,7 @@ impl<'a> ModelCheck<'a> {
         let Some(Report { declared, simulation, scenario, finding, only, .. }) = report else {
             return Ok(None);
         };
+
         let given = |simulation| Given { simulation, ..Given::new(&declared) };
         Ok(Some(match finding {
             Finding::Explored(mut explored) => {
@@ -124,7 +132,7 @@ impl<'a> ModelCheck<'a> {
                 ModelReport::Explored(ExploreReport { system, ..report })
             }
             Finding::Simulated(campaign, mut simulated) => {
-                let (given, effort) = (given(simulation), Some(Default::default()));
+                let (given, effort) = (given(simulation), Some(Effort::default()));
                 let report =
                     SimulateReport::new(given, &campaign, &mut simulated, effort, observer);
                 let facts = simulated_facts(&scenario, &campaign, &simulated);
@@ -134,10 +142,11 @@ impl<'a> ModelCheck<'a> {
         }))
     }
 
+    /// Checks a scenario to the end, through the model's own methods.
     fn run_opaque(&self, index: usize, observer: &mut dyn Observer) -> Result<ModelReport, Error> {
         let (model, (selection, request)) = (self.model, &self.scenarios[index]);
         Ok(if let Some(campaign) = request.campaign() {
-            let effort = Some(Default::default());
+            let effort = Some(Effort::default());
             let report = model.simulate_with(selection, &campaign, Sampler::Both, effort, observer);
             ModelReport::Simulated(report?)
         } else {
@@ -145,4 +154,22 @@ impl<'a> ModelCheck<'a> {
             ModelReport::Explored(model.explore_using(selection, &options, observer)?)
         })
     }
+}
+
+/// Returns the names and engines of the scenarios that expose `bug`, or of all, explored ones
+/// first.
+fn candidates(model: &dyn AnyModel, bug: Option<&BugInfo>) -> Vec<(&'static str, Engine)> {
+    let mut candidates = Vec::new();
+    if let Some(&BugInfo { name, explored: (explored, _), simulated: (simulated, _), .. }) = bug {
+        candidates.push((explored, Engine::Explore));
+        if model.why_only_explored(name).is_none() {
+            candidates.push((simulated, Engine::Simulate));
+        }
+    } else {
+        for engine in [Engine::Explore, Engine::ExploreDeep, Engine::Simulate] {
+            let infos = model.scenarios().iter().filter(|info| info.engine == engine);
+            candidates.extend(infos.map(|info| (info.name, engine)));
+        }
+    }
+    candidates
 }

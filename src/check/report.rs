@@ -1,4 +1,6 @@
 //! The report of a check: what it found, what it proved and what it sampled.
+//!
+//! [`Check::report`] is the entry point. `gaps` decides whether a result without a proof may pass.
 
 use crate::check::advice::search_within;
 use crate::check::climb::{Climb, Probe};
@@ -13,7 +15,7 @@ use crate::observer::Observer;
 use crate::scenario::InvariantKind;
 use crate::scenario::facts::{Facts, Note, PropertyStatus, UndecidedRun};
 use crate::scenario::failure::SimulationSetting;
-use crate::scenario::verdict::Omission;
+use crate::scenario::verdict::{Evidence, Omission};
 use crate::simulate::{Campaign, Simulation};
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 use crate::util::words::pluralize;
@@ -60,12 +62,13 @@ impl CheckSize {
 
 /// The report of a check. Its counterexample is not yet confirmed.
 pub(crate) struct Report {
-    /// The user's scenario, with the scheduler's bounds of the finding, and how the request has
-    /// changed its simulation.
+    /// The user's scenario, with the scheduler's bounds of the finding.
     pub(crate) declared: AnyScenario,
+    /// How the request has changed the simulation of that scenario.
     pub(crate) simulation: SimulationSetting,
-    /// The copy of it in which the finding was made.
+    /// The copy of the scenario in which the finding was made.
     pub(crate) scenario: AnyScenario,
+    /// The only invariant that ends the check, if the request names one.
     pub(crate) only: Option<String>,
     pub(crate) finding: Finding,
     /// The counts of all simulated runs.
@@ -76,12 +79,21 @@ pub(crate) struct Report {
     pub(crate) summary: Summary,
 }
 
+/// The result on which a report is based.
 pub(crate) enum Finding {
     /// The result of a search. If the request names no engine, it covers the simulation too.
     Explored(Box<Exploration>),
+    /// The result of a simulation that has failed, or that a model declares.
     Simulated(Campaign, Box<Simulation>),
     /// The findings and the advice so far. The search continues.
     Unfinished(Box<Facts>),
+}
+
+/// Whether a result covers all the requested work.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Completeness {
+    Complete,
+    Incomplete,
 }
 
 impl Report {
@@ -112,13 +124,15 @@ impl Check {
         progress.chain(requests).map(Omission::Unchecked).collect()
     }
 
+    /// Returns whether all requests are generated, so that a search sends none.
     pub(super) fn lacks_scripts(&self) -> bool {
         self.scenario.storm.generates_requests() && self.scenario.lanes.is_empty()
     }
 
+    /// Stops the engines and returns their report. Only an unfinished declared search can continue.
     pub(super) fn report(&mut self, observer: &mut dyn Observer) -> Report {
         self.sampling.iter_mut().for_each(Sampling::cancel);
-        self.part.iter_mut().for_each(Search::stop);
+        self.reducible.iter_mut().for_each(Search::stop);
         let (scenario, finding) = match self.schedule.basis {
             Basis::AllEngines => self.combined_finding(observer),
             Basis::Search => self.declared_finding(observer),
@@ -128,6 +142,7 @@ impl Check {
         if !matches!(finding, Finding::Unfinished(_)) {
             self.main.stop();
         }
+
         let sampled = self.sampling.as_ref().map(Sampling::covered).unwrap_or_default();
         let lacks_only_proof = match &finding {
             Finding::Explored(explored) => self.lacks_only_proof(explored, observer),
@@ -139,10 +154,12 @@ impl Check {
             }
             Finding::Explored(_) | Finding::Unfinished(_) => self.request.simulation_setting(),
         };
+
         // The choices in a trace depend on the bounds of the scheduler that has made them.
         let wider = self.wider.as_ref().map(|wider| &wider.search);
         let found_in = wider.filter(|search| search.violation().is_some());
         let declared = found_in.map_or(&self.scenario, |search| &search.scenario).clone();
+
         let only = self.request.only.clone();
         Report {
             declared,
@@ -162,6 +179,7 @@ impl Check {
         (sampling.scenario().clone(), Finding::Simulated(campaign, Box::new(simulated)))
     }
 
+    /// Returns a violation of any engine, or else one result that covers them all.
     fn combined_finding(&mut self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
         if self.sampling.iter().any(Sampling::has_failed) {
             return self.simulated_finding();
@@ -183,7 +201,7 @@ impl Check {
     /// Returns the result of a declared search, or the findings so far if it can continue.
     fn declared_finding(&mut self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
         let is_final =
-            self.main.violation().is_some() || self.main.has_ended && !self.is_violated();
+            self.main.violation().is_some() || (self.main.has_ended && !self.is_violated());
         if let Some(result) = self.main.result.as_ref().filter(|_| is_final) {
             return explored(&self.scenario, result.clone());
         }
@@ -194,7 +212,7 @@ impl Check {
         if observer.reached_limit().is_none() {
             let undecided = self.undecided_search().into_iter().flat_map(undecided_runs);
             let mut facts = Facts { undecided_runs: undecided.collect(), ..Facts::default() };
-            self.add_findings(&mut facts, true, observer);
+            self.add_findings(&mut facts, Completeness::Incomplete, observer);
             return (self.scenario.clone(), Finding::Unfinished(Box::new(facts)));
         }
 
@@ -224,7 +242,7 @@ impl Check {
         let climb = self.climb.as_ref()?;
         let probe = climb.violation()?;
         let mut result = probe.result().clone();
-        let note = format!("found by {}", search_within(&climb.added(probe).0));
+        let note = format!("found by {}", search_within(&climb.added(probe).bounds));
         result.searched.facts.notes.push(Note::Other(note));
         Some(explored(&probe.search.scenario, result))
     }
@@ -234,12 +252,17 @@ impl Check {
         let mut result = self.main.result.clone().expect("a search that has had a turn");
         if result.found.is_empty() {
             self.add_evidence(&mut result, unchecked, observer);
-            let is_incomplete = !result.evidence.omitted.is_empty();
-            self.add_findings(&mut result.searched.facts, is_incomplete, observer);
+            let completeness = if result.evidence.omitted.is_empty() {
+                Completeness::Complete
+            } else {
+                Completeness::Incomplete
+            };
+            self.add_findings(&mut result.searched.facts, completeness, observer);
         }
         result
     }
 
+    /// Returns an omission if the request asks for runs of a scenario that cannot be simulated.
     fn impossible_runs(&self) -> Option<Omission> {
         let campaign = self.request.campaign().filter(|_| self.sampling.is_none())?;
         Some(Omission::Unchecked(format!(
@@ -249,13 +272,13 @@ impl Check {
     }
 
     /// Returns the limit on time or memory that has ended work that a pass needs.
-    fn required_limit(&self, observer: &dyn Observer) -> Option<String> {
-        observer.reached_limit().filter(|_| !self.has_required_work).map(|(_, reason)| reason)
+    pub(super) fn required_limit(&self, observer: &dyn Observer) -> Option<String> {
+        observer.reached_limit().filter(|_| !self.is_required_work_done).map(|(_, reason)| reason)
     }
 
     /// Returns the note on a limit that has not changed the verdict.
     fn limit_note(&self, observer: &dyn Observer) -> Option<Note> {
-        let is_harmless = self.has_required_work || self.main.is_complete();
+        let is_harmless = self.is_required_work_done || self.main.is_complete();
         let reached = observer.reached_limit().filter(|_| is_harmless).map(|(_, reason)| reason);
         let of_search = self.searches().find_map(|search| search.added_limit.as_ref());
         let reason = reached.or(of_search.map(ToString::to_string))?;
@@ -284,28 +307,9 @@ impl Check {
             searched.facts.undecided_runs.extend(undecided_runs(result));
         }
         if let Some(sampling) = &self.sampling {
-            let mut omitted = sampling.omitted();
-            omitted.retain(|omission| match omission {
-                Omission::Recovery { .. } => searched.facts.undecided_runs.is_empty(),
-                omission => !evidence.omitted.contains(omission),
-            });
-            evidence.omitted.extend(omitted);
-            if let Some(simulated) = sampling.requested_result() {
-                let mut unreached = simulated.evidence.unreached.clone();
-                unreached.retain(|goal| !evidence.unreached.contains(goal));
-                evidence
-                    .unreached
-                    .extend(unreached.iter().map(|it| format!("{it} (in simulation)")));
-            }
-            evidence.covered += &format!("; also simulated {}", sampling.covered().describe_runs());
-            if sampling.sends_scripts_once() {
-                evidence.covered +=
-                    ", sending each input once (CheckOptions::repeats changes that)";
-            }
-            if searched.facts.undecided_runs.is_empty() {
-                searched.facts.undecided_runs.extend(sampling.undecided_run());
-            }
+            add_sampled_evidence(sampling, evidence, &mut searched.facts);
         }
+
         if explored.completed.is_none()
             && !explored.levels.is_empty()
             && !evidence.omitted.is_empty()
@@ -321,7 +325,13 @@ impl Check {
     }
 
     /// Adds what was proved and what was sampled, followed by the advice.
-    fn add_findings(&self, facts: &mut Facts, is_incomplete: bool, observer: &mut dyn Observer) {
+    fn add_findings(
+        &self,
+        facts: &mut Facts,
+        completeness: Completeness,
+        observer: &mut dyn Observer,
+    ) {
+        let is_incomplete = completeness == Completeness::Incomplete;
         facts.properties = self.properties();
         if is_incomplete {
             facts.notes.extend(self.property_notes());
@@ -334,6 +344,7 @@ impl Check {
         } else if self.request.simulates {
             facts.notes.push(Note::Other("a scenario with a prefix is not simulated".to_string()));
         }
+
         let ended = self.searches().find(|search| search.has_ended && is_incomplete);
         if let Some(explored) = ended.and_then(|search| search.result.as_ref()) {
             let unreached = explored.evidence.unreached.iter();
@@ -347,68 +358,7 @@ impl Check {
         self.properties().iter().map(describe_property).map(Note::Other).collect()
     }
 
-    /// Returns whether nothing but a search of the whole scenario is missing from a result.
-    fn lacks_only_proof(&self, explored: &Exploration, observer: &dyn Observer) -> bool {
-        let mut expected = self.unsearchable();
-        expected.push(Omission::Stopped(OUT_OF_BUDGET.into()));
-        let is_vacuous = |search: &Search| {
-            search.result.as_ref().is_some_and(|result| !result.evidence.unreached.is_empty())
-        };
-        explored.found.is_empty()
-            && self.required_limit(observer).is_none()
-            && explored.evidence.omitted.iter().all(|omission| expected.contains(omission))
-            && explored.evidence.unreached.is_empty()
-            && !self.searches().any(is_vacuous)
-            && self.gaps().is_empty()
-    }
-
-    /// Says what no engine has covered, even in part.
-    fn gaps(&self) -> Vec<String> {
-        let mut gaps = Vec::new();
-        let sampling = self.sampling.as_ref();
-        let searches = self.searches().chain(self.climb.iter().flat_map(Climb::searches));
-        let searched = Vec::from_iter(searches.filter_map(|search| search.result.as_ref()));
-        for goal in &self.scenario.goals {
-            let reaches =
-                |(name, depth): &(&str, Option<u32>)| *name == goal.name && depth.is_some();
-            if !searched.iter().flat_map(|result| &result.goals).any(reaches)
-                && sampling.is_none_or(|it| !it.has_reached(goal.name))
-            {
-                gaps.push(format!("no search or simulated run reached `{}`", goal.name));
-            }
-        }
-        // Panics are checked even if there is no property.
-        let has_ended = self.searches().any(|search| search.has_ended)
-            || self.climb.iter().any(|climb| climb.chosen().next().is_some());
-        if self.properties().is_empty() && !has_ended && !self.has_sampled_all() {
-            gaps.push("no search or simulated run has ended".to_string());
-        }
-        // Without simulated runs, narrower bounds must still allow each kind of fault.
-        let is_proved_within = |invariant, needs_faults: bool| {
-            self.climb.iter().any(|climb| {
-                let counts = |probe: &&Probe| {
-                    !needs_faults || climb.space.missing_faults(&probe.counts).is_empty()
-                };
-                climb.chosen().filter(counts).any(|probe| self.proves_within(probe, invariant))
-            })
-        };
-        let is_exercised = sampling.is_some_and(Sampling::is_exercised);
-        let may_stall = sampling.is_some_and(Sampling::may_stall);
-        for (name, status) in self.properties() {
-            let is_sampled = status == PropertyStatus::Sampled;
-            let why = match self.scenario.find_invariant(name) {
-                _ if status == PropertyStatus::Proved => continue,
-                Some(invariant) if is_proved_within(invariant, !is_sampled) => continue,
-                None if is_sampled && may_stall => "a run was cut short, and may have stalled",
-                _ if is_sampled && is_exercised => continue,
-                _ if is_sampled => "the simulated runs may not have exercised it",
-                _ => "try a smaller scenario",
-            };
-            gaps.push(format!("`{name}` is not covered: {why}"));
-        }
-        gaps
-    }
-
+    /// Returns how well each invariant and the progress goal are covered.
     pub(super) fn properties(&self) -> Vec<(&'static str, PropertyStatus)> {
         let sampled = |name| {
             if self.is_sampled_elsewhere
@@ -432,6 +382,32 @@ impl Check {
         invariants
             .chain(self.scenario.storm.progress.iter().map(|goal| (goal.name, sampled(goal.name))))
             .collect()
+    }
+}
+
+/// Adds what the simulation has left out and covered to the evidence and facts of a search.
+fn add_sampled_evidence(sampling: &Sampling, evidence: &mut Evidence, facts: &mut Facts) {
+    // One undecided run is enough, and that of the search comes first.
+    let mut omitted = sampling.omitted();
+    omitted.retain(|omission| match omission {
+        Omission::Recovery { .. } => facts.undecided_runs.is_empty(),
+        omission => !evidence.omitted.contains(omission),
+    });
+    evidence.omitted.extend(omitted);
+    if facts.undecided_runs.is_empty() {
+        facts.undecided_runs.extend(sampling.undecided_run());
+    }
+
+    // Requested runs must reach the goals by themselves.
+    if let Some(simulated) = sampling.requested_result() {
+        let mut unreached = simulated.evidence.unreached.clone();
+        unreached.retain(|goal| !evidence.unreached.contains(goal));
+        evidence.unreached.extend(unreached.iter().map(|goal| format!("{goal} (in simulation)")));
+    }
+
+    evidence.covered += &format!("; also simulated {}", sampling.covered().describe_runs());
+    if sampling.sends_scripts_once() {
+        evidence.covered += ", sending each input once (CheckOptions::repeats changes that)";
     }
 }
 

@@ -26,8 +26,10 @@ pub(super) enum Round {
     Rest,
 }
 
+/// The checks of several scenarios, and the order of their turns.
 pub(super) struct Scheduler {
     checks: Vec<Check>,
+    /// The remaining turns, each with the index of its check.
     turns: VecDeque<(Round, usize)>,
     /// The reports of first looks. They wait for the next round, so that they keep their order.
     waiting: BTreeMap<usize, Report>,
@@ -52,37 +54,51 @@ impl Scheduler {
         self.turns.front().map(|(_, index)| *index)
     }
 
-    /// Takes that turn, and returns a report if there is one to print.
+    /// Takes the next turn, and returns a report if there is one to print.
     pub(super) fn take_turn(
         &mut self,
         observer: &mut dyn Observer,
     ) -> Result<Option<Report>, String> {
         let (round, index) = self.turns.pop_front().expect("a turn");
+
         let name = &self.checks[index].scenario.name;
         let is_sampled = |check: &Check| check.scenario.name == *name && check.has_sampled_all();
         self.checks[index].is_sampled_elsewhere = self.checks.iter().any(is_sampled);
+
         let report = match self.waiting.remove(&index) {
             Some(report) => Some(report),
             None => self.checks[index].take_turn(round, observer)?,
         };
-        match report {
-            None if round == Round::Budget => self.turns.retain(|(round, index)| {
-                let simulates = self.checks[*index].schedule.basis == Basis::Simulation;
-                *round != Round::Budget || simulates || self.waiting.contains_key(index)
-            }),
-            None | Some(Report { finding: Finding::Unfinished(_), .. }) => {}
-            Some(ref report) if report.is_violated() => {
-                self.has_failed |= !self.checks[index].request.keep_going;
-                self.turns.retain(|(_, other)| *other != index);
+
+        let Some(report) = report else {
+            if round == Round::Budget {
+                self.postpone_searches();
             }
-            // The caller can explain a limit only while it has the observer.
-            Some(report) if round == Round::FirstLook && observer.reached_limit().is_none() => {
-                self.waiting.insert(index, report);
-                return Ok(None);
-            }
-            Some(_) => self.turns.retain(|(_, other)| *other != index),
+            return Ok(None);
+        };
+        if matches!(report.finding, Finding::Unfinished(_)) {
+            return Ok(Some(report));
         }
-        Ok(report)
+
+        if report.is_violated() {
+            self.has_failed |= !self.checks[index].request.keep_going;
+        } else if round == Round::FirstLook && observer.reached_limit().is_none() {
+            // A report at a limit cannot wait: the caller needs this observer to explain it.
+            self.waiting.insert(index, report);
+            return Ok(None);
+        }
+
+        // This check has ended.
+        self.turns.retain(|(_, other)| *other != index);
+        Ok(Some(report))
+    }
+
+    /// Removes the unfinished searches from [`Round::Budget`], so that the simulations come first.
+    fn postpone_searches(&mut self) {
+        self.turns.retain(|(round, index)| {
+            let simulates = self.checks[*index].schedule.basis == Basis::Simulation;
+            *round != Round::Budget || simulates || self.waiting.contains_key(index)
+        });
     }
 }
 

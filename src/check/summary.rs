@@ -10,14 +10,16 @@ use crate::system::untested::caveats;
 use crate::system::untyped::AnyInvariant;
 use crate::util::words::pluralize;
 
+/// What a check prints if it passes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Summary {
-    /// Each is a separate proof.
+    /// One entry for each proof, with its bounds.
     pub(crate) proved: Vec<String>,
+    /// What the simulation has covered. Empty if there was none.
     pub(crate) sampled: Vec<String>,
     /// What the results assume. The facts have these notes only after a proof.
     pub(crate) assumptions: Vec<Note>,
-    /// The notes that say the same.
+    /// The notes of the report that this summary makes redundant.
     pub(crate) replaced: Vec<Note>,
 }
 
@@ -43,29 +45,35 @@ impl Check {
         properties.filter(|(_, other)| *other == status).map(|(name, _)| name).collect()
     }
 
+    /// Says what was proved: in the whole scenario, up to a depth, or within narrower bounds.
     fn proved_lines(&self) -> Vec<String> {
         let proved = self.names_with(PropertyStatus::Proved);
-        let mut lines = Vec::new();
         if let Some(result) = self.main.result.as_ref().filter(|_| self.is_proved()) {
             let subject = if proved.is_empty() { "no panic".to_string() } else { quote(&proved) };
             return vec![format!(
                 "{subject} within the scenario's bounds\nsearched {}",
                 result.evidence.covered
             )];
-        } else if !proved.is_empty() {
+        }
+
+        let mut lines = Vec::new();
+        if !proved.is_empty() {
             lines.push(format!("{} within the scenario's bounds", quote(&proved)));
         }
 
         let open = self.scenario.invariants.iter().filter(|one| !proved.contains(&one.name));
         let open = Vec::from_iter(open);
         lines.extend(self.depth_lines(&open));
-        for climb in self.climb.iter().filter(|_| self.main.is_too_large()) {
+        if let Some(climb) = &self.climb
+            && self.main.is_too_large()
+        {
             for probe in climb.chosen() {
                 let within = open.iter().filter(|one| self.proves_within(probe, one));
                 let names = Vec::from_iter(within.map(|one| one.name));
-                let line =
-                    format!("{} within narrower bounds: {}", quote(&names), climb.describe(probe));
-                lines.extend((!names.is_empty()).then_some(line));
+                if !names.is_empty() {
+                    let bounds = climb.describe(probe);
+                    lines.push(format!("{} within narrower bounds: {bounds}", quote(&names)));
+                }
             }
         }
         lines
@@ -105,6 +113,7 @@ impl Check {
         by_depth.into_iter().map(line).collect()
     }
 
+    /// Says which properties were sampled, in how many runs and with which faults.
     fn sampled_lines(&self) -> Vec<String> {
         let Some(sampling) = &self.sampling else { return Vec::new() };
         let (partly, their_runs) = sampling.partly_sampled().unwrap_or_default();

@@ -6,13 +6,15 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::observer::{LimitReached, Observer, Progress};
-use crate::protocol::watchdog;
+use crate::observer::{LimitReached, Observer, POLLS_PER_EVALUATION, PollBudget, Progress};
 
+/// The reason with which an engine stops at the end of its turn.
 pub(super) const OUT_OF_BUDGET: &str = "the search did not end within the budget";
 
-/// The work between two evaluations of an interrupt, which are 32 polls apart.
-pub(super) const POLLS_WORK: u64 = 32 * 10;
+/// The work that one poll of an interrupt stands for.
+const POLL_COST: u64 = 10;
+/// The work between two evaluations of an interrupt.
+pub(super) const EVALUATION_WORK: u64 = POLLS_PER_EVALUATION * POLL_COST;
 
 /// If states get larger along a path, a step at this depth counts twice, and so on up to the maximum.
 pub(super) const COSTLY_DEPTH: u32 = 100;
@@ -34,19 +36,29 @@ pub(super) enum Ending {
 pub(super) struct Turn<'a> {
     observer: &'a mut dyn Observer,
     ending: Ending,
+    /// The work that the turn may do.
     work: u64,
+    /// The work so far, to which its interrupts add.
     done: Arc<AtomicU64>,
     /// The depth that the search has reached.
     pub(super) depth: u32,
+    /// Whether deep steps cost more; see [`COSTLY_DEPTH`].
     pub(super) has_growing_states: bool,
+    /// Whether the search should say what makes it large, and whether it could be reduced.
     pub(super) wants_growth_hint: bool,
 }
 
 impl<'a> Turn<'a> {
     pub(super) fn new(observer: &'a mut dyn Observer, work: u64, ending: Ending) -> Self {
-        let (has_growing_states, wants_growth_hint) = (true, false);
-        let done = Arc::default();
-        Turn { observer, ending, work, done, depth: 0, has_growing_states, wants_growth_hint }
+        Turn {
+            observer,
+            ending,
+            work,
+            done: Arc::default(),
+            depth: 0,
+            has_growing_states: true,
+            wants_growth_hint: false,
+        }
     }
 
     pub(super) fn done(&self) -> u64 {
@@ -102,8 +114,6 @@ impl Observer for Turn<'_> {
 
 /// Extends `limits` to add its polls to `done`, and to fire once they have reached `work`.
 pub(super) fn counting(limits: Interrupt, done: Arc<AtomicU64>, work: u64) -> Interrupt {
-    Interrupt::when(move || {
-        let is_over = !watchdog::is_asking() && done.fetch_add(POLLS_WORK, Relaxed) >= work;
-        limits.reason().or_else(|| is_over.then(|| OUT_OF_BUDGET.into()))
-    })
+    PollBudget { spent: done, limit: work, poll_cost: POLL_COST, reason: OUT_OF_BUDGET }
+        .interrupt(limits)
 }

@@ -132,6 +132,8 @@ impl EarlyStop {
         }
     }
 
+    /// Returns the name of the last [`Stage`] after such a stop. The released results have no other
+    /// field for it.
     fn stage(self) -> &'static str {
         match self {
             EarlyStop::OutOfBudget => "out of budget",
@@ -228,10 +230,10 @@ pub fn shrink<P: Protocol>(
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<Shrunk<P>, String> {
-    let system = scenario.erased();
+    let erased = scenario.erased();
     let trace = untyped_steps(trace);
     let source = origin.map_or(Source::Other, Source::Run);
-    let shrunk = shrink_trace(&system, &trace, invariant, source, &[], effort, observer)?;
+    let shrunk = shrink_trace(&erased, &trace, invariant, source, &[], effort, observer)?;
     Ok(shrunk.typed(scenario))
 }
 

@@ -11,8 +11,7 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::observer::{Observer, Progress};
-use crate::protocol::watchdog;
+use crate::observer::{Observer, PollBudget, Progress};
 use crate::shrink::search::is_recovery;
 use crate::shrink::{Effort, costly};
 use crate::system::untyped::AnyScenario;
@@ -25,8 +24,6 @@ const STEPS_PER_STEP: u64 = 60;
 const MATCHING_COST: u64 = 2;
 /// The cost of a step in a check of recovery, which stores every state.
 const RECOVERY_COST: u64 = 4;
-/// The polls between two evaluations of an interrupt.
-const POLLS: u64 = 32;
 
 /// The steps that shrinking may execute.
 pub(super) struct StepBudget {
@@ -107,18 +104,16 @@ pub(super) struct Metered<'a> {
 
 impl Observer for Metered<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        self.observer.look(progress).or_else(|| self.budget.interrupts().then(out_of_budget))
+        self.observer
+            .look(progress)
+            .or_else(|| self.budget.interrupts().then(|| out_of_budget().into()))
     }
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
         let limits = self.observer.interrupt(grace);
-        let Some(cost) = self.budget.poll_cost else { return limits };
+        let Some(poll_cost) = self.budget.poll_cost else { return limits };
         let (spent, limit) = (Arc::clone(&self.budget.spent), self.budget.limit);
-        Interrupt::when(move || {
-            let is_spent =
-                !watchdog::is_asking() && spent.fetch_add(cost * POLLS, Relaxed) >= limit;
-            limits.reason().or_else(|| is_spent.then(out_of_budget))
-        })
+        PollBudget { spent, limit, poll_cost, reason: out_of_budget() }.interrupt(limits)
     }
 
     fn threads(&self) -> usize {
@@ -130,8 +125,8 @@ impl Observer for Metered<'_> {
     }
 }
 
-fn out_of_budget() -> String {
-    super::EarlyStop::OutOfBudget.in_words().to_string()
+fn out_of_budget() -> &'static str {
+    super::EarlyStop::OutOfBudget.in_words()
 }
 
 #[cfg(test)]

@@ -1,11 +1,13 @@
 //! Progress reporting and cancellation for simulation and all later engines. It belongs to this
 //! layer because a campaign calls its observer, and the observer saves the campaign.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::protocol::Span;
+use crate::protocol::{Span, watchdog};
 use crate::simulate::CampaignState;
 use crate::system::untyped::AnyScenario;
 
@@ -16,6 +18,31 @@ pub(crate) const GRACE: Duration = Duration::from_millis(700);
 /// programs need seconds for each replay.
 pub(crate) fn grace_for(scenario: &AnyScenario) -> Duration {
     if scenario.runs_programs() { Duration::from_secs(120) } else { GRACE }
+}
+
+/// The number of polls between two evaluations of an interrupt.
+pub(crate) const POLLS_PER_EVALUATION: u64 = 32;
+
+/// A budget that work spends by polling its interrupt.
+pub(crate) struct PollBudget {
+    pub(crate) spent: Arc<AtomicU64>,
+    pub(crate) limit: u64,
+    pub(crate) poll_cost: u64,
+    /// The reason with which the work is interrupted at the limit.
+    pub(crate) reason: &'static str,
+}
+
+impl PollBudget {
+    /// Returns an interrupt that counts its polls, and fires at `limits` or once the budget is
+    /// spent.
+    pub(crate) fn interrupt(self, limits: Interrupt) -> Interrupt {
+        let PollBudget { spent, limit, poll_cost, reason } = self;
+        let cost = poll_cost * POLLS_PER_EVALUATION;
+        Interrupt::when(move || {
+            let is_spent = !watchdog::is_asking() && spent.fetch_add(cost, Relaxed) >= limit;
+            limits.reason().or_else(|| is_spent.then(|| reason.to_string()))
+        })
+    }
 }
 
 /// The progress of an engine, as passed to [`Observer::look`].
