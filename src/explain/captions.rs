@@ -2,7 +2,8 @@
 //! and the text "Vote granted".
 
 use crate::explain::highlights::Highlights;
-use crate::explain::rendered::{CHOOSING, CLOCK, RenderedStep, RenderedTrace, StepKind, TIMERS};
+use crate::explain::markers::{CHOOSING, CLOCK, TIMERS};
+use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
 use crate::util::changes::{ARROW, WHOLE_STATE, split_change};
 use crate::util::shape::{Shape, folded};
 

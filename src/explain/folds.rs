@@ -2,8 +2,9 @@
 
 use serde::Serialize;
 
+use crate::explain::markers::{CLOCK, TIMERS};
 use crate::explain::notation::{Notation, abbreviate, add, split_outside};
-use crate::explain::rendered::{CLOCK, RenderedStep, RenderedTrace, StepKind, TIMERS};
+use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
 use crate::protocol::NodeId;
 use crate::util::changes::{ARROW, WHOLE_STATE};
 use crate::util::words::pluralize;

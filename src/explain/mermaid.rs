@@ -2,7 +2,8 @@
 
 use std::fmt::Write;
 
-use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, RenderedTrace, StepKind};
+use crate::explain::markers::CHOOSING;
+use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::wrap;
 use crate::util::shape::folded;
 

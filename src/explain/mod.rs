@@ -20,6 +20,7 @@ pub(crate) mod folds;
 mod highlights;
 mod itf;
 pub(crate) mod liveness;
+pub(crate) mod markers;
 mod mermaid;
 mod notation;
 pub(crate) mod rendered;

@@ -1,7 +1,10 @@
 //! A rendered trace, as plain data and as text.
+//!
+//! These types are released and exhaustive. `markers` converts the facts that have no field.
 
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 
+use crate::explain::markers::{self, NodeKind, Remarks, TIMERS, has_no_remarks, serialize_remarks};
 use crate::explain::notation::add;
 use crate::protocol::NodeId;
 use crate::scenario::reason_format::escape_controls;
@@ -12,16 +15,12 @@ use crate::util::changes::split_change;
 use crate::util::shape::split_at_quotes;
 use crate::util::words::pluralize;
 
-// `RenderedStep` is exhaustive and holds only text, so the renderer and the diagrams share markers.
-
-/// Introduces the choices at the end of a label, in parentheses.
-pub(crate) const CHOOSING: &str = "choosing";
-/// The path of a change to a node's timers.
-pub(crate) const TIMERS: &str = "timers";
-/// The path of a change to a node's clock.
-pub(crate) const CLOCK: &str = "clock";
-/// The first remark on a trace of real programs, which precedes its steps.
-const PROGRAMS: &str = "the nodes are real programs, whose text is shown as written";
+/// The most nodes that a diagram shows even if they are idle.
+const SMALL_CLUSTER: usize = 5;
+/// The most enabled steps that are listed where a replay diverges.
+const MAX_ALTERNATIVES: usize = 12;
+/// The most kinds of omitted step that are listed by name.
+const MAX_KINDS: usize = 9;
 
 /// A rendered trace: what each step did, and how the trace ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -54,21 +53,6 @@ pub struct RenderedTrace {
     pub remarks: Vec<(usize, String)>,
     /// How the trace ended.
     pub ending: Ending,
-}
-
-fn shown(remarks: &[(usize, String)]) -> &[(usize, String)] {
-    match remarks {
-        [(0, first), rest @ ..] if first == PROGRAMS => rest,
-        all => all,
-    }
-}
-
-fn has_no_remarks(remarks: &[(usize, String)]) -> bool {
-    shown(remarks).is_empty()
-}
-
-fn serialize_remarks<S: Serializer>(remarks: &[(usize, String)], to: S) -> Result<S::Ok, S::Error> {
-    to.collect_seq(shown(remarks))
 }
 
 /// One step of a [`RenderedTrace`].
@@ -108,10 +92,7 @@ pub struct RenderedStep {
 impl RenderedStep {
     /// Returns the protocol's description of the choices that the step made, if it gave one.
     pub fn choices(&self) -> Option<&str> {
-        let (_, after_subject) = self.label.split_once(&self.subject)?;
-        let (_, choices) = after_subject.split_once(&format!(" ({CHOOSING} "))?;
-        // Without a description, the label has a list of numbers.
-        choices.strip_suffix(')').filter(|choices| !choices.starts_with('['))
+        markers::described_choices(&self.label, &self.subject)
     }
 
     /// Returns whether the step set or cancelled a timer.
@@ -218,7 +199,8 @@ pub enum Ending {
 impl RenderedTrace {
     /// Returns a trace of `scenario` without steps.
     pub(crate) fn empty(scenario: &AnyScenario, ending: Ending) -> RenderedTrace {
-        let runs_programs = scenario.profile().has_timeline();
+        let node_kind =
+            if scenario.profile().has_timeline() { NodeKind::Program } else { NodeKind::Model };
         RenderedTrace {
             model: scenario.model.clone(),
             scenario: scenario.name.clone(),
@@ -229,7 +211,7 @@ impl RenderedTrace {
             down: Vec::new(),
             greetings: vec![Vec::new(); scenario.nodes],
             steps: Vec::new(),
-            remarks: Vec::from_iter(runs_programs.then(|| (0, PROGRAMS.to_string()))),
+            remarks: Remarks { node_kind, shown: &[] }.encode(),
             ending,
         }
     }
@@ -270,7 +252,7 @@ impl RenderedTrace {
 
     /// Returns whether the values are the text of real programs, in which `n1` is not a node id.
     pub(super) fn runs_programs(&self) -> bool {
-        self.shown_remarks().len() < self.remarks.len()
+        Remarks::decode(&self.remarks).node_kind == NodeKind::Program
     }
 
     /// Replaces the node ids in a printed value with the nodes' names. Inside a string, `n1` is kept
@@ -280,8 +262,9 @@ impl RenderedTrace {
             return escape_controls(value);
         }
         let parts = split_at_quotes(value).enumerate().map(|(index, part)| {
+            let is_quoted = index % 2 == 1;
             NodeId::replace_ids(part, &|node| match node.to_string() {
-                name if index % 2 == 1 && self.nodes.contains(&name) => name,
+                name if is_quoted && self.nodes.contains(&name) => name,
                 _ => self.nodes.get(node.index()).cloned().unwrap_or_default(),
             })
         });
@@ -327,7 +310,7 @@ impl RenderedTrace {
 
     /// Returns the remarks without the mark of real programs.
     pub(super) fn shown_remarks(&self) -> &[(usize, String)] {
-        shown(&self.remarks)
+        Remarks::decode(&self.remarks).shown
     }
 
     /// Returns the remarks that follow step `number`.
@@ -408,14 +391,16 @@ impl RenderedTrace {
             }
             Ending::RanToEnd => None,
             Ending::Stalls { later, plan, before, nodes, invariant, reason, .. } => {
-                let lines = [reason.clone(), later.in_words().to_string()].into_iter();
-                let lines = lines.chain(plan.iter().cloned()).chain([summarize_kinds(before)]);
-                let lines = lines.filter(|line| !line.is_empty());
-                Some((format!("✗ {invariant}"), lines.chain(nodes.iter().cloned()).collect()))
+                let mut lines = vec![reason.clone(), later.in_words().to_string()];
+                lines.extend_from_slice(plan);
+                lines.push(summarize_kinds(before));
+                lines.retain(|line| !line.is_empty());
+                lines.extend_from_slice(nodes);
+                Some((format!("✗ {invariant}"), lines))
             }
             Ending::WentAnotherWay { at, step, why, enabled } => {
                 let mut lines = vec![step.clone(), format!("cannot happen here: {why}")];
-                let shown = enabled.len().min(12);
+                let shown = enabled.len().min(MAX_ALTERNATIVES);
                 if shown > 0 {
                     lines.push("What could happen instead:".to_string());
                 }
@@ -446,7 +431,7 @@ impl RenderedTrace {
     /// message that arrives.
     pub(super) fn visible_nodes(&self) -> Vec<usize> {
         let all = 0..self.nodes.len();
-        if self.nodes.len() <= 5 {
+        if self.nodes.len() <= SMALL_CLUSTER {
             return all.collect();
         }
         let acts = |node: usize| {
@@ -463,11 +448,7 @@ impl RenderedTrace {
             .filter(|node| !visible.contains(node))
             .map(|node| self.nodes[node].as_str())
             .collect();
-        match names.as_slice() {
-            [] => None,
-            [one] => Some(format!("idle nodes, not shown: {one}")),
-            many => Some(format!("idle nodes, not shown: {}", many.join(", "))),
-        }
+        (!names.is_empty()).then(|| format!("idle nodes, not shown: {}", names.join(", ")))
     }
 }
 
@@ -488,9 +469,6 @@ pub(super) fn list_receivers(receivers: &[&str]) -> String {
     }
     parts.join(", ")
 }
-
-/// The number of step kinds that are listed by name.
-const MAX_KINDS: usize = 9;
 
 /// Summarises the omitted steps by kind.
 fn summarize_kinds(before: &[(String, usize)]) -> String {

@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use crate::explain::connections::{is_discarded, lost_connection, subject_on_connection};
 use crate::explain::liveness::Unrecovered;
-use crate::explain::rendered::{
-    CHOOSING, CLOCK, Ending, RenderedStep, RenderedTrace, Sent, StepKind, TIMERS, at_node,
-};
+use crate::explain::markers::{CHOOSING, CLOCK, TIMERS};
+use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind, at_node};
 use crate::protocol::{Links, NodeId, Protocol};
 use crate::recovery::FailingRun;
 use crate::scenario::reason_format::escape_controls;

@@ -1,7 +1,8 @@
 //! The space-time diagram as text: one column per node, time downward, and notes on the right.
 
+use crate::explain::markers::{CHOOSING, TIMERS};
 use crate::explain::notation::Notation;
-use crate::explain::rendered::{CHOOSING, Ending, RenderedStep, RenderedTrace, StepKind, TIMERS};
+use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::util::changes::split_change;
 use crate::util::shape::{Shape, folded};
 

@@ -1,6 +1,6 @@
 //! Interactive stepping through a scenario.
 //!
-//! A [`Play`] has no current position. Each call takes a path (`way`): one code per step, joined by
+//! A [`Play`] has no current position. Each call takes a path: one code per step, joined by
 //! dots, such as `0c.4k`. A code is the step's index among the enabled steps, followed by a
 //! checksum letter that detects stale paths.
 //!
@@ -8,32 +8,36 @@
 //! the next step of a long recorded run, or of one of real programs. Other late steps have the index
 //! of their action and that of its outcome: `12-0k`.
 
+// `path` decodes a path, `position` takes its steps, and `menu` lists those that can follow. `view`
+// has the resulting data, `long_run` limits it to the last steps, and `export` saves it.
+
 mod export;
 mod long_run;
+mod menu;
 mod path;
+mod position;
 mod view;
 
 use std::sync::{Arc, OnceLock};
 
 use self::long_run::{WindowCache, WindowStart};
-use self::path::{DecodedPath, RECORDED};
+use self::path::DecodedPath;
+use self::position::{Detail, PlayPosition};
 use self::view::Annotations;
+use crate::explain::RenderedStep;
 use crate::explain::folds::{Fold, find_folds};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
-use crate::explain::{RenderedStep, Sent};
 use crate::explore::{Limits, explore, reach};
 use crate::observer::Observer;
-use crate::protocol::node::try_user_code;
-use crate::protocol::{Act, Links, Protocol, Step};
+use crate::protocol::{Protocol, Step};
 use crate::scenario::{Scenario, Violation};
-use crate::system::causality::{causes, conflicting_steps};
+use crate::system::causality::{CausalStep, causes, conflicting_steps};
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, untyped_steps};
 use crate::system::{SearchState, Start};
 use crate::util::lists::distinct;
-use crate::util::shape::simplified_debug;
 
 #[doc(hidden)]
 pub use self::long_run::RunWindow;
@@ -65,9 +69,6 @@ pub const PAGE: &str = concat!(
 /// The number of steps above which a run is long.
 const LONG_RUN: usize = 100;
 
-/// The number of items that a card shows of each collection in a long run.
-const MAX_ITEMS: usize = 4;
-
 /// A scenario to step through, with an optional recorded trace.
 #[derive(Clone)]
 pub struct Play {
@@ -95,7 +96,7 @@ impl Play {
         let scenario = scenario.erased().into_owned();
         let is_saved = !recorded.is_empty();
         let mut recorded = untyped_steps(recorded);
-        if let (true, Some((_, steps))) = (recorded.is_empty(), &scenario.prefix) {
+        if !is_saved && let Some((_, steps)) = &scenario.prefix {
             recorded.clone_from(steps);
         }
         let start_steps = recorded.drain(..initial_step_count(&recorded)).collect();
@@ -136,7 +137,8 @@ impl Play {
 
     /// Returns the view after the steps of `path`.
     pub fn look(&self, path: &str) -> View {
-        self.walk(self.decode(path), PlayPosition::initial(self), &mut |_, _| {}).0
+        let (view, _) = self.walk(self.decode(path), PlayPosition::initial(self), &mut |_, _| {});
+        view
     }
 
     /// Returns whether the recorded steps have the code `r`.
@@ -156,6 +158,7 @@ impl Play {
         let loop_start = self.unrecovered_by(&path.steps).and_then(|run| run.loop_start);
         let state_views = std::mem::take(&mut replayed.state_views);
         let view = self.view(path, &position, replayed);
+
         let annotations = Annotations {
             state_views,
             folds: if self.scenario.profile().has_timeline() { Vec::new() } else { folds(&view) },
@@ -179,6 +182,7 @@ impl Play {
         let cards = nodes.clone().map(|at| position.card(self, at)).collect();
         let mut state_views = Vec::from_iter(nodes.map(|at| position.state_view(self, at)));
         let mut violations = position.violations(self);
+
         let mut effects = Vec::with_capacity(steps.len() - skipped);
         for (taken, step) in steps.iter().enumerate().skip(skipped) {
             visit(position, &steps[..taken]);
@@ -187,11 +191,14 @@ impl Play {
                 state_views.push(position.state_view(self, step.node.index()));
             }
         }
+
         // Where messages were delivered is known only after all steps.
         let rendered = position.renderer.steps.iter().skip(position.hidden);
-        for (effect, moment) in effects.iter_mut().zip(rendered) {
-            effect.moment = position.renumber(moment);
+        for (effect, step) in effects.iter_mut().zip(rendered) {
+            effect.moment = position.renumber(step);
         }
+
+        // No single state shows a failure to recover, so the last recorded step reports it.
         if let Some(run) = self.unrecovered_by(steps) {
             let Violation { invariant, reason } = &run.violation;
             let last = self.recorded.len().checked_sub(skipped + 1);
@@ -208,19 +215,17 @@ impl Play {
         let Replayed { cards, violations, effects, .. } = replayed;
         let skipped = position.skipped();
         let menu = self.menu(position, &steps);
+
+        // The view numbers its steps from the first that it shows.
         let mut remarks = self.remarks(&steps);
         remarks.retain(|(after, _)| *after >= skipped);
         remarks.iter_mut().for_each(|(after, _)| *after -= skipped);
+
         let causal_steps: Vec<_> = effects.iter().map(|effect| effect.moment.causality()).collect();
         let nodes = self.scenario.node_ids().map(|node| self.scenario.node_name(node));
         let nodes: Vec<String> = nodes.collect();
-        let first_violation = effects.iter().position(|effect| !effect.broken.is_empty());
-        let conflicts = first_violation.into_iter().flat_map(|at| {
-            let reasons = effects[at].broken.iter();
-            distinct(
-                reasons.flat_map(|(_, why)| conflicting_steps(&causal_steps[..=at], &nodes, why)),
-            )
-        });
+        let conflicts = first_conflicts(&effects, &causal_steps, &nodes);
+
         let initial_sends = position
             .renderer
             .initial_sends
@@ -236,7 +241,7 @@ impl Play {
             bug: bug.clone(),
             highlights: self.highlights,
             causes: causes(&causal_steps),
-            proof: conflicts.collect(),
+            proof: conflicts,
             nodes,
             invariants: invariants
                 .iter()
@@ -269,73 +274,8 @@ impl Play {
         let on_path = same == steps.len() || same == self.recorded.len();
         let remarks =
             run.remarks.iter().map(|(after, remark)| (after - self.start_steps.len(), remark));
-        let remarks = remarks.filter(|(after, _)| *after < same || *after == same && on_path);
+        let remarks = remarks.filter(|(after, _)| *after < same || (*after == same && on_path));
         remarks.map(|(after, remark)| (after, remark.clone())).collect()
-    }
-
-    /// Returns the menu after the steps `taken`.
-    fn menu(&self, position: &PlayPosition<'_>, taken: &[AnyStep]) -> Menu {
-        if position.detail == Detail::Steps {
-            return Menu { next: Vec::new(), held: Vec::new() };
-        }
-        let is_offered = |act: &AnyStep| position.start.is_none_or(|start| start.offers(act));
-        let mut enabled = self.enabled(&position.state, taken, &|_, act| is_offered(act));
-        enabled.retain(|(_, step)| !self.delivers_lost_message(position, taken, step));
-        let choices = enabled.into_iter().filter_map(|(code, step)| {
-            let effect = position.clone().take(self, &step)?;
-            let exceeded = position.state.check_budget(&self.scenario, &step).err();
-            let exceeded = exceeded.map(|bound| self.scenario.bound_in_words(bound));
-            let is_recorded = self.has_short_codes() && self.next_recorded(taken) == Some(&step);
-            let code = if is_recorded { path::code(RECORDED, &step) } else { code };
-            Some(PossibleStep { code, beyond: exceeded, effect })
-        });
-        Menu { next: choices.collect(), held: self.blocked(position) }
-    }
-
-    /// Returns whether `step` delivers a message that the steps `taken` have lost, and have not sent
-    /// again. Set links keep such a message.
-    fn delivers_lost_message(
-        &self,
-        position: &PlayPosition<'_>,
-        taken: &[AnyStep],
-        step: &AnyStep,
-    ) -> bool {
-        let (Links::Set, Act::Deliver { from, message }) = (self.scenario.links, &step.act) else {
-            return false;
-        };
-        let loss = Act::Drop { from: *from, message: message.clone() };
-        let acts = taken.iter().filter(|earlier| earlier.node == step.node);
-        let last = acts.map(|earlier| &earlier.act).rfind(|act| [&loss, &step.act].contains(act));
-        last == Some(&loss)
-            && self.next_recorded(taken) != Some(step)
-            && position.renderer.in_flight().all(|sent| sent != (*from, step.node, message))
-    }
-
-    /// Returns the messages in flight that cannot be delivered now.
-    fn blocked(&self, position: &PlayPosition<'_>) -> Vec<BlockedMessage> {
-        let Scenario { links, protocol, .. } = &self.scenario;
-        let world = &position.state.world;
-        let blocked = position.renderer.in_flight().filter_map(|(from, me, message)| {
-            let node = world.nodes.get(me.index())?;
-            let mailbox = world.mail.get(me.index())?;
-            let name = self.scenario.node_name(me);
-            let why = if !node.up {
-                format!("in flight, but {name} is down")
-            } else if mailbox.get_deliverable(*links, from, message).is_none() {
-                "queued after earlier messages".to_string()
-            } else if !node.can_receive(protocol, me, from, message) {
-                format!("{name} defers for now")
-            } else {
-                return None;
-            };
-            Some(BlockedMessage {
-                node: me.index(),
-                why,
-                from: from.index(),
-                message: self.scenario.with_client_names(simplified_debug(message)),
-            })
-        });
-        distinct(blocked)
     }
 
     /// Extends `path` by a shortest path, within the scenario's bounds, to the goal `target` or to a
@@ -351,15 +291,18 @@ impl Play {
         limits: &Limits,
         observer: &mut dyn Observer,
     ) -> Result<FoundPath, String> {
+        // The search starts after a prefix that consists of the path.
         let mut steps = Start::of_trace(&self.scenario, &self.start_steps).steps;
         steps.extend(self.decode(path).steps);
         let prefix = (!steps.is_empty()).then_some(("the steps so far", steps));
         let encode = |trace: &[AnyStep]| self.encode(&trace[initial_step_count(trace)..]);
         let mut from = Scenario { prefix, waypoints: Vec::new(), ..self.scenario.clone() };
+
         if self.scenario.goals.iter().any(|goal| goal.name == target) {
             let steps = reach(&from, target, limits, observer)?;
             return Ok(FoundPath { way: encode(&steps), file: None });
         }
+
         from.require_property(target)?;
         // Other invariants may already be violated, and a search cannot start in such a state.
         from.retain_invariants(|invariant| invariant.name == target);
@@ -367,13 +310,16 @@ impl Play {
         let explored = explore(&from, &limits, observer)?;
         let found = explored.found.into_iter().find(|found| found.invariant == target);
         let found = found.ok_or_else(|| explored.verdict.to_string())?;
+
+        // A path cannot show a violation of liveness, so that comes with a file.
         let property = self.scenario.find_invariant(target);
         let codes = encode(&found.trace);
-        let file = property.is_some_and(|property| self.needs_search(property)).then(|| {
-            let violation = Violation { invariant: found.invariant, reason: found.reason };
-            self.file(found.trace, violation)
-        });
-        Ok(FoundPath { way: codes, file: file.flatten() })
+        let file = if property.is_some_and(|property| self.needs_search(property)) {
+            self.file(found.trace, Violation { invariant: found.invariant, reason: found.reason })
+        } else {
+            None
+        };
+        Ok(FoundPath { way: codes, file })
     }
 
     /// Whether the states of a run are not enough to check an invariant.
@@ -400,6 +346,7 @@ impl Play {
             }
             None => Renderer::new(correct, &self.start_steps),
         };
+
         for (step, effect) in steps.iter().zip(effects) {
             let expected = match renderer.take(step) {
                 Ok(()) => lines(renderer.steps.last()?),
@@ -420,6 +367,15 @@ impl Play {
         }
         None
     }
+}
+
+/// Returns the numbers of the steps that conflict in the first violation.
+fn first_conflicts(effects: &[Effect], steps: &[CausalStep], nodes: &[String]) -> Vec<usize> {
+    let Some(at) = effects.iter().position(|effect| !effect.broken.is_empty()) else {
+        return Vec::new();
+    };
+    let violations = effects[at].broken.iter();
+    distinct(violations.flat_map(|(_, reason)| conflicting_steps(&steps[..=at], nodes, reason)))
 }
 
 /// Returns the folds of a view. They hide no step that the page marks.
@@ -448,113 +404,6 @@ struct Replayed {
     /// The name and reason of each invariant violated before the first step.
     violations: Vec<(String, String)>,
     effects: Vec<Effect>,
-}
-
-/// How much a view shows.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Detail {
-    Everything,
-    /// Cards have only the last items of each collection.
-    Abridged,
-    /// The same, and menus are empty.
-    Steps,
-}
-
-/// A position in a trace: the steps rendered so far, and the state with its budgets and monitors.
-#[derive(Clone)]
-struct PlayPosition<'a> {
-    renderer: Renderer<'a>,
-    state: SearchState,
-    /// The number of startup steps that the renderer has rendered, and views hide.
-    hidden: usize,
-    /// Where rendering began, unless that is the initial state.
-    start: Option<&'a WindowStart>,
-    detail: Detail,
-}
-
-impl<'a> PlayPosition<'a> {
-    fn initial(play: &'a Play) -> Self {
-        PlayPosition {
-            renderer: Renderer::new(&play.unmonitored, &play.start_steps),
-            state: play.initial_state(&play.scenario),
-            hidden: play.start_steps.len(),
-            start: None,
-            detail: Detail::Everything,
-        }
-    }
-
-    /// Returns the number of steps before rendering began.
-    fn skipped(&self) -> usize {
-        self.start.map_or(0, |start| start.steps.len())
-    }
-
-    /// Renumbers a step to exclude the hidden startup steps.
-    fn renumber(&self, rendered: &RenderedStep) -> RenderedStep {
-        let shown = |number: usize| number.saturating_sub(self.hidden);
-        let number = shown(rendered.number);
-        let sent_at = rendered.sent_at.map(shown);
-        RenderedStep {
-            number,
-            sent_at,
-            sends: self.renumber_sends(&rendered.sends),
-            ..rendered.clone()
-        }
-    }
-
-    /// Renumbers the delivery steps of messages likewise.
-    fn renumber_sends(&self, sends: &[Sent]) -> Vec<Sent> {
-        let mut sends = sends.to_vec();
-        let ends = sends.iter_mut().flat_map(|sent| &mut sent.ends);
-        ends.for_each(|end| *end -= self.hidden);
-        sends
-    }
-
-    fn card(&mut self, play: &Play, node: usize) -> Card {
-        let state = &self.renderer.printout(node).shape;
-        let state = match self.detail {
-            Detail::Everything => state.clone(),
-            Detail::Abridged | Detail::Steps => state.abridged(MAX_ITEMS),
-        };
-        Card::new(&play.unmonitored, &self.state.world.nodes[node], state)
-    }
-
-    fn state_view(&self, play: &Play, node: usize) -> StateView {
-        let mut view = StateView::default();
-        let state = &self.state.world.nodes[node].state;
-        // A failing test saves this page, and must still report its violation.
-        if let Err(panic) = try_user_code(|| play.scenario.protocol.visualize(state, &mut view)) {
-            view.field("visualize", panic);
-        }
-        view.take_pinned();
-        view.map_values(&|value| play.scenario.with_client_names(value));
-        view
-    }
-
-    /// Takes an enabled step.
-    fn take(&mut self, play: &Play, step: &AnyStep) -> Option<Effect> {
-        self.renderer.take(step).ok()?;
-        let outcome = self.state.take(&play.scenario, step, &mut play.scenario.outbox());
-        let card = self.card(play, step.node.index());
-        let goals = play.scenario.goals.iter().enumerate();
-        let reached = goals.filter(|(at, goal)| {
-            outcome.goals.contains(at) || self.state.reaches(&play.scenario, goal) == Ok(true)
-        });
-        Some(Effect {
-            moment: self.renumber(self.renderer.steps.last()?),
-            card,
-            broken: self.violations(play),
-            reached: reached.map(|(_, goal)| goal.name.to_string()).collect(),
-        })
-    }
-
-    fn violations(&self, play: &Play) -> Vec<(String, String)> {
-        let violations = self.state.violations(&play.scenario, None).into_iter();
-        violations
-            .map(|violation| {
-                (violation.invariant, play.scenario.with_node_names(&violation.reason))
-            })
-            .collect()
-    }
 }
 
 #[cfg(test)]
@@ -650,7 +499,7 @@ mod tests {
 
     #[test]
     fn the_page_has_the_markers_of_the_renderer() {
-        use crate::explain::rendered::{CHOOSING, CLOCK, TIMERS};
+        use crate::explain::markers::{CHOOSING, CLOCK, TIMERS};
         use crate::util::changes::ARROW;
         for marker in [format!("({CHOOSING} "), format!("{TIMERS}|{CLOCK}"), format!("'{ARROW}'")] {
             assert!(PAGE.contains(&marker), "{marker}");

@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use super::page::SHORT_TRACE;
 use super::states::is_recovery;
 use super::{CompactDiagram, parse_with_names};
+use crate::explain::markers::{CHOOSING, TIMERS};
 use crate::explain::notation::{Notation, name_of, split_outside};
-use crate::explain::rendered::{
-    CHOOSING, Ending, RenderedStep, Sent, StepKind, TIMERS, list_receivers,
-};
+use crate::explain::rendered::{Ending, RenderedStep, Sent, StepKind, list_receivers};
 use crate::scenario::reason_format::split_handler_panic;
 use crate::util::changes::{ARROW, WHOLE_STATE};
 use crate::util::shape::Shape;
@@ -222,8 +221,8 @@ impl<'a> Describer<'a> {
             effects.push(Effect { text, rank: Rank::Essential });
         }
         if !matches!(step.kind, StepKind::Drop | StepKind::Duplicate | StepKind::Tick) {
-            for (_, name, value) in
-                self.diagram.pinned.iter().filter(|(number, ..)| *number == step.number)
+            for super::PinnedField { name, value, .. } in
+                self.diagram.pinned.iter().filter(|field| field.step == step.number)
             {
                 let value = self.notation.format_labelled(&self.parse(step, value), "");
                 effects.push(Effect { text: format!("{name} stays {value}"), rank: Rank::Pinned });

@@ -23,9 +23,10 @@ use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::util::shape::{Shape, split_at_quotes};
 
-/// The default width of the text, and the range of possible ones.
+/// The default width of the text.
 const WIDTH: usize = 100;
-const WIDTHS: (usize, usize) = (40, 200);
+const MIN_WIDTH: usize = 40;
+const MAX_WIDTH: usize = 200;
 /// The number of lines of a trace's footer that describe its violation.
 const REASON_LINES: usize = 2;
 
@@ -51,8 +52,7 @@ pub struct CompactDiagram {
     kind: Option<InvariantKind>,
     /// The numbers of the steps that changed the monitor of that invariant.
     observed: Vec<usize>,
-    /// The pinned fields that a step left unchanged, each with its number, a name and a value.
-    pinned: Vec<(usize, String, String)>,
+    pinned: Vec<PinnedField>,
     /// For a failure of liveness: the timers that a step has reset, each with its number.
     resets: Vec<(usize, String)>,
     /// Whether the trace is a long run that does not stabilize. Its changes matter more than its
@@ -65,12 +65,19 @@ pub struct CompactDiagram {
     rest: Option<String>,
 }
 
+/// A pinned field that a step has left unchanged.
+#[derive(Clone, Debug)]
+struct PinnedField {
+    step: usize,
+    name: String,
+    value: String,
+}
+
 impl CompactDiagram {
     /// Creates the diagram of a rendered trace, which has no final states. For those, use
     /// [`Checked::diagram`](crate::testing::Checked::diagram).
     #[inline]
     pub fn from_trace(trace: RenderedTrace) -> CompactDiagram {
-        let (observed, states) = (Vec::new(), Vec::new());
         CompactDiagram {
             trace,
             excerpts: Vec::new(),
@@ -82,14 +89,15 @@ impl CompactDiagram {
             is_unstable: false,
             pinned: Vec::new(),
             resets: Vec::new(),
-            observed,
-            states,
+            observed: Vec::new(),
+            states: Vec::new(),
             highlights: Highlights::USUAL,
             width: WIDTH,
             rest: None,
         }
     }
 
+    /// Replays `steps`, and creates the diagram of their violation of `invariant`.
     #[inline]
     pub(crate) fn new(
         scenario: &AnyScenario,
@@ -99,30 +107,31 @@ impl CompactDiagram {
         let declared = invariant.and_then(|name| scenario.find_invariant(name));
         let kind = declared.map(|found| found.kind());
         let monitor = invariant.and_then(|name| scenario.monitor_index(name));
+
+        // A rendered step has no field for these, so they are collected during the replay.
         let mut observed = Vec::new();
         let mut pinned = Vec::new();
         let mut resets = Vec::new();
         let mut take = |renderer: &mut Renderer<'_>, step: &AnyStep| {
-            let watch = |renderer: &Renderer<'_>| renderer.state.watches.get(monitor?).cloned();
-            let before = watch(renderer);
+            let monitor_state =
+                |renderer: &Renderer<'_>| renderer.state.watches.get(monitor?).cloned();
+            let before = monitor_state(renderer);
             renderer.value_width = effects::MAX_VALUE_LEN;
             let old = states::pinned_fields(scenario, &renderer.state.world, step.node);
             renderer.take(step)?;
+
+            let number = renderer.steps.len();
             if states::is_recovery(kind) && scenario.protocol.as_transitions().is_none() {
-                resets.extend(
-                    renderer.resets.iter().map(|timer| (renderer.steps.len(), timer.clone())),
-                );
+                resets.extend(renderer.resets.iter().map(|timer| (number, timer.clone())));
             }
-            for field in states::pinned_fields(scenario, &renderer.state.world, step.node) {
-                if old.contains(&field) {
-                    pinned.push((
-                        renderer.steps.len(),
-                        field.0,
-                        scenario.with_client_names(field.1),
-                    ));
-                }
+            let new = states::pinned_fields(scenario, &renderer.state.world, step.node);
+            for (name, value) in new.into_iter().filter(|field| old.contains(field)) {
+                let value = scenario.with_client_names(value);
+                pinned.push(PinnedField { step: number, name, value });
             }
-            observed.extend((watch(renderer) != before).then_some(renderer.steps.len()));
+            if monitor_state(renderer) != before {
+                observed.push(number);
+            }
             Ok(())
         };
         let (mut trace, mut world, run) = render_with(scenario, steps, invariant, &mut take);
@@ -166,6 +175,7 @@ impl CompactDiagram {
         }
     }
 
+    /// Repeats a run that misses its progress `goal`, and creates the diagram of its end.
     #[inline]
     pub(crate) fn of_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> CompactDiagram {
         let run = RenderedRun::new(scenario, run, goal, COMPACT_STEPS);
@@ -190,7 +200,7 @@ impl CompactDiagram {
     #[inline]
     #[must_use]
     pub fn width(self, columns: usize) -> CompactDiagram {
-        CompactDiagram { width: columns.clamp(WIDTHS.0, WIDTHS.1), ..self }
+        CompactDiagram { width: columns.clamp(MIN_WIDTH, MAX_WIDTH), ..self }
     }
 
     /// Shows only the end of a long trace. `rest` says where the earlier steps are.

@@ -1,0 +1,120 @@
+//! A position in a trace, which renders each step that it takes.
+
+use super::long_run::WindowStart;
+use super::{Card, Effect, Play, StateView};
+use crate::explain::renderer::Renderer;
+use crate::explain::{RenderedStep, Sent};
+use crate::protocol::Protocol;
+use crate::protocol::node::try_user_code;
+use crate::system::SearchState;
+use crate::system::untyped::AnyStep;
+
+/// The number of items that a card shows of each collection in a long run.
+const MAX_ITEMS: usize = 4;
+
+/// How much a view shows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Detail {
+    Everything,
+    /// Cards have only the last items of each collection.
+    Abridged,
+    /// The same, and menus are empty.
+    Steps,
+}
+
+/// A position in a trace: the steps rendered so far, and the state with its budgets and monitors.
+#[derive(Clone)]
+pub(super) struct PlayPosition<'a> {
+    pub(super) renderer: Renderer<'a>,
+    pub(super) state: SearchState,
+    /// The number of startup steps that the renderer has rendered, and views hide.
+    pub(super) hidden: usize,
+    /// Where rendering began, unless that is the initial state.
+    pub(super) start: Option<&'a WindowStart>,
+    pub(super) detail: Detail,
+}
+
+impl<'a> PlayPosition<'a> {
+    pub(super) fn initial(play: &'a Play) -> Self {
+        PlayPosition {
+            renderer: Renderer::new(&play.unmonitored, &play.start_steps),
+            state: play.initial_state(&play.scenario),
+            hidden: play.start_steps.len(),
+            start: None,
+            detail: Detail::Everything,
+        }
+    }
+
+    /// Returns the number of steps before rendering began.
+    pub(super) fn skipped(&self) -> usize {
+        self.start.map_or(0, |start| start.steps.len())
+    }
+
+    /// Renumbers a step to exclude the hidden startup steps.
+    pub(super) fn renumber(&self, rendered: &RenderedStep) -> RenderedStep {
+        let shown = |number: usize| number.saturating_sub(self.hidden);
+        let number = shown(rendered.number);
+        let sent_at = rendered.sent_at.map(shown);
+        RenderedStep {
+            number,
+            sent_at,
+            sends: self.renumber_sends(&rendered.sends),
+            ..rendered.clone()
+        }
+    }
+
+    /// Renumbers the delivery steps of messages likewise.
+    pub(super) fn renumber_sends(&self, sends: &[Sent]) -> Vec<Sent> {
+        let mut sends = sends.to_vec();
+        let ends = sends.iter_mut().flat_map(|sent| &mut sent.ends);
+        ends.for_each(|end| *end -= self.hidden);
+        sends
+    }
+
+    pub(super) fn card(&mut self, play: &Play, node: usize) -> Card {
+        let state = &self.renderer.printout(node).shape;
+        let state = match self.detail {
+            Detail::Everything => state.clone(),
+            Detail::Abridged | Detail::Steps => state.abridged(MAX_ITEMS),
+        };
+        Card::new(&play.unmonitored, &self.state.world.nodes[node], state)
+    }
+
+    pub(super) fn state_view(&self, play: &Play, node: usize) -> StateView {
+        let mut view = StateView::default();
+        let state = &self.state.world.nodes[node].state;
+        // A failing test saves this page, and must still report its violation.
+        if let Err(panic) = try_user_code(|| play.scenario.protocol.visualize(state, &mut view)) {
+            view.field("visualize", panic);
+        }
+        view.take_pinned();
+        view.map_values(&|value| play.scenario.with_client_names(value));
+        view
+    }
+
+    /// Takes an enabled step.
+    pub(super) fn take(&mut self, play: &Play, step: &AnyStep) -> Option<Effect> {
+        self.renderer.take(step).ok()?;
+        let outcome = self.state.take(&play.scenario, step, &mut play.scenario.outbox());
+        let card = self.card(play, step.node.index());
+        let goals = play.scenario.goals.iter().enumerate();
+        let reached = goals.filter(|(at, goal)| {
+            outcome.goals.contains(at) || self.state.reaches(&play.scenario, goal) == Ok(true)
+        });
+        Some(Effect {
+            moment: self.renumber(self.renderer.steps.last()?),
+            card,
+            broken: self.violations(play),
+            reached: reached.map(|(_, goal)| goal.name.to_string()).collect(),
+        })
+    }
+
+    pub(super) fn violations(&self, play: &Play) -> Vec<(String, String)> {
+        let violations = self.state.violations(&play.scenario, None).into_iter();
+        violations
+            .map(|violation| {
+                (violation.invariant, play.scenario.with_node_names(&violation.reason))
+            })
+            .collect()
+    }
+}
