@@ -15,6 +15,7 @@ use crate::explore::Exploration;
 use crate::observer::{GRACE, Observer, Progress};
 use crate::util::parallel::STACK_BYTES;
 
+/// The reason with which a search stops once its caller no longer resumes it.
 pub(super) const TAKEN_OVER: &str = "another search takes over";
 
 /// The most levels that a pause copies. They serve only to estimate the size of the search.
@@ -26,7 +27,10 @@ pub(crate) struct Pause {
     pub(super) work: u64,
     pub(super) bytes: usize,
     could_reduce: bool,
+    /// The invariant whose recovery is being checked, and the states of that check.
     recovery: Option<(String, usize)>,
+
+    // The fields of `Progress::Exploring`.
     states: usize,
     transitions: u64,
     depth: u32,
@@ -54,18 +58,25 @@ impl Pause {
 /// What a search needs between two pauses from the observer that has resumed it.
 #[derive(Default)]
 struct Caller {
-    /// The interrupts without and with a grace period.
-    interrupts: [Interrupt; 2],
+    interrupt: Interrupt,
+    interrupt_after_grace: Interrupt,
     wants_growth_hint: bool,
+}
+
+/// The caller's answer to a pause.
+#[derive(PartialEq, Eq)]
+enum Answer {
+    Continue,
+    Stop { reason: String },
 }
 
 /// The observer on the thread of the search.
 struct Pausing {
+    /// What the next pause will report.
     next: Pause,
     min_work: u64,
     pauses: Sender<Pause>,
-    /// Delivers the reason to stop, or `None` to continue.
-    answers: Receiver<Option<String>>,
+    answers: Receiver<Answer>,
     caller: Arc<RwLock<Caller>>,
 }
 
@@ -76,25 +87,40 @@ impl Observer for Pausing {
         else {
             return None;
         };
+
         // A phase that reports no work must still be able to stop.
-        if (1..self.min_work).contains(&self.next.work) && self.next.states != states {
+        let is_advancing = self.next.work > 0 && self.next.states != states;
+        if is_advancing && self.next.work < self.min_work {
             (self.next.states, self.next.recovery) = (states, None);
             return None;
         }
+
         let levels = if levels.len() > MAX_LEVELS { Vec::new() } else { levels.to_vec() };
         let next = std::mem::take(&mut self.next);
         let pause = Pause { states, transitions, depth, frontier, levels, deepest, ..next };
         let answer = self.pauses.send(pause).ok().and_then(|()| self.answers.recv().ok());
-        let stop = answer.unwrap_or_else(|| Some(TAKEN_OVER.to_string()));
-        if stop.is_some() {
-            self.min_work = 0;
-        }
-        stop
+        let reason = match answer {
+            Some(Answer::Continue) => return None,
+            Some(Answer::Stop { reason }) => reason,
+            None => TAKEN_OVER.to_string(),
+        };
+
+        // Every later phase of the search must learn of the stop at once.
+        self.min_work = 0;
+        Some(reason)
     }
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
-        let (caller, index) = (Arc::clone(&self.caller), usize::from(!grace.is_zero()));
-        Interrupt::when(move || caller.read().ok()?.interrupts[index].reason())
+        // The interrupt outlives this turn, so it asks whichever observer has resumed the search.
+        let caller = Arc::clone(&self.caller);
+        Interrupt::when(move || {
+            let caller = caller.read().ok()?;
+            if grace.is_zero() {
+                caller.interrupt.reason()
+            } else {
+                caller.interrupt_after_grace.reason()
+            }
+        })
     }
 
     fn recovering(&mut self, invariant: &str, states: usize) {
@@ -117,15 +143,20 @@ impl Observer for Pausing {
 
 /// The result of a search, or the reason for which it cannot start.
 type SearchResult = Result<Exploration, String>;
-/// The thread of a search. Its error is the reason for an interrupt.
-type Thread = JoinHandle<Result<Option<SearchResult>, String>>;
+
+/// How the thread of a search has ended.
+enum Exit {
+    NeverResumed,
+    Finished(Box<SearchResult>),
+    Interrupted { reason: String },
+}
 
 /// A search that runs only during [`resume`](PausedSearch::resume). Dropping it stops it.
 pub(crate) struct PausedSearch {
     pauses: Receiver<Pause>,
-    answers: Sender<Option<String>>,
+    answers: Sender<Answer>,
     caller: Arc<RwLock<Caller>>,
-    thread: Option<Thread>,
+    thread: Option<JoinHandle<Exit>>,
     /// The result, once the search has ended.
     pub(crate) result: Option<SearchResult>,
 }
@@ -147,10 +178,18 @@ impl PausedSearch {
             answers: receiver,
             caller: Arc::clone(&caller),
         };
+
         let interrupt = Interrupt::current();
         let run = move || {
-            let is_wanted = pausing.answers.recv() == Ok(None);
-            interrupt.run(|| is_wanted.then(|| search(&mut pausing)))
+            let is_wanted = pausing.answers.recv() == Ok(Answer::Continue);
+            let exit = interrupt.run(|| {
+                if is_wanted {
+                    Exit::Finished(Box::new(search(&mut pausing)))
+                } else {
+                    Exit::NeverResumed
+                }
+            });
+            exit.unwrap_or_else(|reason| Exit::Interrupted { reason })
         };
         let thread = Builder::new().stack_size(STACK_BYTES).spawn(run);
         let thread = thread.map_err(|error| format!("no thread could be started: {error}"))?;
@@ -164,10 +203,15 @@ impl PausedSearch {
         stop: Option<String>,
         observer: &mut dyn Observer,
     ) -> Option<Pause> {
-        let interrupts = [Duration::ZERO, GRACE].map(|grace| observer.interrupt(grace));
-        let caller = Caller { interrupts, wants_growth_hint: observer.wants_growth_hint() };
+        let caller = Caller {
+            interrupt: observer.interrupt(Duration::ZERO),
+            interrupt_after_grace: observer.interrupt(GRACE),
+            wants_growth_hint: observer.wants_growth_hint(),
+        };
         *self.caller.write().expect("no writer panics") = caller;
-        let pause = self.answers.send(stop).ok().and_then(|()| self.pauses.recv().ok());
+
+        let answer = stop.map_or(Answer::Continue, |reason| Answer::Stop { reason });
+        let pause = self.answers.send(answer).ok().and_then(|()| self.pauses.recv().ok());
         match &pause {
             Some(pause) => observer.worked(pause.work, pause.bytes),
             None => self.stop(),
@@ -177,16 +221,20 @@ impl PausedSearch {
 
     /// Waits for the search to stop. It then has a result, if it has started.
     pub(crate) fn stop(&mut self) {
-        if let Some(thread) = self.disconnect() {
-            let ended = thread.join().unwrap_or_else(|panic| resume_unwind(panic));
-            self.result = ended.unwrap_or_else(|reason| abandon(reason));
-        }
+        let Some(thread) = self.disconnect() else { return };
+        self.result = match thread.join() {
+            Ok(Exit::NeverResumed) => None,
+            Ok(Exit::Finished(result)) => Some(*result),
+            Ok(Exit::Interrupted { reason }) => abandon(reason),
+            Err(panic) => resume_unwind(panic),
+        };
     }
 
     /// Makes the search stop at every later pause, without a growth hint.
-    fn disconnect(&mut self) -> Option<Thread> {
+    fn disconnect(&mut self) -> Option<JoinHandle<Exit>> {
         self.caller.write().expect("no writer panics").wants_growth_hint = false;
-        self.answers = channel().0;
+        // Replacing the sender closes the channel on which the search waits.
+        (self.answers, _) = channel();
         self.thread.take()
     }
 }

@@ -32,8 +32,9 @@ pub fn explore<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration<P>, String> {
-    Ok(explore_via_waypoints::<ReferenceSearch<'_>>(&scenario.erased(), limits, observer)?
-        .map_steps(typed_steps))
+    let explored =
+        explore_via_waypoints::<ReferenceSearch<'_>>(&scenario.erased(), limits, observer)?;
+    Ok(explored.map_steps(typed_steps))
 }
 
 /// Like [`path_to`](super::path_to), but uses the reference search.
@@ -52,10 +53,13 @@ pub fn path_to<P: Protocol>(
 struct ReferenceSearch<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,
+    /// The states in the order found. Those that are not yet expanded are the queue.
     states: IndexSet<SearchState, FxBuildHasher>,
+    /// How each of the states was first reached.
     parents: Vec<Parent>,
     /// The initial choices of each initial state.
     starts: Vec<Vec<AnyStep>>,
+    /// The monitors that no step has changed, whose invariants may hold vacuously.
     unchanged: UnchangedMonitors<AnyProtocol>,
     /// The outbox for the second call of a handler.
     second_outbox: AnyOutbox,
@@ -78,13 +82,14 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
             second_outbox: scenario.outbox(),
             findings: Findings::new(scenario),
         };
-        for Start { steps, state, observations: shown, in_constraint: within } in
+
+        for Start { steps, state, observations, in_constraint } in
             Start::of_search(scenario, prefix)
         {
-            search.findings.record(0, &shown);
+            search.findings.record(0, &observations);
             search.unchanged.update(&state.watches);
             search.findings.record_initial(state.violations(scenario, None), &steps);
-            if within {
+            if in_constraint {
                 search.starts.push(steps);
                 search.insert(state, Parent::NONE, 0);
             } else {
@@ -94,7 +99,11 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
         Ok(search)
     }
 
-    fn run(&mut self, observer: &mut dyn Observer, to: Option<usize>) -> Result<SearchEnd, String> {
+    fn run(
+        &mut self,
+        observer: &mut dyn Observer,
+        waypoint: Option<usize>,
+    ) -> Result<SearchEnd, String> {
         let mut out = self.scenario.outbox();
         let mut index = 0;
         while index < self.states.len() {
@@ -105,15 +114,17 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
                     "a level is complete"
                 );
             }
+
             if self.findings.is_done(self.limits) {
                 return Ok(SearchEnd::Found);
             }
-            if let Some(waypoint) = to
+            if let Some(waypoint) = waypoint
                 && self.states[index].panicked.is_none()
                 && self.scenario.rules().is_at(waypoint, &self.states[index].world.nodes)
             {
                 return Ok(SearchEnd::Waypoint(index));
             }
+
             if let Some(reason) = self.limits.out_of_memory(self.bytes()) {
                 return Ok(SearchEnd::Stopped(reason, index));
             }
@@ -123,6 +134,7 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
             {
                 return Ok(SearchEnd::Stopped(reason, index));
             }
+
             self.expand(index, &mut out);
             index += 1;
         }
@@ -177,9 +189,9 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
         unaccepted
     }
 
-    fn finish(mut self, _: bool) -> (Findings<AnyStep>, SearchStats) {
+    fn finish(mut self, _wants_coverage: bool) -> (Findings<AnyStep>, SearchStats) {
         self.findings.unchanged_monitors = self.unchanged.indices;
-        (self.findings, SearchStats::for_reference())
+        (self.findings, SearchStats::default())
     }
 }
 
@@ -196,11 +208,14 @@ impl ReferenceSearch<'_> {
             }
             return;
         }
-        let mut successor = 0;
-        let known = |(found, _): &(Violation, _)| found.invariant == DETERMINISTIC;
+
+        let mut parent = Parent { state: index as u32, successor: 0 };
+        let is_impurity = |(found, _): &(Violation, _)| found.invariant == DETERMINISTIC;
         for act in acts {
-            let mut check_purity = act.act.is_handled() && !self.findings.found.iter().any(known);
-            state.outcomes(scenario, &act, out, |step, next, (shown, outbox)| {
+            // The first outcome of each handler is computed twice, until one has differed.
+            let mut check_purity =
+                act.act.is_handled() && !self.findings.found.iter().any(is_impurity);
+            state.outcomes(scenario, &act, out, |step, next, (observations, outbox)| {
                 if std::mem::take(&mut check_purity)
                     && let Some(mismatch) = self.second_call_differs(&state, &step, &next, outbox)
                 {
@@ -208,8 +223,8 @@ impl ReferenceSearch<'_> {
                     trace.push(act.clone());
                     self.findings.found.push((Violation::nondeterminism(&act, &mismatch), trace));
                 }
-                self.check_and_store(index, successor, depth + 1, &step, next, &shown);
-                successor += 1;
+                self.check_and_store(parent, depth + 1, &step, next, &observations);
+                parent.successor += 1;
             });
         }
     }
@@ -217,19 +232,20 @@ impl ReferenceSearch<'_> {
     /// Checks a successor, and stores it if it is new and within the state constraint.
     fn check_and_store(
         &mut self,
-        from: usize,
-        successor: u32,
+        parent: Parent,
         depth: u32,
         step: &AnyStep,
         next: SearchState,
-        shown: &Observations,
+        observations: &Observations,
     ) {
         let scenario = self.scenario;
-        let within = next.panicked.is_some() || scenario.includes(&next.world);
-        self.findings.record(depth, shown);
-        self.unchanged.remove(&shown.changed);
+        let from = parent.state as usize;
+        let in_constraint = next.panicked.is_some() || scenario.includes(&next.world);
+        self.findings.record(depth, observations);
+        self.unchanged.remove(&observations.changed);
         self.unchanged.update(&next.watches);
-        if within {
+
+        if in_constraint {
             self.findings.transitions += 1;
             if self.states.contains(&next) {
                 return;
@@ -237,10 +253,13 @@ impl ReferenceSearch<'_> {
         } else {
             self.findings.cut.insert(Bound::Boundary);
         }
+
         self.findings.became_quiescent |= next.panicked.is_none()
             && next.world.is_idle(scenario)
             && next.world.nodes[step.node.index()].up
             && !self.states[from].world.is_idle(scenario);
+
+        // A state beyond the constraint is checked too, though it is never expanded.
         for violation in next.violations(scenario, Some(step.node)) {
             if self.findings.is_new(&violation) {
                 let mut trace = self.trace_to(from);
@@ -248,8 +267,8 @@ impl ReferenceSearch<'_> {
                 self.findings.found.push((violation, trace));
             }
         }
-        if within {
-            let parent = Parent { state: from as u32, successor };
+
+        if in_constraint {
             self.insert(next, parent, depth);
         }
     }
@@ -263,8 +282,11 @@ impl ReferenceSearch<'_> {
         if self.findings.levels.len() as u32 <= depth {
             self.findings.levels.push(self.states.len());
         }
+
         self.states.insert(state);
         self.parents.push(parent);
+
+        // The trace to a panic in a goal exists only once the state is stored.
         for panic in panics {
             let trace = self.trace_to(self.states.len() - 1);
             self.findings.found.push((panic, trace));
@@ -289,6 +311,7 @@ impl ReferenceSearch<'_> {
             .try_handle(&self.scenario.protocol, me, occurrence, second_outbox)
             .err();
         let second = Answer::capture(&node, panicked.as_ref(), second_outbox);
+
         // A panic in a goal is not part of the handler's result.
         let panicked = next.panicked.as_ref().map(|(_, panicked)| panicked);
         let panicked = panicked.filter(|panicked| panicked.is_from_handler());
@@ -300,7 +323,11 @@ impl ReferenceSearch<'_> {
 /// Estimates the size of a stored state. It shares everything with its parent, except one node and
 /// about two mailboxes.
 pub(super) fn state_bytes(scenario: &AnyScenario) -> usize {
+    const STATE_OVERHEAD: usize = 24;
+    const MAILBOX_OVERHEAD: usize = 64;
+
     let (node, message) = scenario.protocol.sizes();
     let pointers = 2 * scenario.nodes * size_of::<usize>();
-    size_of::<SearchState>() + 24 + pointers + size_of::<AnyNode>() + node + 2 * (message + 64)
+    let mailboxes = 2 * (message + MAILBOX_OVERHEAD);
+    size_of::<SearchState>() + STATE_OVERHEAD + pointers + size_of::<AnyNode>() + node + mailboxes
 }

@@ -224,7 +224,7 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
         self.findings.coverage = wants_coverage.then(|| self.field_coverage());
         let bytes = self.bytes();
         self.findings.untested.extend(self.worker.expander.purity_note(self.states()));
-        (self.findings, SearchStats { bytes, ..SearchStats::for_reference() })
+        (self.findings, SearchStats { bytes, ..SearchStats::default() })
     }
 }
 

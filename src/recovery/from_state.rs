@@ -108,7 +108,7 @@ impl SearchState {
         cuts: Cuts,
     ) -> Option<FailingRun> {
         let mut recovery = Recovery::new(scenario, invariant, cuts);
-        match recovery.sample(&[InFlightFate::Delivered], Origin::State(self)).0 {
+        match recovery.sample(&[InFlightFate::Delivered], Origin::State(self)).outcome {
             Sample::Fails(run) => Some(run),
             Sample::Recovers | Sample::CutOff(..) => None,
         }

@@ -34,6 +34,7 @@
 //! - `acyclic` is tried first, and proves the common case without storing edges;
 //! - `lookahead` computes steps in batches, and `tables` has the hash tables;
 //! - `lasso` extracts a run, and `growth` names what keeps an undecided one from looping;
+//! - `losses` adds the steps that lose messages to such a run;
 //! - `sampling` replaces the search in simulation, and `clock` samples its delays;
 //! - `from_state` checks a single state under each combination of cuts.
 
@@ -48,6 +49,7 @@ pub(crate) mod interned;
 mod lasso;
 mod lookahead;
 mod loops;
+mod losses;
 mod obsolete;
 mod origins;
 mod outages;
@@ -60,15 +62,14 @@ pub(crate) mod terms;
 mod ticking;
 mod timing;
 
+use crate::protocol::Links;
 use crate::protocol::cuts::Cuts;
-use crate::protocol::{Act, Links, Step};
 use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::{InFlightFate, InternedParts, Key};
 use crate::recovery::lasso::{Analysis, Lasso};
 use crate::recovery::sampling::{HandlerSamples, Sample, sample};
 use crate::recovery::timing::TimerModel;
-use crate::system::SearchState;
-use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, AnyWorld};
+use crate::system::untyped::{AnyInvariant, AnyScenario};
 
 pub(crate) use from_state::{Undecided, sample_failure};
 pub(crate) use lasso::FailingRun;
@@ -82,6 +83,10 @@ pub(crate) const SHORTENING_STATES: usize = 1 << 17;
 /// The graph may be infinite, so the search looks for a failing run after this many states, and
 /// again each time it has doubled.
 const FIRST_ANALYSIS: usize = 1 << 15;
+/// The state limit of the search that follows a sampled schedule which was cut off.
+const CUT_OFF_STATES: usize = 2 * FIRST_ANALYSIS;
+/// The state limit of the search for an undecided run to show.
+const UNDECIDED_STATES: usize = 8 * FIRST_ANALYSIS;
 
 /// Whether every run recovers.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -122,6 +127,13 @@ pub(crate) type OriginVisitor<'s> = dyn FnMut((usize, u32), Origin<'_>) -> Resul
 /// Visits the states in which faults stop, by increasing depth.
 pub(crate) type Origins<'o> = dyn Fn(&mut OriginVisitor<'_>) -> Result<(), String> + 'o;
 
+/// The most serious result of some sampled schedules.
+struct Sampled {
+    outcome: Sample,
+    /// The values that handlers have sampled in that schedule.
+    samples: HandlerSamples,
+}
+
 /// The search for runs that do not recover.
 pub(crate) struct Recovery<'a> {
     graph: Graph<'a>,
@@ -153,6 +165,11 @@ impl<'a> Recovery<'a> {
         self
     }
 
+    /// Discards the states and tables of earlier searches.
+    fn clear_graph(&mut self) {
+        self.graph = self.graph.empty_like();
+    }
+
     /// Returns the cases to check. The one without messages comes first, because it is much
     /// smaller.
     fn cases(&self) -> &'static [InFlightFate] {
@@ -173,21 +190,24 @@ impl<'a> Recovery<'a> {
             if self.graph.parts.origins.is_redundant(fate) {
                 continue;
             }
-            let searched = self.search_from(&[fate], origin, FIRST_ANALYSIS * 8);
+
+            let searched = self.search_from(&[fate], origin, UNDECIDED_STATES);
             let first = self.graph.parts.initial_key(origin, fate);
             let (run, keys) = match (searched, self.undecided.take()) {
                 (Ok((_, analysis)), Some((lasso, _))) => {
                     (lasso.run(&mut self.graph, &analysis.summary, first), lasso.keys(&self.graph))
                 }
                 _ => {
-                    self.graph = self.graph.empty_like();
-                    let (Sample::CutOff(run, keys), _) = self.sample(&[fate], origin) else {
+                    self.clear_graph();
+                    let Sample::CutOff(run, keys) = self.sample(&[fate], origin).outcome else {
                         continue;
                     };
                     let normal = |key: Key| self.graph.parts.normal(&key).unwrap_or(key);
                     (run, keys.into_iter().map(normal).collect())
                 }
             };
+
+            // Nothing grows in a run that loops.
             let (growing, advice) = match run.loop_start {
                 Some(_) => Default::default(),
                 None => self.graph.parts.explain_growth(&keys),
@@ -208,7 +228,10 @@ impl<'a> Recovery<'a> {
         Analysis::new(&mut self.graph).lasso.map(|lasso| lasso.start)
     }
 
-    /// Searches from one state.
+    /// Searches from one state, and again if a claim that a message is obsolete proves false.
+    ///
+    /// # Errors
+    /// The search could not finish. The reason is empty if it has exceeded `max` states.
     fn search_from(
         &mut self,
         cases: &[InFlightFate],
@@ -228,37 +251,49 @@ impl<'a> Recovery<'a> {
     /// many states to try all runs, it may be a sampled one.
     fn failing_run(&mut self, origin: Origin<'_>) -> Option<FailingRun> {
         self.failing_run_within(origin, SHORTENING_STATES).unwrap_or_else(|Undecided| {
-            self.graph = self.graph.empty_like();
+            self.clear_graph();
             self.failing_run_within(origin, MAX_STATES).ok()?
         })
     }
 
-    /// The error means that the search has not ended, and no sampled schedule fails.
+    /// Returns a failing run from a search of about `max` states, or else from sampled schedules.
+    ///
+    /// # Errors
+    /// The search has not ended, and no sampled schedule fails.
     fn failing_run_within(
         &mut self,
         origin: Origin<'_>,
         max: usize,
     ) -> Result<Option<FailingRun>, Undecided> {
-        let found = self.search_from(self.cases(), origin, max).ok();
-        let Some((fate, Analysis { summary, lasso: Some(lasso), .. })) = found else {
-            let is_decided = found.is_some() && self.graph.cut_off.is_none();
-            let mut sampled = if is_decided { None } else { self.sampled_failure(origin) };
-            if sampled.is_none() && (!is_decided || self.graph.parts.has_samples) {
-                // The schedules depend on the ids in the tables. These are those of a simulation.
-                self.graph = self.graph.empty_like();
-                sampled = self.sampled_failure(origin);
+        let has_ended = match self.search_from(self.cases(), origin, max) {
+            Ok((fate, Analysis { summary, lasso: Some(lasso), .. })) => {
+                let first = self.graph.parts.initial_key(origin, fate);
+                let run = lasso.run(&mut self.graph, &summary, first);
+                return Ok(Some(self.with_drops(run, origin, fate)));
             }
-            return if sampled.is_some() || found.is_some() { Ok(sampled) } else { Err(Undecided) };
+            searched => searched.is_ok(),
         };
-        let first = self.graph.parts.initial_key(origin, fate);
-        let run = lasso.run(&mut self.graph, &summary, first);
-        Ok(Some(self.with_drops(run, origin, fate)))
+
+        let is_decided = has_ended && self.graph.cut_off.is_none();
+        if !is_decided && let Some(run) = self.sampled_failure(origin) {
+            return Ok(Some(run));
+        }
+
+        // The schedules depend on the ids in the tables. Empty tables give those of a simulation.
+        if !is_decided || self.graph.parts.has_samples {
+            self.clear_graph();
+            if let Some(run) = self.sampled_failure(origin) {
+                return Ok(Some(run));
+            }
+        }
+
+        if has_ended { Ok(None) } else { Err(Undecided) }
     }
 
     /// Samples schedules from a state, and returns the most serious result. If overtake counts or
     /// the samples of handlers matter in them, more follow, with exact delays and random samples.
-    fn sample(&mut self, cases: &[InFlightFate], origin: Origin<'_>) -> (Sample, HandlerSamples) {
-        let mut result = (Sample::Recovers, HandlerSamples::Zero);
+    fn sample(&mut self, cases: &[InFlightFate], origin: Origin<'_>) -> Sampled {
+        let mut result = Sampled { outcome: Sample::Recovers, samples: HandlerSamples::Zero };
         let first_model = TimerModel::first(self.graph.parts.rules);
         for (model, samples) in
             [(first_model, HandlerSamples::Zero), (TimerModel::Exact, HandlerSamples::Random)]
@@ -271,14 +306,17 @@ impl<'a> Recovery<'a> {
                 }
                 match sample(&mut self.graph, &first, samples) {
                     Sample::Recovers => {}
-                    cut_off @ Sample::CutOff(..) => result = (cut_off, samples),
+                    outcome @ Sample::CutOff(..) => result = Sampled { outcome, samples },
                     Sample::Fails(run) => {
-                        return (Sample::Fails(self.with_drops(run, origin, fate)), samples);
+                        let outcome = Sample::Fails(self.with_drops(run, origin, fate));
+                        return Sampled { outcome, samples };
                     }
                 }
             }
+
             // After a schedule that was cut off, a search tries the delays.
-            let needs_delays = self.graph.forced.len() > 0 && matches!(result.0, Sample::Recovers);
+            let needs_delays =
+                self.graph.forced.len() > 0 && matches!(result.outcome, Sample::Recovers);
             if !needs_delays && !self.graph.parts.has_samples {
                 break;
             }
@@ -288,11 +326,12 @@ impl<'a> Recovery<'a> {
 
     /// Returns whether a schedule fails only once it has exact delays and random samples.
     fn fails_with_samples(&mut self, origin: Origin<'_>) -> bool {
-        matches!(self.sample(self.cases(), origin), (Sample::Fails(_), HandlerSamples::Random))
+        let Sampled { outcome, samples } = self.sample(self.cases(), origin);
+        matches!(outcome, Sample::Fails(_)) && samples == HandlerSamples::Random
     }
 
     fn sampled_failure(&mut self, origin: Origin<'_>) -> Option<FailingRun> {
-        match self.sample(self.cases(), origin).0 {
+        match self.sample(self.cases(), origin).outcome {
             Sample::Fails(run) => Some(run),
             Sample::Recovers | Sample::CutOff(..) => None,
         }
@@ -308,87 +347,26 @@ impl<'a> Recovery<'a> {
         origin: Origin<'_>,
         max: usize,
     ) -> Result<Option<FailingRun>, Undecided> {
-        let (sampled, samples) = self.sample(self.cases(), origin);
+        let Sampled { outcome, samples } = self.sample(self.cases(), origin);
         let is_beyond_search = samples == HandlerSamples::Random && self.graph.parts.has_samples;
+
         // The result must be the one that a replay finds, which starts with empty tables.
-        if !matches!(sampled, Sample::Recovers) {
-            self.graph = self.graph.empty_like();
+        if !matches!(outcome, Sample::Recovers) {
+            self.clear_graph();
         }
-        match sampled {
+
+        match outcome {
             Sample::Recovers => Ok(None),
             Sample::Fails(_) => self.failing_run_within(origin, max)?.map(Some).ok_or(Undecided),
-            Sample::CutOff(..) => {
-                match self.search_from(self.cases(), origin, FIRST_ANALYSIS * 2) {
-                    Ok((_, Analysis { lasso: Some(_), .. })) => {
-                        self.graph = self.graph.empty_like();
-                        self.failing_run(origin).map(Some).ok_or(Undecided)
-                    }
-                    Ok((_, analysis)) if self.passes(&analysis) && !is_beyond_search => Ok(None),
-                    Ok(_) | Err(_) => Err(Undecided),
+            Sample::CutOff(..) => match self.search_from(self.cases(), origin, CUT_OFF_STATES) {
+                Ok((_, Analysis { lasso: Some(_), .. })) => {
+                    self.clear_graph();
+                    self.failing_run(origin).map(Some).ok_or(Undecided)
                 }
-            }
+                Ok((_, analysis)) if self.passes(&analysis) && !is_beyond_search => Ok(None),
+                Ok(_) | Err(_) => Err(Undecided),
+            },
         }
-    }
-
-    /// Adds the steps that lose messages to a run.
-    fn with_drops(
-        &mut self,
-        run: FailingRun,
-        origin: Origin<'_>,
-        fate: InFlightFate,
-    ) -> FailingRun {
-        let world = match origin {
-            Origin::World(world, _) | Origin::State(SearchState { world, .. }) => world,
-            Origin::Packed { unpack, .. } => &unpack().world,
-            Origin::Interned(_) => unreachable!("only proofs start from such a state"),
-        };
-        let mut drops = self.drops(world, fate);
-        let InternedParts { scenario, cuts, .. } = self.graph.parts;
-        let run = FailingRun { dropped: drops.len(), cuts, ..run };
-        drops.extend(self.losses_to_cuts(world));
-        run.after_dropping(drops).unblocked(scenario, world)
-    }
-
-    /// Returns the steps that lose the messages in flight on the links that are cut. A set link keeps
-    /// all that were ever sent, so it has no such steps.
-    fn losses_to_cuts(&self, world: &AnyWorld) -> Vec<AnyStep> {
-        let InternedParts { scenario, cuts, .. } = self.graph.parts;
-        let mut drops = Vec::new();
-        for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
-            let is_live = scenario.faults.restarts > 0 || world.nodes[to].up;
-            for (from, message) in mailbox.messages().filter(|(from, _)| cuts.is_cut(*from, to)) {
-                let drop = Step::new(to, Act::Drop { from, message: message.clone() });
-                drops.extend((is_live && scenario.links != Links::Set).then_some(drop));
-            }
-        }
-        drops
-    }
-
-    /// Returns the steps that lose the messages in flight, if `fate` loses them. On set links,
-    /// these are the messages whose delivery would have an effect.
-    fn drops(&mut self, world: &AnyWorld, fate: InFlightFate) -> Vec<AnyStep> {
-        if fate == InFlightFate::Delivered {
-            return Vec::new();
-        }
-        let parts = &mut self.graph.parts;
-        let scenario = parts.scenario;
-        let delivered = parts.initial_key(Origin::World(world, None), InFlightFate::Delivered);
-        let kept = parts.initial_key(Origin::World(world, None), fate);
-        let mut drops = Vec::new();
-        for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
-            for envelope in mailbox.envelopes() {
-                let number = parts.intern_message(to, envelope);
-                let will_restart = !world.nodes[to.index()].up && scenario.faults.restarts > 0;
-                let is_on_set = scenario.links == Links::Set;
-                let is_in = |key| parts.in_flight(key).contains(&number);
-                if (is_in(&delivered) || is_on_set && will_restart) && !is_in(&kept) {
-                    let from = envelope.from;
-                    let message = envelope.message.clone();
-                    drops.push(Step::new(to, Act::Drop { from, message }));
-                }
-            }
-        }
-        drops
     }
 
     /// Proves that the messages which were delivered at once could have had no effect later. If
@@ -398,7 +376,7 @@ impl<'a> Recovery<'a> {
         let flushed: Vec<u32> = parts.flushed().into_iter().map(|(_, message)| message).collect();
         let is_sound = flushed.is_empty() || parts.verify_obsolete(&flushed).is_ok();
         if !is_sound {
-            self.graph = self.graph.empty_like();
+            self.clear_graph();
             self.graph.parts.obsolete.are_flushed = false;
         }
         is_sound

@@ -3,6 +3,7 @@
 //! The calls read only the interned values, and run in parallel. Their results are then interned in
 //! order, so ids do not depend on the number of threads.
 
+use std::hash::Hash;
 use std::sync::Arc;
 
 use crate::explore::packed::interned::{Interned, Lookup};
@@ -16,8 +17,14 @@ use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyStep, AnyWatch, Valu
 use crate::system::{Answer, Dispatcher, Observations};
 use crate::util::parallel;
 
-/// A handler call: the node, its local state and the cause.
+/// A handler call: the node's index, the id of its local state and the id of the cause.
 pub(super) type Call = (usize, u32, u32);
+
+/// A call of the monitors: the id of their state and the id of the observation.
+type MonitorCall = (u32, u32);
+
+/// Stands for an absent id in a [`HandlerResult`], as it does in the tables.
+const ABSENT: u32 = 0;
 
 /// The most results that wait to be interned, which bounds their memory.
 const CHUNK_SIZE: usize = 1 << 12;
@@ -33,10 +40,48 @@ struct CallOutput {
     sends: Vec<(NodeId, Lookup<Envelope<Value>>)>,
     /// The events, if monitors observe the step.
     events: Option<Vec<Value>>,
-    shown: Observations,
+    observations: Observations,
     panicked: Option<Panicked>,
     /// How a second call differed, if it did.
     mismatch: Option<String>,
+}
+
+/// The messages that a handler has sent, in one batch for each receiver.
+struct Batches {
+    /// See [`HandlerResult::self_batch`].
+    to_self: u32,
+    /// Each other receiver, with the id of its batch.
+    to_others: Vec<(u32, u32)>,
+}
+
+/// The calls to make, each once.
+struct Pending<T> {
+    calls: Interned<T>,
+    /// With symmetry reduction, the sets of calls that differ only by a renaming. Their results
+    /// must differ in the same way.
+    orbits: Vec<Vec<T>>,
+}
+
+impl<T: Copy + Eq + Hash> Pending<T> {
+    fn new() -> Self {
+        Pending { calls: Interned::default(), orbits: Vec::new() }
+    }
+
+    /// Adds `call` with its `renamings`, unless it is pending already.
+    fn add(&mut self, call: T, renamings: impl FnOnce() -> Vec<T>) {
+        let (_, is_new) = self.calls.add(call);
+        if !is_new {
+            return;
+        }
+
+        let orbit = renamings();
+        for &image in &orbit {
+            self.calls.add(image);
+        }
+        if !orbit.is_empty() {
+            self.orbits.push(orbit);
+        }
+    }
 }
 
 impl Values<'_> {
@@ -51,18 +96,14 @@ impl Values<'_> {
         wanted: &[Call],
         threads: Threads,
     ) -> Result<(), String> {
-        let mut calls = Interned::default();
-        let mut orbits = Vec::new();
+        let mut pending = Pending::new();
         for &call @ (node_index, local, cause) in wanted {
-            if self.calls[node_index].cache.get(local, cause).is_none() && calls.add(call).1 {
-                let images = self.calls_under_renamings(call);
-                for &image in &images {
-                    calls.add(image);
-                }
-                orbits.extend((!images.is_empty()).then_some(images));
+            if self.calls[node_index].cache.get(local, cause).is_none() {
+                pending.add(call, || self.calls_under_renamings(call));
             }
         }
-        for calls in calls.iter().as_slice().chunks(CHUNK_SIZE) {
+
+        for calls in pending.calls.iter().as_slice().chunks(CHUNK_SIZE) {
             let threads = threads.for_items(calls.len(), PARALLEL_THRESHOLD);
             let outputs =
                 parallel::map("handlers", threads, calls.len(), &|nth| self.call(calls[nth]));
@@ -70,7 +111,8 @@ impl Values<'_> {
                 self.cache(tables, call, outputs);
             }
         }
-        orbits.iter().try_for_each(|calls| self.learn_from_calls(calls))
+
+        pending.orbits.iter().try_for_each(|calls| self.learn_from_calls(calls))
     }
 
     /// Calls a handler twice with each combination of choices.
@@ -85,6 +127,7 @@ impl Values<'_> {
             let panicked = node.try_handle(protocol, me, occurrence.clone(), out).err();
             (Answer::capture(&node, panicked.as_ref(), out), node, panicked)
         };
+
         let mut out = self.scenario.outbox();
         let mut outputs = Vec::new();
         let mut next = Some(Vec::new());
@@ -94,15 +137,17 @@ impl Values<'_> {
             next = out.choices.next_script();
             // Invariants read the node often, and then need no copy.
             protocol.update(&mut node);
-            let mut shown = Observations::default();
+
+            let mut observations = Observations::default();
             let mut events = None;
             if panicked.is_none() && is_observable(&step, &out) {
-                Dispatcher::new(protocol, &self.scenario.goals, &mut [], &mut shown)
+                Dispatcher::new(protocol, &self.scenario.goals, &mut [], &mut observations)
                     .observe_step(&step, &node, &out);
                 events = Some(out.events.clone());
             }
-            let panicked = panicked.or(shown.panicked.take());
-            shown.marks.extend_from_slice(&out.marks);
+            let panicked = panicked.or(observations.panicked.take());
+            observations.marks.extend_from_slice(&out.marks);
+
             let mut sends = Vec::new();
             if panicked.is_none() {
                 for (to, message) in std::mem::take(&mut out.sends) {
@@ -110,12 +155,13 @@ impl Values<'_> {
                     sends.push((to, self.nodes[to.index()].envelopes.look_up(envelope)));
                 }
             }
+
             outputs.push(CallOutput {
                 choices: out.choices.taken().into(),
                 node: self.nodes[node_index].locals.look_up(Shared::new(node)),
                 sends,
                 events,
-                shown,
+                observations,
                 panicked,
                 mismatch: (first != second).then(|| first.diff(&second)),
             });
@@ -132,6 +178,7 @@ impl Values<'_> {
     ) {
         let step = self.step_for(NodeId::at(node_index), cause);
         self.handler_calls += u64::from(step.act.is_handled());
+
         let is_impure = outputs.iter().any(|output| output.mismatch.is_some());
         let range = (id(self.calls[node_index].results.len()), id(outputs.len()));
         for mut output in outputs {
@@ -142,6 +189,7 @@ impl Values<'_> {
             result.flags |= if is_impure { IMPURE } else { 0 };
             self.calls[node_index].results.push(result);
         }
+
         let calls = &mut self.calls[node_index];
         calls.cache.put(local, cause, id(calls.ranges.len()));
         calls.ranges.push(range);
@@ -153,103 +201,120 @@ impl Values<'_> {
         step: &AnyStep,
         output: CallOutput,
     ) -> HandlerResult {
-        let CallOutput { choices, node, sends, events, shown, panicked, .. } = output;
+        let CallOutput { choices, node, sends, events, observations, panicked, .. } = output;
         let me = step.node;
-        let local = self.nodes[me.index()].locals.resolve(node).0;
+        let (local, _) = self.nodes[me.index()].locals.resolve(node);
         if let Some(panicked) = panicked {
             let flags = self.intern_cost(Cost::Panicked(me, panicked), None);
             return HandlerResult {
                 choices,
                 local,
-                self_batch: 0,
-                post: 0,
-                observed: 0,
-                note: 0,
+                self_batch: ABSENT,
+                post: ABSENT,
+                observed: ABSENT,
+                note: ABSENT,
                 flags,
                 sent: Box::default(),
             };
         }
-        let observed = events.map_or(0, |events| {
+
+        let observed = events.map_or(ABSENT, |events| {
             let is_observable =
                 !matches!(step.act, AnyAct::Deliver { .. } | AnyAct::Timeout(_) | AnyAct::Tick);
             let act = is_observable.then(|| step.act.clone());
             self.observations.intern(Observation { node: me, act, events, local })
         });
+
         let mut sent = Vec::new();
         for (to, envelope) in sends {
-            sent.push((u32::from(to.0), self.nodes[to.index()].envelopes.resolve(envelope).0));
+            let (envelope, _) = self.nodes[to.index()].envelopes.resolve(envelope);
+            sent.push((u32::from(to.0), envelope));
         }
-        let mut own = 0;
-        let mut batches = Vec::new();
-        for (to, receiver) in (0..).zip(&mut self.nodes) {
-            let mut envelopes =
-                sent.iter().filter(|entry| entry.0 == to).map(|entry| entry.1).peekable();
-            if envelopes.peek().is_some() {
-                match receiver.intern_batch(self.scenario.links, me, envelopes) {
-                    batch if to == u32::from(me.0) => own = batch + 1,
-                    batch => batches.push((to, batch)),
-                }
-            }
+        let batches = self.intern_batches(me, &sent);
+
+        HandlerResult {
+            choices,
+            local,
+            self_batch: batches.to_self,
+            post: self.intern_post(tables, batches.to_others),
+            observed,
+            note: self.intern_note(&observations),
+            flags: 0,
+            sent: if self.images.is_some() { sent.into() } else { Box::default() },
         }
-        let post = self.intern_post(tables, batches);
-        let note = self.intern_note(&shown);
-        let sent = if self.images.is_some() { sent.into() } else { Box::default() };
-        HandlerResult { choices, local, self_batch: own, post, observed, note, flags: 0, sent }
     }
 
-    /// Applies observations to monitors, unless the result is cached. Each pair has the id of the
-    /// monitors and that of the observation. With symmetry reduction, also applies them under every
-    /// renaming.
+    /// Groups the envelopes that `me` has `sent` by their receivers.
+    fn intern_batches(&mut self, me: NodeId, sent: &[(u32, u32)]) -> Batches {
+        let mut batches = Batches { to_self: ABSENT, to_others: Vec::new() };
+        for (index, receiver) in (0..).zip(&mut self.nodes) {
+            let received = sent.iter().filter(|(to, _)| *to == index);
+            let mut envelopes = received.map(|(_, envelope)| *envelope).peekable();
+            if envelopes.peek().is_none() {
+                continue;
+            }
+
+            let batch = receiver.intern_batch(self.scenario.links, me, envelopes);
+            if index == u32::from(me.0) {
+                batches.to_self = batch + 1;
+            } else {
+                batches.to_others.push((index, batch));
+            }
+        }
+        batches
+    }
+
+    /// Applies observations to monitors, unless the result is cached. With symmetry reduction, also
+    /// applies them under every renaming.
     ///
     /// # Errors
     /// Fails if the assumed symmetry does not hold.
     pub(super) fn call_monitors(
         &mut self,
         tables: &mut Tables,
-        wanted: &[(u32, u32)],
+        wanted: &[MonitorCall],
         threads: Threads,
     ) -> Result<(), String> {
-        let mut pairs = Interned::default();
-        let mut orbits = Vec::new();
-        for &pair @ (monitors, observed) in wanted {
-            if tables.observations.get(monitors, observed).is_none() && pairs.add(pair).1 {
-                let images = self.observations_under_renamings(tables, pair);
-                for &image in &images {
-                    pairs.add(image);
-                }
-                orbits.extend((!images.is_empty()).then_some(images));
+        let mut pending = Pending::new();
+        for &call @ (monitors, observed) in wanted {
+            if tables.observations.get(monitors, observed).is_none() {
+                pending.add(call, || self.observations_under_renamings(tables, call));
             }
         }
-        for pairs in pairs.iter().as_slice().chunks(CHUNK_SIZE) {
-            let threads = threads.for_items(pairs.len(), PARALLEL_THRESHOLD);
+
+        for calls in pending.calls.iter().as_slice().chunks(CHUNK_SIZE) {
+            let threads = threads.for_items(calls.len(), PARALLEL_THRESHOLD);
             let results =
-                parallel::map("monitors", threads, pairs.len(), &|nth| self.observe(pairs[nth]));
-            for (&(monitors, observed), (after, with_actions)) in pairs.iter().zip(results) {
+                parallel::map("monitors", threads, calls.len(), &|nth| self.observe(calls[nth]));
+            for (&(monitors, observed), (after, with_actions)) in calls.iter().zip(results) {
                 self.with_actions.extend(with_actions);
                 let after = self.intern_monitors(tables, after);
                 tables.observations.put(monitors, observed, after);
             }
         }
-        orbits.iter().try_for_each(|pairs| self.learn_from_observations(tables, pairs))
+
+        pending.orbits.iter().try_for_each(|calls| self.learn_from_observations(tables, calls))
     }
 
     /// Returns the monitors after an observation, and the indices of those that have now observed a
     /// visible action.
     fn observe(
         &self,
-        (monitors, observed): (u32, u32),
+        (monitors, observed): MonitorCall,
     ) -> (Lookup<Arc<Vec<AnyWatch>>>, Vec<usize>) {
         let Observation { node, act, events, local } = self.observations[observed].clone();
         let mut after = self.monitors[monitors].as_ref().clone();
         let mut out = self.scenario.outbox();
         out.reset(node, None);
         out.events = events;
+
         // Monitors do not observe ticks, so a tick replaces a step of which only the events are
         // observed.
         let step = AnyStep::new(node, act.unwrap_or(AnyAct::Tick));
         let state = self.nodes[node.index()].local(local);
         Dispatcher::new(&self.scenario.protocol, &[], &mut after, &mut Observations::default())
             .observe_step(&step, state, &out);
+
         let is_new = |index: &usize| {
             after[*index].monitor.has_seen_action() && !self.with_actions.contains(index)
         };

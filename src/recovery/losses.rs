@@ -1,0 +1,70 @@
+//! Turns the losses that a recovery search has assumed into steps, so that its run replays.
+
+use crate::protocol::{Act, Links, Step};
+use crate::recovery::interned::{InFlightFate, InternedParts};
+use crate::recovery::{FailingRun, Origin, Recovery};
+use crate::system::SearchState;
+use crate::system::untyped::{AnyStep, AnyWorld};
+
+impl Recovery<'_> {
+    /// Adds the steps that lose messages to a run.
+    pub(super) fn with_drops(
+        &mut self,
+        run: FailingRun,
+        origin: Origin<'_>,
+        fate: InFlightFate,
+    ) -> FailingRun {
+        let world = match origin {
+            Origin::World(world, _) | Origin::State(SearchState { world, .. }) => world,
+            Origin::Packed { unpack, .. } => &unpack().world,
+            Origin::Interned(_) => unreachable!("only proofs start from such a state"),
+        };
+        let mut drops = self.drops(world, fate);
+        let InternedParts { scenario, cuts, .. } = self.graph.parts;
+        let run = FailingRun { dropped: drops.len(), cuts, ..run };
+        drops.extend(self.losses_to_cuts(world));
+        run.after_dropping(drops).unblocked(scenario, world)
+    }
+
+    /// Returns the steps that lose the messages in flight on the links that are cut. A set link
+    /// keeps all that were ever sent, so it has no such steps.
+    fn losses_to_cuts(&self, world: &AnyWorld) -> Vec<AnyStep> {
+        let InternedParts { scenario, cuts, .. } = self.graph.parts;
+        let mut drops = Vec::new();
+        for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
+            let is_live = scenario.faults.restarts > 0 || world.nodes[to].up;
+            for (from, message) in mailbox.messages().filter(|(from, _)| cuts.is_cut(*from, to)) {
+                let drop = Step::new(to, Act::Drop { from, message: message.clone() });
+                drops.extend((is_live && scenario.links != Links::Set).then_some(drop));
+            }
+        }
+        drops
+    }
+
+    /// Returns the steps that lose the messages in flight, if `fate` loses them. On set links,
+    /// these are the messages whose delivery would have an effect.
+    fn drops(&mut self, world: &AnyWorld, fate: InFlightFate) -> Vec<AnyStep> {
+        if fate == InFlightFate::Delivered {
+            return Vec::new();
+        }
+        let parts = &mut self.graph.parts;
+        let scenario = parts.scenario;
+        let delivered = parts.initial_key(Origin::World(world, None), InFlightFate::Delivered);
+        let kept = parts.initial_key(Origin::World(world, None), fate);
+        let mut drops = Vec::new();
+        for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
+            for envelope in mailbox.envelopes() {
+                let number = parts.intern_message(to, envelope);
+                let will_restart = !world.nodes[to.index()].up && scenario.faults.restarts > 0;
+                let is_on_set = scenario.links == Links::Set;
+                let is_in = |key| parts.in_flight(key).contains(&number);
+                if (is_in(&delivered) || is_on_set && will_restart) && !is_in(&kept) {
+                    let from = envelope.from;
+                    let message = envelope.message.clone();
+                    drops.push(Step::new(to, Act::Drop { from, message }));
+                }
+            }
+        }
+        drops
+    }
+}
