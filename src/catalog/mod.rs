@@ -4,6 +4,10 @@
 //! For a plain list of scenarios, use [`Scenarios`]. For parameters and named bugs,
 //! implement [`Listed`] or [`Model`].
 
+// `any` erases the type of a model, and `operations` implements its commands. `listed` and
+// `scenarios` define models; the bundled ones use `tables` and `building`. `digits` and
+// `list_parameter` encode lists as parameters.
+
 mod any;
 mod building;
 #[doc(hidden)]
@@ -231,6 +235,8 @@ struct Tables {
     parameters: &'static [Parameter],
 }
 
+/// Builds the scenario of a resolved request, and labels it with the names and values of that
+/// request.
 fn build_with<P: Protocol>(
     model: &str,
     request: ScenarioRequest<'_>,
@@ -244,6 +250,7 @@ fn build_with<P: Protocol>(
     Ok(scenario)
 }
 
+/// Looks up the names of a request, and gives every parameter its value.
 fn resolve(
     model: &str,
     Tables { scenarios, bugs, parameters }: Tables,
@@ -253,6 +260,8 @@ fn resolve(
 ) -> Result<ScenarioRequest<'static>, RequestError> {
     let info = find(scenarios, scenario, |info| info.name, "scenario", quoted(model))?;
     let bug = bug.map(|bug| find(bugs, bug, |info| info.name, "bug", quoted(model))).transpose()?;
+
+    // Later values replace earlier ones: the defaults, the scenario, the bug and the user.
     let mut settings: BTreeMap<String, u64> =
         collect_by_insert(parameters.iter().map(|info| (info.name.to_string(), info.default)));
     let mut set = |pairs: &[(&'static str, u64)]| {
@@ -264,6 +273,7 @@ fn resolve(
             set(values);
         }
     }
+
     for (name, value) in overrides {
         let parameter = find(parameters, name, |info| info.name, "parameter", quoted(model))?;
         if !parameter.range.contains(value) {

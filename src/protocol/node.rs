@@ -1,4 +1,7 @@
 //! One node: its state, timers, clock, and whether it is up. The only place that calls handlers.
+//!
+//! Each call is wrapped twice. [`Call`] lets the watchdog report a handler that never returns, and
+//! [`in_user_code`] lets [`catch_panic`] distinguish the user's panics from those of the engine.
 
 use std::any::Any;
 use std::cell::Cell;
@@ -13,7 +16,8 @@ use crate::protocol::panic_site::{self, message_of};
 use crate::protocol::watchdog::{Call, Cause};
 use crate::protocol::{Delay, NodeId, Outbox, Protocol};
 
-// Saved reasons contain these markers, so they are frozen.
+// Saved reasons contain these markers, so they are frozen. `Panicked` is a released type, and
+// has no other place for the source of a panic.
 const GOAL_PANIC: &str = "the goal `";
 pub(crate) const HANDLER_PANIC: &str = "'s handler panicked: ";
 
@@ -286,6 +290,7 @@ impl<P: Protocol> Node<P> {
 
     /// Applies the handler's timer changes in order, and keeps the list sorted.
     fn set_timers(&mut self, out: &Outbox<P>) {
+        // An iterator costs several calls in an unoptimised crate.
         let mut changes = out.timers.as_slice();
         while let [(timer, delay), later @ ..] = changes {
             match *delay {
@@ -364,9 +369,9 @@ pub(crate) fn dispatch_disconnect<P: Protocol>(
 thread_local! {
     /// Whether this thread is in user code (a handler, an invariant or a goal), where a panic is a
     /// violation.
-    static IN_SYSTEM: Cell<bool> = const { Cell::new(false) };
+    static IN_USER_CODE: Cell<bool> = const { Cell::new(false) };
     /// Whether such a panic is printed anyway, because nothing will report it as a violation.
-    static ALOUD: Cell<bool> = const { Cell::new(false) };
+    static PRINTS_PANICS: Cell<bool> = const { Cell::new(false) };
     /// The location of the last panic in user code.
     static PANICKED_AT: Cell<Option<(String, u32)>> = const { Cell::new(None) };
 }
@@ -390,7 +395,7 @@ pub(crate) fn in_user_code<T>(code: impl FnOnce() -> T) -> T {
 /// generic, so an unoptimised crate calls the optimised code.
 fn set_in_user_code(now: bool) -> bool {
     // `LocalKey::replace` is not `#[inline]`.
-    IN_SYSTEM.try_with(|flag| flag.replace(now)).unwrap_or(false)
+    IN_USER_CODE.try_with(|flag| flag.replace(now)).unwrap_or(false)
 }
 
 /// Runs `f`, and returns a panic in user code as an error. Other panics and interrupts keep
@@ -398,21 +403,26 @@ fn set_in_user_code(now: bool) -> bool {
 pub(crate) fn catch_panic<T>(f: impl FnOnce() -> T) -> Result<T, Panicked> {
     interrupt::poll();
     silence_panics();
-    let outer = IN_SYSTEM.get();
-    panic::catch_unwind(AssertUnwindSafe(f)).map_err(|panic| panic_message(panic, outer))
+    let outer = IN_USER_CODE.get();
+    panic::catch_unwind(AssertUnwindSafe(f)).map_err(|panic| user_panic_or_resume(panic, outer))
 }
 
 /// Runs `f`, and lets a panic in user code print its message and location as usual.
 pub(crate) fn print_panics<T>(f: impl FnOnce() -> T) -> T {
-    struct Restore([bool; 2]);
+    /// Restores the flags, even if `f` panics.
+    struct Restore {
+        in_user_code: bool,
+        prints_panics: bool,
+    }
     impl Drop for Restore {
         fn drop(&mut self) {
-            let Restore([in_user_code, print_panics]) = *self;
-            IN_SYSTEM.set(in_user_code);
-            ALOUD.set(print_panics);
+            IN_USER_CODE.set(self.in_user_code);
+            PRINTS_PANICS.set(self.prints_panics);
         }
     }
-    let _restore = Restore([IN_SYSTEM.get(), ALOUD.replace(true)]);
+
+    let _restore =
+        Restore { in_user_code: IN_USER_CODE.get(), prints_panics: PRINTS_PANICS.replace(true) };
     f()
 }
 
@@ -424,7 +434,7 @@ pub(crate) fn try_user_code<T>(f: impl FnOnce() -> T) -> Result<T, Panicked> {
 /// Panics from within user code, for an error in the scenario that must not be reported as a
 /// violation.
 pub(crate) fn scenario_error(message: &str) -> ! {
-    IN_SYSTEM.set(false);
+    IN_USER_CODE.set(false);
     panic!("{message}");
 }
 
@@ -434,7 +444,7 @@ fn silence_panics() {
     INSTALL.call_once(|| {
         let default_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
-            if !IN_SYSTEM.get() || ALOUD.get() {
+            if !IN_USER_CODE.get() || PRINTS_PANICS.get() {
                 return default_hook(info);
             }
             panic_site::record(info);
@@ -445,8 +455,10 @@ fn silence_panics() {
     });
 }
 
-fn panic_message(payload: Box<dyn Any + Send>, outer: bool) -> Panicked {
-    if !IN_SYSTEM.replace(outer) || interrupt::is_interrupt(&*payload) {
+/// Returns the message of a panic in user code, and resumes any other. Unwinding has left the flag
+/// as it was at the panic, so this restores its `outer` value.
+fn user_panic_or_resume(payload: Box<dyn Any + Send>, outer: bool) -> Panicked {
+    if !IN_USER_CODE.replace(outer) || interrupt::is_interrupt(&*payload) {
         panic::resume_unwind(payload);
     }
     Panicked(message_of(&*payload).to_string())

@@ -4,10 +4,9 @@
 use crate::explain::liveness::render_undecided;
 use crate::explore::{Exploration, Found};
 use crate::protocol::Protocol;
-use crate::scenario::InputGuard;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::verdict::Verdict;
-use crate::scenario::{Faults, InvariantKind};
+use crate::scenario::{Faults, InputGuard, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::{Campaign, Simulation};
 use crate::system::untested::caveats;
@@ -20,8 +19,10 @@ pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> 
     facts.bounds = scenario.exploration_bounds();
     facts.bounds_hit = explored.cut.iter().map(|bound| scenario.assumption(*bound)).collect();
     facts.notes.extend(explored_notes(scenario, explored).into_iter().map(Note::Other));
+
     let drift = |found: &Found| drift_note(scenario, &found.invariant, &found.trace);
     facts.notes.extend(explored.found.iter().filter_map(drift));
+
     facts.omitted.clone_from(&explored.evidence.omitted);
     if !matches!(explored.verdict, Verdict::Holds { .. } | Verdict::Inconclusive { .. }) {
         facts.caveats.clear();
@@ -35,6 +36,7 @@ fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> Vec<String>
         notes.extend(scenario_notes(scenario));
     }
     notes.extend(guard_note(scenario, &explored.verdict));
+
     // Ignoring delays only adds schedules, so it qualifies a counterexample and not a pass.
     let protocol = &scenario.protocol;
     let is_timeout = |step: &AnyStep| match &step.act {
@@ -67,29 +69,16 @@ pub(crate) fn simulated_facts(
         omitted: simulated.evidence.omitted.clone(),
         ..Facts::default()
     };
+
     let mut notes = Vec::new();
     if simulated.verdict.holds() {
         facts.caveats = caveats(scenario, CheckedBy::Simulation);
-        notes.extend(scenario_notes(scenario));
-        notes.extend(scenario.invariants.iter().filter_map(|invariant| {
-            let time = invariant.recovery_rules()?.stable_for?;
-            let is_checked = campaign.only.as_ref().is_none_or(|only| only == invariant.name);
-            is_checked.then(|| {
-                format!("`{}` counts as stable once it has held for {time}", invariant.name)
-            })
-        }));
-        let remarks = scenario.goals.iter().flat_map(|goal| &goal.notes);
-        notes.extend(remarks.filter_map(|note| note(&simulated.measures.counts)));
-        notes.extend(fault_notes(scenario, &campaign.plans));
+        notes = simulated_pass_notes(scenario, campaign, simulated);
     }
-    if let Verdict::Vacuous { missing } = &simulated.verdict {
-        // The user has not written these goals. Each presupposes those before it.
-        let mut audited = scenario.goals.iter().filter(|goal| goal.required.is_some());
-        let first = audited.find(|goal| missing.iter().any(|name| name == goal.name));
-        notes.extend(first.map(|goal| format!("`{}` requires: {}", goal.name, goal.sentence)));
-    }
+    notes.extend(audit_note(scenario, &simulated.verdict));
     notes.extend(stall_note(scenario, simulated));
     notes.extend(guard_note(scenario, &simulated.verdict));
+
     facts.undecided_runs.extend(simulated.undecided.clone().map(|sample| {
         render_undecided(scenario, sample.invariant, &sample.trace, sample.continuation)
     }));
@@ -98,6 +87,36 @@ pub(crate) fn simulated_facts(
         facts.notes.push(Note::DeterminismUnchecked);
     }
     facts
+}
+
+/// Returns what a simulation that holds has assumed or left out.
+fn simulated_pass_notes(
+    scenario: &AnyScenario,
+    campaign: &Campaign,
+    simulated: &Simulation,
+) -> Vec<String> {
+    let mut notes = scenario_notes(scenario);
+    for invariant in &scenario.invariants {
+        let name = invariant.name;
+        let is_checked = campaign.only.as_ref().is_none_or(|only| only == name);
+        if is_checked && let Some(time) = invariant.recovery_rules().and_then(|it| it.stable_for) {
+            notes.push(format!("`{name}` counts as stable once it has held for {time}"));
+        }
+    }
+
+    let of_goals = scenario.goals.iter().flat_map(|goal| &goal.notes);
+    notes.extend(of_goals.filter_map(|note| note(&simulated.measures.counts)));
+    notes.extend(fault_notes(scenario, &campaign.plans));
+    notes
+}
+
+/// Explains a missed goal that the user has not written. Each such goal presupposes those before
+/// it, so only the first matters.
+fn audit_note(scenario: &AnyScenario, verdict: &Verdict) -> Option<String> {
+    let Verdict::Vacuous { missing } = verdict else { return None };
+    let mut audited = scenario.goals.iter().filter(|goal| goal.required.is_some());
+    let goal = audited.find(|goal| missing.iter().any(|name| name == goal.name))?;
+    Some(format!("`{}` requires: {}", goal.name, goal.sentence))
 }
 
 /// Returns a note if the system may have failed to recover only because its failure detector is
@@ -157,11 +176,13 @@ pub(crate) fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
                 .to_string(),
         );
     }
+
     if (recovers || scenario.storm.progress.is_some())
         && scenario.node_ids().any(|node| scenario.is_byzantine_node(node))
     {
         notes.push("liveness is checked only after Byzantine nodes fall silent".to_string());
     }
+
     for invariant in scenario.invariants.iter().filter(|invariant| invariant.ignores_responses) {
         let name = invariant.name;
         notes

@@ -1,5 +1,8 @@
 //! The results of the engines as plain data, for printing and for JSON.
 
+// `limitations` collects the notes on a verdict. `replayed_file` reports the replay of a saved
+// counterexample, and `recheck` whether its violation is gone.
+
 pub(crate) mod limitations;
 pub(crate) mod recheck;
 mod replayed_file;
@@ -24,13 +27,14 @@ use crate::explore::coverage::Coverage;
 use crate::explore::{Exploration, SearchStats};
 use crate::observer::{LimitReached, NoObserver, Observer, grace_for};
 use crate::protocol::{Protocol, Saved};
-use crate::scenario::Scenario;
 use crate::scenario::reason_format::without_signature;
 use crate::scenario::verdict::{Evidence, Verdict};
+use crate::scenario::{Invariant, Scenario};
 use crate::shrink::{EarlyStop, Effort, Minimality, Stage};
 use crate::simulate::{
     Campaign, DistinctFailure, Failure, Guided, Measured, Simulation, StallKind, Tally,
 };
+use crate::system::CheckedBy;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, untyped_steps};
 use crate::util::lists::collect_by_insert;
@@ -38,15 +42,16 @@ use crate::util::words::to_strings;
 
 /// Returns the verdict of an exploration as users get it: vacuous if there was nothing to check.
 pub(crate) fn explored_verdict(scenario: &AnyScenario, explored: &Exploration) -> Verdict {
-    verdict_of(scenario, &explored.evidence, false)
+    verdict_of(scenario, &explored.evidence, CheckedBy::Exploration)
 }
 
 /// The same for a simulation, which also checks the progress goal.
 pub(crate) fn simulated_verdict(scenario: &AnyScenario, simulated: &Simulation) -> Verdict {
-    verdict_of(scenario, &simulated.evidence, scenario.storm.progress.is_some())
+    verdict_of(scenario, &simulated.evidence, CheckedBy::Simulation)
 }
 
-fn verdict_of(scenario: &AnyScenario, evidence: &Evidence, checks_progress: bool) -> Verdict {
+fn verdict_of(scenario: &AnyScenario, evidence: &Evidence, by: CheckedBy) -> Verdict {
+    let checks_progress = by == CheckedBy::Simulation && scenario.storm.progress.is_some();
     let mut evidence = evidence.clone();
     let has_checks = checks_progress || scenario.invariants.len() + scenario.goals.len() > 0;
     if !has_checks && evidence.unreached.is_empty() {
@@ -87,7 +92,7 @@ pub struct SystemReport {
 impl SystemReport {
     /// Describes a scenario.
     pub fn of<P: Protocol>(scenario: &Scenario<P>) -> SystemReport {
-        let invariant = |invariant: &crate::scenario::invariant::Invariant<P>| {
+        let invariant = |invariant: &Invariant<P>| {
             (
                 invariant.name.to_string(),
                 invariant.sentence.to_string(),
@@ -191,7 +196,8 @@ impl ExploreReport {
         ExploreReport::new(scenario, explored, Given::new(scenario), observer)
     }
 
-    /// `scenario` is the one that was searched.
+    /// Finishes every violation of a search, and builds its report. `scenario` is the one that was
+    /// searched, which may be narrower than the `given` one.
     pub(crate) fn new(
         scenario: &AnyScenario,
         explored: &mut Exploration,
@@ -202,6 +208,7 @@ impl ExploreReport {
         let render = |it: &Finished| CounterexampleReport::new(&it.scenario, &it.file, observer);
         let owned = |name: &&'static str| (*name).to_string();
         let facts = limitations::explored_facts(scenario, explored);
+
         ExploreReport {
             system: SystemReport::of(scenario),
             verdict: explored_verdict(scenario, explored),
@@ -334,6 +341,8 @@ impl SimulateReport {
         SimulateReport::new(Given::new(&system), campaign, simulated, effort, observer)
     }
 
+    /// Finishes the failures of a simulation, and builds its report. Those that are not confirmed
+    /// are removed from `simulated`.
     #[inline]
     pub(crate) fn new(
         given: Given<'_>,
@@ -344,6 +353,7 @@ impl SimulateReport {
     ) -> SimulateReport {
         let owned = |name: &&'static str| (*name).to_string();
         let scenario = &given.simulation.applied_to(given.scenario);
+
         let mut failures = Vec::new();
         let sequel = simulated.sequel.clone();
         // Each is rendered at once, because shrinking the next may use up a time limit.
@@ -352,10 +362,11 @@ impl SimulateReport {
                 finish_run(failure, &campaign.plans, sequel.as_deref(), given, effort, observer)?;
             let has_toml = campaign.guided.is_some() || scenario.runs_programs();
             let report = failure_report(scenario, failure, finished, observer);
-            failures
-                .push(FailureReport { toml: has_toml.then(|| failure.plan.to_toml()), ..report });
+            let toml = has_toml.then(|| failure.plan.to_toml());
+            failures.push(FailureReport { toml, ..report });
             Ok(())
         });
+
         let mut failures = failures.into_iter();
         SimulateReport {
             system: SystemReport::of(scenario).only(campaign.only.as_deref()),
@@ -398,12 +409,12 @@ impl Facts {
 impl FailureReport {
     /// Builds a report from what a campaign file records about a failed run.
     pub(crate) fn from_saved(seed: u64, distinct: DistinctFailure) -> FailureReport {
-        let DistinctFailure { run, invariant, reason, alike: count } = distinct;
+        let DistinctFailure { run, invariant, reason, alike } = distinct;
         FailureReport {
             run,
             invariant,
             reason: without_signature(&reason).to_string(),
-            alike: count,
+            alike,
             seed,
             plan: String::new(),
             toml: None,
@@ -415,6 +426,7 @@ impl FailureReport {
     }
 }
 
+/// Builds the report of a failed run, with its counterexample if it has one.
 fn failure_report(
     scenario: &AnyScenario,
     failure: &Failure,
@@ -427,6 +439,7 @@ fn failure_report(
         reason: scenario.with_node_names(&failure.violation.reason),
         alike: failure.alike,
     };
+
     // The file of a stall counts the starts of nodes as steps.
     let starts = if failure.stalls { 0 } else { initial_step_count(&failure.trace) };
     let mut report = FailureReport {
@@ -434,6 +447,7 @@ fn failure_report(
         steps: failure.trace.len() - starts,
         ..FailureReport::from_saved(failure.seed, distinct)
     };
+
     if let Some(found) = finished {
         report.tries = found.shrinking.tries;
         report.stages = found.shrinking.stages;
@@ -479,6 +493,8 @@ impl CounterexampleReport {
         CounterexampleReport::new(&scenario.erased_saved(), &file.untyped(), &NoObserver)
     }
 
+    /// Builds the report of a counterexample. It has no steps if the observer interrupts the
+    /// replay.
     pub(crate) fn new(
         scenario: &AnyScenario,
         file: &Counterexample,
@@ -490,6 +506,7 @@ impl CounterexampleReport {
             Some((LimitReached::Cancelled, _)) => grace_for(scenario).min(GRACE_IF_CANCELLED),
             _ => grace_for(scenario),
         };
+
         let rendered =
             observer.interrupt(grace).run(|| (file.hint(scenario), file.render(scenario)));
         let (hint, trace) = rendered.unwrap_or_else(|why| {
@@ -497,6 +514,7 @@ impl CounterexampleReport {
                 format!("its steps are not shown ({why}); `explain` shows them from the file");
             (Some(hint), unrendered(scenario, file))
         });
+
         let (text, hint) = match file.text_in(scenario) {
             Ok(text) => (text, hint),
             Err(error) => (String::new(), Some(error.to_string())),

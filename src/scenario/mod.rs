@@ -1,6 +1,7 @@
 //! Scenarios: the description of a system to check.
 //!
 //! - `constructors`: the defaults; `builder`: the builder methods.
+//! - `validate`: rejects inconsistent settings.
 //! - `rules`: timer bounds, input guards, clocks and state constraints.
 //! - `budget`: how many faults and timeouts exploration allows.
 //! - `bounds`: the bounds and assumptions, as reports state them.
@@ -16,7 +17,10 @@
 //!   a reason encodes them.
 //! - `verdict`: the result of a check; `facts`: the notes that qualify it.
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
-//! - `states`: the builder methods for transition systems; `temporal`: their liveness properties.
+//! - `states`: the builder methods for transition systems; `temporal`: their liveness properties;
+//!   `step_monitor`: the properties of their steps.
+//! - `audit`: goals that only a whole simulated run can decide.
+//! - `function_id`: identifies functions across runs; `text`: interns names and descriptions.
 
 // Rustdoc lists methods in the order of their modules.
 mod constructors;
@@ -50,6 +54,7 @@ pub(crate) mod states;
 mod step_monitor;
 pub(crate) mod temporal;
 pub(crate) mod text;
+mod validate;
 pub(crate) mod verdict;
 mod wrapped;
 
@@ -68,9 +73,8 @@ pub(crate) use temporal::{ClaimKind, Claims};
 
 use std::collections::BTreeMap;
 
-use crate::protocol::{ClientId, Links, NodeId, Outbox, Protocol, Span, Step};
+use crate::protocol::{ClientId, Links, NodeId, Outbox, Protocol, Step};
 use crate::scenario::invariant::Goal;
-use crate::util::lists::SharedSort;
 use crate::util::names::choose_among;
 
 pub use rules::{
@@ -166,13 +170,14 @@ impl<P: Protocol> Scenario<P> {
 
     /// Replaces the node ids in `text` with their names, which invariants do not know.
     pub(crate) fn with_node_names(&self, text: &str) -> String {
-        let text = crate::scenario::reason_format::without_markers(text);
-        if let Some((as_written, _)) = crate::scenario::reason_format::split_signature(text) {
+        let text = reason_format::without_markers(text);
+        if let Some((as_written, _)) = reason_format::split_signature(text) {
             return as_written.to_string();
         }
+
         // A process knows only host names, so its panic has no ids.
-        let panic = crate::scenario::reason_format::split_handler_panic(text)
-            .filter(|_| self.profile().has_timeline());
+        let panic =
+            reason_format::split_handler_panic(text).filter(|_| self.profile().has_timeline());
         let (ours, as_written) = panic.unwrap_or((text, ""));
         self.with_client_names(NodeId::replace_ids(ours, &|node| self.node_name(node))) + as_written
     }
@@ -194,6 +199,7 @@ impl<P: Protocol> Scenario<P> {
             let all: Vec<String> = self.node_ids().map(|node| self.node_name(node)).collect();
             return Err(format!("there is no node `{name}`; the nodes are {}", all.join(", ")));
         }
+
         let nodes = self.node_ids().filter(|node| names.iter().any(|name| has_name(node, name)));
         let nodes: Vec<NodeId> = nodes.collect();
         match nodes[..] {
@@ -278,9 +284,9 @@ impl<P: Protocol> Scenario<P> {
             || self.guard_reads_messages()
             || !self.patience.is_empty()
             || self.has_global_constraint()
-            || self.links == Links::Set
+            || (self.links == Links::Set
                 && !self.allows_implicit_loss()
-                && self.has_invariant(InvariantKind::Recovers)
+                && self.has_invariant(InvariantKind::Recovers))
     }
 
     /// Whether an invariant that is checked in each state depends on the messages in flight.
@@ -323,6 +329,7 @@ impl<P: Protocol> Scenario<P> {
         if nodes == self.nodes {
             return smaller;
         }
+
         let exists = |node: &NodeId| node.index() < nodes;
         smaller.nodes = nodes;
         smaller.names.truncate(nodes);
@@ -391,82 +398,11 @@ impl<P: Protocol> Scenario<P> {
         self.check_no_byzantine_inputs()?;
         self.check_connections()?;
         self.check_cuts()?;
-        let out_of_range = |node: &NodeId| node.index() >= self.nodes;
-        let bad_target =
-            self.lanes.iter().flat_map(|script| &script.inputs).find_map(|(to, _)| match to {
-                To::Node(node) if out_of_range(node) => Some(*node),
-                To::Node(_) | To::Any => None,
-            });
-        let last = NodeId::at(self.nodes - 1);
-        if let Some(node) = bad_target {
-            return Err(format!("an input is bound to {node}, but the cluster ends at {last}"));
-        }
-        if let Some(node) = self.clocks.of.iter().find(|node| out_of_range(node)) {
-            return Err(format!("{node} is given a clock, but the cluster ends at {last}"));
-        }
-        if let Some(node) = self.may_crash.iter().flatten().find(|node| out_of_range(node)) {
-            return Err(format!("`may_crash` names {node}, but the cluster ends at {last}"));
-        }
-        if self.clocks.of.len() > 1 && self.clocks.apart == 0 {
-            return Err("clocks tick one at a time, so they cannot advance with a skew of 0: let \
-                        them be at least 1 apart"
-                .to_string());
-        }
-        let recovers =
-            self.invariants.iter().find(|invariant| invariant.kind() == InvariantKind::Recovers);
-        if let Some(recovers) = recovers.filter(|_| !self.clocks.of.is_empty()) {
-            return Err(format!(
-                "`{}` checks recovery after faults stop, which would need unbounded clocks: \
-                 use Invariant::converges in scenarios with clocks",
-                recovers.name
-            ));
-        }
-        if self.protocol.as_transitions().is_some()
-            && let Some(stable) = self.invariants.iter().find(|invariant| invariant.is_stability())
-        {
-            return Err(format!(
-                "`{}` depends on the delays of timers, but actions have none: use \
-                 Scenario::temporal for a transition system",
-                stable.name
-            ));
-        }
-        if self.links == Links::Set {
-            if !self.patience.is_empty() {
-                return Err(
-                    "timers cannot wait for messages on set links, where every message stays \
-                            in flight: use unordered or FIFO links"
-                        .to_string(),
-                );
-            }
-            if let Some(quiescent) = self
-                .invariants
-                .iter()
-                .find(|invariant| invariant.kind() == InvariantKind::Quiescent)
-            {
-                return Err(format!(
-                    "`{}` is checked only in quiescent states, which set links never reach: \
-                     use unordered or FIFO links",
-                    quiescent.name
-                ));
-            }
-        }
-        if let Some(goal) = self.storm.progress.as_ref().filter(|_| self.storm.healed == Span::ZERO)
-        {
-            return Err(format!(
-                "`{}` must be reached after faults stop, but that phase has length 0: lengthen it \
-                 (SimulationConfig::lasts)",
-                goal.name
-            ));
-        }
-        let mut names = self.property_names();
-        names.shared_sort();
-        match names.windows(2).find(|pair| pair[0] == pair[1]) {
-            Some(pair) if self.progress_named(pair[0]).is_some() => Err(format!(
-                "an invariant and the progress goal are both called `{}`: rename one",
-                pair[0]
-            )),
-            Some(pair) => Err(format!("two invariants are called `{}`: rename one", pair[0])),
-            None => Ok(()),
-        }
+        self.check_node_ids()?;
+        self.check_clocks()?;
+        self.check_stability()?;
+        self.check_set_links()?;
+        self.check_recovery_phase()?;
+        self.check_unique_names()
     }
 }

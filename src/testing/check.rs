@@ -9,12 +9,11 @@ use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::finish::Given;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Protocol, Saved};
-use crate::report::Assumption;
 use crate::scenario::Scenario;
-use crate::scenario::facts::Note;
+use crate::scenario::facts::{Facts, Note};
 use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::{AnyAct, AnyScenario};
-use crate::testing::checked::{from_exploration, from_simulation, use_this_machine};
+use crate::testing::engines::{from_exploration, from_simulation, use_this_machine};
 use crate::testing::pass::PassReport;
 use crate::testing::progress::TestObserver;
 use crate::testing::{CheckSize, Checked, LimitReached, SimulationOptions};
@@ -74,6 +73,7 @@ impl<P: Protocol> Scenario<P> {
     }
 }
 
+/// Runs the check, and finishes its counterexample. The error is the message to panic with.
 fn run_check(
     scenario: &AnyScenario,
     timer_type: &'static str,
@@ -103,26 +103,20 @@ fn run_check(
         Finding::Unfinished(_) => unreachable!("only a declared search continues"),
     };
 
+    // The finding is that of one engine, but the result covers them all.
     let CheckSize { states, transitions, depth, .. } = checked.covered;
     checked.covered = CheckSize { states, transitions, depth, ..sampled };
     checked.preempted = None;
     checked.lacks_only_proof = lacks_only_proof;
     if let Some((shrunk, file)) = &checked.counterexample {
-        let note = compare_engines(shrunk, file, &mut checked.facts.exceeded_bounds);
-        checked.facts.notes.extend(note.map(Note::Other));
-        if matches!(file.found_by, FoundBy::Simulate { .. })
-            && request.seed != 1
-            && request.runs.is_none()
-        {
-            let note =
-                format!("the check has the seed {}, and derives that of each run", request.seed);
-            checked.facts.notes.push(Note::Other(note));
-        }
+        compare_engines(shrunk, file, &mut checked.facts);
+        checked.facts.notes.extend(seed_note(&request, file));
     }
 
     checked.facts.notes.extend(options.variables(&request));
     let shortfall = checked.facts.notes.iter().find(|note| matches!(note, Note::FewRuns { .. }));
     checked.caveats.extend(shortfall.map(Note::to_string));
+
     let further = match observer.limits.reached() {
         Some(LimitReached::Time(_)) => "CheckOptions::time allows more time".to_string(),
         _ => options.further(&request),
@@ -131,30 +125,36 @@ fn run_check(
     Ok(checked)
 }
 
-/// Returns a note if the other engine could not have found a counterexample, and sets the bounds of
-/// the search that it has `exceeded`.
-fn compare_engines(
-    scenario: &AnyScenario,
-    file: &Counterexample,
-    exceeded: &mut Vec<Assumption>,
-) -> Option<String> {
+/// Returns a note if the seed in a counterexample is not the one that repeats its check.
+fn seed_note(request: &CheckRequest, file: &Counterexample) -> Option<Note> {
+    let seed = request.seed;
+    let is_derived = seed != CheckRequest::default().seed && request.runs.is_none();
+    let note = format!("the check has the seed {seed}, and derives that of each run");
+    (is_derived && matches!(file.found_by, FoundBy::Simulate { .. })).then_some(Note::Other(note))
+}
+
+/// Records why the other engine could not have found a counterexample, if that is so.
+fn compare_engines(scenario: &AnyScenario, file: &Counterexample, facts: &mut Facts) {
     if file.found_by == FoundBy::Explore {
         let inputs = file.steps.iter().filter(|step| matches!(step.act, AnyAct::Input { .. }));
-        let note = "in a search, a client may send its next input before it has an answer; \
-                    Protocol::accepts or Scenario::input_guard makes it wait";
-        return (inputs.count() > 1 && scenario.waits_without_retries()).then(|| note.to_string());
+        if inputs.count() > 1 && scenario.waits_without_retries() {
+            let note = "in a search, a client may send its next input before it has an answer; \
+                        Protocol::accepts or Scenario::input_guard makes it wait";
+            facts.notes.push(Note::Other(note.to_string()));
+        }
+    } else if file.run.is_some() {
+        let note = "a simulated run may have more faults than the bounds allow a search";
+        facts.notes.push(Note::Other(note.to_string()));
+    } else {
+        facts.exceeded_bounds = exceeded_bounds(scenario, &file.steps);
+        if !facts.exceeded_bounds.is_empty() {
+            facts.notes.push(Note::Other(format!(
+                "this trace is beyond the bounds of the search ({}), though another may be within \
+                 them; CheckOptions::no_simulation looks only there",
+                to_strings(&facts.exceeded_bounds).join("; ")
+            )));
+        }
     }
-    if file.run.is_some() {
-        return Some("a simulated run may have more faults than the bounds allow a search".into());
-    }
-    *exceeded = exceeded_bounds(scenario, &file.steps);
-    (!exceeded.is_empty()).then(|| {
-        format!(
-            "this trace is beyond the bounds of the search ({}), though another may be within \
-             them; CheckOptions::no_simulation looks only there",
-            to_strings(exceeded).join("; ")
-        )
-    })
 }
 
 /// The settings of [`Scenario::check_using`].

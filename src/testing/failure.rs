@@ -1,7 +1,6 @@
 //! The message of a failed assertion, and the files that it leaves on disk.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -16,94 +15,128 @@ use crate::testing::watch::LimitWatcher;
 use crate::util::shell;
 use crate::util::words::pluralize;
 
-/// Returns the failure message for a violation, and saves the counterexample.
-#[inline]
-pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> String {
-    describe_failure(scenario, file, true)
+/// Whether the user has a file of a failure already.
+#[derive(Clone, Copy)]
+pub(super) enum Novelty {
+    /// A check has found it, so the message says how to keep its file.
+    New,
+    /// A regression test has found it again.
+    Regression,
 }
 
-/// Like [`failure_message`]. Only for a new failure does it say how to keep the file.
+/// Returns the failure message for a violation, and saves the counterexample.
 #[inline]
-pub(super) fn describe_failure(
+pub(super) fn failure_message(
     scenario: &AnyScenario,
     file: &Counterexample,
-    is_new: bool,
+    novelty: Novelty,
 ) -> String {
     let rendered = file.render(scenario);
-    let mut text = String::new();
-    let description = scenario.description_of(&file.invariant).unwrap_or("");
-    let steps = pluralize(file.steps_taken(), "step");
-    let minimality = match &file.minimality {
-        Minimality::Shortest { within } if *within == scenario.in_words() => "shortest",
-        other => other.describe(&[]),
-    };
-    let length = rendered
-        .describe_continuation(file.steps_taken(), minimality)
-        .unwrap_or_else(|| format!("{steps} ({minimality})"));
-    let reason = scenario.with_node_names(&file.reason);
-    let _ = writeln!(text, "`{}` is violated: {reason}", file.invariant);
-    // The reason of a stalled run includes the description.
-    if !description.is_empty() && file.run.is_none() {
-        let _ = writeln!(text, "  expected: {description}");
+    let mut heading = heading(scenario, file, &rendered);
+
+    // Real programs have a timeline in place of a diagram.
+    if let Some(timeline) = file.timeline(scenario) {
+        let files = save_timeline(scenario, file, &timeline, &rendered);
+        let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
+        return format!("{}\n{}\n{files}", heading.trim_end(), timeline.summary());
     }
-    let _ = match &file.run {
-        None => writeln!(text, "  found by {}, {length}\n", file.found_by),
-        Some(run) => writeln!(
-            text,
-            "  found by {}; showing the {}fault plan, with the random choices of {}: {steps}\n",
+
+    if let Some(run) = &file.run {
+        heading = format!("{}\n  outlook: {}\n\n", heading.trim_end(), run.later.in_words());
+    }
+    let mut diagram = file.diagram(scenario);
+    if let Some(columns) = std::env::var("COLUMNS").ok().and_then(|text| text.parse().ok()) {
+        diagram = diagram.width(columns);
+    }
+
+    // Without a file, the message is the only record, so it keeps every step.
+    let saved = save(scenario, file);
+    if saved.is_ok() {
+        diagram = diagram.abridged("the .txt file has the trace in full");
+    }
+    let trace = diagram.to_text();
+
+    let files = saved.and_then(|path| {
+        let view = save_views(scenario, file, &rendered, &path)?;
+        Ok(describe_files(file, &path, &view, novelty))
+    });
+    let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
+    format!("{heading}{}\n\n{files}\n", trace.trim_end())
+}
+
+/// Says what is violated and how that was found, and ends with an empty line.
+#[inline]
+fn heading(scenario: &AnyScenario, file: &Counterexample, rendered: &RenderedTrace) -> String {
+    let reason = scenario.with_node_names(&file.reason);
+    let mut text = format!("`{}` is violated: {reason}\n", file.invariant);
+
+    // The reason of a stalled run includes the description.
+    let description = scenario.description_of(&file.invariant).unwrap_or("");
+    if !description.is_empty() && file.run.is_none() {
+        text += &format!("  expected: {description}\n");
+    }
+
+    let steps = pluralize(file.steps_taken(), "step");
+    if let Some(run) = &file.run {
+        text += &format!(
+            "  found by {}; showing the {}fault plan, with the random choices of {}: {steps}\n\n",
             file.found_by,
             if file.minimality == Minimality::AsFound { "" } else { "shrunk " },
             RunId::of(run.run)
-        ),
-    };
-    if let Some(hint) = file.hint(scenario) {
-        let _ = writeln!(text, "  note: {hint}\n");
-    }
-    if let Some(timeline) = file.timeline(scenario) {
-        let files = save_views(scenario, file, &timeline, &rendered);
-        let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
-        return format!("{}\n{}\n{files}", text.trim_end(), timeline.summary());
-    }
-    if let Some(run) = &file.run {
-        text = format!("{}\n  outlook: {}\n\n", text.trim_end(), run.later.in_words());
-    }
-    let mut compact = file.diagram(scenario);
-    if let Some(columns) = std::env::var("COLUMNS").ok().and_then(|text| text.parse().ok()) {
-        compact = compact.width(columns);
-    }
-    let path = match save(scenario, file) {
-        Ok(path) => path,
-        Err(error) => {
-            return format!("{text}{}\n\nnot saved: {error}\n", compact.to_text().trim_end());
-        }
-    };
-    let trace = compact.abridged("the .txt file has the trace in full").to_text();
-    let _ = writeln!(text, "{}\n", trace.trim_end());
-    let diagram = path.with_extension("svg");
-    let page = path.with_extension("html");
-    let listing = path.with_extension("txt");
-    let details = format!(
-        "{}\nStep by step\n\n{}\n",
-        rendered.to_text(),
-        rendered.steps_in_words().join("\n")
-    );
-    let mut files = vec![(&diagram, rendered.to_svg()), (&listing, details)];
-    files.extend(play_page(scenario, file).map(|html| (&page, html)));
-    let view = if files.len() == 2 { &diagram } else { &page };
-    let saved = files.iter().try_for_each(|(path, text)| write_whole(path, text));
-    if let Err(error) = saved {
-        return format!("{text}not saved: {error}\n");
+        );
+    } else {
+        let minimality = match &file.minimality {
+            Minimality::Shortest { within } if *within == scenario.in_words() => "shortest",
+            other => other.describe(&[]),
+        };
+        let length = rendered
+            .describe_continuation(file.steps_taken(), minimality)
+            .unwrap_or_else(|| format!("{steps} ({minimality})"));
+        text += &format!("  found by {}, {length}\n\n", file.found_by);
     }
 
-    let _ = writeln!(text, "open it:  {}", view.display());
-    let mut replay = String::new();
-    if is_new {
-        let folder = kept_folder(file);
-        let _ = writeln!(text, "keep it:  {}", keep_command(file, &path, &folder));
-        replay =
-            format!("; `testing::assert_reproduces({folder:?}, &[scenario])` replays kept files");
+    if let Some(hint) = file.hint(scenario) {
+        text += &format!("  note: {hint}\n\n");
     }
-    format!("{text}saved as {}, and as .txt and .svg{replay}\n", path.display())
+    text
+}
+
+/// Saves the longer views of a model's counterexample beside its `path`, and returns the one to
+/// open.
+#[inline]
+fn save_views(
+    scenario: &AnyScenario,
+    file: &Counterexample,
+    rendered: &RenderedTrace,
+    path: &Path,
+) -> Result<PathBuf, FileError> {
+    let diagram = path.with_extension("svg");
+    write_whole(&diagram, &rendered.to_svg())?;
+
+    let steps = rendered.steps_in_words().join("\n");
+    let listing = format!("{}\nStep by step\n\n{steps}\n", rendered.to_text());
+    write_whole(&path.with_extension("txt"), &listing)?;
+
+    let Some(html) = play_page(scenario, file) else { return Ok(diagram) };
+    let page = path.with_extension("html");
+    write_whole(&page, &html)?;
+    Ok(page)
+}
+
+/// Says what to do with the counterexample at `path`, and with its `view`.
+#[inline]
+fn describe_files(file: &Counterexample, path: &Path, view: &Path, novelty: Novelty) -> String {
+    let open = format!("open it:  {}", view.display());
+    let saved = format!("saved as {}, and as .txt and .svg", path.display());
+    match novelty {
+        Novelty::Regression => format!("{open}\n{saved}"),
+        Novelty::New => {
+            let folder = kept_folder(file);
+            let keep = keep_command(file, path, &folder);
+            let replay = format!("testing::assert_reproduces({folder:?}, &[scenario])");
+            format!("{open}\nkeep it:  {keep}\n{saved}; `{replay}` replays kept files")
+        }
+    }
 }
 
 /// The suggested folder for regression files, within the package.
@@ -151,7 +184,7 @@ fn save(scenario: &AnyScenario, file: &Counterexample) -> Result<PathBuf, FileEr
 }
 
 /// Saves a counterexample of real programs with its longer views, and says where they are.
-fn save_views(
+fn save_timeline(
     scenario: &AnyScenario,
     file: &Counterexample,
     timeline: &Timeline,

@@ -9,9 +9,14 @@
 //! or at the time limit given to [`explore_within`](crate::Scenario::explore_within) or
 //! [`simulate_within`](crate::Scenario::simulate_within).
 
+// `check` and `engines` run a scenario, and `checked` asserts on the result. `failure`, `pass` and
+// `coverage` word it. `progress` observes the work, within the limits of `watch` and `memory`.
+// `regression` replays saved files, and `real_system` compares a scenario with an implementation.
+
 mod check;
 mod checked;
 mod coverage;
+mod engines;
 mod failure;
 mod keys;
 #[doc(hidden)]

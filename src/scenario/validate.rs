@@ -1,0 +1,106 @@
+//! The parts of [`Scenario::validate`]. Each error is a message for the user.
+
+use crate::protocol::{Links, NodeId, Protocol, Span};
+use crate::scenario::{InvariantKind, Scenario, To};
+use crate::util::lists::SharedSort;
+
+impl<P: Protocol> Scenario<P> {
+    pub(super) fn check_node_ids(&self) -> Result<(), String> {
+        let out_of_range = |node: &NodeId| node.index() >= self.nodes;
+        let bad_target =
+            self.lanes.iter().flat_map(|script| &script.inputs).find_map(|(to, _)| match to {
+                To::Node(node) if out_of_range(node) => Some(*node),
+                To::Node(_) | To::Any => None,
+            });
+
+        let last = NodeId::at(self.nodes - 1);
+        if let Some(node) = bad_target {
+            return Err(format!("an input is bound to {node}, but the cluster ends at {last}"));
+        }
+        if let Some(node) = self.clocks.of.iter().find(|node| out_of_range(node)) {
+            return Err(format!("{node} is given a clock, but the cluster ends at {last}"));
+        }
+        if let Some(node) = self.may_crash.iter().flatten().find(|node| out_of_range(node)) {
+            return Err(format!("`may_crash` names {node}, but the cluster ends at {last}"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_clocks(&self) -> Result<(), String> {
+        if self.clocks.of.len() > 1 && self.clocks.apart == 0 {
+            return Err("clocks tick one at a time, so they cannot advance with a skew of 0: let \
+                        them be at least 1 apart"
+                .to_string());
+        }
+
+        let recovers =
+            self.invariants.iter().find(|invariant| invariant.kind() == InvariantKind::Recovers);
+        if let Some(recovers) = recovers.filter(|_| !self.clocks.of.is_empty()) {
+            return Err(format!(
+                "`{}` checks recovery after faults stop, which would need unbounded clocks: \
+                 use Invariant::converges in scenarios with clocks",
+                recovers.name
+            ));
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_stability(&self) -> Result<(), String> {
+        if self.protocol.as_transitions().is_some()
+            && let Some(stable) = self.invariants.iter().find(|invariant| invariant.is_stability())
+        {
+            return Err(format!(
+                "`{}` depends on the delays of timers, but actions have none: use \
+                 Scenario::temporal for a transition system",
+                stable.name
+            ));
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_set_links(&self) -> Result<(), String> {
+        if self.links != Links::Set {
+            return Ok(());
+        }
+
+        if !self.patience.is_empty() {
+            return Err("timers cannot wait for messages on set links, where every message stays \
+                        in flight: use unordered or FIFO links"
+                .to_string());
+        }
+        let mut invariants = self.invariants.iter();
+        if let Some(quiescent) = invariants.find(|it| it.kind() == InvariantKind::Quiescent) {
+            return Err(format!(
+                "`{}` is checked only in quiescent states, which set links never reach: use \
+                 unordered or FIFO links",
+                quiescent.name
+            ));
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_recovery_phase(&self) -> Result<(), String> {
+        if let Some(goal) = self.storm.progress.as_ref().filter(|_| self.storm.healed == Span::ZERO)
+        {
+            return Err(format!(
+                "`{}` must be reached after faults stop, but that phase has length 0: lengthen it \
+                 (SimulationConfig::lasts)",
+                goal.name
+            ));
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_unique_names(&self) -> Result<(), String> {
+        let mut names = self.property_names();
+        names.shared_sort();
+        match names.windows(2).find(|pair| pair[0] == pair[1]) {
+            Some(pair) if self.progress_named(pair[0]).is_some() => Err(format!(
+                "an invariant and the progress goal are both called `{}`: rename one",
+                pair[0]
+            )),
+            Some(pair) => Err(format!("two invariants are called `{}`: rename one", pair[0])),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,345 @@
+//! Exploring or simulating a scenario in a test, and converting the result to a [`Checked`].
+
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use crate::counterexample::findings::{finish_search, finish_simulation};
+use crate::counterexample::finish::Given;
+use crate::explore::{Exploration, ExploreOptions};
+use crate::protocol::{Protocol, Saved};
+use crate::report::limitations::{
+    blocked_timers, drift_note, explored_facts, guard_note, simulated_facts, stall_note,
+};
+use crate::report::{explored_verdict, simulated_verdict};
+use crate::scenario::Scenario;
+use crate::scenario::facts::Note;
+use crate::shrink::{EarlyStop, Effort};
+use crate::simulate::campaign::{Extras, simulate};
+use crate::simulate::{Campaign, Plans, RunId, Sampler, Simulation};
+use crate::system::CheckedBy;
+use crate::system::refinement::is_safety_only;
+use crate::system::untyped::AnyScenario;
+use crate::testing::failure::list_bounds;
+use crate::testing::memory::cores;
+use crate::testing::progress::TestObserver;
+use crate::testing::{CheckSize, Checked, LimitReached, SimulationOptions};
+
+/// The time limit for shrinking if steps are costly. The default budget ends long before it.
+const COSTLY_SHRINK_LIMIT: Duration = Duration::from_secs(600);
+
+/// # Running one engine
+// With the bound on each method, the compiler's error says what to write.
+impl<P: Protocol> Scenario<P> {
+    /// Explores every reachable state within the scenario's bounds, breadth first, and stops at the
+    /// first violation.
+    ///
+    /// A large search uses all cores, through one thread pool that all tests of a process share.
+    ///
+    /// # Panics
+    /// If the scenario is [invalid](Scenario::validate).
+    #[doc(alias("model check", "spawn_bfs", "checker"))]
+    #[track_caller]
+    pub fn explore(&self) -> Checked<P>
+    where
+        P: Saved,
+    {
+        self.explore_within(Duration::MAX)
+    }
+
+    /// Like [`explore`](Scenario::explore), but stops after `time` on the wall clock. The verdict
+    /// is then inconclusive, so [`assert_holds`](Checked::assert_holds) fails and says how far the
+    /// search got.
+    ///
+    /// # Panics
+    /// When the scenario is invalid.
+    #[track_caller]
+    pub fn explore_within(&self, time: Duration) -> Checked<P>
+    where
+        P: Saved,
+    {
+        self.explore_using(&ExploreOptions::new().reduce(false).time(time))
+    }
+
+    /// Like [`explore`](Scenario::explore), with options. By default they reduce the search, which
+    /// gives the same verdict from fewer states.
+    ///
+    /// # Panics
+    /// If the scenario is invalid, or does not match the options.
+    #[track_caller]
+    pub fn explore_using(&self, options: &ExploreOptions) -> Checked<P>
+    where
+        P: Saved,
+    {
+        run_exploration(&self.erased_saved(), options.clone())
+            .unwrap_or_else(|why| panic!("{why}"))
+            .typed(self)
+    }
+
+    /// Simulates `runs` random runs on all cores, stops at the first failure, and shrinks it. The
+    /// same `seed` gives the same runs. Each is followed by short runs with frequent faults, which
+    /// take about as many steps, and some by runs with long delays; see [`Sampler`].
+    ///
+    /// Unlike exploration, simulation cannot prove that a bug is absent. Clients repeat their
+    /// inputs; see [`Scenario::client`].
+    ///
+    /// # Panics
+    /// If the scenario is [invalid](Scenario::validate).
+    #[doc(alias("spawn_simulation", "fuzz"))]
+    #[track_caller]
+    pub fn simulate(&self, runs: u64, seed: u64) -> Checked<P>
+    where
+        P: Saved,
+    {
+        self.simulate_within(runs, seed, Duration::MAX)
+    }
+
+    /// Like [`simulate`](Scenario::simulate), but stops after `time` on the wall clock, even in the
+    /// middle of a run. The verdict is then inconclusive, unless a run has failed; its
+    /// counterexample is shrunk only for the time that remains.
+    ///
+    /// # Panics
+    /// When the scenario is invalid.
+    #[track_caller]
+    pub fn simulate_within(&self, runs: u64, seed: u64, time: Duration) -> Checked<P>
+    where
+        P: Saved,
+    {
+        self.simulate_using(&SimulationOptions::new(runs, seed).time_limit(time))
+    }
+
+    /// Like [`simulate`](Scenario::simulate), with settings such as the budget for shrinking and
+    /// the violations to continue past.
+    ///
+    /// # Panics
+    /// If the scenario is invalid, does not allow the plan, or lacks the invariant of a known
+    /// violation.
+    #[track_caller]
+    pub fn simulate_using(&self, options: &SimulationOptions) -> Checked<P>
+    where
+        P: Saved,
+    {
+        let result = run_simulation(&self.erased_saved(), options);
+        result.unwrap_or_else(|why| panic!("{why}")).typed(self)
+    }
+}
+
+fn run_exploration(scenario: &AnyScenario, mut options: ExploreOptions) -> Result<Checked, String> {
+    let mut observer = TestObserver::with_time_limit(&scenario.name, options.time);
+    use_this_machine(&mut options.limits.threads, &mut options.limits.bytes);
+    observer.limits.limit_states(options.limits.bytes);
+    let explored =
+        options.explore(scenario, &mut observer).map_err(|why| scenario.invalid(&why))?;
+    let only = options.limits.only.as_deref();
+    Ok(from_exploration(scenario, explored, Given::new(scenario), only, &mut observer))
+}
+
+/// Gives a search all cores and the available memory, unless it has its own limits.
+pub(super) fn use_this_machine(threads: &mut usize, memory: &mut Option<usize>) {
+    *memory = memory.or(TestObserver::memory_limit().map(|bytes| bytes as usize));
+    if *threads == 0 {
+        *threads = cores();
+    }
+}
+
+/// Finishes the violation of a search, if it has one. `scenario` is the one that was searched.
+pub(super) fn from_exploration(
+    scenario: &AnyScenario,
+    mut explored: Exploration,
+    given: Given<'_>,
+    only: Option<&str>,
+    observer: &mut TestObserver,
+) -> Checked {
+    if let Some(index) = explored.found.iter().position(|it| Some(it.invariant.as_str()) == only) {
+        explored.found.swap(0, index);
+    }
+    let finished = finish_search(&mut explored, scenario, given, 1, observer).pop();
+    let counterexample = finished.map(|finished| (finished.scenario, finished.file));
+
+    let covered = CheckSize {
+        states: explored.states,
+        transitions: explored.transitions,
+        depth: explored.depth(),
+        ..CheckSize::default()
+    };
+    let mut caveats = safety_only(scenario, CheckedBy::Exploration);
+    caveats.extend(blocked_timers(scenario));
+    if explored.cuts_behaviours() {
+        let bounded = |name| format!("`{name}` holds only for the behaviours within the bounds");
+        caveats.extend(scenario.temporal_names(only).into_iter().map(bounded));
+    }
+
+    let verdict = explored_verdict(scenario, &explored);
+    let facts = explored_facts(scenario, &explored);
+    Checked {
+        verdict_except_known: verdict.clone(),
+        lacks_only_proof: false,
+        pass: None,
+        verdict,
+        covered,
+        counterexample,
+        scenario: scenario.clone(),
+        headline: scenario.headline(),
+        facts,
+        coverage: explored.coverage.clone(),
+        caveats,
+        preempted: None,
+        repeated: OnceLock::new(),
+    }
+}
+
+pub(super) fn run_simulation(
+    scenario: &AnyScenario,
+    options: &SimulationOptions,
+) -> Result<Checked, String> {
+    let SimulationOptions { runs, seed, sampler, time_limit, shrink_tries, ref known, .. } =
+        *options;
+    known.iter().try_for_each(|known| scenario.require_property(&known.invariant))?;
+    if let Plans::Given(plan) = &options.plans {
+        let name = &scenario.name;
+        plan.validate_for(scenario)
+            .map_err(|why| format!("the plan does not suit `{name}`: {why}"))?;
+    }
+
+    let campaign =
+        Campaign { threads: cores(), plans: options.plans.clone(), ..Campaign::new(runs, seed) };
+    let mut observer = TestObserver::with_time_limit(&scenario.name, time_limit);
+    if shrink_tries.is_some() {
+        observer.shrink_limit = Duration::MAX;
+    } else if scenario.runs_programs() {
+        observer.shrink_limit = COSTLY_SHRINK_LIMIT;
+    }
+
+    let extras = Extras { known, ..Extras::default() };
+    let simulated = simulate(scenario, &campaign, sampler, extras, &mut observer)
+        .map_err(|why| scenario.invalid(&why))?;
+    let given = Given { known, ..Given::new(scenario) };
+    Ok(from_simulation(given, options, &campaign, simulated, &mut observer))
+}
+
+/// Finishes the failure of a simulation, if it has one.
+pub(super) fn from_simulation(
+    given: Given<'_>,
+    options: &SimulationOptions,
+    campaign: &Campaign,
+    mut simulated: Simulation,
+    observer: &mut TestObserver,
+) -> Checked {
+    let SimulationOptions { shrink_tries, ref known, .. } = *options;
+    let scenario = &given.simulation.applied_to(given.scenario);
+    let states = scenario.profile().search_states.unwrap_or(Effort::default().states);
+    let tries = shrink_tries.unwrap_or(Effort::default().tries);
+    let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });
+    let found = finish_simulation(&mut simulated, &campaign.plans, given, effort, observer);
+    let stop = found.as_ref().and_then(|found| EarlyStop::of(&found.shrinking.stages));
+    let counterexample = found.map(|found| (found.scenario, found.file));
+
+    let mut covered = CheckSize::default();
+    covered.add_runs(&simulated);
+
+    // A known violation still fails `assert_holds`.
+    let verdict_except_known = simulated_verdict(scenario, &simulated);
+    if let Some(first) = simulated.known.first() {
+        simulated.evidence.violation.get_or_insert_with(|| first.violation.clone());
+    }
+    let verdict = simulated_verdict(scenario, &simulated);
+
+    let mut facts = simulated_facts(scenario, campaign, &simulated);
+    if let Some((shrunk, file)) = &counterexample {
+        // What the runs did not exercise is irrelevant next to a counterexample.
+        facts.notes = Vec::from_iter(stall_note(scenario, &simulated).map(Note::Other));
+        facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
+        let shrunk = &file.facts(shrunk).with_cuts(shrunk);
+        facts.notes.extend(drift_note(shrunk, &file.invariant, &file.steps));
+    }
+
+    let mut headline = scenario.describe_simulation(&campaign.plans, &simulated);
+    let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
+    if observer.shrink_timed_out || is_out_of_time && effort.is_some() && counterexample.is_some() {
+        headline.push_str(
+            "; shrinking reached its time limit, so the counterexample may not be minimal",
+        );
+    } else if stop == Some(EarlyStop::OutOfBudget) {
+        headline
+            .push_str("; shrinking ran out of budget, so the counterexample may not be minimal");
+    }
+
+    let mut caveats = safety_only(scenario, CheckedBy::Simulation);
+    for known in known {
+        let name = known.name();
+        let runs = Vec::from_iter(simulated.known.iter().filter(|run| run.name == name));
+        let text = known.describe(runs.len() as u64, runs.first().map(|run| run.id.to_string()));
+        facts.notes.push(Note::Other(text.clone()));
+        caveats.push(text);
+    }
+
+    let scenario = scenario.clone();
+    Checked {
+        verdict,
+        verdict_except_known,
+        lacks_only_proof: false,
+        pass: None,
+        covered,
+        counterexample,
+        scenario,
+        headline,
+        facts,
+        coverage: None,
+        caveats,
+        preempted: without_added_runs(options, &simulated),
+        repeated: OnceLock::new(),
+    }
+}
+
+/// If an added run has ended a simulation, returns the options that leave out its kind of run.
+fn without_added_runs(
+    options: &SimulationOptions,
+    simulated: &Simulation,
+) -> Option<SimulationOptions> {
+    let sampler = match RunId::of(simulated.failure.as_ref()?.run) {
+        RunId::Tail(..) if options.sampler == Sampler::Both => Sampler::NoTail,
+        RunId::Paced(..) if options.sampler.adds_paced() => Sampler::Timed,
+        _ => return None,
+    };
+    Some(options.clone().sampler(sampler))
+}
+
+/// Returns a caveat for each refinement of which the check shows only safety.
+fn safety_only(scenario: &AnyScenario, by: CheckedBy) -> Vec<String> {
+    let refinements =
+        scenario.invariants.iter().filter(|invariant| is_safety_only(scenario, invariant, by));
+    refinements.map(|invariant| format!("`{}` holds for safety only", invariant.name)).collect()
+}
+
+impl AnyScenario {
+    fn describe_simulation(&self, plans: &Plans, simulated: &Simulation) -> String {
+        let Simulation { tally, fitted, .. } = simulated;
+        let extension =
+            if fitted.recovery_phase.is_some() { ", or more with slow timers," } else { "" };
+        let recovery_phase = match &self.storm.progress {
+            Some(goal) => {
+                format!(", then up to {}{extension} for `{}`", self.storm.healed, goal.name)
+            }
+            None => String::new(),
+        };
+        let name = &self.name;
+        let fault_phase = match plans {
+            Plans::Given(plan) => format!("a written plan of {}", plan.stormy),
+            Plans::Drawn | Plans::Preset(_) => {
+                format!("faults for up to {}", fitted.fault_phase.unwrap_or(self.storm.stormy))
+            }
+        };
+
+        let mut items = self.runs_in_words();
+        let kinds = tally.occurred().describe();
+        items.push(format!("{fault_phase}: {kinds}{recovery_phase}"));
+        format!("{name}, simulated: {}", list_bounds(self, &items))
+    }
+
+    fn headline(&self) -> String {
+        format!("{}: {}", self.name, list_bounds(self, &self.in_words()))
+    }
+
+    pub(super) fn invalid(&self, why: &str) -> String {
+        format!("the scenario `{}` is invalid: {why}", self.name)
+    }
+}
