@@ -221,7 +221,8 @@ impl<P: Saved> Checked<P> {
         &self.facts
     }
 
-    /// Returns the coverage of the search, if [`ExploreOptions::coverage`] has asked for it.
+    /// Returns the coverage of the search, if
+    /// [`ExploreOptions::coverage`](crate::explore::ExploreOptions::coverage) has asked for it.
     /// Assertions print it, for `--nocapture`.
     pub fn coverage(&self) -> Option<&Coverage> {
         self.coverage.as_ref()
