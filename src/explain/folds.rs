@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::explain::markers::{CLOCK, TIMERS};
-use crate::explain::notation::{Notation, abbreviate, add, split_outside};
+use crate::explain::notation::{Notation, abbreviate, push_unique, split_outside};
 use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
 use crate::protocol::NodeId;
 use crate::util::changes::{ARROW, WHOLE_STATE};
@@ -110,7 +110,10 @@ fn counted(names: &[String]) -> String {
     let mut parts = Vec::new();
     for name in names {
         let count = names.iter().filter(|other| *other == name).count();
-        add(&mut parts, if count == 1 { name.clone() } else { format!("{count} × {name}") });
+        push_unique(
+            &mut parts,
+            if count == 1 { name.clone() } else { format!("{count} × {name}") },
+        );
     }
     parts.join(", ")
 }
@@ -196,7 +199,7 @@ fn net_changes(steps: &[RenderedStep], nodes: &[String], with_paths: bool) -> Ve
         let lines = steps.iter().filter(|step| step.node == node).flat_map(|step| &step.changes);
         let changes = Vec::from_iter(lines.filter_map(|line| split_outside(line, ": ")));
         let mut paths = Vec::new();
-        changes.iter().for_each(|(path, _)| add(&mut paths, *path));
+        changes.iter().for_each(|(path, _)| push_unique(&mut paths, *path));
         for path in paths {
             let Some(diff) = net_change(path, &changes) else { continue };
             let text = if with_paths { format!("{path} {diff}") } else { diff };

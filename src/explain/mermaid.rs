@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use crate::explain::ending::Footer;
 use crate::explain::markers::CHOOSING;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::wrap;
@@ -48,7 +49,7 @@ impl RenderedTrace {
             }
             remarks(rendered.number).for_each(&mut line);
         }
-        if let Some((heading, lines)) = self.footer() {
+        if let Some(Footer { heading, lines }) = self.footer() {
             let lines = lines.iter().flat_map(|line| wrap(line, 2 * NOTE_WIDTH));
             let note = join_lines(std::iter::once(heading).chain(lines));
             line(format!("Note over {over}: {note}"));

@@ -30,22 +30,25 @@ impl Notation {
         for step in steps {
             for (path, diff) in step.changes.iter().filter_map(|line| split_change(line)) {
                 if diff.split(ARROW).all(|value| value.parse::<u64>().is_ok()) {
-                    add(&mut notation.units, last_word(path));
+                    push_unique(&mut notation.units, last_word(path));
                 }
             }
             let sends = step.sends.iter().map(|sent| &sent.message);
             for text in sends.chain(&step.events).chain([&step.subject]) {
                 let shape = Shape::parse(text);
-                add(&mut outermost, name_of(&shape).to_string());
+                push_unique(&mut outermost, name_of(&shape).to_string());
                 let mut outer = &shape;
                 while let Some((name, inner)) = as_newtype(outer) {
                     let is_struct = matches!(inner, Shape::Struct { .. });
-                    add(&mut nested, (name.to_string(), name_of(inner).to_string(), is_struct));
+                    push_unique(
+                        &mut nested,
+                        (name.to_string(), name_of(inner).to_string(), is_struct),
+                    );
                     outer = inner;
                 }
                 let Shape::Struct { fields, .. } = outer else { continue };
                 for (field, _) in fields.iter().filter(|(_, value)| is_number(value)) {
-                    add(&mut notation.units, last_word(field));
+                    push_unique(&mut notation.units, last_word(field));
                 }
             }
         }
@@ -62,7 +65,7 @@ impl Notation {
                 && inside.all(|(_, inner, _)| is_own(inner))
                 && !["Ok", "Err", "Some"].contains(&name.as_str())
             {
-                add(&mut notation.wrappers, name.clone());
+                push_unique(&mut notation.wrappers, name.clone());
             }
         }
         notation.units.retain(|unit| !outermost.iter().any(|name| name.eq_ignore_ascii_case(unit)));
@@ -243,7 +246,7 @@ fn is_number(shape: &Shape) -> bool {
 }
 
 /// Appends `item` unless the list has it.
-pub(super) fn add<T: PartialEq>(list: &mut Vec<T>, item: T) {
+pub(super) fn push_unique<T: PartialEq>(list: &mut Vec<T>, item: T) {
     if !list.contains(&item) {
         list.push(item);
     }

@@ -5,6 +5,7 @@
 
 use crate::explain::canvas::{Anchor, Canvas, Point, chars_in, width_of};
 use crate::explain::captions::{Captioner, Epoch, NodeSnapshot, StepCaption};
+use crate::explain::ending::Footer;
 use crate::explain::folds::Fold;
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
@@ -338,7 +339,7 @@ impl<'a> Layout<'a> {
     /// Draws the panel with the ending, and returns the height of the document.
     fn footer(&self, canvas: &mut Canvas) -> f64 {
         let top = self.bottom() + 6.0;
-        let Some((heading, lines)) = self.trace.footer() else { return top + 8.0 };
+        let Some(Footer { heading, lines }) = self.trace.footer() else { return top + 8.0 };
         let columns = chars_in(self.width - 50.0, SIZE);
         let lines: Vec<String> = lines.iter().flat_map(|line| wrap(line, columns)).collect();
         let height = 38.0 + 21.0 * lines.len() as f64;

@@ -1,5 +1,6 @@
 //! The space-time diagram as text: one column per node, time downward, and notes on the right.
 
+use crate::explain::ending::Footer;
 use crate::explain::markers::{CHOOSING, TIMERS};
 use crate::explain::notation::Notation;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
@@ -394,7 +395,7 @@ impl<'a> Page<'a> {
 
     fn footer(&mut self) {
         self.line("", Style::Plain);
-        let Some((heading, lines)) = self.trace.footer() else {
+        let Some(Footer { heading, lines }) = self.trace.footer() else {
             self.line(&self.trace.summary(), Style::Plain);
             return;
         };

@@ -218,8 +218,8 @@ impl CompactDiagram {
             if self.excerpts.is_empty() { self.trace.summary() } else { self.trace.outcome() };
         let mut lines = vec![format!("{}: {summary}", self.trace.title())];
         if matches!(self.trace.ending, Ending::Breaks { .. } | Ending::Stalls { .. }) {
-            let (_, footer) = self.trace.footer().unwrap_or_default();
-            lines.extend(footer.iter().take(REASON_LINES).map(|line| format!("  {line}")));
+            let footer = self.trace.footer().unwrap_or_default();
+            lines.extend(footer.lines.iter().take(REASON_LINES).map(|line| format!("  {line}")));
         }
         lines.iter().flat_map(|line| wrap(line, self.width)).map(|line| line + "\n").collect()
     }

@@ -347,14 +347,17 @@ impl Page<'_> {
         let mut heading =
             if trace.steps.is_empty() { "initial state:" } else { "final state:" }.to_string();
         match (&trace.ending, trace.footer()) {
-            (Ending::Stalls { nodes, .. }, Some((_, mut footer))) => {
+            (Ending::Stalls { nodes, .. }, Some(mut footer)) => {
                 if !states.is_empty() {
-                    footer.truncate(footer.len() - nodes.len());
+                    footer.lines.truncate(footer.lines.len() - nodes.len());
                 }
                 heading = "the run and its final state:".to_string();
-                lines.extend(footer.iter().skip(REASON_LINES).map(|line| abbreviate(line)));
+                lines.extend(footer.lines.iter().skip(REASON_LINES).map(|line| abbreviate(line)));
             }
-            (Ending::WentAnotherWay { .. }, Some(footer)) => (heading, lines) = footer,
+            (Ending::WentAnotherWay { .. }, Some(footer)) => {
+                heading = footer.heading;
+                lines = footer.lines;
+            }
             _ => {}
         }
         lines.extend(describe_states(states, unchanged, trace, &self.describer.notation));

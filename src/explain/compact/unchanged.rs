@@ -1,7 +1,7 @@
 //! The fields that long final states leave out, because no step has changed them.
 
 use super::states::{FinalState, pinned_fields};
-use crate::explain::notation::add;
+use crate::explain::notation::push_unique;
 use crate::explain::rendered::{Ending, RenderedTrace, StepKind};
 use crate::protocol::NodeId;
 use crate::system::untyped::{AnyScenario, AnyWorld};
@@ -21,7 +21,7 @@ pub(super) fn unchanged_fields(
 ) -> Vec<String> {
     let Ending::Breaks { reason, .. } = &trace.ending else { return Vec::new() };
     let mut distinct = Vec::new();
-    states.iter().for_each(|node| add(&mut distinct, node.state.as_str()));
+    states.iter().for_each(|node| push_unique(&mut distinct, node.state.as_str()));
     if distinct.concat().len() <= LONG_STATES {
         return Vec::new();
     }
@@ -31,7 +31,7 @@ pub(super) fn unchanged_fields(
     for change in steps.flat_map(|step| &step.changes) {
         match split_change(change) {
             Some((WHOLE_STATE, _)) | None => return Vec::new(),
-            Some((path, _)) => add(&mut mentions, path.to_string()),
+            Some((path, _)) => push_unique(&mut mentions, path.to_string()),
         }
     }
     for node in states {
@@ -49,7 +49,7 @@ pub(super) fn unchanged_fields(
         fields.retain(|(field, _)| !words.contains(&field.as_str()));
         // If nothing has changed, the initial state is all there is to show.
         if fields.len() < all {
-            fields.drain(..).for_each(|(field, _)| add(&mut unchanged, field));
+            fields.drain(..).for_each(|(field, _)| push_unique(&mut unchanged, field));
         }
     }
     unchanged

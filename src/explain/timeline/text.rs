@@ -85,7 +85,9 @@ impl Timeline {
 
     /// Returns the lines that describe the violation, if there is one.
     pub(super) fn ending(&self) -> Vec<String> {
-        self.frame.footer().map_or(Vec::new(), |(heading, lines)| [vec![heading], lines].concat())
+        self.frame
+            .footer()
+            .map_or(Vec::new(), |footer| [vec![footer.heading], footer.lines].concat())
     }
 
     /// Lists the rows, with `places` in the column for their nodes.
