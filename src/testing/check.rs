@@ -5,6 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::check::report::{Finding, Report};
+use crate::check::summary::Summary;
 use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::finish::Given;
 use crate::counterexample::{Counterexample, FoundBy};
@@ -69,90 +70,6 @@ impl<P: Protocol> Scenario<P> {
         match run_check(&self.erased_saved(), type_name::<P::Timer>(), options) {
             Ok(checked) => checked.typed(self),
             Err(why) => panic!("{why}"),
-        }
-    }
-}
-
-/// Runs the check, and finishes its counterexample. The error is the message to panic with.
-fn run_check(
-    scenario: &AnyScenario,
-    timer_type: &'static str,
-    options: &CheckOptions,
-) -> Result<Checked, String> {
-    let (request, mut observer) = options.prepare(&scenario.name)?;
-    let observer = &mut observer;
-    let report = check_scenario(scenario.clone(), timer_type, request.clone(), observer);
-    let Report {
-        declared,
-        scenario: copy,
-        simulation,
-        finding,
-        sampled,
-        lacks_only_proof,
-        summary,
-        ..
-    } = report.map_err(|why| scenario.invalid(&why))?;
-
-    let given = Given { simulation, ..Given::new(&declared) };
-    let mut checked = match finding {
-        Finding::Explored(explored) => from_exploration(&copy, *explored, given, None, observer),
-        Finding::Simulated(campaign, simulated) => {
-            let options = SimulationOptions::new(campaign.runs, campaign.seed);
-            from_simulation(given, &options, &campaign, *simulated, observer)
-        }
-        Finding::Unfinished(_) => unreachable!("only a declared search continues"),
-    };
-
-    // The finding is that of one engine, but the result covers them all.
-    let CheckSize { states, transitions, depth, .. } = checked.covered;
-    checked.covered = CheckSize { states, transitions, depth, ..sampled };
-    checked.preempted = None;
-    checked.lacks_only_proof = lacks_only_proof;
-    if let Some((shrunk, file)) = &checked.counterexample {
-        compare_engines(shrunk, file, &mut checked.facts);
-        checked.facts.notes.extend(seed_note(&request, file));
-    }
-
-    checked.facts.notes.extend(options.variables(&request));
-    let shortfall = checked.facts.notes.iter().find(|note| matches!(note, Note::FewRuns { .. }));
-    checked.caveats.extend(shortfall.map(Note::to_string));
-
-    let further = match observer.limits.reached() {
-        Some(LimitReached::Time(_)) => "CheckOptions::time allows more time".to_string(),
-        _ => options.further(&request),
-    };
-    checked.pass = Some(PassReport { summary, bounds: scenario.in_words(), further });
-    Ok(checked)
-}
-
-/// Returns a note if the seed in a counterexample is not the one that repeats its check.
-fn seed_note(request: &CheckRequest, file: &Counterexample) -> Option<Note> {
-    let seed = request.seed;
-    let is_derived = seed != CheckRequest::default().seed && request.runs.is_none();
-    let note = format!("the check has the seed {seed}, and derives that of each run");
-    (is_derived && matches!(file.found_by, FoundBy::Simulate { .. })).then_some(Note::Other(note))
-}
-
-/// Records why the other engine could not have found a counterexample, if that is so.
-fn compare_engines(scenario: &AnyScenario, file: &Counterexample, facts: &mut Facts) {
-    if file.found_by == FoundBy::Explore {
-        let inputs = file.steps.iter().filter(|step| matches!(step.act, AnyAct::Input { .. }));
-        if inputs.count() > 1 && scenario.waits_without_retries() {
-            let note = "in a search, a client may send its next input before it has an answer; \
-                        Protocol::accepts or Scenario::input_guard makes it wait";
-            facts.notes.push(Note::Other(note.to_string()));
-        }
-    } else if file.run.is_some() {
-        let note = "a simulated run may have more faults than the bounds allow a search";
-        facts.notes.push(Note::Other(note.to_string()));
-    } else {
-        facts.exceeded_bounds = exceeded_bounds(scenario, &file.steps);
-        if !facts.exceeded_bounds.is_empty() {
-            facts.notes.push(Note::Other(format!(
-                "this trace is beyond the bounds of the search ({}), though another may be within \
-                 them; CheckOptions::no_simulation looks only there",
-                to_strings(&facts.exceeded_bounds).join("; ")
-            )));
         }
     }
 }
@@ -256,9 +173,14 @@ impl CheckOptions {
     /// Returns the request for this machine, and the observer that enforces its limits.
     pub(super) fn prepare(&self, name: &str) -> Result<(CheckRequest, TestObserver), String> {
         let mut request = self.request.clone();
-        let seed = setting(self.seed, SEED_ENV_VAR, "an integer from 0 to 2^64 - 1", |_| true)?;
-        let budget =
-            setting(self.budget, BUDGET_ENV_VAR, "a positive number, such as 10", is_budget)?;
+        let seed =
+            explicit_or_env(self.seed, SEED_ENV_VAR, "an integer from 0 to 2^64 - 1", |_| true)?;
+        let budget = explicit_or_env(
+            self.budget,
+            BUDGET_ENV_VAR,
+            "a positive number, such as 10",
+            is_budget,
+        )?;
         request.seed = seed.unwrap_or(request.seed);
         request.budget = budget.unwrap_or(request.budget);
         use_this_machine(&mut request.threads, &mut request.memory);
@@ -271,7 +193,7 @@ impl CheckOptions {
     }
 
     /// Returns a note with the environment variables that have changed the request.
-    fn variables(&self, request: &CheckRequest) -> Option<Note> {
+    fn environment_note(&self, request: &CheckRequest) -> Option<Note> {
         let mut variables = Vec::new();
         if self.seed.is_none() && request.seed != self.request.seed {
             variables.push(format!("{SEED_ENV_VAR}={}", request.seed));
@@ -284,7 +206,7 @@ impl CheckOptions {
     }
 
     /// Says how to look further than the request.
-    fn further(&self, request: &CheckRequest) -> String {
+    fn advice_after_pass(&self, request: &CheckRequest) -> String {
         let (budget, seed) = ((request.budget * 10.0).ceil(), request.seed.wrapping_add(1));
         let longer = match self.budget {
             Some(_) => format!("CheckOptions::budget({budget:?}) checks for longer"),
@@ -298,12 +220,105 @@ impl CheckOptions {
     }
 }
 
+/// Runs the check, and finishes its counterexample. The error is the message to panic with.
+fn run_check(
+    scenario: &AnyScenario,
+    timer_type: &'static str,
+    options: &CheckOptions,
+) -> Result<Checked, String> {
+    let (request, mut observer) = options.prepare(&scenario.name)?;
+    let observer = &mut observer;
+    let report = check_scenario(scenario.clone(), timer_type, request.clone(), observer);
+    let report = report.map_err(|why| scenario.invalid(&why))?;
+    let (mut checked, summary) = from_report(report, observer);
+
+    if let Some((shrunk, file)) = &checked.counterexample {
+        explain_why_other_engine_missed(shrunk, file, &mut checked.facts);
+        checked.facts.notes.extend(seed_note(&request, file));
+    }
+
+    checked.facts.notes.extend(options.environment_note(&request));
+    let shortfall = checked.facts.notes.iter().find(|note| matches!(note, Note::FewRuns { .. }));
+    checked.caveats.extend(shortfall.map(Note::to_string));
+
+    let further = match observer.limits.reached() {
+        Some(LimitReached::Time(_)) => "CheckOptions::time allows more time".to_string(),
+        _ => options.advice_after_pass(&request),
+    };
+    checked.pass = Some(PassReport { summary, bounds: scenario.in_words(), further });
+    Ok(checked)
+}
+
+/// Converts a report to the result of a test, and the summary that it prints if it passes.
+fn from_report(report: Report, observer: &mut TestObserver) -> (Checked, Summary) {
+    let Report {
+        declared, scenario, simulation, finding, sampled, lacks_only_proof, summary, ..
+    } = report;
+
+    let given = Given { simulation, ..Given::new(&declared) };
+    let mut checked = match finding {
+        Finding::Explored(explored) => {
+            from_exploration(&scenario, *explored, given, None, observer)
+        }
+        Finding::Simulated(campaign, simulated) => {
+            let options = SimulationOptions::new(campaign.runs, campaign.seed);
+            from_simulation(given, &options, &campaign, *simulated, observer)
+        }
+        Finding::Unfinished(_) => unreachable!("only a declared search continues"),
+    };
+
+    // The finding is that of one engine, but the result covers them all.
+    let CheckSize { states, transitions, depth, .. } = checked.covered;
+    checked.covered = CheckSize { states, transitions, depth, ..sampled };
+    checked.preempted = None;
+    checked.lacks_only_proof = lacks_only_proof;
+    (checked, summary)
+}
+
+/// Returns a note if the seed in a counterexample is not the one that repeats its check.
+fn seed_note(request: &CheckRequest, file: &Counterexample) -> Option<Note> {
+    let seed = request.seed;
+    let is_derived = seed != CheckRequest::default().seed && request.runs.is_none();
+    let note = format!("the check has the seed {seed}, and derives that of each run");
+    (is_derived && matches!(file.found_by, FoundBy::Simulate { .. })).then_some(Note::Other(note))
+}
+
+/// Records why the other engine could not have found a counterexample, if that is so.
+fn explain_why_other_engine_missed(
+    scenario: &AnyScenario,
+    file: &Counterexample,
+    facts: &mut Facts,
+) {
+    let is_stalled_run = file.run.is_some();
+    if file.found_by == FoundBy::Explore {
+        let inputs = file.steps.iter().filter(|step| matches!(step.act, AnyAct::Input { .. }));
+        if inputs.count() > 1 && scenario.waits_without_retries() {
+            let note = "in a search, a client may send its next input before it has an answer; \
+                        Protocol::accepts or Scenario::input_guard makes it wait";
+            facts.notes.push(Note::Other(note.to_string()));
+        }
+    } else if is_stalled_run {
+        let note = "a simulated run may have more faults than the bounds allow a search";
+        facts.notes.push(Note::Other(note.to_string()));
+    } else {
+        // A simulated trace has steps, which show exactly which bounds it exceeds.
+        facts.exceeded_bounds = exceeded_bounds(scenario, &file.steps);
+        if !facts.exceeded_bounds.is_empty() {
+            facts.notes.push(Note::Other(format!(
+                "this trace is beyond the bounds of the search ({}), though another may be within \
+                 them; CheckOptions::no_simulation looks only there",
+                to_strings(&facts.exceeded_bounds).join("; ")
+            )));
+        }
+    }
+}
+
 fn is_budget(factor: &f64) -> bool {
     *factor > 0.0 && factor.is_finite()
 }
 
 /// Returns the explicit value, or else that of an environment variable that is not empty.
-fn setting<T: FromStr>(
+fn explicit_or_env<T: FromStr>(
     explicit: Option<T>,
     variable: &str,
     expected: &str,

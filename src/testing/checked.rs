@@ -13,7 +13,7 @@ use crate::scenario::verdict::Verdict;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 use crate::testing::coverage::describe_coverage;
 use crate::testing::engines::run_simulation;
-use crate::testing::failure::{Novelty, failure_message};
+use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::pass::PassReport;
 use crate::testing::{CheckSize, SimulationOptions};
 
@@ -141,13 +141,6 @@ impl<P: Saved> Checked<P> {
         print_uncaptured(&self.pass_text(&self.verdict));
     }
 
-    fn pass_text(&self, verdict: &Verdict) -> String {
-        let Some(pass) = &self.pass else {
-            return format!("{verdict}{}\nscenario {}\n", self.notes(), self.headline);
-        };
-        pass.render(&self.scenario.name, verdict.holds(), &self.facts.notes)
-    }
-
     /// Like [`assert_holds`](Checked::assert_holds), but accepts the
     /// [known violations](SimulationOptions::known_violation). It prints how many runs each has
     /// ended, even without `--nocapture`.
@@ -157,31 +150,6 @@ impl<P: Saved> Checked<P> {
     #[track_caller]
     pub fn assert_holds_except_known(&self) {
         self.assert_pass(&self.verdict_except_known);
-    }
-
-    #[track_caller]
-    fn assert_pass(&self, verdict: &Verdict) {
-        if verdict.holds() {
-            let name = &self.scenario.name;
-            eprint!("{}", self.pass_text(verdict));
-            if !self.caveats.is_empty() {
-                print_uncaptured(&format!("{name}: {}\n", self.caveats.join("; ")));
-            }
-            return;
-        }
-
-        match &self.counterexample {
-            Some(_) => {
-                panic!("{}{}\nscenario {}", self.failure_message(), self.notes(), self.headline)
-            }
-            None if self.lacks_only_proof => panic!(
-                "{verdict}{}\nnote: only the proof is missing, so `assert_no_violation` accepts this \
-                 result\nscenario {}",
-                self.notes(),
-                self.headline
-            ),
-            None => panic!("{verdict}{}\nscenario {}", self.notes(), self.headline),
-        }
     }
 
     /// Asserts that the invariant called `invariant` is violated, and returns the counterexample.
@@ -195,25 +163,20 @@ impl<P: Saved> Checked<P> {
     #[track_caller]
     pub fn assert_violates(&self, invariant: &str) -> &Counterexample<P> {
         self.scenario.require_property(invariant).unwrap_or_else(|why| panic!("{why}"));
-        match &self.counterexample {
-            Some((_, file)) if file.invariant == invariant => file,
-            Some(_) => {
-                if let Some(file) = self.preempted_counterexample(invariant) {
-                    return file;
-                }
-                panic!(
-                    "`{invariant}` should be violated, but another invariant is\n{}",
-                    self.failure_message()
-                );
-            }
-            None => {
-                panic!(
-                    "`{invariant}` should be violated\n{}\n{}",
-                    self.headline,
-                    self.verdict_with_notes()
-                )
-            }
+
+        let Some((scenario, file)) = &self.counterexample else {
+            let Checked { headline, verdict, .. } = self;
+            panic!("`{invariant}` should be violated\n{headline}\n{verdict}{}", self.notes());
+        };
+        if file.invariant == invariant {
+            return file;
         }
+        if let Some(preempted) = self.preempted_counterexample(invariant) {
+            return preempted;
+        }
+
+        let other = save_new_failure(scenario, file);
+        panic!("`{invariant}` should be violated, but another invariant is\n{other}")
     }
 
     /// Returns the bounds, notes and omissions that qualify the verdict.
@@ -241,6 +204,36 @@ impl<P: Saved> Checked<P> {
         Some(file.diagram(scenario))
     }
 
+    #[track_caller]
+    fn assert_pass(&self, verdict: &Verdict) {
+        if verdict.holds() {
+            let name = &self.scenario.name;
+            eprint!("{}", self.pass_text(verdict));
+            if !self.caveats.is_empty() {
+                print_uncaptured(&format!("{name}: {}\n", self.caveats.join("; ")));
+            }
+            return;
+        }
+
+        let outcome = match &self.counterexample {
+            Some((scenario, file)) => save_new_failure(scenario, file),
+            None => verdict.to_string(),
+        };
+        let hint = if self.counterexample.is_none() && self.lacks_only_proof {
+            "\nnote: only the proof is missing, so `assert_no_violation` accepts this result"
+        } else {
+            ""
+        };
+        panic!("{outcome}{}{hint}\nscenario {}", self.notes(), self.headline)
+    }
+
+    fn pass_text(&self, verdict: &Verdict) -> String {
+        let Some(pass) = &self.pass else {
+            return format!("{verdict}{}\nscenario {}\n", self.notes(), self.headline);
+        };
+        pass.render(&self.scenario.name, verdict.holds(), &self.facts.notes)
+    }
+
     /// Returns the violation of `invariant` that the simulation finds with fewer kinds of run.
     fn preempted_counterexample(&self, invariant: &str) -> Option<&Counterexample<P>> {
         let options = self.preempted.as_ref()?;
@@ -257,10 +250,7 @@ impl<P: Saved> Checked<P> {
         }
     }
 
-    fn verdict_with_notes(&self) -> String {
-        format!("{}{}", self.verdict, self.notes())
-    }
-
+    /// Returns what follows the verdict: undecided runs, notes and coverage.
     fn notes(&self) -> String {
         let runs = self.facts.undecided_runs.iter().map(|run| format!("\n\n{}", run.diagram));
         let notes = self.facts.notes.iter().map(|note| format!("\nnote: {note}"));
@@ -270,12 +260,11 @@ impl<P: Saved> Checked<P> {
             .map(|coverage| describe_coverage(&self.scenario.erased(), coverage));
         runs.chain(notes).chain(coverage).collect()
     }
+}
 
-    /// Returns the failure message for the violation, and saves the counterexample.
-    fn failure_message(&self) -> String {
-        let Some((scenario, file)) = &self.counterexample else { return String::new() };
-        failure_message(&scenario.erased_saved(), &file.untyped(), Novelty::New)
-    }
+/// Saves a counterexample that a check has found, and returns its failure message.
+fn save_new_failure<P: Saved>(scenario: &Scenario<P>, file: &Counterexample<P>) -> String {
+    save_and_describe(&scenario.erased_saved(), &file.untyped(), Novelty::New)
 }
 
 /// Prints even without `--nocapture`: `cargo test` captures `eprint!`, but not direct writes.

@@ -19,13 +19,15 @@ use crate::simulate::{Campaign, Plans, RunId, Sampler, Simulation};
 use crate::system::CheckedBy;
 use crate::system::refinement::is_safety_only;
 use crate::system::untyped::AnyScenario;
-use crate::testing::failure::list_bounds;
 use crate::testing::memory::cores;
 use crate::testing::progress::TestObserver;
 use crate::testing::{CheckSize, Checked, LimitReached, SimulationOptions};
 
 /// The time limit for shrinking if steps are costly. The default budget ends long before it.
 const COSTLY_SHRINK_LIMIT: Duration = Duration::from_secs(600);
+
+/// The width up to which the bounds of real programs share a line.
+const LIST_WIDTH: usize = 140;
 
 /// # Running one engine
 // With the bound on each method, the compiler's error says what to write.
@@ -342,4 +344,19 @@ impl AnyScenario {
     pub(super) fn invalid(&self, why: &str) -> String {
         format!("the scenario `{}` is invalid: {why}", self.name)
     }
+}
+
+/// Joins bounds and assumptions. Real programs have too many for one line.
+fn list_bounds(scenario: &AnyScenario, items: &[String]) -> String {
+    let wraps = scenario.profile().has_timeline();
+    let mut lines: Vec<String> = Vec::new();
+    for item in items {
+        match lines.last_mut() {
+            Some(line) if !wraps || line.len() + item.len() < LIST_WIDTH => {
+                *line += &format!("; {item}");
+            }
+            _ => lines.push(item.clone()),
+        }
+    }
+    lines.join("\n  ")
 }

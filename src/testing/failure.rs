@@ -1,18 +1,13 @@
-//! The message of a failed assertion, and the files that it leaves on disk.
+//! The message of a failed assertion.
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::Path;
 
-use crate::counterexample::{Counterexample, FileError, Header, write_to_first_free, write_whole};
-use crate::explain::{RenderedTrace, Timeline};
-use crate::play::Play;
-use crate::scenario::reason_format::stable_hash;
+use crate::counterexample::Counterexample;
+use crate::explain::RenderedTrace;
 use crate::shrink::Minimality;
 use crate::simulate::RunId;
 use crate::system::untyped::AnyScenario;
-use crate::testing::watch::LimitWatcher;
-use crate::util::shell;
+use crate::testing::files::{keep_command, kept_folder, save, save_timeline, save_views};
 use crate::util::words::pluralize;
 
 /// Whether the user has a file of a failure already.
@@ -24,9 +19,9 @@ pub(super) enum Novelty {
     Regression,
 }
 
-/// Returns the failure message for a violation, and saves the counterexample.
+/// Saves a counterexample, and returns its failure message.
 #[inline]
-pub(super) fn failure_message(
+pub(super) fn save_and_describe(
     scenario: &AnyScenario,
     file: &Counterexample,
     novelty: Novelty,
@@ -36,13 +31,14 @@ pub(super) fn failure_message(
 
     // Real programs have a timeline in place of a diagram.
     if let Some(timeline) = file.timeline(scenario) {
-        let files = save_timeline(scenario, file, &timeline, &rendered);
+        let files = save_timeline(scenario, file, &timeline, &rendered)
+            .map(|path| describe_timeline_files(&path));
         let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
-        return format!("{}\n{}\n{files}", heading.trim_end(), timeline.summary());
+        return format!("{heading}\n{}\n{files}", timeline.summary());
     }
 
     if let Some(run) = &file.run {
-        heading = format!("{}\n  outlook: {}\n\n", heading.trim_end(), run.later.in_words());
+        heading += &format!("\n  outlook: {}", run.later.in_words());
     }
     let mut diagram = file.diagram(scenario);
     if let Some(columns) = std::env::var("COLUMNS").ok().and_then(|text| text.parse().ok()) {
@@ -61,10 +57,10 @@ pub(super) fn failure_message(
         Ok(describe_files(file, &path, &view, novelty))
     });
     let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
-    format!("{heading}{}\n\n{files}\n", trace.trim_end())
+    format!("{heading}\n\n{}\n\n{files}\n", trace.trim_end())
 }
 
-/// Says what is violated and how that was found, and ends with an empty line.
+/// Says what is violated and how that was found, without a final newline.
 #[inline]
 fn heading(scenario: &AnyScenario, file: &Counterexample, rendered: &RenderedTrace) -> String {
     let reason = scenario.with_node_names(&file.reason);
@@ -79,7 +75,7 @@ fn heading(scenario: &AnyScenario, file: &Counterexample, rendered: &RenderedTra
     let steps = pluralize(file.steps_taken(), "step");
     if let Some(run) = &file.run {
         text += &format!(
-            "  found by {}; showing the {}fault plan, with the random choices of {}: {steps}\n\n",
+            "  found by {}; showing the {}fault plan, with the random choices of {}: {steps}",
             file.found_by,
             if file.minimality == Minimality::AsFound { "" } else { "shrunk " },
             RunId::of(run.run)
@@ -92,35 +88,13 @@ fn heading(scenario: &AnyScenario, file: &Counterexample, rendered: &RenderedTra
         let length = rendered
             .describe_continuation(file.steps_taken(), minimality)
             .unwrap_or_else(|| format!("{steps} ({minimality})"));
-        text += &format!("  found by {}, {length}\n\n", file.found_by);
+        text += &format!("  found by {}, {length}", file.found_by);
     }
 
     if let Some(hint) = file.hint(scenario) {
-        text += &format!("  note: {hint}\n\n");
+        text += &format!("\n\n  note: {hint}");
     }
     text
-}
-
-/// Saves the longer views of a model's counterexample beside its `path`, and returns the one to
-/// open.
-#[inline]
-fn save_views(
-    scenario: &AnyScenario,
-    file: &Counterexample,
-    rendered: &RenderedTrace,
-    path: &Path,
-) -> Result<PathBuf, FileError> {
-    let diagram = path.with_extension("svg");
-    write_whole(&diagram, &rendered.to_svg())?;
-
-    let steps = rendered.steps_in_words().join("\n");
-    let listing = format!("{}\nStep by step\n\n{steps}\n", rendered.to_text());
-    write_whole(&path.with_extension("txt"), &listing)?;
-
-    let Some(html) = play_page(scenario, file) else { return Ok(diagram) };
-    let page = path.with_extension("html");
-    write_whole(&page, &html)?;
-    Ok(page)
 }
 
 /// Says what to do with the counterexample at `path`, and with its `view`.
@@ -139,164 +113,12 @@ fn describe_files(file: &Counterexample, path: &Path, view: &Path, novelty: Nove
     }
 }
 
-/// The suggested folder for regression files, within the package.
-const KEPT: &str = "counterexamples";
-
-/// Returns the subfolder of [`KEPT`] that already has a file of the scenario, or else [`KEPT`] itself. A
-/// regression test reads only one folder.
-fn kept_folder(file: &Counterexample) -> String {
-    let entries = |folder: &Path| {
-        let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-        BTreeSet::from_iter(entries.map(|entry| entry.path()))
-    };
-    let is_of_scenario = |path: &PathBuf| {
-        let text = std::fs::read_to_string(path).unwrap_or_default();
-        Header::parse(&text, "").is_ok_and(|header| header.scenario == file.scenario)
-    };
-    let subfolders = entries(&package_folder().join(KEPT));
-    let used = subfolders.iter().find(|folder| entries(folder).iter().any(is_of_scenario));
-    let name = used.and_then(|folder| folder.file_name());
-    name.map_or(KEPT.to_string(), |name| format!("{KEPT}/{}", name.display()))
-}
-
-/// Returns a command that copies a saved counterexample to the package, from any directory.
-///
-/// The copy is named after its contents. So it cannot replace another counterexample, even one that
-/// is kept between now and then.
-fn keep_command(file: &Counterexample, saved: &Path, folder: &str) -> String {
-    let hash = stable_hash(&file.text().unwrap_or_default()) >> 16;
-    let folder = package_folder().join(folder);
-    let copy =
-        folder.join(format!("{}-{hash:012x}.json", file_stem(&file.scenario, &file.invariant)));
-    let saved = std::path::absolute(saved).unwrap_or_else(|_| saved.to_path_buf());
-    let [folder, saved, copy] = [folder, saved, copy].map(|it| shell::path(&it.to_string_lossy()));
-    format!("mkdir -p {folder} && cp {saved} {copy}")
-}
-
-/// Saves a counterexample under a free name.
-fn save(scenario: &AnyScenario, file: &Counterexample) -> Result<PathBuf, FileError> {
-    // Tests of other bugs, settings or engines may share the name, and run at the same time.
-    let folder = output_folder();
-    let stem = file_stem(&file.scenario, &file.invariant);
-    let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
-    let paths = (1..).map(|n| folder.join(name(n)));
-    write_to_first_free(paths, &file.text_in(scenario)?)
-}
-
-/// Saves a counterexample of real programs with its longer views, and says where they are.
-fn save_timeline(
-    scenario: &AnyScenario,
-    file: &Counterexample,
-    timeline: &Timeline,
-    rendered: &RenderedTrace,
-) -> Result<String, FileError> {
-    let path = save(scenario, file)?;
-    let steps = rendered.steps_in_words().join("\n");
-    let listing = path.with_extension("txt");
-    write_whole(&listing, &format!("{timeline}\n\nStep by step\n\n{steps}\n"))?;
-    write_whole(&path.with_extension("svg"), &timeline.summary().to_svg())?;
-    write_whole(&path.with_extension("html"), &timeline.to_html(rendered))?;
-    if let Some(page) = play_page(scenario, file) {
-        write_whole(&path.with_extension("play.html"), &page)?;
-    }
-    Ok(format!(
+/// Says where the counterexample of real programs at `path` and its views are.
+fn describe_timeline_files(path: &Path) -> String {
+    format!(
         "in full: {}; the diagram is in .svg and .html\n\
          saved as {}; docs/debugging.md shows how to replay it",
-        listing.display(),
+        path.with_extension("txt").display(),
         path.display()
-    ))
-}
-
-/// The width up to which the bounds of real programs share a line.
-const LIST_WIDTH: usize = 140;
-
-/// Joins bounds and assumptions. Real programs have too many for one line.
-pub(super) fn list_bounds(scenario: &AnyScenario, items: &[String]) -> String {
-    let wraps = scenario.profile().has_timeline();
-    let mut lines: Vec<String> = Vec::new();
-    for item in items {
-        match lines.last_mut() {
-            Some(line) if !wraps || line.len() + item.len() < LIST_WIDTH => {
-                *line += &format!("; {item}");
-            }
-            _ => lines.push(item.clone()),
-        }
-    }
-    lines.join("\n  ")
-}
-
-/// Names the files of a counterexample. Characters that some file systems reserve become `_`.
-fn file_stem(scenario: &str, invariant: &str) -> String {
-    let is_reserved = |ch: char| ch.is_control() || r#"/\<>:"|?*"#.contains(ch);
-    format!("{scenario}-{invariant}").replace(is_reserved, "_")
-}
-
-/// The longest trace that gets an interactive page, which lists all possible steps at each point.
-const MAX_PLAY_STEPS: usize = 100;
-/// The time allowed for that page if steps are slow. One restart of a process can have thousands of
-/// outcomes.
-const MAX_PLAY_TIME: Duration = Duration::from_secs(10);
-
-/// Returns a page that steps through the counterexample, unless it is a stalled run or too long.
-fn play_page(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
-    if file.run.is_some() || file.steps.len() > MAX_PLAY_STEPS {
-        return None;
-    }
-    let play = Play::new(scenario, &file.steps).with_continuation(file.unrecovered(scenario));
-    let time = scenario.profile().search_states.map(|_| MAX_PLAY_TIME);
-    let watcher = LimitWatcher::new(time, None, || false, |_| String::new());
-    watcher.interrupt(Duration::ZERO).run(|| play.page(&play.look("").recorded.join("."))).ok()
-}
-
-/// Returns the folder in which Cargo runs the tests of the package.
-fn package_folder() -> PathBuf {
-    let folder = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
-    folder.or_else(|| std::env::current_dir().ok()).unwrap_or_default()
-}
-
-/// Returns the folder for counterexamples of failed checks: `SPLITBRAIN_FOUND` if set, or else
-/// `splitbrain` in Cargo's target folder.
-fn output_folder() -> PathBuf {
-    if let Some(folder) = std::env::var_os("SPLITBRAIN_FOUND") {
-        return PathBuf::from(folder);
-    }
-    let package = package_folder();
-    // Cargo passes neither `--target-dir` nor its configuration on. A doctest is built elsewhere.
-    let target = std::env::current_exe().ok().and_then(|program| target_folder_of(&program));
-    let target = target
-        .or_else(|| {
-            std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from).filter(|it| it.is_dir())
-        })
-        .or_else(|| package.ancestors().map(|it| it.join("target")).find(|it| it.is_dir()));
-    target.unwrap_or_else(|| package.join("target")).join("splitbrain")
-}
-
-/// Returns the target folder in which Cargo has built `program`, by the files that it leaves there.
-fn target_folder_of(program: &Path) -> Option<PathBuf> {
-    // The folder of a `--target` has only the second.
-    [".rustc_info.json", "CACHEDIR.TAG"].into_iter().find_map(|mark| {
-        program.ancestors().find(|folder| folder.join(mark).is_file()).map(Path::to_path_buf)
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{file_stem, target_folder_of};
-
-    #[test]
-    fn names_do_not_become_folders() {
-        assert_eq!(file_stem("/count", "n < 4/2"), "_count-n _ 4_2");
-    }
-
-    #[test]
-    fn the_target_folder_may_have_any_name() {
-        let target = tempfile::tempdir().expect("a folder");
-        let platform = target.path().join("x86_64-unknown-linux-musl");
-        std::fs::create_dir(&platform).expect("a folder");
-        for mark in [target.path().join(".rustc_info.json"), platform.join("CACHEDIR.TAG")] {
-            std::fs::write(mark, "").expect("a file");
-        }
-        let found = target_folder_of(&platform.join("debug/deps/test"));
-        assert_eq!(found.as_deref(), Some(target.path()));
-    }
+    )
 }

@@ -10,14 +10,16 @@
 //! [`simulate_within`](crate::Scenario::simulate_within).
 
 // `check` and `engines` run a scenario, and `checked` asserts on the result. `failure`, `pass` and
-// `coverage` word it. `progress` observes the work, within the limits of `watch` and `memory`.
-// `regression` replays saved files, and `real_system` compares a scenario with an implementation.
+// `coverage` word it, and `files` saves a failure. `progress` observes the work, within the limits
+// of `watch` and `memory`. `regression` replays saved files, and `real_system` compares a scenario
+// with an implementation.
 
 mod check;
 mod checked;
 mod coverage;
 mod engines;
 mod failure;
+mod files;
 mod keys;
 #[doc(hidden)]
 pub mod memory;

@@ -20,7 +20,7 @@ use crate::shrink::FixStatus;
 use crate::system::Replay;
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 use crate::testing::CheckOptions;
-use crate::testing::failure::{Novelty, failure_message};
+use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::progress::TestObserver;
 use crate::util::lists::{SharedSort, distinct};
 use crate::util::words::pluralize;
@@ -264,7 +264,7 @@ fn check_file(saved: &SavedFile<'_>, effort: &Recheck) -> Result<Option<FixStatu
 /// Returns the trace of a failure as further paragraphs, and saves its files.
 #[inline]
 fn paragraphs(failure: Option<Finished>) -> String {
-    let shown = failure.map(|it| failure_message(&it.scenario, &it.file, Novelty::Regression));
+    let shown = failure.map(|it| save_and_describe(&it.scenario, &it.file, Novelty::Regression));
     shown.map(|text| format!("\n\n{}", text.trim_end())).unwrap_or_default()
 }
 

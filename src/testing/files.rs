@@ -1,0 +1,182 @@
+//! The files that a failed assertion saves, and the folders that they go to.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::counterexample::{Counterexample, FileError, Header, write_to_first_free, write_whole};
+use crate::explain::{RenderedTrace, Timeline};
+use crate::play::Play;
+use crate::scenario::reason_format::stable_hash;
+use crate::system::untyped::AnyScenario;
+use crate::testing::watch::LimitWatcher;
+use crate::util::shell;
+
+/// The suggested folder for regression files, within the package.
+const KEPT: &str = "counterexamples";
+
+/// The longest trace that gets an interactive page, which lists all possible steps at each point.
+const MAX_PLAY_STEPS: usize = 100;
+/// The time allowed for that page if steps are slow. One restart of a process can have thousands of
+/// outcomes.
+const MAX_PLAY_TIME: Duration = Duration::from_secs(10);
+
+/// Saves a counterexample under a free name.
+pub(super) fn save(scenario: &AnyScenario, file: &Counterexample) -> Result<PathBuf, FileError> {
+    // Tests of other bugs, settings or engines may share the name, and run at the same time.
+    let folder = output_folder();
+    let stem = file_stem(&file.scenario, &file.invariant);
+    let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
+    let paths = (1..).map(|n| folder.join(name(n)));
+    write_to_first_free(paths, &file.text_in(scenario)?)
+}
+
+/// Saves the longer views of a model's counterexample beside its `path`, and returns the one to
+/// open.
+#[inline]
+pub(super) fn save_views(
+    scenario: &AnyScenario,
+    file: &Counterexample,
+    rendered: &RenderedTrace,
+    path: &Path,
+) -> Result<PathBuf, FileError> {
+    let diagram = path.with_extension("svg");
+    write_whole(&diagram, &rendered.to_svg())?;
+
+    let steps = rendered.steps_in_words().join("\n");
+    let listing = format!("{}\nStep by step\n\n{steps}\n", rendered.to_text());
+    write_whole(&path.with_extension("txt"), &listing)?;
+
+    let Some(html) = play_page(scenario, file) else { return Ok(diagram) };
+    let page = path.with_extension("html");
+    write_whole(&page, &html)?;
+    Ok(page)
+}
+
+/// Saves a counterexample of real programs with its longer views, and returns its path.
+pub(super) fn save_timeline(
+    scenario: &AnyScenario,
+    file: &Counterexample,
+    timeline: &Timeline,
+    rendered: &RenderedTrace,
+) -> Result<PathBuf, FileError> {
+    let path = save(scenario, file)?;
+    let steps = rendered.steps_in_words().join("\n");
+    let listing = path.with_extension("txt");
+    write_whole(&listing, &format!("{timeline}\n\nStep by step\n\n{steps}\n"))?;
+    write_whole(&path.with_extension("svg"), &timeline.summary().to_svg())?;
+    write_whole(&path.with_extension("html"), &timeline.to_html(rendered))?;
+    if let Some(page) = play_page(scenario, file) {
+        write_whole(&path.with_extension("play.html"), &page)?;
+    }
+    Ok(path)
+}
+
+/// Returns the subfolder of [`KEPT`] that already has a file of the scenario, or else [`KEPT`] itself. A
+/// regression test reads only one folder.
+pub(super) fn kept_folder(file: &Counterexample) -> String {
+    let entries = |folder: &Path| {
+        let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+        BTreeSet::from_iter(entries.map(|entry| entry.path()))
+    };
+    let is_of_scenario = |path: &PathBuf| {
+        let text = std::fs::read_to_string(path).unwrap_or_default();
+        Header::parse(&text, "").is_ok_and(|header| header.scenario == file.scenario)
+    };
+    let subfolders = entries(&package_folder().join(KEPT));
+    let used = subfolders.iter().find(|folder| entries(folder).iter().any(is_of_scenario));
+    let name = used.and_then(|folder| folder.file_name());
+    name.map_or(KEPT.to_string(), |name| format!("{KEPT}/{}", name.display()))
+}
+
+/// Returns a command that copies a saved counterexample to the package, from any directory.
+///
+/// The copy is named after its contents. So it cannot replace another counterexample, even one that
+/// is kept between now and then.
+pub(super) fn keep_command(file: &Counterexample, saved: &Path, folder: &str) -> String {
+    // The upper 48 bits give the twelve digits in the name.
+    let hash = stable_hash(&file.text().unwrap_or_default()) >> 16;
+    let folder = package_folder().join(folder);
+    let copy =
+        folder.join(format!("{}-{hash:012x}.json", file_stem(&file.scenario, &file.invariant)));
+    let saved = std::path::absolute(saved).unwrap_or_else(|_| saved.to_path_buf());
+    let [folder, saved, copy] = [folder, saved, copy].map(|it| shell::path(&it.to_string_lossy()));
+    format!("mkdir -p {folder} && cp {saved} {copy}")
+}
+
+/// Names the files of a counterexample. Characters that some file systems reserve become `_`.
+fn file_stem(scenario: &str, invariant: &str) -> String {
+    let is_reserved = |ch: char| ch.is_control() || r#"/\<>:"|?*"#.contains(ch);
+    format!("{scenario}-{invariant}").replace(is_reserved, "_")
+}
+
+/// Returns a page that steps through the counterexample, unless it is a stalled run or too long.
+fn play_page(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
+    if file.run.is_some() || file.steps.len() > MAX_PLAY_STEPS {
+        return None;
+    }
+    let play = Play::new(scenario, &file.steps).with_continuation(file.unrecovered(scenario));
+    let whole_run = || {
+        // The empty path is the initial state, whose view lists the recorded steps.
+        let path = play.look("").recorded.join(".");
+        play.page(&path)
+    };
+
+    let has_costly_steps = scenario.profile().search_states.is_some();
+    let time = has_costly_steps.then_some(MAX_PLAY_TIME);
+    let watcher = LimitWatcher::new(time, None, || false, |_| String::new());
+    watcher.interrupt(Duration::ZERO).run(whole_run).ok()
+}
+
+/// Returns the folder in which Cargo runs the tests of the package.
+fn package_folder() -> PathBuf {
+    let folder = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
+    folder.or_else(|| std::env::current_dir().ok()).unwrap_or_default()
+}
+
+/// Returns the folder for counterexamples of failed checks: `SPLITBRAIN_FOUND` if set, or else
+/// `splitbrain` in Cargo's target folder.
+fn output_folder() -> PathBuf {
+    if let Some(folder) = std::env::var_os("SPLITBRAIN_FOUND") {
+        return PathBuf::from(folder);
+    }
+    let package = package_folder();
+    // Cargo passes neither `--target-dir` nor its configuration on. A doctest is built elsewhere.
+    let target = std::env::current_exe().ok().and_then(|program| target_folder_of(&program));
+    let target = target
+        .or_else(|| {
+            std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from).filter(|it| it.is_dir())
+        })
+        .or_else(|| package.ancestors().map(|it| it.join("target")).find(|it| it.is_dir()));
+    target.unwrap_or_else(|| package.join("target")).join("splitbrain")
+}
+
+/// Returns the target folder in which Cargo has built `program`, by the files that it leaves there.
+fn target_folder_of(program: &Path) -> Option<PathBuf> {
+    // The folder of a `--target` has only the second.
+    [".rustc_info.json", "CACHEDIR.TAG"].into_iter().find_map(|mark| {
+        program.ancestors().find(|folder| folder.join(mark).is_file()).map(Path::to_path_buf)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{file_stem, target_folder_of};
+
+    #[test]
+    fn names_do_not_become_folders() {
+        assert_eq!(file_stem("/count", "n < 4/2"), "_count-n _ 4_2");
+    }
+
+    #[test]
+    fn the_target_folder_may_have_any_name() {
+        let target = tempfile::tempdir().expect("a folder");
+        let platform = target.path().join("x86_64-unknown-linux-musl");
+        std::fs::create_dir(&platform).expect("a folder");
+        for mark in [target.path().join(".rustc_info.json"), platform.join("CACHEDIR.TAG")] {
+            std::fs::write(mark, "").expect("a file");
+        }
+        let found = target_folder_of(&platform.join("debug/deps/test"));
+        assert_eq!(found.as_deref(), Some(target.path()));
+    }
+}
