@@ -12,6 +12,8 @@ use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
 use crate::util::random::{Purpose, below, stream};
 use crate::util::shape::leading_name;
 
+/// The seed of the walks. It is fixed, so a diagnosis depends only on the scenario.
+const SEED: u64 = 0;
 /// The number of random states from which each kind of step is repeated. The walk to each has one
 /// step more than the last.
 const STARTS: u64 = 24;
@@ -92,7 +94,7 @@ pub(super) fn diagnose(scenario: &AnyScenario) -> Diagnosis {
     let scenario = &without_monitors(scenario);
     let start = |run| match &scenario.prefix {
         Some((_, steps)) => SearchState::after_trace(scenario, steps).0,
-        None => SearchState::after_trace(scenario, &walk(scenario, (0, run), run as usize)).0,
+        None => SearchState::after_trace(scenario, &walk(scenario, (SEED, run), run as usize)).0,
     };
     let starts = Vec::from_iter((0..STARTS).map(start));
     let mut diagnosis = Diagnosis::default();
@@ -117,6 +119,12 @@ pub(super) fn diagnose(scenario: &AnyScenario) -> Diagnosis {
 }
 
 impl Diagnosis {
+    /// Guesses whether a history, a timer or a fault keeps a search without bounds from ending.
+    pub(super) fn seems_endless(&self) -> bool {
+        self.has_endless_history
+            || self.growing.iter().any(|(cause, _)| *cause != Driver::OtherSteps)
+    }
+
     /// Returns whether the driver makes something grow.
     fn try_driver(
         &mut self,
@@ -124,7 +132,7 @@ impl Diagnosis {
         starts: &[SearchState],
         driver: Driver,
     ) -> bool {
-        let rng = &mut stream(0, 0, Purpose::Run);
+        let rng = &mut stream(SEED, 0, Purpose::Run);
         for start in starts {
             let Some(growth) = self.repeat(scenario, start.clone(), &driver, rng) else { continue };
             // No field shows that every step extends the state of a service.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::check::CheckRequest;
 use crate::check::bounds::BoundSpace;
 use crate::check::climb::Climb;
-use crate::check::drivers::{Diagnosis, Driver, diagnose};
+use crate::check::drivers::{Diagnosis, diagnose};
 use crate::check::jobs::{Basis, Job, Properties, Quota, Runs, Schedule};
 use crate::check::report::Report;
 use crate::check::sampling::Sampling;
@@ -95,11 +95,8 @@ impl Check {
                 self.main.look_briefly(observer, work, may_reduce)?;
             }
             Job::Search { of, work, if_endless } => {
-                let is_postponed = if_endless < work && self.seems_endless(observer);
-                let is_optional = is_postponed || self.is_required_work_done;
-                // With an endless history it cannot end, and its states would fill the memory.
-                if !(is_optional && self.has_endless_history(observer)) {
-                    self.search(of, if is_postponed { if_endless } else { work }, observer)?;
+                if let Some(work) = self.allot_search_work(work, if_endless, observer) {
+                    self.search(of, work, observer)?;
                 }
             }
             Job::StopSearch => self.main.stop(),
@@ -152,6 +149,28 @@ impl Check {
         Ok(())
     }
 
+    /// Returns the work that a [`Job::Search`] gets, or `None` if it is skipped.
+    fn allot_search_work(
+        &mut self,
+        work: u64,
+        if_endless: u64,
+        observer: &dyn Observer,
+    ) -> Option<u64> {
+        let may_postpone = if_endless < work && self.may_be_endless();
+        if may_postpone {
+            self.ensure_diagnosis(observer);
+        }
+        let is_postponed =
+            may_postpone && self.diagnosis.as_ref().is_some_and(Diagnosis::seems_endless);
+
+        // With an endless history the search cannot end, and its states would fill the memory.
+        let is_optional = is_postponed || self.is_required_work_done;
+        if is_optional && self.has_endless_history() {
+            return None;
+        }
+        Some(if is_postponed { if_endless } else { work })
+    }
+
     /// Continues a search until it has done `work`.
     fn search(
         &mut self,
@@ -162,7 +181,7 @@ impl Check {
         let Schedule { basis, budget, .. } = self.schedule;
         if self.main.depth >= COSTLY_DEPTH && !self.main.has_ended {
             // From this depth on, the cost of a step depends on whether states grow.
-            self.diagnosis(observer);
+            self.ensure_diagnosis(observer);
         }
 
         let search = match of {
@@ -187,41 +206,33 @@ impl Check {
             return;
         }
 
-        let diagnosis = self.diagnosis(observer).cloned().unwrap_or_default();
+        self.ensure_diagnosis(observer);
+        let diagnosis = self.diagnosis.clone().unwrap_or_default();
         let space = BoundSpace::new(&self.scenario, self.timer_type, &diagnosis);
         self.climb = Some(Climb::run(space, &self.request, self.schedule.budget.climb, observer));
     }
 
-    /// Guesses whether an unbounded timer or fault keeps the main search from ending.
-    fn seems_endless(&mut self, observer: &dyn Observer) -> bool {
+    /// Returns whether the main search is unfinished and unbounded, in a check that simulates.
+    fn may_be_endless(&self) -> bool {
         let AnyScenario { depth, boundary: constraint, timers, .. } = &self.scenario;
         // The walks of the diagnosis are too short to meet a wide bound.
         let has_bounds = depth.is_some()
             || constraint.is_some()
             || timers.iter().any(|rule| self.scenario.reset_budget(rule).is_none());
-        if has_bounds || self.sampling.is_none() || self.main.has_ended {
-            return false;
-        }
-
-        self.diagnosis(observer).is_some_and(|it| {
-            it.has_endless_history
-                || it.growing.iter().any(|(cause, _)| *cause != Driver::OtherSteps)
-        })
+        !has_bounds && self.sampling.is_some() && !self.main.has_ended
     }
 
     /// Returns whether a service without bounds is already known to take steps forever.
-    fn has_endless_history(&mut self, observer: &dyn Observer) -> bool {
-        self.diagnosis.as_ref().is_some_and(|it| it.has_endless_history)
-            && self.seems_endless(observer)
+    fn has_endless_history(&self) -> bool {
+        self.diagnosis.as_ref().is_some_and(|it| it.has_endless_history) && self.may_be_endless()
     }
 
-    /// Returns what grows in the scenario, unless its steps are too costly to find out.
-    fn diagnosis(&mut self, observer: &dyn Observer) -> Option<&Diagnosis> {
+    /// Finds what grows in the scenario, unless that is known or its steps are too costly.
+    fn ensure_diagnosis(&mut self, observer: &dyn Observer) {
         if self.diagnosis.is_none() && !self.schedule.budget.has_costly_steps {
             let diagnosis = observer.interrupt(Duration::ZERO).run(|| diagnose(&self.scenario));
             self.diagnosis = Some(diagnosis.unwrap_or_default());
         }
-        self.diagnosis.as_ref()
     }
 
     /// Returns what the searches have left of their budgets.

@@ -62,7 +62,6 @@ impl<'a> ModelCheck<'a> {
         request: &CheckRequest,
     ) -> Result<Self, Error> {
         let bug = selection.bug.as_deref().map(|name| model.bug(name)).transpose()?;
-        let default_runs = if bug.is_some() { RUNS_FOR_BUG } else { RUNS };
 
         let (mut scenarios, mut systems, mut checks) = (Vec::new(), Vec::new(), Vec::new());
         let mut skipped_deep = 0;
@@ -75,22 +74,15 @@ impl<'a> ModelCheck<'a> {
                 continue;
             }
 
-            let selection = Request { scenario: name.to_string(), ..selection.clone() };
-            let request = CheckRequest {
-                engine: Some(engine),
-                only: bug.map(|bug| bug.invariant.to_string()),
-                reduce: request.reduce || model.reduced_scenarios().contains(&name),
-                simulates: engine == Engine::Simulate,
-                runs: request.runs.or(Some(default_runs)),
-                ..request.clone()
-            };
+            let named = Request { scenario: name.to_string(), ..selection.clone() };
+            let narrowed = scenario_request(request, model, name, engine, bug);
 
-            let bounds = model.bounds(&selection, engine)?;
-            systems.push((model.describe(&selection)?, engine, bounds));
-            if let Some((scenario, timer_type)) = model.erased(&selection) {
-                checks.push(Check::new(scenario, timer_type, request.clone()));
+            let bounds = model.bounds(&named, engine)?;
+            systems.push((model.describe(&named)?, engine, bounds));
+            if let Some((scenario, timer_type)) = model.erased(&named) {
+                checks.push(Check::new(scenario, timer_type, narrowed.clone()));
             }
-            scenarios.push((selection, request));
+            scenarios.push((named, narrowed));
         }
 
         // A model exposes either all its scenarios or none.
@@ -113,6 +105,9 @@ impl<'a> ModelCheck<'a> {
     ///
     /// # Errors
     /// The scenario is invalid.
+    ///
+    /// # Panics
+    /// If no turn is left; see [`next_turn`](Self::next_turn).
     #[inline]
     pub fn take_turn(&mut self, observer: &mut dyn Observer) -> Result<Option<ModelReport>, Error> {
         if let Some(index) = self.opaque.next() {
@@ -153,6 +148,25 @@ impl<'a> ModelCheck<'a> {
             let options = request.explore_options();
             ModelReport::Explored(model.explore_using(selection, &options, observer)?)
         })
+    }
+}
+
+/// Narrows the request for a whole model to its scenario `name`.
+fn scenario_request(
+    request: &CheckRequest,
+    model: &dyn AnyModel,
+    name: &'static str,
+    engine: Engine,
+    bug: Option<&BugInfo>,
+) -> CheckRequest {
+    let default_runs = if bug.is_some() { RUNS_FOR_BUG } else { RUNS };
+    CheckRequest {
+        engine: Some(engine),
+        only: bug.map(|bug| bug.invariant.to_string()),
+        reduce: request.reduce || model.reduced_scenarios().contains(&name),
+        simulates: engine == Engine::Simulate,
+        runs: request.runs.or(Some(default_runs)),
+        ..request.clone()
     }
 }
 

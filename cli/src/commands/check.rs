@@ -10,6 +10,7 @@ use splitbrain::report::Facts;
 use splitbrain::testing::memory::cores;
 use splitbrain_summary::{Overview, Summary};
 
+use super::simulate::CampaignRequest;
 use super::{CheckOutput, explore, simulate, title};
 use crate::arguments::{Check, Invocation};
 use crate::print::{Page, Tone, undecided_runs};
@@ -66,45 +67,38 @@ fn check_model(
     mut check: ModelCheck<'_>,
     totals: &mut Totals,
 ) -> Result<(), CliError> {
-    for (selection, request) in &check.scenarios {
-        if let Some(campaign) = request.campaign() {
-            simulate::warn_of_omitted_fault(session, model, selection, &campaign);
-        }
-    }
+    warn_of_omitted_faults(session, model, &check);
 
     let mut printer = ModelPrinter::new(&check);
     while let Some(index) = check.next_turn(interrupted() || session.closed) {
         let (selection, request) = check.scenarios[index].clone();
-        let title = title(model, &selection);
-        let mut watcher = Watcher::new(&title, &flags.resources, session.progress)?;
-        watcher.threads = request.threads;
-        watcher.announces_shrinking = true;
-        watcher.offer_reduce_flag();
+        let mut watcher = turn_watcher(session, flags, &title(model, &selection), &request)?;
 
         let stopwatch = Stopwatch::start();
         let report = check.take_turn(&mut watcher)?;
-        printer.seconds[index] += stopwatch.seconds();
+        printer.add_time(index, stopwatch.seconds());
         let Some(report) = report else { continue };
 
         let summary = Summary::of(&report).filter(|_| flags.bug.is_none() && !session.details);
         // Dropping the watcher clears its progress line, which must precede any output.
-        let output = match (report, request.campaign()) {
-            (ModelReport::Explored(report), _) => {
+        let output = match report {
+            ModelReport::Explored(report) => {
                 let report = explore::with_remedy(report, watcher.remedy(), session.json);
                 drop(watcher);
                 explore::save_and_format(session, model, &selection, &report, &flags.saving)?
             }
-            (ModelReport::Simulated(result), Some(campaign)) => {
-                let asked = (model, &selection, &campaign);
+            ModelReport::Simulated(result) => {
+                let campaign = request.campaign().expect("a simulated scenario has a campaign");
+                let asked = CampaignRequest { model, request: &selection, campaign: &campaign };
                 simulate::save_and_format(session, asked, result, watcher, None, &flags.saving)?
             }
-            (ModelReport::Unfinished(facts), _) => {
+            ModelReport::Unfinished(facts) => {
                 drop(watcher);
                 let advice = format_advice(session, model, &selection, &facts);
                 printer.print_advice(session, &advice)?;
                 continue;
             }
-            _ => unreachable!("a report of the requested engine"),
+            _ => unreachable!("`ModelReport` has no other variant"),
         };
 
         let is_violated = output.code == exit::VIOLATED;
@@ -112,7 +106,7 @@ fn check_model(
         printer.print_result(session, index, output, summary)?;
 
         if is_violated && !request.keep_going {
-            printer.has_failed = true;
+            printer.mark_failed();
         }
         // The other engine finds the same bug, and one diagram of it is enough.
         if is_violated && flags.bug.is_some() && !session.details {
@@ -122,6 +116,28 @@ fn check_model(
 
     totals.skipped_deep += check.skipped_deep;
     printer.finish(session, totals)
+}
+
+fn warn_of_omitted_faults(session: &mut Session<'_>, model: &dyn AnyModel, check: &ModelCheck<'_>) {
+    for (selection, request) in &check.scenarios {
+        if let Some(campaign) = request.campaign() {
+            simulate::warn_of_omitted_fault(session, model, selection, &campaign);
+        }
+    }
+}
+
+/// Returns the observer of one turn, which shows its progress and enforces its limits.
+fn turn_watcher(
+    session: &Session<'_>,
+    flags: &Check,
+    title: &str,
+    request: &CheckRequest,
+) -> Result<Watcher, CliError> {
+    let mut watcher = Watcher::new(title, &flags.resources, session.progress)?;
+    watcher.threads = request.threads;
+    watcher.announces_shrinking = true;
+    watcher.offer_reduce_flag();
+    Ok(watcher)
 }
 
 /// Prints the results of one model's scenarios as they finish, and keeps them for the totals.
@@ -143,6 +159,15 @@ impl ModelPrinter {
             outputs: BTreeMap::new(),
             has_failed: false,
         }
+    }
+
+    fn add_time(&mut self, index: usize, seconds: f64) {
+        self.seconds[index] += seconds;
+    }
+
+    /// Records that a violation has ended the check. From now on, only violations are printed.
+    fn mark_failed(&mut self) {
+        self.has_failed = true;
     }
 
     /// Prints the advice for a search that will continue.

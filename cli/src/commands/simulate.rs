@@ -104,7 +104,7 @@ pub(super) fn simulate_scenario(
     let (result, file_error) =
         run_campaign(session, model, &request, &campaign, effort, flags, &mut watcher)?;
     let is_assumed = has_saved_runs && result.0.verdict.holds() && session.programs.is_none();
-    let asked = (model, &request, &campaign);
+    let asked = CampaignRequest { model, request: &request, campaign: &campaign };
     let output = save_and_format(session, asked, result, watcher, Some(simulate), save_flags)?;
     if is_assumed {
         session.eprintln("note: the saved runs are assumed to be of the same code");
@@ -268,10 +268,17 @@ fn run_campaign(
     }
 }
 
+/// A campaign, and the scenario that it simulates.
+pub(super) struct CampaignRequest<'a> {
+    pub(super) model: &'a dyn AnyModel,
+    pub(super) request: &'a Request,
+    pub(super) campaign: &'a Campaign,
+}
+
 /// Saves the counterexamples of a campaign, and formats its report. `flags` are those of `simulate`.
 pub(super) fn save_and_format(
     session: &mut Session<'_>,
-    (model, request, campaign): (&dyn AnyModel, &Request, &Campaign),
+    CampaignRequest { model, request, campaign }: CampaignRequest<'_>,
     (mut report, paced, mut facts): CampaignReport,
     mut watcher: Watcher,
     flags: Option<&SimulationFlags>,
