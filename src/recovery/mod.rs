@@ -231,16 +231,17 @@ impl<'a> Recovery<'a> {
     /// Searches from one state, and again if a claim that a message is obsolete proves false.
     ///
     /// # Errors
-    /// The search could not finish. The reason is empty if it has exceeded `max` states.
+    /// The search has exceeded `max` states, or could not finish for another reason.
     fn search_from(
         &mut self,
         cases: &[InFlightFate],
         origin: Origin<'_>,
         max: usize,
-    ) -> Result<(InFlightFate, Analysis), String> {
+    ) -> Result<(InFlightFate, Analysis), Undecided> {
         let limit = &mut |size: RecoverySize| (size.states > max).then(String::new);
         loop {
-            let (fate, analysis) = self.search(cases, &|visit| visit((0, 0), origin), limit)?;
+            let searched = self.search(cases, &|visit| visit((0, 0), origin), limit);
+            let (fate, analysis) = searched.map_err(|_| Undecided)?;
             if analysis.lasso.is_some() || self.flushed_soundly() {
                 return Ok((fate, analysis));
             }

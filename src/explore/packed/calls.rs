@@ -46,6 +46,13 @@ struct CallOutput {
     mismatch: Option<String>,
 }
 
+/// The result of a [`MonitorCall`], before it is interned.
+struct MonitorOutput {
+    after: Lookup<Arc<Vec<AnyWatch>>>,
+    /// The indices of the monitors that have now observed a visible action.
+    with_actions: Vec<usize>,
+}
+
 /// The messages that a handler has sent, in one batch for each receiver.
 struct Batches {
     /// See [`HandlerResult::self_batch`].
@@ -286,9 +293,9 @@ impl Values<'_> {
             let threads = threads.for_items(calls.len(), PARALLEL_THRESHOLD);
             let results =
                 parallel::map("monitors", threads, calls.len(), &|nth| self.observe(calls[nth]));
-            for (&(monitors, observed), (after, with_actions)) in calls.iter().zip(results) {
-                self.with_actions.extend(with_actions);
-                let after = self.intern_monitors(tables, after);
+            for (&(monitors, observed), output) in calls.iter().zip(results) {
+                self.with_actions.extend(output.with_actions);
+                let after = self.intern_monitors(tables, output.after);
                 tables.observations.put(monitors, observed, after);
             }
         }
@@ -296,12 +303,8 @@ impl Values<'_> {
         pending.orbits.iter().try_for_each(|calls| self.learn_from_observations(tables, calls))
     }
 
-    /// Returns the monitors after an observation, and the indices of those that have now observed a
-    /// visible action.
-    fn observe(
-        &self,
-        (monitors, observed): MonitorCall,
-    ) -> (Lookup<Arc<Vec<AnyWatch>>>, Vec<usize>) {
+    /// Applies an observation to a copy of the monitors.
+    fn observe(&self, (monitors, observed): MonitorCall) -> MonitorOutput {
         let Observation { node, act, events, local } = self.observations[observed].clone();
         let mut after = self.monitors[monitors].as_ref().clone();
         let mut out = self.scenario.outbox();
@@ -319,6 +322,6 @@ impl Values<'_> {
             after[*index].monitor.has_seen_action() && !self.with_actions.contains(index)
         };
         let with_actions = (0..after.len()).filter(is_new).collect();
-        (self.monitors.look_up(Arc::new(after)), with_actions)
+        MonitorOutput { after: self.monitors.look_up(Arc::new(after)), with_actions }
     }
 }
