@@ -104,8 +104,12 @@ mod refinement {
 
 #[test]
 fn the_code_of_the_pages_is_the_code_that_is_tested() {
-    let files: [(&[&str], &str); 3] =
-        [(&CHAPTERS, "election.rs"), (&[CHEAT_SHEET], "jobs.rs"), (&[REFINEMENT], "refinement.rs")];
+    let files: [(&[&str], &str); 4] = [
+        (&CHAPTERS, "election.rs"),
+        (&[CHEAT_SHEET], "jobs.rs"),
+        (&[REFINEMENT], "refinement.rs"),
+        (&["README.md"], "lock.rs"),
+    ];
     for (pages, file) in files {
         let shown: Vec<String> = pages.iter().flat_map(|page| blocks(page, "rust")).collect();
         let shown = shown.join("\n");
@@ -136,6 +140,14 @@ fn all_pages_recommend_the_same_dependency() {
     let recommended = &blocks(CHAPTERS[0], "toml")[0];
     for page in [CHEAT_SHEET, "README.md", "packaging/package.md"] {
         assert!(blocks(page, "toml")[0].ends_with(recommended), "{page}");
+    }
+}
+
+#[test]
+fn the_readme_shows_lines_of_the_example_cluster() {
+    let file = read("examples/clusters/retry/cluster.toml");
+    for table in blocks("README.md", "toml")[1].split("\n\n") {
+        assert!(file.contains(table), "{table}");
     }
 }
 
