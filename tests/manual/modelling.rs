@@ -273,3 +273,208 @@ fn a_plan_for_another_cluster_is_refused() {
     let options = SimulationOptions::new(1, 1).plan(Plan::from_toml(text).unwrap());
     crate::golden::pin_panic(|| drop(store(true).simulate_using(&options)));
 }
+
+/// The examples of `docs/recipes.md`.
+mod recipes {
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use super::*;
+
+    fn synced() -> Invariant<Store> {
+        Invariant::<Store>::nodes("synced", "Acknowledged writes are on disk.", |_, nodes| {
+            let disk = &nodes[0].state;
+            if disk.synced() < disk.len() { violated("a write is not synced") } else { Ok(()) }
+        })
+    }
+
+    #[test]
+    fn an_invariant_on_states_needs_no_crash_to_find_a_missing_sync() {
+        let scenario = store(false).faults(Faults::NONE);
+        scenario.explore().assert_holds();
+        assert_eq!(scenario.invariant(synced()).explore().assert_violates("synced").length(), 1);
+        store(true).invariant(synced()).explore().assert_holds();
+    }
+
+    const SERVER: NodeId = NodeId(0);
+    const WORKER: NodeId = NodeId(1);
+    const CORRECT: Jobs = Jobs { ttl: 3, max_age: Some(1), keeps_counter: true };
+
+    /// A worker submits jobs, and retries each once. The server deduplicates them for `ttl` ticks.
+    #[data(Saved)]
+    struct Jobs {
+        ttl: u64,
+        /// The most ticks that are assumed to pass between a first attempt and the arrival of any.
+        max_age: Option<u64>,
+        keeps_counter: bool,
+    }
+
+    #[data]
+    enum State {
+        Server(Server),
+        Worker(Worker),
+    }
+
+    #[data(Default)]
+    struct Server {
+        expiries: BTreeMap<RequestId, u64>,
+    }
+
+    #[data(Default)]
+    struct Worker {
+        counter: u64,
+        pending: Option<Request>,
+    }
+
+    #[data(Copy, Saved)]
+    struct RequestId {
+        worker: NodeId,
+        number: u64,
+    }
+
+    #[data(Copy, Saved)]
+    struct Request {
+        id: RequestId,
+        job: u8,
+        first_sent: u64,
+    }
+
+    #[data(Saved)]
+    enum Message {
+        Run(Request),
+        Done(RequestId),
+    }
+
+    #[data(Saved)]
+    struct Retry;
+
+    #[data]
+    enum Event {
+        Ran(u8),
+        Acknowledged(u8),
+        Expired,
+    }
+
+    impl Server {
+        fn run(&mut self, config: &Jobs, request: Request, out: &mut Outbox<Jobs>) {
+            let now = out.now();
+            if config.max_age.is_some_and(|max_age| now > request.first_sent + max_age) {
+                return; // Assumed not to happen. The real server has no such test.
+            }
+
+            if self.expiries.values().any(|expiry| *expiry <= now) {
+                self.expiries.retain(|_, expiry| now < *expiry);
+                out.emit(Event::Expired);
+            }
+
+            self.expiries.entry(request.id).or_insert_with(|| {
+                out.emit(Event::Ran(request.job));
+                now + config.ttl
+            });
+            out.send(request.id.worker, Message::Done(request.id));
+        }
+    }
+
+    impl Worker {
+        fn submit(&mut self, job: u8, out: &mut Outbox<Jobs>) {
+            self.counter += 1;
+            let id = RequestId { worker: out.me(), number: self.counter };
+            let request = Request { id, job, first_sent: out.now() };
+            self.pending = Some(request);
+            out.send(SERVER, Message::Run(request));
+            out.set_timer(Retry, 50.s());
+        }
+
+        fn finish(&mut self, id: RequestId, out: &mut Outbox<Jobs>) {
+            if let Some(request) = self.pending.take_if(|request| request.id == id) {
+                out.cancel_timer(Retry);
+                out.emit(Event::Acknowledged(request.job));
+            }
+        }
+    }
+
+    impl Protocol for Jobs {
+        type State = State;
+        type Message = Message;
+        type Timer = Retry;
+        type Input = u8;
+        type Event = Event;
+
+        fn start(&self, out: &mut Outbox<Self>) -> State {
+            match out.me() {
+                SERVER => State::Server(Server::default()),
+                _ => State::Worker(Worker::default()),
+            }
+        }
+
+        fn on_message(&self, state: &mut State, _: NodeId, msg: Message, out: &mut Outbox<Self>) {
+            match (state, msg) {
+                (State::Server(server), Message::Run(request)) => server.run(self, request, out),
+                (State::Worker(worker), Message::Done(id)) => worker.finish(id, out),
+                (state, msg) => unreachable!("{msg:?} is never sent to {state:?}"),
+            }
+        }
+
+        fn accepts(&self, _: NodeId, state: &State, _: &u8) -> bool {
+            matches!(state, State::Worker(Worker { pending: None, .. }))
+        }
+
+        fn on_input(&self, state: &mut State, job: u8, out: &mut Outbox<Self>) {
+            let State::Worker(worker) = state else { unreachable!("only workers accept jobs") };
+            worker.submit(job, out);
+        }
+
+        fn on_timeout(&self, state: &mut State, _: Retry, out: &mut Outbox<Self>) {
+            let State::Worker(worker) = state else { unreachable!("only workers set timers") };
+            out.send(SERVER, Message::Run(worker.pending.expect("a request to retry")));
+        }
+
+        fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
+            if !self.keeps_counter {
+                return self.start(out);
+            }
+            let State::Worker(worker) = crashed else { unreachable!("only workers may crash") };
+            State::Worker(Worker { counter: worker.counter, ..Worker::default() })
+        }
+    }
+
+    fn runs_once(ran: &mut BTreeSet<u8>, observed: &Observed<'_, Jobs>) -> InvariantResult {
+        let Observed::Event { event, .. } = observed else { return Ok(()) };
+        match event {
+            Event::Ran(job) if !ran.insert(*job) => violated("a job runs twice"),
+            Event::Acknowledged(job) if !ran.contains(job) => violated("a job is skipped"),
+            _ => Ok(()),
+        }
+    }
+
+    fn jobs(protocol: Jobs) -> Scenario<Jobs> {
+        Scenario::new("jobs", protocol, 2)
+            .client([(To::Node(WORKER), 1), (To::Node(WORKER), 2)])
+            .faults(Faults { crashes: 1, restarts: 1, drops: 1, ..Faults::NONE })
+            .may_crash([WORKER])
+            .invariant(Invariant::history("once", "A job runs once.", BTreeSet::new(), runs_once))
+            .clocks(Clocks { of: vec![SERVER, WORKER], until: 4, apart: 1, tick: 1200.s() })
+            .goal(Goal::event("expired", "An id expires.", |event| *event == Event::Expired))
+    }
+
+    #[track_caller]
+    fn assert_fails(scenario: Scenario<Jobs>, reason: &str) {
+        let verdict = scenario.explore().verdict.to_string();
+        assert!(verdict.contains(reason), "{verdict}");
+    }
+
+    #[test]
+    fn an_id_is_reused_if_its_counter_is_lost() {
+        assert_fails(jobs(Jobs { keeps_counter: false, ..CORRECT }), "a job is skipped");
+    }
+
+    #[test]
+    fn a_ttl_outlasts_a_retry_only_under_the_assumption() {
+        jobs(CORRECT).check().assert_holds();
+        assert_fails(jobs(Jobs { max_age: None, ..CORRECT }), "a job runs twice");
+    }
+
+    #[test]
+    fn the_ttl_must_exceed_the_age_and_the_skew() {
+        assert_fails(jobs(Jobs { ttl: 2, ..CORRECT }), "a job runs twice");
+    }
+}
