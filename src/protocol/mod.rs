@@ -12,7 +12,7 @@
 //! - `byzantine`: Byzantine nodes; `connections`: connections like those of TCP.
 //! - `cuts`: links that stay cut.
 //! - `runtime`: hooks for async services and processes; `profile`: how the engines treat them.
-//! - `activity`, `pacing`: what such programs did in a step, and what they tell a simulated run.
+//! - `activity`, `pacing`: what such programs did in a step, and what they report to a simulated run.
 //! - `shared`: values that global states share; `inner_node`: the node inside a wrapper.
 //! - `transitions`: plain transition systems as protocols.
 //! - `adapters`: wrappers for the types of other crates.

@@ -7,8 +7,9 @@ use crate::protocol::Protocol;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::verdict::Verdict;
 use crate::scenario::{Faults, InputGuard, InvariantKind};
+use crate::simulate::plan::idle::long_pause;
 use crate::simulate::plan::injectable::fault_notes;
-use crate::simulate::{Campaign, Simulation};
+use crate::simulate::{Campaign, Plans, Simulation, TimedFault};
 use crate::system::untested::caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, SearchState};
@@ -77,6 +78,7 @@ pub(crate) fn simulated_facts(
     }
     notes.extend(audit_note(scenario, &simulated.verdict));
     notes.extend(stall_note(scenario, simulated));
+    notes.extend(pause_note(scenario, campaign, simulated));
     notes.extend(guard_note(scenario, &simulated.verdict));
 
     facts.undecided_runs.extend(simulated.undecided.clone().map(|sample| {
@@ -144,6 +146,22 @@ pub(crate) fn drift_note(
     state
         .recovers_without_drift(scenario, invariant)
         .then_some(Note::DriftingTimers(invariant.name))
+}
+
+/// Names the long pause of a failing run, because no step of its trace shows that.
+pub(crate) fn pause_note(
+    scenario: &AnyScenario,
+    campaign: &Campaign,
+    simulated: &Simulation,
+) -> Option<String> {
+    if matches!(campaign.plans, Plans::Given(_)) {
+        return None;
+    }
+    let TimedFault { at, lasts, .. } = long_pause(scenario, &simulated.failure.as_ref()?.plan)?;
+    Some(format!(
+        "the plan of the first failing run pauses all nodes for {lasts} at {at}, which makes their \
+         timers late; to rule that out, shorten the runs with SimulationConfig::lasts"
+    ))
 }
 
 /// Returns a note if a timing assumption may be the cause of a stall.

@@ -8,7 +8,7 @@ use crate::counterexample::finish::Given;
 use crate::explore::{Exploration, ExploreOptions};
 use crate::protocol::{Protocol, Saved};
 use crate::report::limitations::{
-    blocked_timers, drift_note, explored_facts, guard_note, simulated_facts, stall_note,
+    blocked_timers, drift_note, explored_facts, guard_note, pause_note, simulated_facts, stall_note,
 };
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
@@ -249,6 +249,7 @@ pub(super) fn from_simulation(
     if let Some((shrunk, file)) = &counterexample {
         // What the runs did not exercise is irrelevant next to a counterexample.
         facts.notes = Vec::from_iter(stall_note(scenario, &simulated).map(Note::Other));
+        facts.notes.extend(pause_note(scenario, campaign, &simulated).map(Note::Other));
         facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
         let shrunk = &file.facts(shrunk).with_cuts(shrunk);
         facts.notes.extend(drift_note(shrunk, &file.invariant, &file.steps));

@@ -126,6 +126,14 @@ fn other_nodes_may_log_between_a_line_that_is_cut_off_and_the_restart() {
 }
 
 #[test]
+fn the_start_of_another_node_does_not_explain_a_line_that_is_cut_off() {
+    let scenario = Scenario::new("counter", Counter, 2);
+    let log = Log::new("log", [START, r#"{"no"#, OTHER_START, ""].join("\n"));
+    assert!(check_log(&scenario, &log, &mut |_, _| None).is_err());
+    assert!(validate(&[r#"{"event":9,"node":"n0""#, OTHER_START], 0).is_err());
+}
+
+#[test]
 fn a_line_that_may_be_the_protocols_is_an_error() {
     for line in [
         r#"{"node":0,"inputs":"increment"}"#,

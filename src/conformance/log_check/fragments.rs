@@ -65,13 +65,18 @@ struct Fragment {
 }
 
 impl Fragments {
-    pub(super) fn add(&mut self, record: &LogRecord<'_>, reader: &LineReader) {
-        let node =
-            record.text.split_once(NODE_KEY).filter(|(_, rest)| !rest.contains(NODE_KEY)).and_then(
-                |(_, rest)| reader.node(&rest.split_once([',', '}'])?.0.parse().ok()?).ok(),
-            );
-        let all = || (0..reader.nodes).map(NodeId::at).collect();
-        let writers = node.map_or_else(all, |node| vec![node]);
+    /// Adds a fragment. If it names no node, it is from one of those that have `started`.
+    pub(super) fn add(
+        &mut self,
+        record: &LogRecord<'_>,
+        reader: &LineReader,
+        started: Vec<NodeId>,
+    ) {
+        let writers = match named_node(record.text, reader) {
+            Some(node) => vec![node],
+            None if started.is_empty() => (0..reader.nodes).map(NodeId::at).collect(),
+            None => started,
+        };
         self.0.push(Fragment { line: record.line, writers });
     }
 
@@ -93,6 +98,17 @@ impl Fragments {
     pub(super) fn finish(&self, name: &str) -> Result<(), String> {
         self.0.first().map_or(Ok(()), |fragment| Err(unexplained(name, fragment.line)))
     }
+}
+
+/// Returns the node that a fragment names, if that name is complete and the only one.
+fn named_node(text: &str, reader: &LineReader) -> Option<NodeId> {
+    let (_, rest) = text.split_once(NODE_KEY).filter(|(_, rest)| !rest.contains(NODE_KEY))?;
+    let name = match rest.split_once([',', '}']) {
+        Some((name, _)) => name.parse().ok()?,
+        // A number at the end may lack digits.
+        None => rest.parse().ok().filter(Json::is_string)?,
+    };
+    reader.node(&name).ok()
 }
 
 fn unexplained(name: &str, number: u32) -> String {

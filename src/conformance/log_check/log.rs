@@ -351,7 +351,8 @@ impl<'a> NodeLines<'a> {
         if !is_truncated(record.text) {
             return self.read_record(scan, file, record);
         }
-        scan.fragments.add(&record, &self.reader);
+        let started = (0..self.reader.nodes).filter(|node| !scan.written[*node].is_empty());
+        scan.fragments.add(&record, &self.reader, started.map(NodeId::at).collect());
         scan.skip(Skipped::CutOff, LineLocation::new(&record, file));
         Ok(())
     }

@@ -12,6 +12,7 @@ use crate::scenario::simulation::DEFAULT_PHASE;
 use crate::simulate::plan::strategy::{PlanStrategy, whole_millis};
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::{Fault, Plan, RunKey, TimedFault};
+use crate::system::untyped::AnyScenario;
 use crate::util::random::chance;
 
 /// One timed run in this many has idle gaps.
@@ -28,6 +29,9 @@ const KINDS: [Kind; 4] = [
 const LONGEST_GAP: Span = Span::seconds(3 * 3_600);
 /// A long pause skips at most this many steps, because an `interval` makes up for all missed ticks.
 const PAUSED_STEPS: u64 = 256;
+/// The fault phase continues for this multiple of the pause. In that time, a service that is busy for
+/// nine tenths of each period works off the missed ticks.
+const CATCH_UP: u64 = 9;
 /// The number of gaps in a run, and in one that `SimulationConfig::lasts` shortens.
 const GAPS_PER_RUN: u64 = 10;
 const FEWEST_GAPS: u64 = 3;
@@ -52,6 +56,19 @@ pub(super) fn longest_phase<P: Protocol>(scenario: &Scenario<P>) -> Option<Span>
     (applies && longest >= SHORTEST_GAP * FEWEST_GAPS).then_some(longest)
 }
 
+/// Returns the long pause of a sampled plan, which is the same for all nodes.
+pub(crate) fn long_pause<'a>(scenario: &AnyScenario, plan: &'a Plan) -> Option<&'a TimedFault> {
+    let first = plan.faults.first().filter(|first| first.lasts >= SHORTEST_GAP)?;
+    let is_long_pause = scenario.profile().has_uneven_load
+        && plan.workload.think >= SHORTEST_GAP
+        && plan.faults == pause_all(scenario, first.at, first.lasts);
+    is_long_pause.then_some(first)
+}
+
+fn pause_all(scenario: &AnyScenario, at: Span, lasts: Span) -> Vec<TimedFault> {
+    scenario.node_ids().map(|node| TimedFault { at, lasts, fault: Fault::Pause(node) }).collect()
+}
+
 impl PlanStrategy {
     /// Samples the plan of a timed run. Its ordinary faults all begin within a default fault phase.
     pub(super) fn sample_idle(
@@ -71,7 +88,7 @@ impl PlanStrategy {
 
         if kind.has_long_pause
             && self.kinds.pauses
-            && let Some(paused) = self.with_long_pause(stream, prepared, key, &plan)
+            && let Some(paused) = self.with_long_pause(stream, prepared, key, &plan, longest)
         {
             return paused;
         }
@@ -86,10 +103,11 @@ impl PlanStrategy {
         prepared: &PreparedScenario<'_>,
         key: RunKey,
         plan: &Plan,
+        longest: Span,
     ) -> Option<Plan> {
         let scenario = prepared.scenario;
         let end = prepared.time_after(plan, key, PAUSED_STEPS);
-        let end = end.min(plan.stormy.saturating_sub(DEFAULT_PHASE));
+        let end = end.min(longest / (1 + CATCH_UP));
 
         // At the start, no node has received a request that a peer or a client could retry.
         let may_retry = self.nodes > 1 || scenario.storm.answered.is_some();
@@ -97,9 +115,8 @@ impl PlanStrategy {
         let at = if is_late { whole_millis(end.as_micros() / 2) } else { Span::ZERO };
         let lasts = end.saturating_sub(at);
 
-        let pause = |node| TimedFault { at, lasts, fault: Fault::Pause(node) };
-        let faults = scenario.node_ids().map(pause).collect();
-        let plan = Plan { faults, stormy: end + DEFAULT_PHASE, ..plan.clone() };
+        let faults = pause_all(scenario, at, lasts);
+        let plan = Plan { faults, stormy: end + lasts * CATCH_UP, ..plan.clone() };
         Some(self.with_admitted_faults(plan))
             .filter(|plan| lasts >= SHORTEST_GAP && plan.faults.len() == scenario.nodes)
     }

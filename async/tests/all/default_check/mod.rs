@@ -6,7 +6,7 @@ use splitbrain::engine::NoObserver;
 use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, simulate};
 use splitbrain::testing::{CheckOptions, Checked, Recheck};
 use splitbrain::testing::{assert_fixed, assert_fixed_with, assert_reproduces};
-use splitbrain::{ClientId, Scenario, Units, Verdict};
+use splitbrain::{ClientId, Goal, Scenario, Units, Verdict};
 use splitbrain_async::Async;
 use tempfile::TempDir;
 
@@ -108,9 +108,18 @@ fn a_metrics_task_does_not_keep_a_token_from_expiring() {
 #[test]
 fn a_long_pause_makes_an_interval_catch_up() {
     for (nodes, inputs) in [(2, 0), (1, 1)] {
-        safety(Case::Pings { catches_up: true }, nodes, inputs).check().assert_violates("right");
+        let checked = safety(Case::Pings { catches_up: true }, nodes, inputs).check();
+        checked.assert_violates("right");
+        assert!(notes(&checked).contains("pauses all nodes"), "{}", notes(&checked));
         safety(Case::Pings { catches_up: false }, nodes, inputs).check().assert_holds();
     }
+}
+
+#[test]
+fn a_service_has_time_to_catch_up_after_a_long_pause() {
+    let done = Goal::event("done", "A request is answered.", |event| *event == Event::Done(0));
+    let config = SimulationConfig::default().progress(done);
+    safety(Case::Job, 1, 1).simulation(config).simulate(40, 1).assert_holds();
 }
 
 #[test]
