@@ -307,8 +307,9 @@ impl<P: Protocol> SimulationConfig<P> {
 #[cfg(test)]
 #[expect(deprecated, reason = "compares the deprecated methods with their replacements")]
 mod tests {
+    use test_support::golden::{pin_lines, pin_panic};
+
     use super::*;
-    use crate::golden::{pin_lines, pin_panic};
     use crate::{Calm, InvariantKind, Nothing, Outbox, Units};
 
     /// Counts its inputs.

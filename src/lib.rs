@@ -160,9 +160,6 @@ pub mod check;
 pub mod testing;
 
 mod compat;
-#[cfg(test)]
-#[path = "../tests/golden.rs"]
-mod golden;
 // Only rustdoc sees the guide, so editing a page does not rebuild the crate. Its code blocks build
 // on each other, so they are not doctests.
 #[cfg(all(doc, not(doctest)))]

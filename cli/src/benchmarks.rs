@@ -64,8 +64,9 @@ pub fn benchmark(command: &str, takes: impl Fn(&str) -> bool) -> ExitCode {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     #[test]
     fn a_missing_checkout_is_explained() {

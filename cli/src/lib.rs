@@ -30,9 +30,6 @@ mod campaign_file;
 mod commands;
 mod compat;
 mod files;
-#[cfg(test)]
-#[path = "../../tests/golden.rs"]
-mod golden;
 mod parameters;
 mod play;
 mod print;

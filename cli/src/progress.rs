@@ -579,8 +579,9 @@ fn format_duration(time: Duration) -> String {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     #[test]
     fn progress_has_an_estimate_once_there_is_enough_data() {
@@ -637,7 +638,7 @@ mod tests {
         };
         watcher.recovering("has-leader", 1_234);
         watcher.look(&progress);
-        crate::golden::pin_masked(&line.message());
+        test_support::golden::pin_masked(&line.message());
     }
 
     #[test]

@@ -82,8 +82,9 @@ fn with_unit(text: &str, units: &[(&str, u64)]) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin_case;
+
     use super::*;
-    use crate::golden::pin_case;
 
     #[test]
     fn spans_have_a_unit_or_count_seconds() {

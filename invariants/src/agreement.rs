@@ -143,8 +143,9 @@ fn plural(noun: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
     use crate::result::assert_case;
 
     type Row<'a> = (&'a str, &'a [(u32, &'static str)], bool);

@@ -121,8 +121,8 @@ mod tests {
         Deliver(char, u8),
     }
     use Step::{Deliver, Send};
+    use test_support::golden::pin;
 
-    use crate::golden::pin;
     use crate::result::assert_case;
 
     fn run(steps: &[Step]) -> (CausalOrder<char, u8>, InvariantResult) {

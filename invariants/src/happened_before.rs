@@ -201,8 +201,9 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
     use crate::result::assert_case;
 
     /// A process, an event, the send that it receives, and its timestamp.
@@ -284,7 +285,7 @@ mod tests {
         assert_eq!(before('a', None), [(2, 0)]);
         assert_eq!(before('b', Some(1)), [(0, 1), (1, 0)]);
         assert_eq!(before('c', Some(2)), [(2, 0)], "its first event");
-        assert_eq!(before('c', None), []);
+        assert!(before('c', None).is_empty());
     }
 
     #[test]

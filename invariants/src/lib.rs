@@ -106,12 +106,6 @@ mod agreement;
 mod causal_order;
 mod compat;
 mod durability;
-#[cfg(test)]
-#[path = "../../tests/effort.rs"]
-mod effort;
-#[cfg(test)]
-#[path = "../../tests/golden.rs"]
-mod golden;
 mod happened_before;
 pub mod interrupt;
 mod isolation;

@@ -107,8 +107,8 @@ mod tests {
         ReleaseAll(u8),
     }
     use Event::{Enter, Leave, ReleaseAll};
+    use test_support::golden::pin;
 
-    use crate::golden::pin;
     use crate::result::assert_case;
 
     type Row<'a> = (&'a str, &'a [Event], bool);

@@ -88,7 +88,7 @@ pub fn violated(reason: impl Into<String>) -> InvariantResult {
 pub(crate) fn assert_case(description: &str, result: InvariantResult, holds: bool) {
     assert_eq!(result.is_ok(), holds, "{description}");
     if let Err(error) = result {
-        crate::golden::pin_case(description, &error);
+        test_support::golden::pin_case(description, &error);
     }
 }
 

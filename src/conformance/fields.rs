@@ -476,9 +476,9 @@ pub(super) fn shape_hash(value: &Json) -> u64 {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use test_support::golden::pin_lines;
 
     use super::*;
-    use crate::golden::pin_lines;
 
     fn names() -> NodeNames {
         NodeNames(vec![("1".to_string(), NodeId(0)), ("n1".to_string(), NodeId(2))])

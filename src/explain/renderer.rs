@@ -566,12 +566,13 @@ fn names(
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::{pin, pin_lines};
+
     use super::*;
     use crate::Act;
     use crate::explain::render;
     use crate::explain::toy::{Input, Message, Timer, scenario, step, two_leaders};
     use crate::explore::{Limits, explore};
-    use crate::golden::{pin, pin_lines};
     use crate::observer::NoObserver;
     use crate::scenario::Clocks;
     use crate::scenario::budget::Faults;

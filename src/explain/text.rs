@@ -473,10 +473,11 @@ pub(crate) fn wrap(text: &str, width: usize) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin_lines;
+
     use super::*;
     use crate::explain::render;
     use crate::explain::toy::{golden, scenario, two_leaders};
-    use crate::golden::pin_lines;
 
     #[test]
     fn diagram_matches_golden_file() {

@@ -199,7 +199,7 @@ pub(crate) fn two_leaders() -> Vec<Step<Naive>> {
 /// Compares `actual` with a file under `goldens/`.
 #[track_caller]
 pub(crate) fn golden(name: &str, actual: &str) {
-    crate::golden::golden(&format!("src/explain/goldens/{name}"), actual);
+    test_support::golden::golden(&format!("src/explain/goldens/{name}"), actual);
 }
 
 /// Returns the delivery of `subject`, with the given changes.

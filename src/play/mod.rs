@@ -559,10 +559,11 @@ impl<'a> PlayPosition<'a> {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
     use crate::explain::StepKind;
     use crate::explain::toy::{scenario, two_leaders};
-    use crate::golden::pin;
     use crate::observer::NoObserver;
     use crate::scenario::Clocks;
 

@@ -390,8 +390,9 @@ fn odds(states: usize, bits: u32) -> String {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin_case;
+
     use super::*;
-    use crate::golden::pin_case;
 
     #[test]
     fn collision_odds_are_rounded_down() {

@@ -140,9 +140,10 @@ fn mismatch(
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin_panic;
+
     use super::*;
     use crate::adapters::Keyed;
-    use crate::golden::pin_panic;
     use crate::{Faults, NodeId, Nothing, Outbox, Protocol, To};
 
     /// A type without `Eq`. Its third visitor gets a prize.

@@ -35,8 +35,9 @@ fn advice() -> String {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     #[test]
     fn the_advice_is_the_profile_of_the_guide() {

@@ -176,8 +176,9 @@ fn describe_progress(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     #[test]
     fn progress_is_described() {

@@ -54,8 +54,9 @@ fn two_digits(number: f64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     #[test]
     fn each_time_comes_with_its_sample_size() {

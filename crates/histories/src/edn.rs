@@ -323,8 +323,9 @@ pub(super) fn unclosed(start: Position, end: char) -> ParseError {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     fn read(text: &str) -> Result<Vec<String>, String> {
         let mut reader = Reader::new(text);

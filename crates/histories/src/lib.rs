@@ -37,9 +37,6 @@ mod datum;
 mod edn;
 mod function;
 mod go;
-#[cfg(test)]
-#[path = "../../../tests/golden.rs"]
-mod golden;
 mod intervals;
 mod json;
 mod log;

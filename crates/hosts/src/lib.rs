@@ -13,9 +13,6 @@
 
 #![warn(missing_docs)]
 
-#[cfg(test)]
-#[path = "../../../tests/golden.rs"]
-mod golden;
 mod list;
 mod sockets;
 mod transport;

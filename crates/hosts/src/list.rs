@@ -88,8 +88,9 @@ impl FromStr for Hosts {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     #[test]
     fn comments_and_blank_lines_are_skipped() {

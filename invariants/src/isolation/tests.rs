@@ -6,11 +6,12 @@ mod elle;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use test_support::golden::pin;
+use test_support::random::Rng;
+
 use super::Isolation::{ReadCommitted, Serializable, SnapshotIsolation};
 use super::*;
 use definition::{Definition, apply};
-
-use crate::golden::pin;
 
 type Txn = Transaction<usize, char, u32>;
 /// Each key is a list. A read of a register sees its last value.
@@ -145,16 +146,6 @@ fn monitor_keeps_latest_record_and_ignores_order() {
     pin(&aborted.unwrap_err().reason());
 }
 
-/// A deterministic random number generator.
-struct Rng(u64);
-
-impl Rng {
-    fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        (self.0 >> 33) as usize % bound
-    }
-}
-
 /// The parameters of a simulated, faulty database.
 #[derive(Clone, Copy)]
 struct Workload {
@@ -243,12 +234,12 @@ fn compare_classic_levels(history: &[Txn]) -> [Option<Phenomenon>; 3] {
 }
 
 fn cases(default: usize) -> usize {
-    if crate::effort::thorough() { 10 * default } else { default }
+    if test_support::effort::thorough() { 10 * default } else { default }
 }
 
 #[test]
 fn random_histories_match_the_definition() {
-    let mut rng = Rng(1);
+    let mut rng = Rng::new(1);
     let mut found = BTreeSet::new();
     let mut pass_counts = [0; 4];
     for _ in 0..cases(3_000) {
@@ -306,7 +297,7 @@ fn random_timings(history: &[Txn], rng: &mut Rng) -> Vec<Timing> {
 
 #[test]
 fn every_level_agrees_with_its_definition_and_with_the_partial_order() {
-    let mut rng = Rng(5);
+    let mut rng = Rng::new(5);
     let mut found = BTreeSet::new();
     let mut separated = BTreeSet::new();
     for _ in 0..cases(3_000) {
@@ -376,7 +367,7 @@ fn a_check_can_be_stopped_at_any_poll_and_then_gives_no_verdict() {
 /// Uses `NO_ORDER`, shuffled and with up to two reads removed.
 #[test]
 fn search_verdicts_match_the_definition() {
-    let mut rng = Rng(2);
+    let mut rng = Rng::new(2);
     let mut refuted = 0;
     for _ in 0..cases(30) {
         let mut all = history(NO_ORDER);
@@ -395,7 +386,7 @@ fn search_verdicts_match_the_definition() {
 /// A serial history stays one however it is listed, so a search that refutes it has lost an order.
 #[test]
 fn shuffled_serial_history_passes() {
-    let mut rng = Rng(3);
+    let mut rng = Rng::new(3);
     for _ in 0..cases(60) {
         let keys = 2 + rng.below(8);
         let fault_period = usize::MAX;
@@ -408,7 +399,7 @@ fn shuffled_serial_history_passes() {
 /// Ten clients write eight registers without reading them first.
 #[test]
 fn a_long_history_of_blind_writes_takes_few_steps() {
-    let mut rng = Rng(4);
+    let mut rng = Rng::new(4);
     let mut store = [None; 8];
     let mut all = Vec::new();
     for name in 0..1_000 {

@@ -372,8 +372,9 @@ fn into_sorted_positions(
 mod tests {
     use std::cell::Cell;
 
+    use test_support::random::Rng;
+
     use super::super::frontier::Possible;
-    use super::super::tests::Rng;
     use super::*;
     use crate::sorted::sort;
     use crate::{CasRegister, CasRegisterOperation, KeyValue, KeyValueOperation};
@@ -390,7 +391,7 @@ mod tests {
 
     /// Runs both searches at each event of random histories, and compares their results.
     fn compare<S: Specification>(initial: &S, operations: &[S::Operation]) {
-        let mut rng = Rng(7);
+        let mut rng = Rng::mmix(7);
         let mut large = 0;
         let mut unexplained = 0;
         for _ in 0..60 {

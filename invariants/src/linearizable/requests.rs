@@ -103,10 +103,11 @@ impl<S: Specification, C: Value> LinearizableRequests<S, C> {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
     use crate::Counter;
     use crate::CounterOperation::{Increment, Read};
-    use crate::golden::pin;
 
     fn counter() -> LinearizableRequests<Counter> {
         LinearizableRequests::default()

@@ -2,6 +2,8 @@
 
 mod minimal;
 
+use test_support::random::Rng;
+
 use super::*;
 use std::collections::BTreeMap;
 
@@ -13,8 +15,8 @@ enum Event<S: Specification> {
     Abandon(u32),
 }
 use Event::{Abandon, Invoke, Respond};
+use test_support::golden::pin;
 
-use crate::golden::pin;
 use crate::result::assert_case;
 
 fn observe<S: Specification>(monitor: &mut Linearizable<S>, event: &Event<S>) -> InvariantResult {
@@ -120,20 +122,6 @@ mod definition {
     }
 }
 
-/// A linear congruential generator (Knuth, *Seminumerical Algorithms*, §3.3.4, MMIX's constants).
-pub(super) struct Rng(pub(super) u64);
-
-impl Rng {
-    pub(super) fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        ((self.0 >> 33) as usize) % bound
-    }
-
-    pub(super) fn pick<T: Clone>(&mut self, items: &[T]) -> T {
-        items[self.below(items.len())].clone()
-    }
-}
-
 enum Client<S: Specification> {
     Idle,
     Invoked(S::Operation),
@@ -205,10 +193,10 @@ fn mutated<S: Specification>(
 
 /// Checks that the monitor and the definition reject random histories at the same event.
 fn compare<S: Specification>(initial: &S, operations: &[S::Operation], outputs: &[S::Output]) {
-    let mut rng = Rng(operations.len() as u64);
+    let mut rng = Rng::mmix(operations.len() as u64);
     let (mut good, mut bad) = (0, 0);
     // `.ci/run` asks for more.
-    let rounds = if crate::effort::thorough() { 3000 } else { 600 };
+    let rounds = if test_support::effort::thorough() { 3000 } else { 600 };
     for round in 0..rounds {
         let clients = 2 + (round % 3) as u32;
         let mut history = random_history(initial, operations, clients, 14, &mut rng);
@@ -492,7 +480,7 @@ fn counters_of_many_abandoned_increments_stay_small() {
 #[test]
 fn handles_sixteen_concurrent_clients() {
     use CounterOperation::{Increment, Read};
-    let mut rng = Rng(1);
+    let mut rng = Rng::mmix(1);
     let mut monitor: Linearizable<Counter> = Linearizable::default();
     let mut count = 0;
     for _ in 0..100 {

@@ -46,7 +46,7 @@
 //! ([`Settings::detection`](crate::parts::phi_accrual::Settings::detection),
 //! [`Settings::grace`](crate::parts::phi_accrual::Settings::grace)). Between them, accuracy is
 //! probabilistic. The tests measure it for normally distributed intervals, and in simulation at a
-//! stated loss rate (`tests/protocols/phi_accrual.rs`).
+//! stated loss rate (`tests/thorough/models/phi_accrual.rs`).
 //!
 //! Not modelled:
 //! - Separate thresholds for several applications, because they are all functions of the same

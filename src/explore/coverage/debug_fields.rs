@@ -135,8 +135,9 @@ fn length(text: &str) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin_case;
+
     use super::*;
-    use crate::golden::pin_case;
 
     #[test]
     fn kind_is_the_leading_identifier() {

@@ -296,8 +296,9 @@ fn ratio((_, with, without): &(Option<NodeId>, usize, usize)) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     fn summary(distinct: usize, parts: &[(&str, usize)]) -> ValueSummary {
         let part = |(name, without): &(&str, usize)| Part {

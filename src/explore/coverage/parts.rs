@@ -166,7 +166,7 @@ mod tests {
             &[("log", "Log"), ("log.entries", "[7]")],
         ]);
         assert_eq!(parts_of(&table), [named("log", 2, 1)]);
-        crate::golden::pin(table.parts()[0].says.as_deref().expect("a summary"));
+        test_support::golden::pin(table.parts()[0].says.as_deref().expect("a summary"));
     }
 
     #[test]

@@ -145,6 +145,8 @@ fn root(
 
 #[cfg(test)]
 mod tests {
+    use test_support::random::Rng;
+
     use super::*;
     use std::collections::BTreeMap;
 
@@ -175,14 +177,10 @@ mod tests {
         for width in [4, 8, 16] {
             let mut tree = Tree::default();
             let mut roots = BTreeMap::new();
-            let mut seed = 1_u64;
+            let mut rng = Rng::with_increment(1, 99_991);
             for _ in 0..20_000 {
-                let limbs: Vec<u64> = (0..width)
-                    .map(|_| {
-                        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(99_991);
-                        (seed >> 62) << 40
-                    })
-                    .collect();
+                let limbs: Vec<u64> =
+                    (0..width).map(|_| (rng.below_u64(1 << 31) >> 29) << 40).collect();
                 let known = tree.find(&limbs);
                 let root = tree.fold(&limbs);
                 assert_eq!(tree.find(&limbs), Some(root));

@@ -274,17 +274,15 @@ impl<W: Word> Visited<W> {
 
 #[cfg(test)]
 mod tests {
+    use test_support::random::Rng;
+
     use super::*;
     use crate::explore::packed::wide::Wide;
     use std::collections::BTreeSet;
 
     fn random_keys(count: usize, bound: u64) -> Vec<u64> {
-        let mut seed = 1_u64;
-        let step = |_| {
-            seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888);
-            (seed >> 33) % bound
-        };
-        (0..count).map(step).collect()
+        let mut rng = Rng::with_increment(1, 1_442_695_040_888);
+        (0..count).map(|_| rng.below_u64(bound)).collect()
     }
 
     /// Admits each part on its own thread, and returns the indices of the new keys among all.

@@ -110,14 +110,15 @@ impl<const N: usize> Word for Wide<N> {
 
 #[cfg(test)]
 mod tests {
+    use test_support::random::Rng;
+
     use super::*;
 
-    struct TestRandom(u64);
+    struct TestRandom(Rng);
 
     impl TestRandom {
-        fn next(&mut self, below: u64) -> u64 {
-            self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_889);
-            (self.0 >> 33) % below
+        fn new(seed: u64) -> TestRandom {
+            TestRandom(Rng::with_increment(seed, 1_442_695_040_889))
         }
 
         /// Returns random id counts whose fields take at most `bits` bits in total.
@@ -125,7 +126,7 @@ mod tests {
             let mut counts = Vec::new();
             let mut left = bits;
             while left > 0 && counts.len() < 40 {
-                let width = self.next(32.min(left) + 1);
+                let width = self.0.below_u64(32.min(left) + 1);
                 counts.push(1_usize << width);
                 left -= width;
             }
@@ -133,13 +134,13 @@ mod tests {
         }
 
         fn ids(&mut self, counts: &[usize]) -> Vec<u32> {
-            counts.iter().map(|&count| self.next(count as u64) as u32).collect()
+            counts.iter().map(|&count| self.0.below_u64(count as u64) as u32).collect()
         }
     }
 
     #[test]
     fn a_wide_word_behaves_like_an_integer() {
-        let mut random = TestRandom(1);
+        let mut random = TestRandom::new(1);
         for _ in 0..2_000 {
             let counts = random.counts(128);
             let layout = Layout::tight(&counts);
@@ -161,7 +162,7 @@ mod tests {
 
     #[test]
     fn ids_round_trip_in_any_layout() {
-        let mut random = TestRandom(2);
+        let mut random = TestRandom::new(2);
         let mut unpacked = Vec::new();
         for _ in 0..1_000 {
             let counts = random.counts(512);
@@ -170,7 +171,7 @@ mod tests {
             let key = layout.pack::<Wide<8>>(&ids);
             layout.unpack(key, &mut unpacked);
             assert_eq!(unpacked, ids, "{counts:?}");
-            let index = random.next(counts.len() as u64) as usize;
+            let index = random.0.below_u64(counts.len() as u64) as usize;
             layout.unpack(key.splice(layout.offset(index), layout.pack(&others)), &mut unpacked);
             assert_eq!((&unpacked[..index], &unpacked[index..]), (&ids[..index], &others[index..]));
         }

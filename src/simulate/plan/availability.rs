@@ -177,8 +177,9 @@ impl Plan {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
     use crate::protocol::time::Units;
     use crate::simulate::{Network, Topology};
 

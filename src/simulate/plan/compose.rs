@@ -157,7 +157,7 @@ mod tests {
             paused.rolling_restart(1.s(), &[b, a], 100.ms(), 3.s()),
             base().clock_step(1.s(), a, -5_000),
         ] {
-            crate::golden::pin(&format!("{:?}", timeline(&plan)));
+            test_support::golden::pin(&format!("{:?}", timeline(&plan)));
         }
     }
 

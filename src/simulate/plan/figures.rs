@@ -3,7 +3,8 @@
 use std::f64::consts::TAU;
 use std::fmt::Write;
 
-use crate::golden::golden;
+use test_support::golden::golden;
+
 use crate::protocol::{NodeId, Span, Units};
 use crate::simulate::plan::Fault;
 use crate::simulate::plan::latency::Latency;

@@ -237,8 +237,9 @@ impl fmt::Display for Latency {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
     use crate::protocol::time::Units;
     use crate::util::random::{Purpose, stream};
 

@@ -84,8 +84,9 @@ fn regions() -> Vec<Vec<Span>> {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin_case;
+
     use super::*;
-    use crate::golden::pin_case;
 
     #[test]
     fn each_preset_is_valid_and_described() {

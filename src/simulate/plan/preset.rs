@@ -165,8 +165,9 @@ pub fn plan_under<P: Protocol>(
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     #[test]
     fn a_preset_is_parsed_from_its_name() {

@@ -321,8 +321,9 @@ fn inline(value: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin_case;
+
     use super::*;
-    use crate::golden::pin_case;
     use crate::protocol::NodeId;
     use crate::protocol::time::Units;
     use crate::simulate::{Link, Loss, SpecialLink, Topology};

@@ -355,8 +355,9 @@ impl fmt::Display for Network {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
     use crate::protocol::time::Units;
 
     fn with(topology: Topology) -> Network {

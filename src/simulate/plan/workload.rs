@@ -391,8 +391,9 @@ impl fmt::Display for Spacing {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::{pin, pin_case};
+
     use super::*;
-    use crate::golden::{pin, pin_case};
     use crate::simulate::Plan;
 
     fn parse(workload: &str) -> Result<Plan, crate::simulate::PlanError> {

@@ -78,6 +78,8 @@ fn nodes(nodes: &[NodeId], names: &[&str]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
     use std::collections::BTreeMap;
 
@@ -85,8 +87,6 @@ mod tests {
     use splitbrain::explore::SearchStats;
     use splitbrain::explore::coverage::Coverage;
     use splitbrain::report::SystemReport;
-
-    use crate::golden::pin;
 
     fn render(coverage: Option<Coverage>) -> String {
         let system = SystemReport {

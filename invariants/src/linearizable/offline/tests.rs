@@ -1,7 +1,8 @@
 //! Checks the search against the definition and the monitor on small histories, and runs it on long
 //! ones.
 
-use super::super::tests::Rng;
+use test_support::random::Rng;
+
 use super::super::*;
 use super::*;
 use proptest::collection::vec;

@@ -137,7 +137,9 @@ fn lock_monitor_is_minimal() {
         ("two clients in one name and a witness", 3, 0, &one_holder, (1125, 185, 185)),
         ("one client that may give up, and a witness", 2, 1, &two_holders, (8110, 926, 926)),
     ];
-    for (description, clients, abandons, operations, expected) in crate::effort::first(2, table) {
+    for (description, clients, abandons, operations, expected) in
+        test_support::effort::first(2, table)
+    {
         let outputs = [Granted, Refused, Released, NotHeld];
         let found = counts(Lock::default(), operations, &outputs, clients, abandons);
         assert_eq!(found, expected, "{description}");

@@ -47,9 +47,10 @@ fn from_snapshot(snapshot: &TableSnapshot, goals: &[(&'static str, Option<u32>)]
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::{pin, pin_lines};
+
     use crate::explore::coverage::{Arm, Coverage, MOST, Unreached, ValueSummary};
     use crate::explore::{Limits, explore};
-    use crate::golden::{pin, pin_lines};
     use crate::invariants::InvariantResult;
     use crate::observer::NoObserver;
     use crate::protocol::step::{Act, Step};

@@ -170,8 +170,9 @@ fn settings_checksum(scenario: &AnyScenario) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use test_support::golden::pin;
+
     use super::*;
-    use crate::golden::pin;
 
     #[test]
     fn lock_is_released_despite_an_inherited_handle() {

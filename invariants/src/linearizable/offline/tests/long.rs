@@ -27,7 +27,7 @@ impl Workload {
         initial: &S,
         mut generate: impl FnMut(&mut Rng, usize) -> S::Operation,
     ) -> HistoryOf<S> {
-        let mut rng = Rng(self.seed);
+        let mut rng = Rng::mmix(self.seed);
         let mut object = initial.clone();
         let mut history = History::new();
         let mut states: Vec<ProcessState<S>> =
@@ -153,7 +153,7 @@ fn ten_thousand_operations_of_a_register_hold_until_an_answer_is_altered() {
         (10, 5, 0, (20_000, 120_000)),
         (5, 5, 1_000, (20_000, 200_000)),
     ];
-    for (processes, values, lost, limit) in crate::effort::first(2, table) {
+    for (processes, values, lost, limit) in test_support::effort::first(2, table) {
         let workload = Workload { operations: 10_000, processes, lost, seed: 1 };
         let mut generate = reads_and_writes(values);
         let states = check_valid_and_altered::<Spec>(

@@ -53,7 +53,7 @@ fn compare_random<S: Specification>(
 ) -> Decided {
     let mut decided = Decided::default();
     for seed in 0..1_500 {
-        let mut rng = Rng(seed);
+        let mut rng = Rng::mmix(seed);
         let operations = 3 + rng.below(10);
         let processes = 2 + rng.below(4) as u64;
         let workload = Workload { operations, processes, lost: rng.below(8), seed };
@@ -61,7 +61,8 @@ fn compare_random<S: Specification>(
         for _ in 0..rng.below(3) {
             let from = rng.below(operations);
             let roll = rng.below(1_000) as u64;
-            let changed = altered::<S>(&history, from, |output| alter(&mut Rng(roll), output));
+            let changed =
+                altered::<S>(&history, from, |output| alter(&mut Rng::mmix(roll), output));
             history = changed.map_or(history, |(changed, _)| changed);
         }
         decided.compare(initial, &history);
@@ -145,7 +146,8 @@ fn fifty_concurrent_appenders_need_few_states() {
     use DocumentOperation::{Append, Read, Write};
     type Store = Keyed<usize, Document<String>>;
     let store: Store = Keyed::new(Document::default());
-    for (operations, lost) in crate::effort::first(1, [(2_000, 30), (2_000, 0), (4_000, 0)]) {
+    for (operations, lost) in test_support::effort::first(1, [(2_000, 30), (2_000, 0), (4_000, 0)])
+    {
         let workload = Workload { operations, processes: 50, lost, seed: 1 };
         let mut history = workload.history(&store, |rng, at| {
             let key = rng.below(10);

@@ -1,7 +1,8 @@
 //! Examples of valid and invalid histories.
 
+use test_support::golden::{pin, pin_panic};
+
 use super::*;
-use crate::golden::{pin, pin_panic};
 
 /// A history that is written event by event. Each method extends a copy, so cases share prefixes.
 #[derive(Clone)]
