@@ -2,9 +2,6 @@
 //! ones, and wrong or trivial answers must fail. They are kept here so that students do not see
 //! them.
 
-#[path = "../../tests/golden.rs"]
-mod golden;
-
 use std::collections::BTreeSet;
 
 use exercises::lesson_1::{General, Name, Plan};
@@ -46,7 +43,7 @@ fn assert_correct(exercise: impl AnyModel) {
 fn assert_wrong(exercise: impl AnyModel) {
     let grade = grade(&exercise);
     assert!(!grade.is_correct());
-    golden::pin(&grade.description());
+    test_support::golden::pin(&grade.description());
 }
 
 answers! { Plan:

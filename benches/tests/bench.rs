@@ -1,12 +1,8 @@
 //! Checks that splitbrain and the other checkers reproduce the published counts of the workloads.
 
-#[path = "../../tests/golden.rs"]
-mod golden;
-
 use std::process::Command;
 
 use clap::Parser;
-use golden::{golden, pin_case};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::{Protocol, Scenario};
@@ -17,6 +13,8 @@ use splitbrain_workshop::protocols::{paxos, register, two_phase};
 use splitbrain_workshop::rows::{Row, differences};
 use splitbrain_workshop::workloads::{Size, Subject, WORKLOADS, find};
 use splitbrain_workshop::{CommandLine, execute};
+use test_support::deadline::TimedCommand;
+use test_support::golden::{golden, pin_case};
 
 /// Returns the states, transitions and depth of a scenario, which must hold and reach its goals.
 fn explore_counts<P: Protocol>(scenario: &Scenario<P>) -> (usize, u64, u32) {
@@ -109,7 +107,7 @@ fn spin_counts_the_same_where_it_is_installed() {
 fn the_command_measures_each_row_in_its_own_process() {
     let bench = |arguments: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain-workshop"));
-        command.args(arguments.split(' ')).env_remove("RUST_LOG").output().expect("it runs")
+        command.args(arguments.split(' ')).env_remove("RUST_LOG").output_in_time().expect("it runs")
     };
     let output = bench("bench two-phase-5 --only-ours --repeat 2 --json");
     assert_eq!(output.status.code(), Some(0), "{output:?}");

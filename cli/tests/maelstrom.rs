@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
+use test_support::deadline::TimedCommand;
 
 /// Runs a shell command in `folder`, and returns its JSON.
 fn run(folder: &Path, command: &str, exit_code: i32) -> Value {
@@ -14,7 +15,7 @@ fn run(folder: &Path, command: &str, exit_code: i32) -> Value {
         .env("PROGRAM", env!("CARGO_BIN_EXE_splitbrain"))
         .env("LESSON", concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/maelstrom/lesson"))
         .current_dir(folder)
-        .output()
+        .output_in_time()
         .unwrap();
     assert_eq!(output.status.code(), Some(exit_code), "{output:?}");
     serde_json::from_slice(&output.stdout).unwrap()

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::REPOSITORY;
-use crate::files::{files_below, read_text};
+use test_support::files::{files_below, read_text};
 
-const ARCHITECTURE: &str = include_str!("../ARCHITECTURE.md");
+use super::REPOSITORY;
+
+const ARCHITECTURE: &str = include_str!("../../ARCHITECTURE.md");
 
 /// Returns the path and code of each Rust file under `folder`, sorted by path, without comments and
 /// unit tests.

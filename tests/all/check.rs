@@ -12,9 +12,8 @@ use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::testing::{CheckOptions, Checked};
 use splitbrain::*;
-
-use crate::golden::{panic_message, pin};
-use crate::support::require;
+use test_support::engine::require;
+use test_support::golden::{panic_message, pin};
 
 /// n0 retries a request until n1 acknowledges it.
 #[data(Saved, Copy)]
@@ -153,6 +152,7 @@ fn a_storm_of_messages_ends_with_the_budget() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn repeated_forgeries_get_their_own_bound() {
     let mut honest = draft(Retry::Storm);
     honest.lanes.clear();
@@ -234,6 +234,7 @@ fn findings(model: Scenarios<Retry>) -> Option<report::Facts> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_command_line_has_the_findings_and_the_advice_of_the_library() {
     let model = || Scenarios::new("retry");
     for scenario in [draft(Retry::Counting), draft(Retry::Plain).invariant(answered())] {
@@ -280,6 +281,7 @@ fn grid(limit: u16) -> Scenario<Grid> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_deep_finite_system_is_proved() {
     let checked = grid(500).check();
     checked.assert_holds();
@@ -288,6 +290,7 @@ fn a_deep_finite_system_is_proved() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_continues_in_its_next_turn() {
     grid(COUNTED).explore().assert_holds();
     let once = EXPANSIONS.swap(0, Relaxed);

@@ -5,9 +5,11 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use test_support::deadline::TimedCommand;
+use test_support::files::with_extension;
+use test_support::golden::{golden, pin_case};
+
 use super::REPOSITORY;
-use super::golden::{golden, pin_case};
-use crate::files::with_extension;
 
 /// Returns the path of an example's binary, which is next to the folder of this test's binary.
 fn program(name: &str) -> PathBuf {
@@ -18,7 +20,7 @@ fn program(name: &str) -> PathBuf {
 
 /// Runs an example, which must succeed, and returns its output.
 fn output_of(name: &str) -> String {
-    let output = Command::new(program(name)).output().unwrap_or_else(|error| {
+    let output = Command::new(program(name)).output_in_time().unwrap_or_else(|error| {
         panic!("{name} was not built: `cargo test` builds examples ({error})")
     });
     let errors = String::from_utf8_lossy(&output.stderr);

@@ -8,10 +8,10 @@ use splitbrain::explore::{Fingerprint, Limits, SearchStats, Symmetry};
 use splitbrain::report::{ExploreReport, ReplayOutcome, SimulateReport};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, Guidance, Plans, Preset};
+use test_support::compare::modes::assert_same_in_every_mode;
+use test_support::engine::{Saver, request};
 
 use super::catalog;
-use super::large::modes::assert_same_in_every_mode;
-use crate::support::{Saver, request};
 
 fn with_model<T>(name: &str, work: impl FnOnce(&dyn AnyModel) -> T) -> T {
     work(catalog().model(name).expect("it is in the catalog"))

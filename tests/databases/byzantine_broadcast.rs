@@ -1,15 +1,15 @@
 //! Bracha's broadcast tolerates exactly as many Byzantine nodes as it claims.
 
-use super::common;
-use crate::golden::pin;
-use crate::support::run_search;
 use splitbrain::explore::Limits;
 use splitbrain_databases::byzantine_broadcast::ByzantineBroadcastModel as Bracha;
+use test_support::catalog::typed;
+use test_support::engine::run_search;
+use test_support::golden::pin;
 
 /// Returns the length and the invariant of the first violation, and pins its reason.
-fn first_found(name: &str, bug: Option<&str>, settings: common::Settings<'_>) -> (usize, String) {
-    let scenario = common::scenario(&Bracha, name, bug, settings);
-    let found = run_search(&scenario, &common::up_to(100_000)).found.remove(0);
+fn first_found(name: &str, bug: Option<&str>, settings: typed::Settings<'_>) -> (usize, String) {
+    let scenario = typed::scenario(&Bracha, name, bug, settings);
+    let found = run_search(&scenario, &typed::up_to(100_000)).found.remove(0);
     pin(&found.reason);
     (found.trace.len(), found.invariant)
 }
@@ -30,16 +30,16 @@ fn a_byzantine_sender_among_three_nodes_breaks_totality() {
 /// If n = 3f + 1 the two quorums are equal, which hides the bug from tests with four nodes.
 #[test]
 fn the_small_echo_quorum_makes_no_difference_among_four_nodes() {
-    let scenario = common::scenario(&Bracha, "withholding", Some("small-echo-quorum"), &[]);
-    assert_eq!(common::assert_holds(&scenario, &Limits::default()).states, 10_238);
+    let scenario = typed::scenario(&Bracha, "withholding", Some("small-echo-quorum"), &[]);
+    assert_eq!(typed::assert_holds(&scenario, &Limits::default()).states, 10_238);
 }
 
 #[test]
 fn byzantine_broadcast_holds_in_simulation_with_two_byzantine_nodes() {
     for byzantine_sender in [0, 1] {
         let settings = [("sender-lies", byzantine_sender)];
-        let found = common::assert_simulation_holds(&Bracha, "two-liars", &settings, 300);
-        assert_eq!(common::unreached(&found), [""; 0]);
+        let found = typed::assert_simulation_holds(&Bracha, "two-liars", &settings, 300);
+        assert_eq!(typed::unreached(&found), [""; 0]);
         assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
     }
 }
@@ -65,7 +65,7 @@ fn a_log_of_the_honest_nodes_may_receive_from_and_send_to_the_byzantine_one() {
         {"node":3,"send":{"Ready":"A"},"to":1}
         {"node":3,"send":{"Ready":"A"},"to":2}
         {"node":3,"event":{"delivered":"a"}}"#;
-    let scenario = common::scenario(&Bracha, "lying-sender", None, &[]);
+    let scenario = typed::scenario(&Bracha, "lying-sender", None, &[]);
     let log = |text: &str| splitbrain::conformance::Log::new("log", text);
     scenario.check_log(&log(lines)).assert_conforms();
     scenario.check_log(&log(lines).always("all")).assert_conforms();

@@ -1,7 +1,8 @@
 //! Kafka's replication: committed records are never lost, and each earlier truncation rule fails.
 
-use super::{common, thorough};
 use splitbrain_databases::kafka::{Bug, Epoch, KafkaModel, Log};
+use test_support::catalog::typed;
+use test_support::effort::thorough;
 
 /// The state limit, which includes the states of the recovery search.
 const MAX_STATES: usize = 2_000_000;
@@ -11,8 +12,8 @@ const MAX_STATES: usize = 2_000_000;
 fn kafka_holds_for_any_sequence_of_leaders() {
     let orders = [111, 112, 121, 122, 123, 211, 212, 213, 221, 222, 223, 231, 232, 233];
     for leaders in orders {
-        let scenario = common::scenario(&KafkaModel, "stale", None, &[("leaders", leaders)]);
-        common::assert_holds(&scenario, &common::up_to(MAX_STATES));
+        let scenario = typed::scenario(&KafkaModel, "stale", None, &[("leaders", leaders)]);
+        typed::assert_holds(&scenario, &typed::up_to(MAX_STATES));
     }
 }
 
@@ -25,9 +26,9 @@ fn each_earlier_truncation_rule_breaks_the_strong_isr_in_the_listed_number_of_st
         (Bug::UnfencedTruncation, "three", 9),
         (Bug::UnfencedFetch, "stale", 13),
     ];
-    let limits = common::only("strong-isr", MAX_STATES);
+    let limits = typed::only("strong-isr", MAX_STATES);
     for (bug, name, steps) in table {
-        let found = common::shortest(&KafkaModel, name, bug.name(), &[], &limits);
+        let found = typed::shortest(&KafkaModel, name, bug.name(), &[], &limits);
         assert_eq!(found, Some(steps), "{bug:?}");
     }
 }
@@ -46,6 +47,6 @@ fn a_log_says_where_an_epoch_ends() {
 #[test]
 fn kafka_holds_in_many_simulated_runs() {
     let runs = if thorough() { 4_000 } else { 400 };
-    let found = common::assert_simulation_holds(&KafkaModel, "storm", &[("recovery", 0)], runs);
-    assert_eq!(common::unreached(&found), [""; 0]);
+    let found = typed::assert_simulation_holds(&KafkaModel, "storm", &[("recovery", 0)], runs);
+    assert_eq!(typed::unreached(&found), [""; 0]);
 }

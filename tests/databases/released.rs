@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-databases`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_databases: added_to atomic_commit byzantine_broadcast catalog epaxos kafka

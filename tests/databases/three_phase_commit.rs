@@ -1,9 +1,9 @@
 //! Three-phase commit: a majority decides without the coordinator.
 
-use super::common;
-use crate::golden::pin;
-use crate::support::{run_search, violations};
 use splitbrain_databases::three_phase_commit::ThreePhaseCommitModel;
+use test_support::catalog::typed;
+use test_support::engine::{run_search, violations};
+use test_support::golden::pin;
 
 /// The state limit, which includes the states of the recovery search.
 const MAX_STATES: usize = 2_000_000;
@@ -12,8 +12,8 @@ const MAX_STATES: usize = 2_000_000;
 #[test]
 fn a_minority_blocks_and_so_does_a_majority_that_cannot_order_the_attempts() {
     for (setting, steps) in [(("crashes", 2), 3), (("numbered", 0), 8)] {
-        let scenario = common::scenario(&ThreePhaseCommitModel, "down", None, &[setting]);
-        let report = run_search(&scenario, &common::up_to(MAX_STATES));
+        let scenario = typed::scenario(&ThreePhaseCommitModel, "down", None, &[setting]);
+        let report = run_search(&scenario, &typed::up_to(MAX_STATES));
         assert!(report.exhausted, "{setting:?} is explored to the end");
         assert_eq!(violations(&report.found), [("outcome-known", steps)]);
         pin(&report.found[0].reason);
@@ -22,6 +22,6 @@ fn a_minority_blocks_and_so_does_a_majority_that_cannot_order_the_attempts() {
 
 #[test]
 fn the_rule_of_1982_does_not_block_where_every_site_comes_back() {
-    let scenario = common::scenario(&ThreePhaseCommitModel, "crash", None, &[("numbered", 0)]);
-    common::assert_holds(&scenario, &common::up_to(MAX_STATES));
+    let scenario = typed::scenario(&ThreePhaseCommitModel, "crash", None, &[("numbered", 0)]);
+    typed::assert_holds(&scenario, &typed::up_to(MAX_STATES));
 }

@@ -1,9 +1,10 @@
 //! Viewstamped Replication: no acknowledged write is lost.
 
-use super::{common, deep};
-use crate::support::run_search;
 use splitbrain::Act;
 use splitbrain_databases::viewstamped::{Message, ViewstampedModel};
+use test_support::catalog::typed;
+use test_support::effort::deep;
+use test_support::engine::run_search;
 
 const MAX_STATES: usize = 1_000_000;
 
@@ -12,8 +13,8 @@ const MAX_STATES: usize = 1_000_000;
 fn five_replicas_recover_and_change_the_view() {
     let holds = |name, setting| {
         let settings = [("f", 2), ("calm", 0), setting];
-        let scenario = common::scenario(&ViewstampedModel, name, None, &settings);
-        common::assert_holds(&scenario, &common::up_to(10 * MAX_STATES)).states
+        let scenario = typed::scenario(&ViewstampedModel, name, None, &settings);
+        typed::assert_holds(&scenario, &typed::up_to(10 * MAX_STATES)).states
     };
     assert_eq!(holds("recovery", ("timeouts", 0)), 36_072);
     if deep() {
@@ -24,8 +25,8 @@ fn five_replicas_recover_and_change_the_view() {
 /// The published trace ends the same way: the write is lost before any state is transferred.
 #[test]
 fn a_truncated_log_wins_the_next_view_change() {
-    let buggy = common::scenario(&ViewstampedModel, "transfer", Some("transfer-truncates"), &[]);
-    let found = &run_search(&buggy, &common::up_to(MAX_STATES)).found[0];
+    let buggy = typed::scenario(&ViewstampedModel, "transfer", Some("transfer-truncates"), &[]);
+    let found = &run_search(&buggy, &typed::up_to(MAX_STATES)).found[0];
     assert_eq!(
         found.reason,
         "n2 starts view 2 without request 0 of c0, which was acknowledged as operation 1 in view 0"
@@ -40,8 +41,8 @@ fn a_truncated_log_wins_the_next_view_change() {
 fn a_forgotten_view_loses_a_write_after_two_crashes() {
     let steps = |crashes| {
         let settings = [("crashes", crashes)];
-        let limits = common::only("acknowledged-survive", MAX_STATES);
-        common::shortest(&ViewstampedModel, "two-crashes", "view-forgotten", &settings, &limits)
+        let limits = typed::only("acknowledged-survive", MAX_STATES);
+        typed::shortest(&ViewstampedModel, "two-crashes", "view-forgotten", &settings, &limits)
     };
     assert_eq!([steps(1), steps(2)], [None, Some(17)], "the model's prose has this number");
 }

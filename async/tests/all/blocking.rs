@@ -9,8 +9,7 @@ use splitbrain::{Goal, Invariant, NodeId, Nothing, Observed, RawNode, data};
 use splitbrain_async::tokio::sync::{mpsc, oneshot};
 use splitbrain_async::tokio::task::{spawn_blocking, yield_now};
 use splitbrain_async::{Async, Net, Service};
-
-use crate::golden::pin;
+use test_support::golden::pin;
 
 #[data(Copy, Saved)]
 enum Function {

@@ -11,8 +11,8 @@ use splitbrain_async::tokio::sync::{mpsc, oneshot};
 use splitbrain_async::tokio::task::{spawn, spawn_blocking, yield_now};
 use splitbrain_async::tokio::time::{Duration, sleep, timeout};
 use splitbrain_async::{Async, Net, Service};
-
-use crate::golden::{line_with, pin, pin_lines, pin_masked};
+use test_support::deadline::TimedCommand;
+use test_support::golden::{line_with, pin, pin_lines, pin_masked};
 
 #[data(Copy, Saved)]
 enum Worker {
@@ -238,7 +238,7 @@ fn never_returns() {
 fn a_blocking_function_that_never_returns_fails_only_its_check() {
     let mut test = Command::new(std::env::current_exe().unwrap());
     test.args(["--ignored", "--exact", "bounds::never_returns"]);
-    let output = test.env("SPLITBRAIN_POLL_SECONDS", "1").output().unwrap();
+    let output = test.env("SPLITBRAIN_POLL_SECONDS", "1").output_in_time().unwrap();
     let printed = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
 }
@@ -248,7 +248,7 @@ fn the_watchdog_names_the_task_although_the_output_is_captured() {
     for (seconds, name) in [("1", " bounds.rs:"), ("soon", "SPLITBRAIN_POLL_SECONDS")] {
         let mut test = Command::new(std::env::current_exe().unwrap());
         test.args(["--ignored", "--exact", "bounds::never_awaits"]);
-        let output = test.env("SPLITBRAIN_POLL_SECONDS", seconds).output().unwrap();
+        let output = test.env("SPLITBRAIN_POLL_SECONDS", seconds).output_in_time().unwrap();
         let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert_eq!(output.status.code(), Some(101), "{printed}");
         pin_masked(line_with(&printed, name));

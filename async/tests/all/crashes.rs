@@ -2,8 +2,7 @@
 
 use splitbrain::{Faults, Invariant, Nothing, Observed, Scenario, To, data, violated};
 use splitbrain_async::{Async, Net, Service};
-
-use crate::golden::pin_lines;
+use test_support::golden::pin_lines;
 
 /// Saves a number, and acknowledges it before or after the save.
 #[data(Copy, Saved)]

@@ -8,8 +8,7 @@ use splitbrain::settings::TimerBound;
 use splitbrain::{Faults, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 use splitbrain_async::tokio::time::timeout;
 use splitbrain_async::{Async, Ends, Net, Service};
-
-use crate::golden::pin;
+use test_support::golden::pin;
 
 const SENDER: NodeId = NodeId(0);
 const RECEIVER: NodeId = NodeId(1);

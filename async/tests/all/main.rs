@@ -6,12 +6,8 @@ mod bugs;
 mod crashes;
 mod default_check;
 mod differential;
-#[path = "../../../tests/effort.rs"]
-mod effort;
 mod exercise;
 mod generated_tests;
-#[path = "../../../tests/golden.rs"]
-mod golden;
 mod locks;
 mod merging;
 mod missing_schedules;
@@ -19,7 +15,6 @@ mod order;
 mod real;
 mod recheck;
 mod refinement;
-#[path = "../../../tests/released/async.rs"]
 mod released;
 mod saved;
 mod tasks;

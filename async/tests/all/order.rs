@@ -9,8 +9,7 @@ use splitbrain_async::tokio::{
     time::{Instant, sleep, timeout_at},
 };
 use splitbrain_async::{Async, Net, Service};
-
-use crate::golden::pin;
+use test_support::golden::pin;
 
 #[data(Copy, Saved)]
 enum Program {

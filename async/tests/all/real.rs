@@ -11,8 +11,20 @@ use splitbrain::{NodeId, Nothing, data};
 use splitbrain_async::tokio::{spawn, time::sleep};
 use splitbrain_async::{Net, Real, Service, Serving, serve};
 use splitbrain_drive::Driver;
+use test_support::deadline::{DEADLINE, wait_until};
+use tokio::time::timeout;
 
 use crate::tickets::shop::{Event, Tickets};
+
+/// Lets other tasks run until `condition` holds.
+async fn until(condition: impl Fn() -> bool) {
+    let poll = async {
+        while !condition() {
+            sleep(Duration::from_millis(1)).await;
+        }
+    };
+    timeout(DEADLINE, poll).await.expect("the condition holds in time");
+}
 
 #[test]
 fn a_service_that_was_checked_runs_on_sockets_and_disks() {
@@ -31,7 +43,7 @@ fn a_service_that_was_checked_runs_on_sockets_and_disks() {
         });
         let (customer, others) = (serving.next().unwrap(), serving.collect::<Vec<_>>());
         // The customer returns when it has all its tickets.
-        let ended = tokio::time::timeout(Duration::from_secs(30), customer.ended());
+        let ended = timeout(Duration::from_secs(30), customer.ended());
         ended.await.expect("three tickets").unwrap();
         drop(others);
         let mut bought: Vec<u8> = events
@@ -86,9 +98,7 @@ fn count(dir: &Path) -> Serving<Counts> {
 async fn the_tasks_of_a_service_end_with_it() {
     let dir = tempfile::tempdir().unwrap();
     let counter = count(dir.path());
-    while BACKGROUND_TICKS.load(Relaxed) < 3 {
-        sleep(Duration::from_millis(1)).await;
-    }
+    until(|| BACKGROUND_TICKS.load(Relaxed) >= 3).await;
     drop(counter);
     sleep(Duration::from_millis(50)).await;
     let before = BACKGROUND_TICKS.load(Relaxed);
@@ -98,10 +108,11 @@ async fn the_tasks_of_a_service_end_with_it() {
     // A disk that cannot be written ends it, too.
     let counter = count(dir.path());
     let file = dir.path().join("0.json");
-    while std::fs::create_dir(&file).is_err() {
+    wait_until("a folder has replaced the file", || {
         let _ = std::fs::remove_file(&file);
-    }
-    let ended = tokio::time::timeout(Duration::from_secs(30), counter.ended()).await;
+        std::fs::create_dir(&file).is_ok()
+    });
+    let ended = timeout(Duration::from_secs(30), counter.ended()).await;
     ended.expect("it ends").unwrap_err();
 }
 
@@ -140,12 +151,10 @@ async fn what_destructors_emit_after_a_stop_is_discarded() {
     let driver = Driver::new(Real(Leases), NodeId(0), listener, &nodes).unwrap();
     let (emit, mut events) = tokio::sync::mpsc::unbounded_channel();
     let leases = serve(driver, move |event| emit.send(event).unwrap()).unwrap();
-    assert_eq!(events.recv().await, Some("held"));
+    assert_eq!(timeout(DEADLINE, events.recv()).await.expect("in time"), Some("held"));
     drop(leases);
-    while RETURNED.load(Relaxed) < 2 {
-        sleep(Duration::from_millis(1)).await;
-    }
-    assert_eq!(events.recv().await, None);
+    until(|| RETURNED.load(Relaxed) >= 2).await;
+    assert_eq!(timeout(DEADLINE, events.recv()).await.expect("in time"), None);
 }
 
 #[test]

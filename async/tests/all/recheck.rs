@@ -6,8 +6,7 @@ use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{Invariant, Nothing, Observed, Scenario, To, data, violated};
 use splitbrain_async::tokio::task::{JoinSet, yield_now};
 use splitbrain_async::{Async, Net, Service};
-
-use crate::golden::pin;
+use test_support::golden::pin;
 
 #[data(Copy, Saved)]
 enum Race {

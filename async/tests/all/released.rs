@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-async`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_async: Alike Async Ends MergeTable Net Process Real Service Serving its random

@@ -12,9 +12,9 @@ use splitbrain_async::tokio::task::{JoinSet, spawn_blocking, yield_now};
 use splitbrain_async::tokio::time::{Duration, Instant, sleep, sleep_until, timeout};
 use splitbrain_async::tokio::{select, sync::Mutex};
 use splitbrain_async::{Async, Net, Service};
+use test_support::golden::{pin, pin_panic};
 
 use crate::crashes::{self, AckOrder};
-use crate::golden::{pin, pin_panic};
 use crate::tickets::shop::{self, Tickets};
 
 #[data(Copy, Saved)]

@@ -7,8 +7,7 @@ use std::time::Duration;
 use splitbrain::{NodeId, Nothing, RawNode, Verdict, data};
 use splitbrain_async::tokio::{self, sync::oneshot, time::timeout};
 use splitbrain_async::{Async, Ends, Net, Service};
-
-use crate::golden::{pin, pin_lines};
+use test_support::golden::{pin, pin_lines};
 
 #[data(Copy, Saved)]
 enum Behavior {

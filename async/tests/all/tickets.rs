@@ -5,8 +5,7 @@
 pub mod shop;
 
 use shop::{Tickets, scenario};
-
-use crate::golden::panic_message;
+use test_support::golden::panic_message;
 
 const PAGE: &str = include_str!("../../../docs/async.md");
 

@@ -11,9 +11,8 @@ use futures::future::ready;
 use splitbrain::settings::{DETERMINISTIC, NO_PANIC};
 use splitbrain::{NodeId, Nothing, Verdict, data};
 use splitbrain_async::{Async, Net, Service};
+use test_support::golden::pin;
 use tokio_stream::StreamExt;
-
-use crate::golden::pin;
 
 #[data(Copy, Saved)]
 enum Uses {

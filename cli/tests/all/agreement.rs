@@ -10,9 +10,9 @@ use splitbrain::explore::ExploreOptions;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::CheckOptions;
 use splitbrain::{Units, Verdict};
+use test_support::protocols::table::{Table, scenarios};
 
 use super::run_cli;
-use super::table::{Table, scenarios};
 
 const RUNS: u64 = 5;
 const SEED: u64 = 7;
@@ -50,7 +50,7 @@ fn compare(scenario: Scenario<Table>) -> Option<u8> {
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn the_library_and_the_command_line_agree() {
     let cases = std::env::var("PROPTEST_CASES").map_or(50, |cases| cases.parse().unwrap());
     let config =

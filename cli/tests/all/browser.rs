@@ -9,8 +9,9 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde_json::{Value, json};
+use test_support::deadline::{TimedCommand, TimedReader};
+use test_support::golden::pin;
 
-use super::golden::pin;
 use super::{binary, decode, parse_json};
 
 const SPLITBRAIN: &str = env!("CARGO_BIN_EXE_splitbrain");
@@ -24,7 +25,7 @@ static BROWSER_LOCK: Mutex<()> = Mutex::new(());
 struct Browser {
     process: Child,
     stdin: ChildStdin,
-    stdout: BufReader<ChildStdout>,
+    stdout: BufReader<TimedReader<ChildStdout>>,
     session: Option<String>,
     calls: u64,
     /// The errors of its scripts.
@@ -70,7 +71,7 @@ impl Browser {
             .spawn()
             .expect("a browser");
         let stdin = process.stdin.take().expect("a pipe");
-        let stdout = BufReader::new(process.stdout.take().expect("a pipe"));
+        let stdout = BufReader::new(TimedReader::new(process.stdout.take().expect("a pipe")));
         let session = None;
         let errors = Vec::new();
         let mut browser =
@@ -213,7 +214,7 @@ impl Server {
         play.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
         let mut process = play.stdout(Stdio::piped()).spawn().expect("the command");
         let mut message = String::new();
-        let mut out = BufReader::new(process.stdout.take().expect("a pipe"));
+        let mut out = BufReader::new(TimedReader::new(process.stdout.take().expect("a pipe")));
         while out.read_line(&mut message).expect("text") > 0 && !message.ends_with("}\n") {}
         let message = parse_json(&message);
         Server(process, message["address"].as_str().expect("an address").to_string())
@@ -282,7 +283,7 @@ fn links_files_and_recordings_round_trip() {
     browser.wait_until(&format!("at === 8 && {IS_VIOLATED}"));
 
     let file = browser.download("save", "raft-forgot-vote-election-safety.json");
-    let (_, message, _) = decode(binary("replay --json").arg(&file).output());
+    let (_, message, _) = decode(binary("replay --json").arg(&file).output_in_time());
     assert!(message.contains(r#""as_recorded": true"#), "{message}");
 
     // The recording needs no server.
@@ -331,7 +332,7 @@ fn recovery_violation_shows_its_cycle() {
     browser.press_to_step("End", 9);
     browser.wait_until(end);
     let file = browser.download("save", "primary_backup-transfer-once-recovers.json");
-    let (_, message, _) = decode(binary("replay --json").arg(&file).output());
+    let (_, message, _) = decode(binary("replay --json").arg(&file).output_in_time());
     assert!(message.contains(r#""as_recorded": true"#), "{message}");
 
     let page = browser.download("page", "primary_backup-transfer-once.html");

@@ -4,9 +4,9 @@
 use std::path::Path;
 
 use serde_json::Value;
+use test_support::files::read_text;
+use test_support::golden::{golden, line_with, pin, pin_case, pin_lines};
 
-use super::files::read_text;
-use super::golden::{golden, line_with, pin, pin_case, pin_lines};
 use super::{CommandOutput, as_uninterrupted, parse_json, toy_in};
 
 fn run(dir: &Path, arguments: &str) -> CommandOutput {

@@ -1,7 +1,8 @@
 //! Checks the charts in docs/simulation.md against a generated report.
 
-use super::files::read_text;
-use super::golden::golden;
+use test_support::files::read_text;
+use test_support::golden::golden;
+
 use super::splitbrain;
 
 /// The pictures, in the order in which the page shows them.

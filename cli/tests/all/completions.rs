@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use test_support::deadline::TimedCommand;
+
 use super::decode;
 
 fn script(shell: &str) -> String {
@@ -17,7 +19,7 @@ fn completions(script: &Path, expected: &[&str]) -> Vec<String> {
                     printf '%s\\n' \"${COMPREPLY[@]}\"";
     let mut bash = Command::new("bash");
     bash.args(["-c", complete]).arg(script).args(expected);
-    decode(bash.output()).1.lines().map(str::to_string).collect()
+    decode(bash.output_in_time()).1.lines().map(str::to_string).collect()
 }
 
 #[cfg(unix)]

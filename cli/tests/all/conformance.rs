@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-use super::golden::pin;
+use test_support::deadline::TimedCommand;
+use test_support::golden::pin;
+
 use super::{decode, parse_json, splitbrain, splitbrain_in};
 
 #[test]
@@ -90,11 +92,11 @@ const BUGS: [(&str, &str, &str); 5] = [
 ];
 
 fn python(dir: &Path, source: &str, arguments: &[&str]) -> std::io::Result<Output> {
-    Command::new("python3").current_dir(dir).args(["-c", source]).args(arguments).output()
+    Command::new("python3").current_dir(dir).args(["-c", source]).args(arguments).output_in_time()
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
     let page = include_str!("../../../docs/conformance.md");
     let (_, block) = page.split_once("```python\n").expect("an example");

@@ -1,6 +1,7 @@
 //! The database models need their feature. Without it, the program says how to get them.
 
-use super::files::file_names;
+use test_support::files::file_names;
+
 use super::{REPOSITORY, splitbrain};
 
 #[test]

@@ -1,15 +1,15 @@
 //! Every command that writes files, on a disk that fails.
 
-#[path = "../../../tests/disk_errors.rs"]
-mod disk_errors;
-
 use std::fs;
 use std::path::Path;
 
-use super::files::{contents, read_text};
-use super::golden::{line_with, pin_masked};
+use test_support::deadline::TimedCommand;
+use test_support::disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
+use test_support::effort;
+use test_support::files::{contents, read_text};
+use test_support::golden::{line_with, pin_masked};
+
 use super::{CommandOutput, decode, pin_resumed};
-use disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft-forgot-vote.json");
 
@@ -17,14 +17,14 @@ const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft
 fn run(disk: &FailingDisk, errors: Errors, dir: &Path, arguments: &str) -> CommandOutput {
     let mut command = disk.command(env!("CARGO_BIN_EXE_splitbrain"), errors);
     command.args(arguments.split(' ').map(|word| if word == "FILE" { FILE } else { word }));
-    decode(command.current_dir(dir).output())
+    decode(command.current_dir(dir).output_in_time())
 }
 
 /// Runs `first` on a sound disk, and then `second` with each failure: it must report the error, and leave
 /// every file as it was. If there is no `first`, the file `out` holds a short text.
 fn assert_files_survive(writers: &[(&str, &str)]) {
     let disk = FailingDisk::compile();
-    for (first, second) in writers.iter().take(if super::thorough() { usize::MAX } else { 2 }) {
+    for (first, second) in writers.iter().take(if effort::thorough() { usize::MAX } else { 2 }) {
         let dir = tempfile::tempdir().expect("a folder");
         if first.is_empty() {
             fs::write(dir.path().join("out"), "old").expect("written")

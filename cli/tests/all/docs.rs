@@ -8,9 +8,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::files::{entries, read_text};
-use super::golden::golden;
-use super::{splitbrain, thorough};
+use test_support::effort::thorough;
+use test_support::files::{entries, read_text};
+use test_support::golden::golden;
+
+use super::splitbrain;
 
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const README: &str = include_str!("../../../README.md");
@@ -267,7 +269,7 @@ fn the_readme_counts_the_bundled_models() {
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn the_commands_of_earlier_readmes_still_work() {
     let save_dir = tempfile::tempdir().expect("a folder");
     for (arguments, expected) in [

@@ -5,8 +5,8 @@ use std::io::{self, ErrorKind, Write};
 use splitbrain::Scenario;
 use splitbrain::catalog::{Catalog, Model, ScenarioRequest};
 use tempfile::{TempDir, tempdir};
+use test_support::golden::pin;
 
-use super::golden::pin;
 use super::model::{Lock, LockModel};
 use super::toy_variant::ToyVariant;
 use super::{run_cli_in, toy, toy_in};

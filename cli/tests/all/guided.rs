@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use super::files::{file_names, read_text};
-use super::golden::{line_with, pin, pin_case};
+use test_support::files::{file_names, read_text};
+use test_support::golden::{line_with, pin, pin_case};
+
 use super::{parse_json, suggested, toy, toy_in};
 
 #[test]

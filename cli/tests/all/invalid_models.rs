@@ -1,10 +1,11 @@
 //! Errors in a model's catalog entry.
 
+use test_support::golden::{pin, pin_panic};
+
 use super::model::{Lock, LockModel};
 use splitbrain::Scenario;
 use splitbrain::catalog::{Catalog, Model, Parameter, ScenarioRequest};
 
-use super::golden::{pin, pin_panic};
 use super::toy_variant::ToyVariant;
 
 /// Reads a parameter that the model has not declared.

@@ -6,8 +6,8 @@ use std::path::Path;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use test_support::golden::{golden, pin, pin_case};
 
-use super::golden::{golden, pin, pin_case};
 use super::{parse_json, without_models as run};
 
 fn histories() -> &'static Path {

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 use std::process::Child;
-use std::thread::sleep;
-use std::time::Duration;
 
-use super::files::contents;
-use super::golden::{pin, pin_case};
+use test_support::deadline::wait_until;
+use test_support::files::contents;
+use test_support::golden::{pin, pin_case};
+
 use super::{CommandOutput, binary, pin_resumed, run_script, splitbrain};
 
 const SEARCH: &str = "explore raft --scenario deep --keep-obsolete --no-save";
@@ -28,13 +28,13 @@ fn wait_for_bytes(process: &mut Child, dir: &Path, bytes: u64) {
         let files = std::fs::read_dir(dir).into_iter().flatten().flatten();
         files.filter_map(|file| Some(file.metadata().ok()?.len())).sum()
     };
-    while size() < bytes && process.try_wait().expect("a child").is_none() {
-        sleep(Duration::from_millis(1));
-    }
+    wait_until("the files have grown", || {
+        size() >= bytes || process.try_wait().expect("a child").is_some()
+    });
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn a_search_that_is_killed_ten_times_has_the_same_totals() {
     let dir = tempfile::tempdir().expect("a folder");
     let path = dir.path().display();
@@ -59,7 +59,7 @@ fn a_search_that_is_killed_ten_times_has_the_same_totals() {
 
 #[cfg(unix)]
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn a_search_resumes_after_its_disk_was_full() {
     let dir = tempfile::tempdir().expect("a folder");
     let search = format!("{SEARCH} --checkpoint {} --checkpoint-every 1ms", dir.path().display());
@@ -89,6 +89,10 @@ fn a_build_without_hosts_says_how_to_get_them() {
 mod hosts {
     use std::io::{Read, Write};
     use std::net::{TcpListener, TcpStream};
+    use std::thread::sleep;
+    use std::time::Duration;
+
+    use test_support::deadline::TimedChild;
 
     use super::*;
 
@@ -109,7 +113,7 @@ mod hosts {
     }
 
     fn wait(process: Child) -> CommandOutput {
-        crate::decode(process.wait_with_output())
+        crate::decode(process.output_in_time())
     }
 
     #[test]
@@ -190,7 +194,7 @@ fn another_build_refuses_a_checkpoint_and_leaves_it_intact() {
 
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
     for limit in ["-v 150000", "-d 40000"] {
         let limited =
@@ -202,7 +206,7 @@ fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
 
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn a_resumed_search_stops_before_its_tables_outgrow_the_memory_limit() {
     let dir = tempfile::tempdir().expect("a folder");
     let search = format!("{SEARCH} --no-symmetry --checkpoint {}", dir.path().display());

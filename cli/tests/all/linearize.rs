@@ -8,8 +8,9 @@ use std::path::Path;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use splitbrain_cli::inside::Stopwatch;
+use test_support::golden::{golden, pin, pin_case};
+use test_support::random::Rng;
 
-use super::golden::{golden, pin, pin_case};
 use super::{parse_json, without_models as run};
 
 fn histories() -> &'static Path {
@@ -460,12 +461,7 @@ enum Client {
 /// takes effect between its start and its end. If `wrong` is set, the first read that ends in the
 /// second half returns a value that was never written.
 fn random_history(operations: u64, mut wrong: bool) -> String {
-    let mut state = operations;
-    let mut random_below = |bound: u64| {
-        // Knuth, Seminumerical Algorithms, §3.3.4.
-        state = state.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        (state >> 33) % bound
-    };
+    let mut rng = Rng::mmix(operations);
     let mut text = String::new();
     let mut clients = [Client::Idle; 8];
     let mut register = 0;
@@ -473,11 +469,11 @@ fn random_history(operations: u64, mut wrong: bool) -> String {
     let mut completed = 0;
     let mut events = 0;
     while completed < operations {
-        let process = random_below(8) as usize;
+        let process = rng.below_u64(8) as usize;
         let (kind, f, value) = match clients[process] {
             Client::Idle if invoked == operations => continue,
             Client::Idle => {
-                let value = (random_below(2) == 0).then(|| random_below(5));
+                let value = (rng.below_u64(2) == 0).then(|| rng.below_u64(5));
                 clients[process] = Client::Invoked(value);
                 invoked += 1;
                 let f = if value.is_some() { "write" } else { "read" };

@@ -5,8 +5,7 @@ use splitbrain::catalog::{Error, Request};
 use splitbrain::conformance::{Log, LogReport, ProgressCallback};
 use splitbrain::play::{Play, PossibleStep};
 use splitbrain_cli::inside::catalog;
-
-use super::golden::pin;
+use test_support::golden::pin;
 
 /// Returns the log of a Raft leader that commits `commands` commands, in four steps each.
 fn leader_log(commands: usize) -> String {

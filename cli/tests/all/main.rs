@@ -10,15 +10,7 @@ mod databases;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod disk;
 mod docs;
-#[path = "../../../tests/each.rs"]
-mod each;
-#[path = "../../../tests/effort.rs"]
-mod effort;
 mod exit_codes;
-#[path = "../../../tests/files.rs"]
-mod files;
-#[path = "../../../tests/golden.rs"]
-mod golden;
 mod guided;
 mod invalid_models;
 mod isolation;
@@ -36,18 +28,11 @@ mod parameters;
 mod play;
 mod process;
 mod recorded;
-#[path = "../../../tests/released/cli.rs"]
 mod released;
 mod saved;
 mod scenarios;
 mod shards;
 mod summaries;
-#[path = "../../../tests/support.rs"]
-#[expect(dead_code, reason = "only `table` uses it")]
-mod support;
-#[path = "../../../tests/random_protocols/table.rs"]
-#[expect(dead_code, reason = "the engine's tests vary these protocols further")]
-mod table;
 mod toy;
 mod toy_variant;
 mod turns;
@@ -56,8 +41,8 @@ mod units;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use effort::thorough;
 use splitbrain::catalog::Catalog;
+use test_support::deadline::TimedCommand;
 
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
@@ -131,13 +116,15 @@ fn decode(output: std::io::Result<Output>) -> CommandOutput {
 
 /// Runs the binary in the repository's root.
 fn splitbrain(arguments: &str) -> CommandOutput {
-    decode(binary(arguments).output())
+    decode(binary(arguments).output_in_time())
 }
 
 /// Runs a shell script in `dir`. `$0` is the binary.
 fn run_script(dir: &Path, script: &str) -> CommandOutput {
     let arguments = ["-c", script, env!("CARGO_BIN_EXE_splitbrain")];
-    decode(Command::new("sh").args(arguments).env_remove("RUST_LOG").current_dir(dir).output())
+    decode(
+        Command::new("sh").args(arguments).env_remove("RUST_LOG").current_dir(dir).output_in_time(),
+    )
 }
 
 #[track_caller]
@@ -159,6 +146,6 @@ fn pin_resumed(stderr: &str) -> &str {
         .lines()
         .find(|line| line.starts_with("raft ") && !line.contains("/s"))
         .expect(stderr);
-    golden::pin_masked(line);
+    test_support::golden::pin_masked(line);
     line
 }

@@ -4,8 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::{Value, json};
-
-use super::files::read_text;
+use test_support::files::read_text;
 
 const SEED: u64 = u64::MAX - 1;
 const FIRST_INEXACT: u64 = (1 << 53) + 1;

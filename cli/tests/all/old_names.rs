@@ -3,8 +3,8 @@
 use splitbrain::Scenario;
 use splitbrain::catalog::{Catalog, Listed, ModelInfo, Parameter, ScenarioRequest};
 use splitbrain::catalog::{Engine, ScenarioInfo};
+use test_support::golden::pin;
 
-use super::golden::pin;
 use super::scenarios::example::{Counter, scenario};
 use super::{run_cli, toy, toy_in};
 

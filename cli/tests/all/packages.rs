@@ -6,8 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-
-use super::files::{entries, read_text};
+use test_support::files::{entries, read_text};
 
 fn packages() -> Vec<Value> {
     let args = ["metadata", "--no-deps", "--offline", "--format-version", "1"];

@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
-use super::files::{file_names, read_text};
+use test_support::files::{file_names, read_text};
+
 use super::{REPOSITORY, splitbrain};
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn the_generated_model_pages_are_current() {
     let docs = Path::new(REPOSITORY).join("docs");
     let docs_dir = docs.join("models");

@@ -1,6 +1,7 @@
 //! List parameters are given and shown by the names of their nodes.
 
-use super::golden::pin;
+use test_support::golden::pin;
+
 use super::{parse_json, splitbrain};
 
 #[test]

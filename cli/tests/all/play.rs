@@ -8,9 +8,10 @@ use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::explain::SHIVIZ;
 use splitbrain::play::Play;
 use splitbrain_cli::inside::catalog;
+use test_support::each::with_each;
+use test_support::effort;
+use test_support::files::{read_text, with_extension};
 
-use super::each::with_each;
-use super::files::{read_text, with_extension};
 use super::{REPOSITORY, parse_json, run_cli};
 
 /// Calls `check` with the text, path, model and player of each saved counterexample.
@@ -29,7 +30,7 @@ fn files() -> Vec<PathBuf> {
     let files = with_extension(Path::new(REPOSITORY).join("counterexamples"), "json");
     assert!(files.len() > 100, "{} files", files.len());
     let is_selected = |(index, path): &(usize, PathBuf)| {
-        super::thorough() || index % 8 == 0 || path.ends_with("raft-forgot-vote.json")
+        effort::thorough() || index % 8 == 0 || path.ends_with("raft-forgot-vote.json")
     };
     files.into_iter().enumerate().filter(is_selected).map(|(_, path)| path).collect()
 }

@@ -4,8 +4,10 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use super::files::read_text;
-use super::golden::{line_with, pin, pin_case, pin_lines, pin_masked};
+use test_support::deadline::{TimedChild, TimedCommand, TimedReader, wait_until};
+use test_support::files::read_text;
+use test_support::golden::{line_with, pin, pin_case, pin_lines, pin_masked};
+
 use super::{binary, decode, parse_json, splitbrain, splitbrain_in, suggested};
 
 /// Sends a signal to a process, and waits for it to exit.
@@ -13,7 +15,7 @@ use super::{binary, decode, parse_json, splitbrain, splitbrain_in, suggested};
 fn stop(child: std::process::Child, signal: &str) -> super::CommandOutput {
     let sent = Command::new("kill").args([signal, &child.id().to_string()]).status();
     assert!(sent.expect("kill runs").success());
-    decode(child.wait_with_output())
+    decode(child.output_in_time())
 }
 
 #[test]
@@ -31,7 +33,8 @@ fn exit_code_reflects_the_verdict() {
 
 #[test]
 fn bench_forwards_its_arguments_to_cargo() {
-    let bench = |cargo| decode(binary("--json bench paxos --short").env("CARGO", cargo).output());
+    let bench =
+        |cargo| decode(binary("--json bench paxos --short").env("CARGO", cargo).output_in_time());
     let (code, _, reason) = bench("no/cargo");
     assert_eq!(code, 2, "{reason}");
     pin(&reason);
@@ -47,30 +50,34 @@ fn bench_forwards_its_arguments_to_cargo() {
 fn closed_stdout_is_not_an_error() {
     let mut child = binary("show raft --json").spawn().expect("it runs");
     drop(child.stdout.take());
-    assert_eq!(child.wait().expect("it ends").code(), Some(0));
+    assert_eq!(child.wait_in_time().expect("it ends").code(), Some(0));
 }
 
 #[test]
 fn no_check_starts_after_the_pipe_is_closed() {
     let mut child = binary("check lock --runs 20 --threads 1").spawn().expect("it runs");
     let mut first = [0; 1];
-    let mut pipe = child.stdout.take().expect("a pipe");
+    let mut pipe = TimedReader::new(child.stdout.take().expect("a pipe"));
     pipe.read_exact(&mut first).expect("the first check is printed");
     drop(pipe);
-    assert_eq!(child.wait().expect("it ends").code(), Some(3), "the others were not started");
+    assert_eq!(
+        child.wait_in_time().expect("it ends").code(),
+        Some(3),
+        "the others were not started"
+    );
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn a_failure_to_write_the_log_is_ignored() {
     let full = std::fs::File::create("/dev/full").expect("a full disk");
-    let out = binary("explore lock --verbose").stderr(full).output().expect("it runs");
+    let out = binary("explore lock --verbose").stderr(full).output_in_time().expect("it runs");
     assert_eq!(out.status.code(), Some(0), "{}", String::from_utf8_lossy(&out.stdout));
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn a_failure_to_write_progress_is_ignored() {
     let full = std::fs::File::create("/dev/full").expect("a full disk");
     // Progress lines are five seconds apart.
@@ -79,7 +86,7 @@ fn a_failure_to_write_progress_is_ignored() {
     let mut unread = long().spawn().expect("it runs");
     drop(unread.stderr.take());
     for child in [onto_full, unread] {
-        let (code, text, _) = decode(child.wait_with_output());
+        let (code, text, _) = decode(child.output_in_time());
         assert_eq!(code, 0, "{text}");
         pin_masked(text.lines().next().expect("a headline"));
     }
@@ -110,7 +117,7 @@ fn file_arguments_accept_stdin() {
     ] {
         let input = std::fs::File::open(file).expect("a file");
         let mut command = binary(&format!("{arguments} --no-progress"));
-        let (code, out, err) = decode(command.current_dir(&dir).stdin(input).output());
+        let (code, out, err) = decode(command.current_dir(&dir).stdin(input).output_in_time());
         assert_eq!(code, expected, "{arguments}: {out}{err}");
         pin_case(arguments, &(out + &err));
     }
@@ -124,7 +131,7 @@ fn a_path_that_is_not_utf8_is_printed_lossily() {
     let dir = tempfile::tempdir().expect("a folder");
     let path = dir.path().join(std::ffi::OsStr::from_bytes(b"b\xFFd.json"));
     let json = |arguments: &str| {
-        let (code, text, _) = decode(binary(arguments).arg(&path).output());
+        let (code, text, _) = decode(binary(arguments).arg(&path).output_in_time());
         (code, parse_json(&text))
     };
     let name = path.display().to_string();
@@ -179,7 +186,7 @@ fn limits_end_with_what_was_covered() {
         // Spilling does not help, because the tables stay in memory.
         ("--memory 40M", "--memory"),
     ];
-    for (flags, limit) in crate::effort::first(2, limits) {
+    for (flags, limit) in test_support::effort::first(2, limits) {
         let (code, out, _) =
             splitbrain(&format!("explore raft --elections 4 --crashes 2 --json {flags}"));
         let report = parse_json(&out);
@@ -244,7 +251,7 @@ fn wait_for_signal_handler(id: u32) {
 #[cfg(unix)]
 #[test]
 fn an_interrupted_search_reports_what_it_covered() {
-    for signal in crate::effort::first(1, ["-INT", "-TERM"]) {
+    for signal in test_support::effort::first(1, ["-INT", "-TERM"]) {
         let child =
             binary("explore raft --elections 6 --crashes 3 --json").spawn().expect("it runs");
         wait_for_signal_handler(child.id());
@@ -294,7 +301,7 @@ fn web_explorer_respects_depth_and_budgets() {
     let args = "explore lock --clients 1 --ticks 0 --depth 2 --web 127.0.0.1:0";
     let mut child = binary(args).spawn().expect("it runs");
     let mut line = String::new();
-    let out = child.stderr.take().expect("a pipe");
+    let out = TimedReader::new(child.stderr.take().expect("a pipe"));
     BufReader::new(out).read_line(&mut line).expect("a line");
     let address = line.split(['/', ';']).nth(2).expect("an address").to_string();
     // A test that fails leaves no server behind.
@@ -309,7 +316,7 @@ fn web_explorer_respects_depth_and_budgets() {
         ["/0", "/0/0", "/0/0/0"].map(steps)
     });
     child.kill().expect("it was running");
-    child.wait().expect("it ends");
+    child.wait_in_time().expect("it ends");
     let [first, second, third] = responses.expect("it answers");
     // Without a tick, the client can ask and the service grant.
     assert_eq!(first.as_array().map(Vec::len), Some(1), "{first}");
@@ -322,10 +329,10 @@ fn web_explorer_respects_depth_and_budgets() {
 fn commands_that_are_printed_can_be_pasted() {
     let dir = tempfile::tempdir().expect("a folder");
     let save_dirs = ["-f \"*\" `ls`;#", "it's $HOME"];
-    for save_dir in crate::effort::first(1, save_dirs) {
+    for save_dir in test_support::effort::first(1, save_dirs) {
         let args = "simulate raft --bug minority-quorum --runs 20 --guided --keep-going";
         let save = format!("--save={save_dir}");
-        let (code, text, _) = decode(binary(args).arg(save).current_dir(&dir).output());
+        let (code, text, _) = decode(binary(args).arg(save).current_dir(&dir).output_in_time());
         assert_eq!(code, 1, "{text}");
         let commands =
             ["replay", "simulate"].map(|name| suggested(&text, "splitbrain", name)).concat();
@@ -338,18 +345,16 @@ fn commands_that_are_printed_can_be_pasted() {
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn a_killed_campaign_resumes_with_the_same_result() {
     let dir = tempfile::tempdir().expect("a folder");
     let campaign_file = dir.path().join("campaign.json");
     let lock = "simulate lock --runs 2000 --threads 1 --json --no-progress";
     let campaign_args = format!("{lock} --campaign {}", campaign_file.display());
     let mut child = binary(&campaign_args).stdout(Stdio::null()).spawn().expect("it runs");
-    while !campaign_file.exists() {
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    wait_until("the campaign is saved", || campaign_file.exists());
     child.kill().expect("it was running");
-    child.wait().expect("it ends");
+    child.wait_in_time().expect("it ends");
     let runs = || -> u64 {
         let text = read_text(&campaign_file);
         parse_json(&text)["books"]["runs"].as_u64().expect("a number")
@@ -368,9 +373,7 @@ fn ctrl_c_saves_the_campaign_file_and_the_report() {
     let campaign_file = dir.path().join("campaign.json");
     let command = "simulate raft --for 1h --details --campaign campaign.json --report report.html";
     let child = binary(command).current_dir(&dir).spawn().expect("it runs");
-    while !campaign_file.exists() {
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    wait_until("the campaign is saved", || campaign_file.exists());
     let (code, text, _) = stop(child, "-INT");
     assert!(code == 3 && text.contains("Ctrl-C"), "{text}");
     let saved = parse_json(&read_text(campaign_file));

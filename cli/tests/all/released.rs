@@ -1,10 +1,6 @@
 //! The released items of `splitbrain-cli`.
 
-#[cfg(feature = "hosts")]
-mod hosts;
-mod summary;
-
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_cli: answer benchmarks inside run run_as run_scenarios run_with_args workshop;

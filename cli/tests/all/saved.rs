@@ -3,8 +3,8 @@
 use std::fs;
 
 use serde_json::Value;
+use test_support::files::read_text;
 
-use super::files::read_text;
 use super::{splitbrain, toy_in};
 
 #[test]

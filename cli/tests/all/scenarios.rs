@@ -6,11 +6,10 @@ pub(super) mod example;
 
 use splitbrain::Faults;
 use splitbrain::catalog::{Catalog, Request, Scenarios};
+use test_support::golden::{pin, pin_panic};
 
 use super::{run_cli_in, suggested};
 use example::scenario;
-
-use super::golden::{pin, pin_panic};
 
 fn catalog() -> Catalog {
     let duplicates = scenario("duplicates").faults(Faults { duplicates: 1, ..Faults::NONE });

@@ -8,9 +8,9 @@ use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::engine::NoObserver;
 use splitbrain::simulate::Campaign;
 use tempfile::tempdir;
+use test_support::files::read_text;
+use test_support::golden::{pin, pin_case};
 
-use super::files::read_text;
-use super::golden::{pin, pin_case};
 use super::model::LockModel;
 use super::{CommandOutput, parse_json, run_cli_in};
 
@@ -49,7 +49,7 @@ fn merged_shards_report_what_one_machine_reports() {
         ("raft --runs 20 --bug minority-quorum --failures 1 --no-shrink", 7),
         ("raft --runs 100 --seed 2 --bug commit-old-term --no-shrink", 4),
     ];
-    for (campaign, shards) in crate::effort::first(7, campaigns) {
+    for (campaign, shards) in test_support::effort::first(7, campaigns) {
         let dir = tempdir().expect("a folder");
         let merge = run_shards(dir.path(), campaign, shards);
         let outputs = |merge: &str| {

@@ -1,8 +1,8 @@
 //! The short reports: they are short, and omit no bound, assumption or warning.
 
 use serde_json::Value;
+use test_support::golden::{golden, pin, pin_lines};
 
-use super::golden::{golden, pin, pin_lines};
 use super::{parse_json, splitbrain, toy};
 
 fn unwrapped(text: &str) -> String {
@@ -10,7 +10,7 @@ fn unwrapped(text: &str) -> String {
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn check_raft_takes_at_most_40_lines_and_has_every_bound_and_note() {
     let (code, summary, err) = splitbrain("check raft --runs 20 --no-progress");
     assert_eq!(code, 0, "{summary}{err}");

@@ -3,8 +3,9 @@
 
 use std::path::Path;
 
-use super::files::read_text;
-use super::golden::{golden, pin, pin_case, pin_lines};
+use test_support::files::read_text;
+use test_support::golden::{golden, pin, pin_case, pin_lines};
+
 use super::{parse_json, toy_in};
 
 /// The result of a command.

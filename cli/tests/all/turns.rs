@@ -2,8 +2,8 @@
 
 use splitbrain::catalog::{Catalog, Scenarios};
 use splitbrain::*;
+use test_support::golden::pin;
 
-use super::golden::pin;
 use super::run_cli;
 
 /// Two nodes return a ball to each other, and count the strokes.
@@ -94,7 +94,7 @@ impl Transitions for Counter {
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn a_search_beyond_the_budget_gets_advice_and_continues() {
     let scenario = Scenario::of("large", Counter)
         .always("in-range", "It is in range.", |_, state| state[0] <= 500)

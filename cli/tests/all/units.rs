@@ -1,6 +1,7 @@
 //! Durations, probabilities and seeds as people write them.
 
-use super::golden::pin;
+use test_support::golden::pin;
+
 use super::{splitbrain_in, toy};
 
 fn printed_plan(plan: &str) -> (u8, String) {

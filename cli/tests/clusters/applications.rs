@@ -3,8 +3,8 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::golden::pin;
 
-use super::golden::pin;
 use super::{FEW_RUNS, Project, exit};
 
 const UNCHECKED: (&str, &str) = ("linearizable = \"register\"\ninitial = \"0\"", "");

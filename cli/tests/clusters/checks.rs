@@ -1,8 +1,8 @@
 //! Each check and fault, with a correct and a broken program.
 
 use serde_json::{Value, json};
+use test_support::golden::{pin, pin_case};
 
-use super::golden::{pin, pin_case};
 use super::{Project, exit};
 
 const LOGS: (&str, &str) = ("[checks]", "[checks]\nforbidden_logs = ['^recovered .* disk$']");

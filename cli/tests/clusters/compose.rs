@@ -2,8 +2,10 @@
 
 use std::fs;
 
+use test_support::deadline::TimedCommand;
+use test_support::golden::pin;
+
 use super::applications::CHECK;
-use super::golden::pin;
 use super::{Project, exit};
 
 /// Returns a project without faults, in which `keys` follow those of the server.
@@ -43,7 +45,8 @@ fn a_spelling_that_means_something_else_gets_a_warning() {
         (&format!("{dependent} = ['n1']"), true),
         (&format!("{dependent}.n1.condition = 'service_healthy'"), false),
     ] {
-        let output = project(keys).command("run cluster.toml --print-plan").output().unwrap();
+        let output =
+            project(keys).command("run cluster.toml --print-plan").output_in_time().unwrap();
         assert!(output.status.success() && output.stderr.is_empty() != warns, "{keys}: {output:?}");
     }
 }

@@ -1,8 +1,8 @@
 //! A pass needs evidence: each case lacks some, and most have a twin that holds.
 
 use serde_json::{Value, json};
+use test_support::golden::pin;
 
-use super::golden::pin;
 use super::{Project, exit};
 
 const NO_FAULTS: (&str, &str) = (r#""kill""#, "");
@@ -41,7 +41,10 @@ fn a_fault_must_come_between_an_update_and_a_read() {
     Project::new(&[]).expect(exit::HOLDS, "run cluster.toml --runs 2 --preset calm");
     assert_eq!(missing(&Project::new(&[slow, ("kill", "pause")])), json!(["read-after-fault"]));
     // After each restart, it first applies the writes that have timed out, which hide the loss.
-    let run = format!("run cluster.toml --runs {}", if crate::effort::thorough() { 30 } else { 4 });
+    let run = format!(
+        "run cluster.toml --runs {}",
+        if test_support::effort::thorough() { 30 } else { 4 }
+    );
     Project::new(&[slow, (r#""1s""#, "'5s'")]).expect(exit::VACUOUS, &run);
 }
 

@@ -9,6 +9,7 @@ use splitbrain::engine::NoObserver;
 use splitbrain::simulate::{Campaign, Plans, Preset, RunId, plan_under, simulate};
 use splitbrain::{Units, Verdict};
 use splitbrain_cluster::Cluster;
+use test_support::deadline::{TimedChild, TimedCommand, TimedReader};
 
 use super::{Project, exit};
 
@@ -135,10 +136,11 @@ fn an_announced_failure_can_be_repeated_after_a_kill() {
     let project = project("", &[ASYNC]);
     let mut run = project.command("run cluster.toml --keep-going --for 1h --threads 1");
     let mut child = run.stderr(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let mut lines =
+        BufReader::new(TimedReader::new(child.stderr.take().unwrap())).lines().map(Result::unwrap);
     let line = lines.find(|line| line.contains("to be confirmed")).and_then(|_| lines.next());
     child.kill().unwrap();
-    child.wait().unwrap();
+    child.wait_in_time().unwrap();
     let command = line.as_ref().and_then(|line| line.split('`').nth(1)?.split_once(' ')).unwrap().1;
     project.expect(exit::VIOLATED, &format!("{command} --no-shrink"));
 }
@@ -158,10 +160,11 @@ fn a_timeline_does_not_wait_for_the_end_of_the_campaign() {
     let project = project("", &[ASYNC]);
     let mut run = project.command("run cluster.toml --keep-going --runs 1000000 --time 5m");
     let mut child = run.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let mut lines =
+        BufReader::new(TimedReader::new(child.stderr.take().unwrap())).lines().map(Result::unwrap);
     let header = lines.find(|line| line.split_whitespace().eq(["step", "time", "node"]));
     child.kill().unwrap();
-    child.wait().unwrap();
+    child.wait_in_time().unwrap();
     assert!(header.is_some());
 }
 
@@ -169,7 +172,8 @@ fn a_timeline_does_not_wait_for_the_end_of_the_campaign() {
 fn a_confirmed_failure_is_shown_before_it_is_shrunk() {
     let stalls = Project::new(&[("SERVER_BUG", "NO_REJOIN")]);
     for (project, row) in [(project("", &[ASYNC]), "log: promoted"), (stalls, "↻ restart")] {
-        let output = project.command("run cluster.toml --threads 1 --shrink-tries 1").output();
+        let output =
+            project.command("run cluster.toml --threads 1 --shrink-tries 1").output_in_time();
         let stderr = String::from_utf8(output.unwrap().stderr).unwrap();
         assert!(stderr.contains(row), "{stderr}");
     }

@@ -4,8 +4,9 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use test_support::deadline::{TimedChild, TimedReader};
+use test_support::golden::pin;
 
-use super::golden::pin;
 use super::{Project, exit};
 
 #[test]
@@ -33,12 +34,12 @@ fn a_campaign_that_stops_after_a_failure_says_why() {
 /// Sends `SIGTERM` twice, as `timeout` does, once a violation of `property` is announced.
 fn interrupt_at(command: &mut Command, property: &str) -> std::process::Output {
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    let mut lines = BufReader::new(TimedReader::new(child.stderr.take().unwrap())).lines();
     assert!(lines.any(|line| line.unwrap().contains(property)));
     // The loop keeps the two signals from being merged.
     let script = "kill $0; i=0; while [ $((i += 1)) -lt 2000 ]; do :; done; kill $0";
     Command::new("sh").args(["-c", script, &child.id().to_string()]).status().unwrap();
-    child.wait_with_output().unwrap()
+    child.output_in_time().unwrap()
 }
 
 #[test]

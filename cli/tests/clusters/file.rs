@@ -1,6 +1,8 @@
 //! What a cluster file can say, and its errors.
 
-use super::golden::pin_case;
+use test_support::deadline::TimedCommand;
+use test_support::golden::pin_case;
+
 use super::{Project, exit};
 
 #[test]
@@ -53,7 +55,8 @@ fn a_duration_in_months_gets_a_warning() {
     for (duration, flags, warnings) in [("1m", "--memory 900M", 0), ("1M", "--time 1M", 2)] {
         std::fs::write(project.path("plan.toml"), format!("duration = '{duration}'")).unwrap();
         let line = format!("run cluster.toml --plan plan.toml --print-plan {flags}");
-        let stderr = String::from_utf8(project.command(&line).output().unwrap().stderr).unwrap();
+        let stderr =
+            String::from_utf8(project.command(&line).output_in_time().unwrap().stderr).unwrap();
         assert_eq!(stderr.matches("means months").count(), warnings, "{stderr}");
     }
 }

@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use splitbrain_cli::inside::exit;
+use test_support::deadline::TimedCommand;
 
 use crate::Project;
 
@@ -31,7 +32,7 @@ fn a_service_that_is_correct_on_linux_holds_with_its_file_systems() {
     let output = command
         .args(["run", "cluster.toml", "--threads", "1", "--no-shrink"])
         .current_dir(&project.0)
-        .output()
+        .output_in_time()
         .unwrap();
     let text = Vec::from_iter(str::from_utf8(&output.stdout).unwrap().split_whitespace()).join(" ");
     assert_eq!(output.status.code(), Some(exit::VIOLATED.into()), "{text}");
@@ -54,7 +55,8 @@ fn a_script_finds_the_programs_in_the_callers_path_with_their_data() {
     );
     let folders = ["unused", "a/bin", "/usr/bin", "/bin", "b/lib/tool/bin"];
     let path = std::env::join_paths(folders.map(|folder| installed.path().join(folder))).unwrap();
-    let output = project.command("run cluster.toml --logs").env("PATH", path).output().unwrap();
+    let output =
+        project.command("run cluster.toml --logs").env("PATH", path).output_in_time().unwrap();
     assert!(output.status.success(), "{output:?}");
 }
 

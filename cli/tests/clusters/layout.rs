@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::Command;
 
+use test_support::deadline::TimedCommand;
+
 use super::{Project, exit};
 
 const FORGET: (&str, &str) = ("SERVER_BUG", "FORGET");
@@ -55,7 +57,7 @@ fn no_view_of_a_trace_renames_a_word_of_a_log() {
         );
         let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
         let output =
-            command.args(line.split_whitespace()).current_dir(&project.0).output().unwrap();
+            command.args(line.split_whitespace()).current_dir(&project.0).output_in_time().unwrap();
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(text.contains("peer n0") && !text.contains("peer c1"), "{view}: {output:?}");
     }

@@ -5,20 +5,14 @@
 mod applications;
 mod checks;
 mod compose;
-#[path = "../../../tests/effort.rs"]
-mod effort;
 mod evidence;
 mod failover;
 mod failures;
 mod file;
-#[path = "../../../tests/golden.rs"]
-mod golden;
 mod histories;
 mod kernel;
 mod layout;
 mod locks;
-#[path = "../../../tests/released/cluster.rs"]
-mod released;
 mod sampler;
 mod saved;
 mod setup;
@@ -32,6 +26,7 @@ use std::sync::LazyLock;
 use serde_json::Value;
 use splitbrain_cli::inside::exit;
 use tempfile::TempDir;
+use test_support::deadline::TimedCommand;
 
 const CLUSTER: &str = r#"
 [[nodes]]
@@ -97,7 +92,7 @@ impl Project {
     /// Runs a command in the folder, checks its exit code, and returns its JSON report.
     #[track_caller]
     fn expect(&self, code: u8, line: &str) -> Value {
-        let output = self.command(line).arg("--json").output().unwrap();
+        let output = self.command(line).arg("--json").output_in_time().unwrap();
         let report: Value =
             serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
         let summary = report.get("why").or(report.get("reason")).unwrap_or(&report);

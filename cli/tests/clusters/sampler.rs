@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use test_support::deadline::TimedCommand;
+
 use super::{Project, exit};
 
 const KILLS: &str = r#"["kill"]"#;
@@ -23,7 +25,7 @@ impl Project {
     }
 
     pub(super) fn printed(&self, line: &str) -> String {
-        String::from_utf8(self.command(line).output().unwrap().stdout).unwrap()
+        String::from_utf8(self.command(line).output_in_time().unwrap().stdout).unwrap()
     }
 }
 

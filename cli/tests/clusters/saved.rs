@@ -3,7 +3,8 @@
 use std::fs;
 use std::io::Write;
 
-use super::golden::pin;
+use test_support::golden::pin;
+
 use super::{Project, exit};
 
 const FORGET: (&str, &str) = ("SERVER_BUG", "FORGET");

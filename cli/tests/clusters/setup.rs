@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use super::golden::pin_case;
+use test_support::deadline::TimedCommand;
+use test_support::golden::pin_case;
+
 use super::{FEW_RUNS, Project, exit};
 
 const SLOW: (&str, &str) = ("SERVER_BUG", "SLOW_START");
@@ -57,7 +59,7 @@ fn nodes_start_at_different_times_in_setup() {
         command = "sh -c 'date +started:%s.%N; exec sleep 100'"
         [[clients]]"#;
     let project = Project::new(&[PROBED, ("[[clients]]", nodes)]);
-    let output = project.command("run cluster.toml --logs").output().unwrap();
+    let output = project.command("run cluster.toml --logs").output_in_time().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     let starts = text.split_whitespace().filter(|word| word.starts_with("started:"));
     assert_eq!(BTreeSet::from_iter(starts).len(), 2, "{text}");
@@ -133,7 +135,7 @@ fn logs_are_shown_even_if_setup_fails() {
         (SLOW, exit::INCONCLUSIVE, "── the setup command\n    setup  no answer"),
     ] {
         let project = Project::new(&[SETUP, INITIAL, server]);
-        let output = project.command("run cluster.toml --logs").output().unwrap();
+        let output = project.command("run cluster.toml --logs").output_in_time().unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
         assert!(output.status.code() == Some(code.into()) && text.contains(line), "{text}");
     }
@@ -157,7 +159,7 @@ fn a_program_does_the_same_in_setup_as_in_a_run() {
             .success()
     );
     let log = |prefix: &str| {
-        let output = project.command("run cluster.toml --logs").output().unwrap();
+        let output = project.command("run cluster.toml --logs").output_in_time().unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
         BTreeSet::from_iter(
             text.lines().filter_map(|line| Some(line.split_once(prefix)?.1.to_string())),

@@ -1,6 +1,7 @@
 //! Announcing, shrinking and printing a failure.
 
 use serde_json::Value;
+use test_support::deadline::TimedCommand;
 
 use super::sampler::{ALL_KINDS, HOLD};
 use super::{Project, exit};
@@ -44,7 +45,7 @@ fn a_failure_is_announced_and_withdrawn_if_it_does_not_repeat() {
     for (bug, is_confirmed) in [("FORGET", true), ("RANDOM_DEVICE", false)] {
         let project = Project::new(&[("SERVER_BUG", bug)]);
         let run = "run cluster.toml --json --no-shrink --threads 1";
-        let output = project.command(run).output().unwrap();
+        let output = project.command(run).output_in_time().unwrap();
         let report: Value = serde_json::from_slice(&output.stdout).unwrap();
         let stderr = String::from_utf8(output.stderr).unwrap();
         assert!(stderr.contains("violates"), "{stderr}");
@@ -59,7 +60,7 @@ fn even_an_unshrunk_failure_is_printed_in_40_lines() {
     let project = Project::new(&[FORGET, MANY_CLIENTS]);
     project.write_plan(&[(790, "kill = 'n1'")]);
     let run = "run cluster.toml --plan plan.toml --no-shrink --no-progress --threads 1";
-    let output = project.command(run).output().unwrap();
+    let output = project.command(run).output_in_time().unwrap();
     let text = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
     assert!(text.lines().count() <= 40 && text.contains("crash (choosing"), "{text}");
 }

@@ -1,8 +1,6 @@
 //! The released items of `splitbrain-cluster`.
 
-mod maelstrom;
-
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_cluster: Assertion Cluster Error Event LogLine Nodes Operation collect_logs;

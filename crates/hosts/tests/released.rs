@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-hosts`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_hosts: Hosts connect;

@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-maelstrom`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_maelstrom: COUNTEREXAMPLE Counterexample Counts Error NodeOptions Options

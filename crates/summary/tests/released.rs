@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-summary`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_summary: INDENT LABEL_WIDTH Overview Page RunCounts Summary Tone WIDTH applicable

@@ -1,16 +1,13 @@
 //! Checks that the specifications have the state counts and depths that TLC finds. The gallery's
 //! page in the manual cites the source of each count. TLC's depth includes the initial state.
 
-#[path = "../../../tests/threads.rs"]
-#[expect(dead_code, reason = "the engine's tests use the rest")]
-mod threads;
-
 use splitbrain::catalog::Request;
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain_gallery::catalog;
-use threads::on_any_threads;
+use test_support::compare::threads::on_any_threads;
+use test_support::deadline::TimedCommand;
 
 const PAGE: &str = include_str!("../README.md");
 
@@ -168,7 +165,8 @@ fn every_scenario_and_bug_has_the_same_report_on_any_number_of_threads() {
 /// The exit code of the program, and all that it prints.
 fn gallery(line: &str) -> (Option<i32>, String) {
     let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_gallery"));
-    let output = program.args(line.split(' ')).arg("--no-progress").output().expect("it runs");
+    let output =
+        program.args(line.split(' ')).arg("--no-progress").output_in_time().expect("it runs");
     (
         output.status.code(),
         String::from_utf8([output.stdout, output.stderr].concat()).expect("text"),

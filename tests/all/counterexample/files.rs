@@ -5,8 +5,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 
 use splitbrain::counterexample::write_whole;
-
-use crate::files::read_text;
+use test_support::files::read_text;
 
 #[test]
 fn the_target_of_a_link_is_written_and_keeps_its_mode() {

@@ -2,16 +2,15 @@
 
 use std::path::Path;
 
-use super::puppet::{AGAIN, Order, Puppet};
 use splitbrain::counterexample::{Counterexample, FileError, FoundBy, write_whole};
 use splitbrain::engine::{Replay, replay};
 use splitbrain::report::{ReplayOutcome, ReplayReport};
 use splitbrain::shrink::Minimality;
 use splitbrain::{Act, ClientId, Faults, Invariant, Links, NodeId, Scenario, Step, To};
-
-use crate::files::file_names;
-use crate::golden::{pin, pin_case};
-use crate::support::require;
+use test_support::engine::require;
+use test_support::files::file_names;
+use test_support::golden::{pin, pin_case};
+use test_support::protocols::puppet::{AGAIN, Order, Puppet};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

@@ -3,9 +3,8 @@
 use splitbrain::{
     ClientId, Faults, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, Units, data,
 };
-
-use crate::golden::{line_with, panic_message, pin};
-use crate::support::require;
+use test_support::engine::require;
+use test_support::golden::{line_with, panic_message, pin};
 
 /// Passes a parcel around a ring, and counts its hops.
 #[data(Saved)]

@@ -1,6 +1,5 @@
 //! A search gives the same result on disk, from checkpoints, and with any number of workers.
 
-pub mod modes;
 mod records;
 
 use std::collections::BTreeSet;
@@ -14,13 +13,13 @@ use splitbrain::engine::{NoObserver, Observer};
 use splitbrain::explore::{Exploration, Limits, SearchStats, explore};
 use splitbrain::report::ExploreReport;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
-
-use self::modes::{Interrupter, assert_same_in_every_mode, with_workers};
-use super::each::with_each;
-use super::max_states;
-use crate::files::{contents, read_text};
-use crate::golden::{first_clause, pin, pin_masked};
-use crate::support::run_search;
+use test_support::compare::modes::{Interrupter, assert_same_in_every_mode, with_workers};
+use test_support::each::with_each;
+use test_support::effort::{self, max_states};
+use test_support::engine::run_search;
+use test_support::files::{contents, read_text};
+use test_support::golden::{first_clause, pin, pin_masked};
+use test_support::skipped::Skipped;
 
 /// Returns the comparable part of a report. With symmetry, another state may represent the same
 /// class, and another trace may lead to the same violation.
@@ -36,13 +35,16 @@ fn comparable(report: ExploreReport, limits: &Limits) -> String {
 }
 
 /// Returns false if the scenario is too large to compare.
-fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
+fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits, skipped: &Skipped) -> bool {
     let search = |limits: &Limits, observer: &mut dyn Observer| {
         model.explore(request, limits, observer).expect("it is listed")
     };
     let limited = Limits { states: Some(max_states() / 2), ..limits.clone() };
     let report = search(&limited, &mut NoObserver);
     if report.completed.is_some() || report.verdict.exit_code() == 3 {
+        let bug = request.bug.as_ref().map_or(String::new(), |bug| format!(" --bug {bug}"));
+        let depth = request.depth.map_or(String::new(), |depth| format!(" --depth {depth}"));
+        skipped.add(format!("{} {}{bug}{depth}", model.name(), request.scenario));
         return false;
     }
     for by_name in [Some(usize::MAX), Some(0)] {
@@ -59,29 +61,35 @@ fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
+    let skipped = Skipped::default();
     with_each(crate::catalog().models(), |model| {
-        let explored = crate::support::narrow_scenarios(model, Engine::Explore);
+        let explored = test_support::engine::narrow_scenarios(model, Engine::Explore);
         let compare_to_depth = |scenario: &str, depth| {
             let request = Request { scenario: scenario.to_string(), depth, ..Request::default() };
-            compare(model, &request, &Limits::default())
+            compare(model, &request, &Limits::default(), &skipped)
         };
-        let scenarios =
-            crate::effort::sample(explored).filter(|info| compare_to_depth(info.name, None));
+        let scenarios = effort::sample(explored).filter(|info| compare_to_depth(info.name, None));
         let bugs = model.bugs().iter().filter(|bug| {
             let scenario = bug.explored.0.to_string();
             let name = Some(bug.name.to_string());
             let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
-            compare(model, &Request { scenario, bug: name, ..Request::default() }, &limits)
+            compare(
+                model,
+                &Request { scenario, bug: name, ..Request::default() },
+                &limits,
+                &skipped,
+            )
         });
-        let comparable = scenarios.count() + bugs.take(if crate::deep() { 2 } else { 1 }).count();
+        let comparable = scenarios.count() + bugs.take(if effort::deep() { 2 } else { 1 }).count();
         // If all are too large, the first levels of one are compared.
         let first = model.first_for(Engine::Explore).expect("a scenario to explore").name;
         let mut depths = (3..=6).rev();
         let comparable = comparable > 0 || depths.any(|depth| compare_to_depth(first, Some(depth)));
         assert!(comparable, "no search of {} is small enough to compare", model.name());
     });
+    skipped.assert_listed("modes", max_states() / 2);
 }
 
 /// Nodes that count to three independently, in steps of one or of `STRIDE`.
@@ -123,7 +131,7 @@ fn checkpoint_in(folder: &Path) -> Limits {
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn states_that_outgrow_memory_go_to_disk() {
     let folder = tempfile::tempdir().expect("a folder");
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
@@ -249,23 +257,17 @@ fn workers_with_different_searches_are_refused() {
 
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
-    let name = "large::a_large_check_runs_out_of_memory";
-    let mut command = std::process::Command::new("sh");
     // The limit is far above the program's own size, so the search's byte count is what ends it.
-    command.args(["-c", &format!(r#"ulimit -d 400000; exec "$0" --ignored --exact {name}"#)]);
-    command.arg(std::env::current_exe().expect("this program")).env("UNDER_ULIMIT", "1");
-    let output = command.output().expect("it runs");
-    let [out, err] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-    assert!(output.status.success() && out.contains("1 passed"), "{out}{err}");
+    let child =
+        test_support::child::in_limited_child("-d 400000", &[], a_large_check_runs_out_of_memory);
+    let Some((code, printed)) = child else { return };
+    assert!(code == Some(0) && printed.contains("1 passed"), "{printed}");
 }
 
 #[cfg(target_os = "linux")]
-#[test]
-#[ignore = "run by `a_check_in_a_test_is_inconclusive_under_a_resource_limit`"]
 fn a_large_check_runs_out_of_memory() {
-    std::env::var_os("UNDER_ULIMIT").expect("without a limit, this would fill the memory");
     use splitbrain::report::StopReason;
     let checked = counting(20).explore();
     assert_eq!(checked.verdict.exit_code(), 3, "{}", checked.verdict);

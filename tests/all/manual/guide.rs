@@ -4,8 +4,10 @@
 //! compiled here, so their tests run with the others. After editing a page, make the same edit in
 //! its file.
 
+use test_support::deadline::TimedCommand;
+use test_support::files::read_text;
+
 use super::{blocks, inline_links, link_definitions, path, read};
-use crate::files::read_text;
 
 const CHAPTERS: [&str; 7] = [
     "docs/guide/1-first-model.md",
@@ -44,11 +46,12 @@ mod relocated {
 }
 
 mod lock {
-    include!("../../docs/guide/code/lock.rs");
+    include!("../../../docs/guide/code/lock.rs");
 
     #[test]
     fn the_readme_shows_the_trace_that_a_failing_test_prints() {
-        let message = crate::golden::panic_message(|| scenario(false).check().assert_holds());
+        let message =
+            test_support::golden::panic_message(|| scenario(false).check().assert_holds());
         assert!(message.contains(&super::blocks("README.md", "text")[0]), "{message}");
     }
 }
@@ -56,18 +59,18 @@ mod lock {
 mod jobs {
     use super::relocated as splitbrain;
 
-    include!("../../docs/guide/code/jobs.rs");
+    include!("../../../docs/guide/code/jobs.rs");
 }
 
 mod election {
     use super::relocated as splitbrain;
 
-    include!("../../docs/guide/code/election.rs");
+    include!("../../../docs/guide/code/election.rs");
 
     #[test]
     fn chapter_4_shows_the_trace_that_a_failing_test_prints() {
         let fails = || with_crash(Some(Bug::ForgetsVote)).check().assert_holds();
-        let message = crate::golden::panic_message(fails);
+        let message = test_support::golden::panic_message(fails);
         let shown = super::blocks(super::CHAPTERS[3], "text");
         assert_eq!(shown.len(), 1);
         assert!(message.contains(&shown[0]), "chapter 4 should quote from:\n{message}");
@@ -80,19 +83,19 @@ mod election {
     }
 
     #[test]
-    #[ignore = "slow; `.ci/run thorough` runs it"]
+    #[ignore = "slow"]
     fn the_manual_shows_the_pass_of_an_unbounded_election() {
         let mut unbounded = with_crash(None);
         unbounded.timers.clear();
         let check =
             || unbounded.check_using(&CheckOptions::new().budget(0.1)).assert_no_violation();
-        let Some((_, printed)) = crate::support::in_child(&[], check) else { return };
+        let Some((_, printed)) = test_support::child::in_child(&[], check) else { return };
         assert!(printed.contains(&super::blocks("docs/exploration.md", "text")[0]), "{printed}");
     }
 }
 
 mod refinement {
-    include!("../../docs/guide/code/refinement.rs");
+    include!("../../../docs/guide/code/refinement.rs");
 
     #[test]
     fn chapter_8_quotes_the_reason() {
@@ -121,7 +124,7 @@ fn the_tests_that_save_a_counterexample_write_the_committed_files() {
     let output = std::process::Command::new(std::env::current_exe().expect("this program"))
         .args(["--ignored", "election::save_the_counterexample", "jobs::find_and_save_the_bug"])
         .current_dir(folder.path())
-        .output()
+        .output_in_time()
         .expect("this program runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
     for file in ["counterexamples/election/forgets-vote.json", "counterexamples/jobs/forgets.json"]

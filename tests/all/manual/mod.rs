@@ -4,8 +4,9 @@ mod guide;
 
 use std::path::{Path, PathBuf};
 
+use test_support::files::file_names;
+
 use crate::REPOSITORY;
-use crate::files::file_names;
 
 /// The files that the manual quotes. `.ci/run` or `.ci/programs` compiles each, with its doctests.
 const SOURCES: &[&str] = &[
@@ -23,16 +24,16 @@ const SOURCES: &[&str] = &[
     "examples/caspaxos.rs",
     "examples/programs/axum/tests/shop.rs",
     "src/protocol/state_view.rs",
-    "tests/engine/byzantine.rs",
-    "tests/engine/connections/sessions.rs",
-    "tests/engine/cuts/election.rs",
-    "tests/engine/edits.rs",
-    "tests/manual/conformance.rs",
-    "tests/manual/modelling.rs",
-    "tests/manual/specifications.rs",
-    "tests/recovery/in_flight.rs",
-    "tests/recovery/responses.rs",
-    "tests/recovery/stability.rs",
+    "tests/all/protocol/byzantine.rs",
+    "tests/thorough/protocol/connections/sessions.rs",
+    "tests/thorough/recovery/cuts/election.rs",
+    "tests/thorough/testing/edits.rs",
+    "tests/thorough/manual/conformance.rs",
+    "tests/thorough/manual/modelling.rs",
+    "tests/thorough/manual/specifications.rs",
+    "tests/thorough/recovery/in_flight.rs",
+    "tests/thorough/recovery/responses.rs",
+    "tests/thorough/recovery/stability.rs",
 ];
 
 /// The line of a Rust block that stands for omitted lines.

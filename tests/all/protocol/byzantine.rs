@@ -14,9 +14,8 @@ use splitbrain::{
     Act, Faults, Goal, Invariant, InvariantResult, Links, NodeId, Nodes, Outbox, Protocol,
     RecoveryConfig, Scenario, Step, To, Units, data, violated,
 };
-
-use crate::golden::{pin, pin_lines, pin_panic};
-use crate::support::{explore_both, require, run_search};
+use test_support::engine::{explore_both, require, run_search};
+use test_support::golden::{pin, pin_lines, pin_panic};
 
 /// A node believes the first number that it receives, and forwards a number that it gets as input.
 #[data(Saved)]
@@ -213,7 +212,7 @@ fn both_engines_find_two_forged_messages_and_name_their_sender() {
 
 #[test]
 fn the_manual_shows_what_is_printed() {
-    let page = include_str!("../../docs/modelling.md");
+    let page = include_str!("../../../docs/modelling.md");
     let scenario = with_byzantine(three(false)).invariant(agreement());
     let steps = scenario.explore().diagram().expect("a counterexample").to_text();
     assert!(page.contains(&steps), "{steps}");

@@ -1,6 +1,5 @@
 //! Deferred messages (`Protocol::defers`), tested on a receiver that accepts numbers in order.
 
-use super::beacon::fault_free;
 use splitbrain::engine::replay_all;
 use splitbrain::explore::{Exploration, Limits, ObsoleteMessages, oracle};
 use splitbrain::play::Play;
@@ -10,9 +9,9 @@ use splitbrain::{
     Act, ClientId, Faults, Goal, Invariant, Links, NodeId, Nodes, Nothing, Observed, Outbox,
     Protocol, Scenario, Step, To, Units, Verdict, data, violated,
 };
-
-use crate::golden::{pin, pin_case};
-use crate::support::{explore_both, run_search, simulate_runs};
+use test_support::engine::{explore_both, run_search, simulate_runs};
+use test_support::golden::{pin, pin_case};
+use test_support::protocols::beacon::fault_free;
 
 const SENDER: NodeId = NodeId(0);
 const RECEIVER: NodeId = NodeId(1);

@@ -6,9 +6,8 @@ use splitbrain::explore::{Limits, explore, oracle, reference};
 use splitbrain::{
     Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, data, violated,
 };
-
-use crate::golden::pin;
-use crate::support::{require, run_search};
+use test_support::engine::{require, run_search};
+use test_support::golden::pin;
 
 /// Each node starts with a random number and sends it to the next node, which keeps the larger one.
 #[data(Saved)]

@@ -1,6 +1,6 @@
 //! The released items of `splitbrain`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain: Act Bound Boundary Broken Calm Choice Choices ClientId Clocks Compact

@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-invariants`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_invariants: Access Agreement Anomaly Append Bank BankOperation BankOutput Broken

@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-macros`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_macros: Compact data;

@@ -2,8 +2,7 @@
 //! ignores hidden items, but covers what is left out here: public fields, associated types and
 //! generic methods that are not hidden.
 //!
-//! Each published crate has a file in this folder. Those not listed below are modules of other
-//! packages' tests.
+//! Each published crate that is not listed below has a `released.rs` among its own tests.
 
 mod engine;
 mod invariants;

@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-models`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_models: catalog chain clocks crdt crdt_store election flexible_paxos lock

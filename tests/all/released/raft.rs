@@ -1,8 +1,7 @@
 //! The released items of `splitbrain-raft`.
 
 use splitbrain_models::raft as splitbrain_raft;
-
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_raft: Base Bug Change CommandLog Configuration Entry Event Index Input Leader Log

@@ -4,9 +4,8 @@ use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::report::{Assumption, ExploreReport, Note, StopReason};
 use splitbrain::{Faults, Links, NodeId, Scenario, To};
-
-use super::puppet::{Order, Puppet};
-use crate::support::run_search;
+use test_support::engine::run_search;
+use test_support::protocols::puppet::{Order, Puppet};
 
 fn puppets() -> Scenario<Puppet> {
     Scenario::new("puppets", Puppet, 2).client([(To::Node(NodeId(0)), Order::Send(NodeId(1), 1))])

@@ -5,8 +5,7 @@ use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, Sampler};
-
-use crate::support::{explore_model, request};
+use test_support::engine::{explore_model, request};
 
 /// Returns the full report of a simulation as JSON.
 fn simulated(model: &dyn AnyModel, request: &Request, campaign: &Campaign) -> serde_json::Value {
@@ -16,7 +15,7 @@ fn simulated(model: &dyn AnyModel, request: &Request, campaign: &Campaign) -> se
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn a_simulation_reports_the_same_bytes_with_any_number_of_threads() {
     let catalog = crate::catalog();
     for (name, scenario, bug, runs, keep_going) in [

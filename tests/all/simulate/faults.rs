@@ -1,10 +1,10 @@
 //! The less common faults: ring partitions, flapping links, slow nodes, crash patterns, and stuck
 //! or corrected clocks. Each must take effect and end on time.
 
-use super::beacon::{beacons, fault_free};
-use super::executed::{Executed, executed, with_clocks, with_faults};
 use splitbrain::simulate::{Fault, Latency, Plan};
 use splitbrain::{Act, NodeId, Span, Units};
+use test_support::protocols::beacon::{beacons, fault_free};
+use test_support::protocols::executed::{Executed, executed, with_clocks, with_faults};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

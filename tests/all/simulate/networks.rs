@@ -1,11 +1,11 @@
 //! The effect of each kind of network, measured by what beacons receive and how late.
 
-use super::beacon::{Beacon, beacons, fault_free};
-use super::executed::{Executed, executed, receives_goal, with_faults};
 use splitbrain::simulate::{
     Fault, Latency, Link, Loss, Network, Plan, SpecialLink, TimedFault, Topology, run,
 };
 use splitbrain::{Links, NodeId, Scenario, Span, Units};
+use test_support::protocols::beacon::{Beacon, beacons, fault_free};
+use test_support::protocols::executed::{Executed, executed, receives_goal, with_faults};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

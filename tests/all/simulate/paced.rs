@@ -11,9 +11,8 @@ use splitbrain::{
     Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario,
     Span, Units, Verdict, data, testing,
 };
-
-use super::beacon::{Beacon, beacons};
-use crate::support::{Saver, require};
+use test_support::engine::{Saver, require};
+use test_support::protocols::beacon::{Beacon, beacons};
 
 /// A node that rewrites a record ten times a second. A crash in the 20 µs of a write damages one
 /// copy of it. The node stops when all copies are damaged.

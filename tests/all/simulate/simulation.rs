@@ -2,8 +2,6 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use super::beacon::{BEAT, Beacon, Heard, beacons, fault_free};
-use super::executed::{executed, receives_goal, with_clocks, with_faults};
 use splitbrain::InvariantKind;
 use splitbrain::engine::{Replay, Shared, World, replay, replay_all};
 use splitbrain::settings::DETERMINISTIC;
@@ -14,9 +12,10 @@ use splitbrain::{
     Act, Invariant, Links, Node, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span,
     Units, Verdict, data, violated,
 };
-
-use crate::golden::{first_clause, pin, pin_masked};
-use crate::support::{require, run_campaign, simulate_runs, without_faults};
+use test_support::engine::{require, run_campaign, simulate_runs, without_faults};
+use test_support::golden::{first_clause, pin, pin_masked};
+use test_support::protocols::beacon::{BEAT, Beacon, Heard, beacons, fault_free};
+use test_support::protocols::executed::{executed, receives_goal, with_clocks, with_faults};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

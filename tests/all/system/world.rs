@@ -2,14 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::puppet::{AGAIN, Note, Order, Puppet};
 use splitbrain::engine::{Replay, SearchState, replay, replay_all};
 use splitbrain::explore::Limits;
 use splitbrain::settings::{Bound, Clocks, NO_PANIC, TimerBound};
 use splitbrain::{Faults, Links, NodeId, Scenario, Step, To, Units, Verdict};
-
-use crate::golden::{pin, pin_case};
-use crate::support::run_search;
+use test_support::engine::run_search;
+use test_support::golden::{pin, pin_case};
+use test_support::protocols::puppet::{AGAIN, Note, Order, Puppet};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

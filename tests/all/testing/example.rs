@@ -1,20 +1,20 @@
 //! Tests the example protocol as a user would, and checks the output and files of a failing test.
 
-#[path = "../examples/primary_backup.rs"]
+#[path = "../../../examples/primary_backup.rs"]
 mod primary_backup;
 
 use std::path::Path;
-use std::process::Command;
 
 use primary_backup::{Message, PrimaryBackup, scenario};
 use proptest::prelude::*;
 use splitbrain::shrink::Minimality;
 use splitbrain::simulate::{self, PlanStrategy};
 use splitbrain::{NodeId, RawNode, Scenario, testing};
+use test_support::child::in_child;
+use test_support::files::read_text;
+use test_support::golden::{line_with, pin, pin_lines};
 
-use super::REPOSITORY;
-use crate::files::read_text;
-use crate::golden::{line_with, pin, pin_lines};
+use crate::REPOSITORY;
 
 const SAVED: &str = "examples/counterexamples";
 
@@ -62,7 +62,7 @@ proptest! {
 
 #[test]
 fn the_example_stays_short_and_does_what_it_says() {
-    let text = include_str!("../examples/primary_backup.rs");
+    let text = include_str!("../../../examples/primary_backup.rs");
     assert!(text.lines().count() < 100, "{} lines", text.lines().count());
     primary_backup::main();
 }
@@ -78,8 +78,6 @@ fn both_engines_find_a_counterexample_of_two_steps() {
 }
 
 /// Fails on purpose. The next test runs it and inspects its output.
-#[test]
-#[ignore = "it fails on purpose"]
 fn an_eager_primary_is_asserted_to_hold() {
     scenario(true).explore().assert_holds();
 }
@@ -87,18 +85,16 @@ fn an_eager_primary_is_asserted_to_hold() {
 #[test]
 fn a_failing_test_explains_the_violation_and_saves_it() {
     let folder = tempfile::tempdir().expect("a folder");
-    let output = Command::new(std::env::current_exe().expect("this test"))
-        .args(["--ignored", "--exact", "example::an_eager_primary_is_asserted_to_hold"])
-        .env("SPLITBRAIN_FOUND", folder.path())
-        .output()
-        .expect("this test runs");
-    assert!(!output.status.success(), "the assertion fails");
+    let variables = [("SPLITBRAIN_FOUND", folder.path().to_str().expect("UTF-8"))];
+    let Some((code, text)) = in_child(&variables, an_eager_primary_is_asserted_to_hold) else {
+        return;
+    };
+    assert_ne!(code, Some(0), "the assertion fails");
 
-    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     let written = folder.path().join("primary-backup-confirmed-orders-survive.json");
     let written_path = written.display().to_string();
     let expected = [
-        ("the place of the assertion", "tests/example.rs:"),
+        ("the place of the assertion", "tests/all/testing/example.rs:"),
         ("the description", "A backup that takes over has every order that was confirmed."),
         ("the page", "primary-backup-confirmed-orders-survive.html"),
         ("where the file is", &written_path),
@@ -108,7 +104,8 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
         assert!(text.contains(part), "{description} is missing (`{part}`) in:\n{text}");
     }
     // The message lies between the location of the panic and the first saved file.
-    let lines = text.lines().skip_while(|line| !line.contains("tests/example.rs:")).skip(1);
+    let lines =
+        text.lines().skip_while(|line| !line.contains("tests/all/testing/example.rs:")).skip(1);
     pin_lines(&Vec::from_iter(lines.take_while(|line| !line.starts_with("open it:"))));
     pin(line_with(&text, "primary-backup: "));
 

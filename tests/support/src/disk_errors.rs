@@ -3,6 +3,8 @@
 use std::ffi::OsStr;
 use std::process::Command;
 
+use crate::files::target_folder;
+
 /// The calls that fail, as variables of `disk_errors.c` with their errno.
 pub type Errors = &'static [(&'static str, &'static str)];
 
@@ -28,7 +30,7 @@ pub struct FailingDisk(tempfile::TempDir);
 impl FailingDisk {
     /// Compiles the library with `cc`, which Rust needs as its linker.
     pub fn compile() -> FailingDisk {
-        let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a folder");
+        let folder = tempfile::tempdir_in(target_folder().join("tmp")).expect("a folder");
         let source = include_str!("disk_errors.c");
         std::fs::write(folder.path().join("errors.c"), source).expect("written");
         let mut cc = Command::new("cc");

@@ -5,13 +5,19 @@
 //! - `deep` also raises the size limits, and replaces samples with whole lists.
 //!   `.ci/programs` uses it.
 
-#![allow(dead_code, reason = "several packages include this file, and each uses a part")]
+use std::path::PathBuf;
+
+/// Returns whether this is the test program `thorough`, whose file Cargo names `thorough-HASH`.
+fn is_thorough_program() -> bool {
+    let program = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    program.file_name().is_some_and(|name| name.to_string_lossy().starts_with("thorough-"))
+}
 
 /// Returns the value for the chosen size.
 pub fn by_size<T>(quick: T, thorough: T, deep: T) -> T {
     match std::env::var("TEST_SIZE").unwrap_or_default().as_str() {
         // The tests of that program have no quick size.
-        "" | "quick" if env!("CARGO_CRATE_NAME") == "thorough" => thorough,
+        "" | "quick" if is_thorough_program() => thorough,
         "" | "quick" => quick,
         "thorough" => thorough,
         "deep" => deep,

@@ -1,7 +1,6 @@
 //! Shorthands for running the engines on valid scenarios.
 
 use std::fmt::Display;
-use std::process::Command;
 
 use splitbrain::catalog::{AnyModel, Engine, Request, ScenarioInfo};
 use splitbrain::engine::{NoObserver, Observer, Progress};
@@ -67,7 +66,7 @@ pub fn request(scenario: &str, bug: Option<&str>) -> Request {
     Request { scenario: scenario.to_string(), bug: bug.map(str::to_string), ..Request::default() }
 }
 
-/// Returns whether a scenario is a wide one. These take seconds, so `protocols/wide.rs` explores
+/// Returns whether a scenario is a wide one. These take seconds, so `thorough/models/wide.rs` explores
 /// them once, and the tests that compare searches leave them out.
 pub fn is_wide(info: &ScenarioInfo) -> bool {
     info.name.starts_with("wide")
@@ -120,27 +119,4 @@ impl Observer for StateLimit {
         let is_full = matches!(progress, Progress::Exploring { states, .. } if *states >= self.0);
         is_full.then(|| "out of memory".to_string())
     }
-}
-
-/// Runs the current test again in a child process, which does only `work` and gets `None`. Returns
-/// the child's exit code and output. Its address space is limited to 4 GB, where a shell can do that.
-pub fn in_child(variables: &[(&str, &str)], work: impl FnOnce()) -> Option<(Option<i32>, String)> {
-    const MARK: &str = "SPLITBRAIN_TEST_CHILD";
-    if std::env::var_os(MARK).is_some() {
-        work();
-        return None;
-    }
-    let program = std::env::current_exe().unwrap();
-    let mut child = Command::new(&program);
-    if cfg!(target_os = "linux") {
-        child = Command::new("sh");
-        child.args(["-c", r#"ulimit -v 4000000; exec "$0" "$@""#]).arg(program);
-    }
-    child
-        .args(["--include-ignored", "--exact", std::thread::current().name().unwrap()])
-        .env(MARK, "1");
-    child.env_remove("SPLITBRAIN_FOUND").env_remove("RUST_BACKTRACE");
-    let output = child.envs(variables.iter().copied()).output().unwrap();
-    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    Some((output.status.code(), printed))
 }

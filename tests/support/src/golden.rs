@@ -1,14 +1,15 @@
 //! Golden files. `GOLDENS=write cargo test` rewrites those of the tests that it runs.
 
-#![allow(dead_code, reason = "several packages include this file, and each uses a part")]
-
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, Seek, Write};
 use std::panic::{AssertUnwindSafe, Location, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
+
+use crate::files::{repository, target_folder};
+use crate::unproduced;
 
 thread_local! {
     /// The messages that the current test has pinned, in the format of the golden file.
@@ -28,7 +29,8 @@ pub fn golden(file: &str, found: &str) {
 /// Asserts that `message` equals the next message of the current test in its golden file, which for
 /// `a/b.rs` is `tests/messages/a/b.txt`. With `GOLDENS=write`, records it instead.
 ///
-/// A test must pin the same messages in the same order in every suite, on its own thread.
+/// A test must pin the same messages in the same order in every suite, on its own thread. If it
+/// stops before its last recorded message, the program fails after all tests have run.
 #[track_caller]
 pub fn pin(message: &(impl Display + ?Sized)) {
     let source = repository().join(Location::caller().file()).canonicalize().expect("the caller");
@@ -44,9 +46,10 @@ pub fn pin(message: &(impl Display + ?Sized)) {
         return record(&path, &source, test).expect("the golden is written");
     }
     let text = fs::read_to_string(&path).unwrap_or_default();
-    let expected =
-        sections(&text).get(test).and_then(|section| section.split("\n>").nth(index + 1));
-    let expected = expected.unwrap_or("(not recorded)");
+    let section = sections(&text).remove(test).unwrap_or_default();
+    let recorded = Vec::from_iter(section.split("\n>").skip(1));
+    unproduced::set(&path, recorded.len().saturating_sub(index + 1));
+    let expected = recorded.get(index).copied().unwrap_or("(not recorded)");
     // The command line wraps its output before a test replaces a path of any length with `DIR`.
     let words = |text: &str| Vec::from_iter(text.replace("\n|", " ").split_whitespace()).join(" ");
     if found.contains("DIR") && words(expected) == words(&found) {
@@ -102,14 +105,8 @@ pub fn pin_panic<T>(action: impl FnOnce() -> T) {
     pin(&panic_message(action));
 }
 
-fn is_writing() -> bool {
+pub(crate) fn is_writing() -> bool {
     std::env::var("GOLDENS").is_ok_and(|mode| mode == "write")
-}
-
-fn repository() -> PathBuf {
-    let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
-    let root = folders.find(|folder| folder.join("tests/golden.rs").exists());
-    root.and_then(|root| root.canonicalize().ok()).expect("the repository")
 }
 
 /// Replaces temporary paths, ports and line numbers of source files with placeholders, and removes
@@ -117,18 +114,16 @@ fn repository() -> PathBuf {
 fn scrub(message: &str) -> String {
     // macOS and Linux number `EADDRINUSE` differently.
     let mut text = message.replace("in use (os error 48)", "in use (os error 98)");
-    if let Some(folder) = option_env!("CARGO_TARGET_TMPDIR") {
-        text = text.replace(folder, "TMP");
-    }
+    let target = target_folder().display().to_string();
+    text = text.replace(&format!("{target}/tmp"), "TMP");
     // The name of a saved counterexample depends on the files that earlier runs have left.
-    let target = option_env!("CARGO_TARGET_TMPDIR").and_then(|folder| folder.strip_suffix("tmp"));
-    let found = format!("{}splitbrain/", target.unwrap_or("/target/"));
-    let found = std::env::var("SPLITBRAIN_FOUND").unwrap_or(found);
-    let kept = concat!(env!("CARGO_MANIFEST_DIR"), "/counterexamples");
+    let found = std::env::var("SPLITBRAIN_FOUND").unwrap_or(format!("{target}/splitbrain/"));
+    // Cargo sets this to the package under test when it runs the program.
+    let kept = std::env::var("CARGO_MANIFEST_DIR").unwrap_or_default() + "/counterexamples";
     for word in message.split([' ', '\n', ',', '`']) {
         if word.contains(&found) {
             text = text.replacen(word, "FOUND", 1);
-        } else if word == kept || word.starts_with(kept) && message.contains("keep it:") {
+        } else if word == kept || word.starts_with(&kept) && message.contains("keep it:") {
             text = text.replacen(word, "KEPT", 1);
         }
     }
@@ -150,7 +145,7 @@ fn scrub(message: &str) -> String {
 }
 
 /// Replaces `1,024`, `0.5s` or `8 MiB` with `N`, but keeps names such as `n0`.
-fn mask_numbers(text: &str) -> String {
+pub fn mask_numbers(text: &str) -> String {
     const UNITS: [&str; 10] = ["ns", "µs", "ms", "s", "min", "h", "B", "KiB", "MiB", "GiB"];
     let mut masked = String::new();
     let mut after_number = "";
@@ -171,7 +166,7 @@ fn mask_numbers(text: &str) -> String {
 }
 
 /// Splits a golden file into the messages of each test.
-fn sections(text: &str) -> BTreeMap<&str, &str> {
+pub fn sections(text: &str) -> BTreeMap<&str, &str> {
     let sections = text.trim_start_matches("# ").trim_end_matches('\n').split("\n\n# ");
     sections.filter_map(|section| Some(section.split_at(section.find('\n')?))).collect()
 }
@@ -217,10 +212,4 @@ fn assert_same(name: &str, expected: &str, found: &str) {
         line(expected),
         line(found)
     );
-}
-
-#[test]
-fn masking_hides_numbers_and_units_but_not_names() {
-    let masked = mask_numbers("n0: 1,024 states, 8 MiB in 0.5s (3 ms), steps 1, 2.");
-    assert_eq!(masked, "n0: N states, N in N (N), steps N, N.");
 }

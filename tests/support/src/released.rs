@@ -4,6 +4,7 @@
 /// variants, `struct` its fields, and `impl` its functions and constants. Generic parameters go in
 /// brackets. A generic function needs its type arguments, `f::<T>`, and one with an `impl Trait`
 /// parameter needs that parameter's type, `f(_, T)`.
+#[macro_export]
 macro_rules! released {
     ($(
         $(#[$condition:meta])?

@@ -10,9 +10,9 @@ use splitbrain::settings::TimerBound;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::{CheckOptions, Checked};
 use splitbrain::*;
-
-use crate::golden::pin;
-use crate::support::{in_child, require};
+use test_support::child::in_child;
+use test_support::engine::require;
+use test_support::golden::pin;
 
 /// Each node counts its timeouts up to a limit.
 #[data(Saved, Copy)]
@@ -148,7 +148,9 @@ fn a_time_limit_is_a_note_only_after_the_required_work() {
     late.assert_no_violation();
     assert!(has_note(&late, "was not used: out of time"));
     let (early, _) = check(0);
-    assert!(crate::golden::panic_message(|| early.assert_no_violation()).contains("out of time"));
+    assert!(
+        test_support::golden::panic_message(|| early.assert_no_violation()).contains("out of time")
+    );
 }
 
 #[test]

@@ -9,9 +9,8 @@ use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, StallKind, plan_of};
 use splitbrain::testing::{CheckOptions, Checked};
 use splitbrain::*;
-
-use crate::golden::{panic_message, pin};
-use crate::support::{Saver, require, run_campaign};
+use test_support::engine::{Saver, require, run_campaign};
+use test_support::golden::{panic_message, pin};
 
 const SERVER: NodeId = NodeId(0);
 const CLIENT: NodeId = NodeId(1);

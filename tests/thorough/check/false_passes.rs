@@ -9,10 +9,10 @@ use splitbrain::{
     Enabled, Goal, Invariant, InvariantResult, Mapping, NodeId, Nodes, Nothing, Observed, Outbox,
     Protocol, RecoveryConfig, Scenario, Summary, Transitions, Units, data, violated,
 };
+use test_support::engine::{require, run_search};
+use test_support::golden::{first_clause, pin, pin_panic};
 
-use super::ring::assert_contains;
-use crate::golden::{first_clause, pin, pin_panic};
-use crate::support::{require, run_search};
+use crate::testing::ring::assert_contains;
 
 /// After a timeout at n0, each other node counts to `to` by messages to itself.
 #[data(Saved)]

@@ -4,8 +4,7 @@ use splitbrain::byzantine::WithByzantine;
 use splitbrain::conformance::{Log, check_log, log_of};
 use splitbrain::engine::walk;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
-
-use crate::golden::pin;
+use test_support::golden::pin;
 
 /// Remembers the last number received, and broadcasts it when its timer fires.
 #[data(Copy, Saved)]

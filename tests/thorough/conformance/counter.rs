@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use splitbrain::conformance::{Log, LogReport, check_log};
 use splitbrain::{Faults, NodeId, Nothing, Outbox, Protocol, Scenario, To, data};
-
-use crate::golden::{pin, pin_lines};
+use test_support::golden::{pin, pin_lines};
 
 #[data(Saved)]
 struct Counter;

@@ -4,8 +4,7 @@ use splitbrain::conformance::{Log, LogReport};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Verdict, data};
-
-use crate::golden::pin;
+use test_support::golden::pin;
 
 #[data(Saved)]
 struct Diary {

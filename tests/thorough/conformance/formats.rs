@@ -4,11 +4,11 @@ use serde_json::{Value, json};
 use splitbrain::catalog::build;
 use splitbrain::conformance::{Log, LogReport, check_log};
 use splitbrain_models::raft_textbook::RaftTextbookModel;
+use test_support::golden::pin;
 
 use super::{lines_of, text_of};
-use crate::golden::pin;
 
-const ELECTION: &str = include_str!("../../docs/logs/election.jsonl");
+const ELECTION: &str = include_str!("../../../docs/logs/election.jsonl");
 
 fn validate(log: Log) -> Result<LogReport, String> {
     let scenario =

@@ -14,10 +14,10 @@ use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Links, Scenario};
 use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
+use test_support::engine::run_search;
+use test_support::golden::{pin, pin_lines, pin_panic};
 
 use super::raft;
-use crate::golden::{pin, pin_lines, pin_panic};
-use crate::support::run_search;
 
 const SCENARIOS: [&str; 2] = ["election", "rivals"];
 
@@ -198,7 +198,7 @@ fn no_test_has_a_fault_that_the_scenario_rules_out() {
 
 #[test]
 fn a_test_of_format_1_loads_and_passes() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/conformance/format-1");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/thorough/conformance/format-1");
     let suite = Suite::load(folder).expect("it is version 1");
     suite.assert_passes(|test| Handlers::new(textbook("election", 3).protocol, test.nodes));
 }

@@ -2,9 +2,9 @@
 
 use splitbrain::Verdict;
 use splitbrain::conformance::{Log, LogReport, check_log};
+use test_support::golden::{pin, pin_lines};
 
 use super::raft;
-use crate::golden::{pin, pin_lines};
 
 /// n0 is elected by n1, and n2 logs only that it runs.
 const ELECTED: &str = r#"{"node":"n2","life":"start"}

@@ -12,9 +12,10 @@ use splitbrain::conformance::{Handlers, Log, LogReport, generate_tests, log_of};
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::{Replay, replay, walk};
 use splitbrain::{Scenario, Step, Verdict};
+use test_support::effort;
+use test_support::protocols::table::{Table, scenarios};
 
 use super::{by_node, lines_of, reduced, text_of};
-use crate::random_protocols::table::{Table, scenarios};
 
 const ALL: [&str; 7] = ["receive", "timeout", "input", "send", "event", "state", "clock"];
 
@@ -67,7 +68,7 @@ fn with_crash_losses(mut lines: Vec<Value>) -> Vec<Value> {
 
 /// Returns a configuration with `full` cases if `TEST_SIZE` is `deep`, and otherwise a fifth of them.
 fn config(full: u32) -> ProptestConfig {
-    let cases = crate::cases(if crate::deep() { full } else { full / 5 });
+    let cases = effort::cases(if effort::deep() { full } else { full / 5 });
     let defaults = ProptestConfig::default();
     ProptestConfig {
         cases,

@@ -7,12 +7,12 @@ use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::simulate::Campaign;
 use splitbrain::{Invariant, Verdict, violated};
+use test_support::each::with_each;
+use test_support::engine::run_campaign;
+use test_support::golden::{pin, pin_lines};
 
 use super::{by_node, lines_of, raft, reduced, text_of};
 use crate::catalog;
-use crate::each::with_each;
-use crate::golden::{pin, pin_lines};
-use crate::support::run_campaign;
 
 /// Returns the log of a simulated run, up to the first `events` events and inputs.
 fn simulated_log(seed: u64, events: u32) -> String {

@@ -13,10 +13,10 @@ use splitbrain::{
     violated,
 };
 use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
+use test_support::engine::require;
+use test_support::golden::{line_with, pin, pin_lines};
 
 use super::text_of;
-use crate::golden::{line_with, pin, pin_lines};
-use crate::support::require;
 
 fn textbook() -> Scenario<RaftTextbook> {
     build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed")

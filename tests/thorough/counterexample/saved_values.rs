@@ -7,10 +7,10 @@ use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, NodeId, Scenario, Transitions, data};
+use test_support::engine::run_search;
+use test_support::golden::{pin, pin_panic};
 
-use super::ring::saved;
-use crate::golden::{pin, pin_panic};
-use crate::support::run_search;
+use crate::testing::ring::saved;
 
 /// Takes the action that it is given, once.
 #[data(Saved)]

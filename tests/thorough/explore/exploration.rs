@@ -3,8 +3,11 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use test_support::engine::{explore_all, require, run_search};
+use test_support::golden::{pin, pin_lines};
+use test_support::protocols::puppet::{AGAIN, Note, Order, Puppet};
+
 use super::commit::{TwoPhase, with_participants};
-use super::puppet::{AGAIN, Note, Order, Puppet};
 use splitbrain::engine::{NoObserver, Observer, Progress, Replay, replay};
 use splitbrain::explore::{Limits, explore, path_to, reach};
 use splitbrain::settings::{Bound, DETERMINISTIC, NO_PANIC, TimerBound};
@@ -12,9 +15,6 @@ use splitbrain::{
     Act, ClientId, Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario,
     Step, To, Verdict, data, violated,
 };
-
-use crate::golden::{pin, pin_lines};
-use crate::support::{explore_all, require, run_search};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

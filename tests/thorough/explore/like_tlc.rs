@@ -8,10 +8,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use splitbrain::explore::Limits;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, Mapping, Protocol, Scenario, Transitions, Verdict, data};
+use test_support::engine::run_search;
+use test_support::golden::{pin, pin_lines};
 
-use super::ring::{assert_contains, saved};
-use crate::golden::{pin, pin_lines};
-use crate::support::run_search;
+use crate::testing::ring::{assert_contains, saved};
 
 /// Returns the verdicts of the search for transition systems, on one thread and on several, and of
 /// the fast and reference searches.

@@ -11,13 +11,12 @@ use splitbrain::{
     Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, Units, Verdict, data,
     violated,
 };
-
-use super::each::with_each;
-use super::effort::sample;
-use super::max_states;
-use super::threads::explore_on_any_threads;
-use crate::golden::pin;
-use crate::support::{explore_model, narrow_scenarios, request, require, run_search};
+use test_support::compare::threads::explore_on_any_threads;
+use test_support::each::with_each;
+use test_support::effort::{max_states, sample};
+use test_support::engine::{explore_model, narrow_scenarios, request, require, run_search};
+use test_support::golden::pin;
+use test_support::skipped::Skipped;
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
     let report = explore_model(model, request, limits);
@@ -34,6 +33,7 @@ fn summary(report: &ExploreReport) -> String {
 
 #[test]
 fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
+    let skipped = Skipped::default();
     with_each(crate::catalog().models(), |model| {
         let explored = narrow_scenarios(model, Engine::Explore);
         let mut compared = 0;
@@ -44,6 +44,7 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
             let name = format!("{} {}", model.name(), info.name);
             let mut packed = report(model, &request, &full);
             if packed.states >= max_states() {
+                skipped.add(name);
                 continue;
             }
             // The limit also counts the states of the recovery search.
@@ -58,10 +59,12 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
         }
         assert!(compared > 0, "{} has one small enough to compare", model.name());
     });
+    skipped.assert_listed("packed-scenarios", max_states());
 }
 
 #[test]
 fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
+    let skipped = Skipped::default();
     with_each(crate::catalog().models(), |model| {
         for bug in sample(model.bugs()) {
             let request = request(bug.explored.0, Some(bug.name));
@@ -76,6 +79,7 @@ fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
             // Other invariants may have been violated before the search stopped.
             let is_too_large = found(&packed).is_none() && !packed.exhausted;
             if is_too_large {
+                skipped.add(format!("{} {}", model.name(), bug.name));
                 continue;
             }
             assert_eq!(packed, report(model, &request, &plain), "{}", bug.name);
@@ -84,6 +88,7 @@ fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
             assert_eq!(found(&reduced), found(&packed), "{}", bug.name);
         }
     });
+    skipped.assert_listed("packed-bugs", max_states());
 }
 
 /// Nodes keep the highest number received, and claim that some messages are obsolete.

@@ -2,8 +2,8 @@
 //! batches.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Barrier, Mutex};
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::thread;
 
 use proptest::prelude::*;
@@ -11,10 +11,10 @@ use splitbrain::engine::{Observer, Progress};
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Enabled, Fairness, Scenario, StateStorage, Transitions, data};
-
-use super::cases;
-use super::threads::on_any_threads;
-use crate::support::run_search;
+use test_support::compare::threads::on_any_threads;
+use test_support::deadline::wait_until;
+use test_support::effort::cases;
+use test_support::engine::run_search;
 
 /// A pseudorandom graph on the numbers below `size`. Each `Option` is a number with a special role.
 #[data]
@@ -224,7 +224,7 @@ impl Transitions for Fan {
     }
 
     fn next(&self, &state: &u32, enabled: &mut Enabled<'_, Self>) {
-        static MEETING: Barrier = Barrier::new(2);
+        static ARRIVALS: AtomicU32 = AtomicU32::new(0);
         static HAS_DIFFERED: AtomicBool = AtomicBool::new(false);
         if state == 0 {
             return (1..=self.width).for_each(|to| enabled.add(to, |state| *state = to));
@@ -234,7 +234,10 @@ impl Transitions for Fan {
                 let id = format!("{:?}", thread::current().id());
                 EXPANDED_ON.lock().expect("no panic").insert(id);
             }
-            (FanKind::Meeting, 2 | 4) => drop(MEETING.wait()),
+            (FanKind::Meeting, 2 | 4) => {
+                let both = (ARRIVALS.fetch_add(1, Ordering::SeqCst) + 1).next_multiple_of(2);
+                wait_until("another thread arrives", || ARRIVALS.load(Ordering::SeqCst) >= both);
+            }
             (FanKind::ImpureOnce, 5) if !HAS_DIFFERED.swap(true, Ordering::Relaxed) => *next = 0,
             _ => {}
         });

@@ -15,9 +15,9 @@ use splitbrain::simulate::{plan_of, record};
 use splitbrain::{
     Act, Enabled, Mapping, NodeId, Nodes, Observed, Scenario, Step, Transitions, data,
 };
-
-use super::compare::{NAME, explored, without_checks};
-use crate::random_protocols::table::{Table, make_symmetric, scenarios, with_sink};
+use test_support::compare::refinement::{NAME, explored, without_checks};
+use test_support::effort;
+use test_support::protocols::table::{Table, make_symmetric, scenarios, with_sink};
 
 type Abstract = Vec<u64>;
 
@@ -278,7 +278,7 @@ fn reads() -> impl Strategy<Value = Reads> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(crate::cases(60)))]
+    #![proptest_config(ProptestConfig::with_cases(effort::cases(60)))]
 
     #[test]
     fn searches_check_every_step(scenario in implementations(), reads in reads(), pick: usize) {

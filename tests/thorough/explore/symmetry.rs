@@ -13,12 +13,11 @@ use splitbrain::{
     Goal, Invariant, Node, NodeId, Nodes, Nothing, Observed, Outbox, Protocol, RecoveryConfig,
     Scenario, Units, Verdict, data, violated,
 };
-
-use super::deep;
-use super::each::with_each;
-use super::effort::sample;
-use crate::golden::{pin, pin_case};
-use crate::support::{StateLimit, explore_model, is_wide, require, run_search};
+use test_support::each::with_each;
+use test_support::effort::{deep, sample};
+use test_support::engine::{StateLimit, explore_model, is_wide, require, run_search};
+use test_support::golden::{pin, pin_case};
+use test_support::skipped::Skipped;
 
 /// Larger scenarios are skipped.
 fn max_states() -> usize {
@@ -63,6 +62,7 @@ fn both_searches(
 
 #[test]
 fn symmetry_reduction_counts_all_states_of_every_model() {
+    let skipped = Skipped::default();
     let symmetric = std::sync::Mutex::new(Vec::new());
     let is_tried = |engine| engine == Engine::Explore || engine == Engine::ExploreDeep && deep();
     with_each(crate::catalog().models(), |model| {
@@ -74,7 +74,13 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
                 let both = both_searches(model, &request, full);
                 let size = both.as_ref().map(|[found, _]| (found.states, &found.searched.symmetry));
                 eprintln!("{name}: {size:?}");
-                let Ok([found, unreduced]) = both else { continue };
+                let [found, unreduced] = match both {
+                    Ok(both) => both,
+                    Err(reason) => {
+                        skipped.add(format!("{name}: {reason}"));
+                        continue;
+                    }
+                };
                 assert_eq!(
                     counts(&found),
                     counts(&unreduced),
@@ -91,6 +97,7 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
             }
         }
     });
+    skipped.assert_listed("symmetry-scenarios", max_states());
     let symmetric = symmetric.into_inner().expect("no panic");
     eprintln!("{symmetric:?}");
     assert!(symmetric.len() > 10, "{symmetric:?}");
@@ -98,6 +105,7 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
 
 #[test]
 fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
+    let skipped = Skipped::default();
     with_each(crate::catalog().models(), |model| {
         for bug in sample(model.bugs()) {
             let scenario = bug.explored.0.to_string();
@@ -114,9 +122,12 @@ fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
             let unreduced = found(Limits { states: Some(max_states()), ..Limits::default() });
             if unreduced.is_some() {
                 assert_eq!(found(with_symmetry()), unreduced, "{} {}", model.name(), bug.name);
+            } else {
+                skipped.add(format!("{} {}", model.name(), bug.name));
             }
         }
     });
+    skipped.assert_listed("symmetry-bugs", max_states());
 }
 
 /// Bugs whose scenarios fix which server acts, each with a scenario in which any server may: model,
@@ -156,7 +167,7 @@ const SYMMETRIC_CASES: &[SymmetricCase] = &[
 ];
 
 #[test]
-#[ignore = "slow; `.ci/programs deep-tests` runs it"]
+#[ignore = "slow"]
 fn bugs_have_equally_short_traces_if_any_server_may_act() {
     let catalog = crate::catalog();
     with_each(SYMMETRIC_CASES, |(model, scenario, settings, bugs)| {

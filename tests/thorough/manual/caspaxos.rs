@@ -1,6 +1,6 @@
 //! The CASPaxos example is linearizable, and both engines catch each of its bugs.
 
-#[path = "../examples/caspaxos.rs"]
+#[path = "../../../examples/caspaxos.rs"]
 #[expect(dead_code, reason = "the tests do what its `main` does")]
 mod example;
 
@@ -8,8 +8,8 @@ use example::{Bug, CasPaxos, crash, random, reads, retry};
 use splitbrain::invariants::{CasRegister, Linearizable};
 use splitbrain::{ClientId, Invariant, InvariantResult, NodeId, Observed};
 
-const SOURCE: &str = include_str!("../examples/caspaxos.rs");
-const PAGE: &str = include_str!("../docs/modelling.md");
+const SOURCE: &str = include_str!("../../../examples/caspaxos.rs");
+const PAGE: &str = include_str!("../../../docs/modelling.md");
 
 #[test]
 fn caspaxos_is_linearizable() {

@@ -63,7 +63,7 @@ fn a_write_must_be_synced() {
     store(true).explore().assert_holds();
     let lost = store(false).explore();
     assert_eq!(lost.assert_violates("durable").length(), 3);
-    crate::golden::pin(&lost.render().unwrap().steps[2].label);
+    test_support::golden::pin(&lost.render().unwrap().steps[2].label);
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn the_margin_must_cover_the_skew() {
 
 #[test]
 fn a_view_that_panics_does_not_hide_the_violation() {
-    let message = crate::golden::panic_message(|| lease(0).explore().assert_holds());
+    let message = test_support::golden::panic_message(|| lease(0).explore().assert_holds());
     assert!(message.contains("in-order"), "{message}");
 }
 
@@ -264,12 +264,12 @@ fn a_test_can_script_a_partition() {
 
     // The report gives the plan's length, and not that of sampled fault phases.
     let no_runs = SimulationOptions::new(0, 1).plan(late);
-    crate::golden::pin_panic(|| scenario.simulate_using(&no_runs).assert_holds());
+    test_support::golden::pin_panic(|| scenario.simulate_using(&no_runs).assert_holds());
 }
 
 #[test]
 fn a_plan_for_another_cluster_is_refused() {
     let text = "stormy = '5s'\nfaults = [{ at = '0s', lasts = '2s', fault = { isolate = 'n7' } }]";
     let options = SimulationOptions::new(1, 1).plan(Plan::from_toml(text).unwrap());
-    crate::golden::pin_panic(|| drop(store(true).simulate_using(&options)));
+    test_support::golden::pin_panic(|| drop(store(true).simulate_using(&options)));
 }

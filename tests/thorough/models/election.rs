@@ -2,15 +2,15 @@
 
 mod invariants;
 
-use super::common::{self, Counts, Settings};
-use crate::golden::{pin, pin_lines};
-use crate::support::run_search;
 use splitbrain::engine::{Replay, replay};
 use splitbrain::{Act, ClientId, NodeId, Scenario, Step};
 use splitbrain_models::election::{Election, ElectionModel, Input, Message, bully};
+use test_support::catalog::typed::{self, Counts, Settings};
+use test_support::engine::run_search;
+use test_support::golden::{pin, pin_lines};
 
 fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Election> {
-    common::scenario(&ElectionModel, name, None, settings)
+    typed::scenario(&ElectionModel, name, None, settings)
 }
 
 #[test]
@@ -21,8 +21,8 @@ fn small_scenarios_hold_with_four_nodes() {
         ("randomized", &[("nodes", 4), ("callers", 4)], (14_095, 29_432, 36)),
     ];
     for (name, settings, expected) in table {
-        let report = common::assert_holds(&scenario(name, settings), &common::up_to(200_000));
-        assert_eq!(common::counts(&report), expected, "{name}: states, transitions, depth");
+        let report = typed::assert_holds(&scenario(name, settings), &typed::up_to(200_000));
+        assert_eq!(typed::counts(&report), expected, "{name}: states, transitions, depth");
     }
 }
 
@@ -39,8 +39,8 @@ fn rings_hold_in_any_order_of_names() {
         (&[("order", 1_342), ("nodes", 4), ("callers", 4)], (13_265, 40_036, 39)),
     ];
     for (settings, expected) in table {
-        let report = common::assert_holds(&scenario("ring", settings), &common::up_to(200_000));
-        assert_eq!(common::counts(&report), expected, "{settings:?}: states, transitions, depth");
+        let report = typed::assert_holds(&scenario("ring", settings), &typed::up_to(200_000));
+        assert_eq!(typed::counts(&report), expected, "{settings:?}: states, transitions, depth");
     }
 }
 
@@ -51,7 +51,7 @@ fn without_its_assumption_the_bully_breaks_in_two_steps() {
     pin_lines(&scenario("bully-calls", &[]).in_words());
     let without = scenario("bully-calls", &[("synchrony", 0)]);
     assert!(!without.in_words().concat().contains("`Answer`"));
-    let report = run_search(&without, &common::up_to(200_000));
+    let report = run_search(&without, &typed::up_to(200_000));
     let first = &report.found[0];
     pin(&first.reason);
     let n0 = NodeId(0);

@@ -15,10 +15,10 @@ use splitbrain_models::raft::{
 use splitbrain_models::raft_textbook::RaftTextbookModel;
 use splitbrain_models::replicated_lock::{self, ReplicatedLockModel};
 use splitbrain_models::swim::{Standing, SwimModel};
+use test_support::catalog::typed::{Settings, only, scenario};
+use test_support::engine::{explore_model, request, run_search};
 
-use super::common::{Settings, only, scenario};
 use crate::catalog;
-use crate::support::{explore_model, request, run_search};
 
 /// More states than any of these searches needs.
 const MAX_STATES: usize = 200_000;

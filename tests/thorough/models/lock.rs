@@ -3,17 +3,17 @@
 mod state;
 mod uses;
 
-use super::common::{self, Settings};
 use splitbrain_models::lock::LockModel;
+use test_support::catalog::typed::{self, Settings};
 
 #[test]
 fn a_store_without_a_fence_is_not_linearizable() {
     let copies: Settings<'_> = &[("reads", 1)];
     let table: [(&str, &str, Settings<'_>, usize); 2] =
         [("no-fencing", "reads", &[], 24), ("token-ge", "copies", copies, 17)];
-    let limits = common::only("store-linearizable", 300_000);
+    let limits = typed::only("store-linearizable", 300_000);
     for (bug, scenario, settings, steps) in table {
-        let found = common::shortest(&LockModel, scenario, bug, settings, &limits);
+        let found = typed::shortest(&LockModel, scenario, bug, settings, &limits);
         assert_eq!(found, Some(steps), "{bug}");
     }
 }
@@ -21,7 +21,7 @@ fn a_store_without_a_fence_is_not_linearizable() {
 /// Leases may overlap but tokens may not: fencing alone keeps updates apart.
 #[test]
 fn updates_add_up_if_each_lease_has_its_own_token() {
-    let limits = common::only("updates-add-up", 300_000);
+    let limits = typed::only("updates-add-up", 300_000);
     let updates: Settings<'_> =
         &[("reads", 1), ("writes", 1), ("ticks", 2), ("releases", 0), ("retries", 0)];
     let table = [
@@ -32,7 +32,7 @@ fn updates_add_up_if_each_lease_has_its_own_token() {
         ("reads", "return-after-expiry", None),
     ];
     for (scenario, bug, steps) in table {
-        let found = common::shortest(&LockModel, scenario, bug, updates, &limits);
+        let found = typed::shortest(&LockModel, scenario, bug, updates, &limits);
         assert_eq!(found, steps, "{bug}");
     }
 }

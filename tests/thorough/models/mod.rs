@@ -1,8 +1,7 @@
-//! The special cases of each model. `tests/models/` and `tests/bugs.rs` have the tests that all share.
+//! The special cases of each model. `test_support::catalog` has the tests that all share.
 
 mod chain;
 mod clocks;
-mod common;
 mod crdt;
 mod crdt_laws;
 mod crdt_store;
@@ -12,6 +11,7 @@ mod lock;
 mod multi_leader;
 mod multi_paxos;
 mod parameters;
+mod parts;
 mod paxos;
 mod paxos_made_simple;
 mod paxos_tla;

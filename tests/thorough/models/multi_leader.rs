@@ -3,8 +3,8 @@
 mod invariants;
 mod state;
 
-use super::common::{self, Settings};
 use splitbrain_models::multi_leader::MultiLeaderModel;
+use test_support::catalog::typed::{self, Settings};
 
 /// A bug's effect depends on how conflicts are resolved, so each is tried beyond its listed
 /// scenario.
@@ -19,8 +19,8 @@ fn version_bugs_show_however_conflicts_are_resolved() {
     ];
     let settings: Settings<'_> = &[("leaders", 3), ("writers", 2), ("editors", 2)];
     for (bug, name, invariant) in table {
-        let limits = common::only(invariant, 200_000);
-        let found = common::shortest(&MultiLeaderModel, name, bug, settings, &limits);
+        let limits = typed::only(invariant, 200_000);
+        let found = typed::shortest(&MultiLeaderModel, name, bug, settings, &limits);
         assert!(found.is_some(), "{bug} breaks {invariant} in {name}");
     }
 }

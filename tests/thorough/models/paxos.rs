@@ -2,19 +2,19 @@
 
 mod invariants;
 
-use super::common::{self, Settings, only, up_to};
-use crate::support::run_search;
 use splitbrain::Node;
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, path_to};
 use splitbrain_models::paxos::{Bug, Paxos, PaxosModel, Phase, State, Value};
+use test_support::catalog::typed::{self, Settings, only, up_to};
+use test_support::engine::run_search;
 
 /// The state limit of these searches.
 const STATES: usize = 1_000_000;
 
 /// Returns the length of a shortest violation of `invariant`.
 fn shortest(name: &str, bug: Bug, settings: Settings<'_>, invariant: &str) -> Option<usize> {
-    common::shortest(&PaxosModel, name, bug.name(), settings, &only(invariant, STATES))
+    typed::shortest(&PaxosModel, name, bug.name(), settings, &only(invariant, STATES))
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn every_invariant_is_violated_by_a_bug() {
         ("one-value-per-ballot", "race", Bug::BallotCollision, collision, 6),
         ("learned-in-the-end", "race", Bug::SameBallotAgain, &[], 4),
     ];
-    let scenario = common::scenario(&PaxosModel, "race", None, &[]);
+    let scenario = typed::scenario(&PaxosModel, "race", None, &[]);
     let names: Vec<&str> = scenario.invariants.iter().map(|invariant| invariant.name).collect();
     assert_eq!(names, table.map(|(invariant, ..)| invariant), "every invariant has a row");
     for (invariant, name, bug, settings, steps) in table {
@@ -81,7 +81,7 @@ fn quorums_that_are_one_too_small() {
 /// promise to p2, which can learn of v1 only from the former.
 #[test]
 fn a_choice_survives_a_restart() {
-    let waypoints = common::scenario(&PaxosModel, "restart", None, &[])
+    let waypoints = typed::scenario(&PaxosModel, "restart", None, &[])
         .waypoint("a1 and a2 have chosen v1, and a1 is down.", |_, nodes| {
             voted_v1(&nodes[0]) && voted_v1(&nodes[1]) && !nodes[0].up
         })
@@ -118,7 +118,7 @@ fn some_bugs_are_harmless_within_smaller_bounds() {
         ("retry", Bug::BallotCollision, true),
     ];
     for (name, bug, marked) in table {
-        let buggy = common::scenario(&PaxosModel, name, Some(bug.name()), majorities);
+        let buggy = typed::scenario(&PaxosModel, name, Some(bug.name()), majorities);
         let report = run_search(&buggy, &up_to(STATES));
         assert!(report.found.is_empty(), "{name} with {bug:?}: {}", report.verdict);
         assert!(report.exhausted, "{name} with {bug:?} is explored to the end");

@@ -10,9 +10,8 @@ use splitbrain::{Links, NodeId, Outbox, Protocol, Scenario, data};
 use splitbrain_models::paxos::{
     Bug, Event, Message, Paxos, PaxosModel, Propose, State, Timer, Vote,
 };
-
-use super::common::{self, only};
-use crate::support::run_search;
+use test_support::catalog::typed::{self, only};
+use test_support::engine::run_search;
 
 /// Paxos whose acceptors do not promise what they accept.
 #[data]
@@ -111,7 +110,7 @@ impl Embeds<Paxos> for LiteralPaxos {
 
 /// Three ballots, as in the scenario `retry`: the first proposer tries again.
 fn three_ballots(highest: bool) -> Scenario<LiteralPaxos> {
-    let retry = common::scenario(&PaxosModel, "retry", Some(Bug::NoBumpOnAccept.name()), &[]);
+    let retry = typed::scenario(&PaxosModel, "retry", Some(Bug::NoBumpOnAccept.name()), &[]);
     let protocol = LiteralPaxos { paxos: retry.protocol.clone(), highest };
     let mut scenario = Scenario::new("to-the-letter", protocol, retry.nodes)
         .links(Links::Set)

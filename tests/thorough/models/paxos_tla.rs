@@ -27,8 +27,7 @@ use splitbrain::invariants::Agreement;
 use splitbrain::{
     Goal, Invariant, Links, NodeId, Nodes, Observed, Outbox, Protocol, Scenario, Span, To, data,
 };
-
-use crate::support::run_search;
+use test_support::engine::run_search;
 
 const ACCEPTORS: usize = 3;
 

@@ -2,10 +2,10 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::common::{self, Settings};
 use splitbrain::simulate::{Plan, Workload, run};
 use splitbrain::{Invariant, Observed, Units};
 use splitbrain_models::phi_accrual::{Event, PhiAccrualModel};
+use test_support::catalog::typed::{self, Settings};
 
 /// Counts the false suspicions in `runs` ten-minute runs, on a network with the given loss rate and
 /// no other fault.
@@ -19,7 +19,7 @@ fn false_suspicions(loss: u32, pause: u64, runs: u64) -> u64 {
             Ok(())
         });
     let settings: Settings<'_> = &[("nodes", 2), ("pause", pause)];
-    let scenario = common::scenario(&PhiAccrualModel, "storm", None, settings).invariant(counter);
+    let scenario = typed::scenario(&PhiAccrualModel, "storm", None, settings).invariant(counter);
     let workload = Workload { clients: 0, think: 1.s(), gives_up: 0, ..Workload::default() };
     let plan = Plan { loss, workload, ..Plan::fault_free(600.s()) };
     COUNT.store(0, Ordering::Relaxed);

@@ -7,8 +7,7 @@ mod members;
 use splitbrain::catalog::Model;
 use splitbrain::report::ReplayOutcome;
 use splitbrain_models::raft::{Bug, RaftExtensionsModel, RaftMembershipModel, RaftModel};
-
-use crate::files::read_text;
+use test_support::files::read_text;
 
 /// One enum has the bugs of Raft itself, of membership changes and of the extensions.
 #[test]

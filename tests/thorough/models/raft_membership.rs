@@ -2,8 +2,6 @@
 
 mod changes;
 
-use super::common::{self, Settings, only};
-use crate::support::run_search;
 use splitbrain::explore::Limits;
 use splitbrain::settings::Clocks;
 use splitbrain::{ClientId, Goal, NodeId, Observed, Scenario, To, Units};
@@ -11,11 +9,13 @@ use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{
     Change, Event, Input, Raft, RaftMembershipModel, Reads, snapshot_matching,
 };
+use test_support::catalog::typed::{self, Settings, only};
+use test_support::engine::run_search;
 
 type Counter = Raft<Total>;
 
 fn scenario(name: &str, bug: Option<&str>, settings: Settings<'_>) -> Scenario<Counter> {
-    common::scenario(&RaftMembershipModel, name, bug, settings)
+    typed::scenario(&RaftMembershipModel, name, bug, settings)
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn simulated_membership_changes_make_progress() {
         ("storm-joint", &[("noop", 0)]),
         ("storm-joint", &[("nodes", 3)]),
     ] {
-        let report = common::simulated(&scenario(name, None, settings), None, 30);
+        let report = typed::simulated(&scenario(name, None, settings), None, 30);
         assert!(report.verdict.holds(), "{name}, {settings:?}: {}", report.verdict);
     }
 }
@@ -61,7 +61,7 @@ fn simulated_membership_changes_make_progress() {
 #[test]
 fn removed_servers_block_progress_unless_the_others_are_loyal() {
     let name = scenario("storm", None, &[("loyal", 0)]);
-    let report = common::simulated(&name, None, 200);
+    let report = typed::simulated(&name, None, 200);
     let failure = report.failure.expect("a run that stalls");
     assert_eq!(failure.violation.invariant, "entry-committed", "{}", failure.violation.reason);
 }
@@ -111,7 +111,7 @@ fn membership_changes_work_together_with_every_other_feature() {
                     if state.log.base().members.is_some())
                 },
             ));
-        let report = common::simulated(&scenario, None, runs);
+        let report = typed::simulated(&scenario, None, runs);
         assert!(report.verdict.holds(), "{reads:?}: {}", report.verdict);
     }
 }

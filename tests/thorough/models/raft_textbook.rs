@@ -1,7 +1,5 @@
 //! Raft as in Figure 2 of the paper, with a leader that may send any part of its log.
 
-use super::common;
-use crate::support::run_search;
 use splitbrain::conformance::Log;
 use splitbrain::engine::Embeds;
 use splitbrain::settings::TimerBound;
@@ -9,6 +7,8 @@ use splitbrain::{Links, NodeId, Nothing, Outbox, Protocol, Scenario, data};
 use splitbrain_models::raft_textbook::{
     Event, Message, RaftTextbook, RaftTextbookModel, Role, Server, Timer,
 };
+use test_support::catalog::typed;
+use test_support::engine::run_search;
 
 #[test]
 fn it_holds_with_an_empty_entry_and_with_a_durable_commit_index() {
@@ -17,14 +17,14 @@ fn it_holds_with_an_empty_entry_and_with_a_durable_commit_index() {
         ("stale-ack", &[("noop", 1)]),
         ("replication", &[("noop", 1), ("durable-commit", 1), ("commands", 0)]),
     ] {
-        let scenario = common::scenario(&RaftTextbookModel, name, None, settings);
-        let _ = common::assert_holds(&scenario, &common::up_to(300_000));
+        let scenario = typed::scenario(&RaftTextbookModel, name, None, settings);
+        let _ = typed::assert_holds(&scenario, &typed::up_to(300_000));
     }
 }
 
 #[test]
 fn a_leader_may_send_any_part_of_its_log_and_nothing_else() {
-    let scenario = common::scenario(&RaftTextbookModel, "storm", None, &[]);
+    let scenario = typed::scenario(&RaftTextbookModel, "storm", None, &[]);
     let sends = |prev: u32, entries: u32, commit: u32| {
         let part = format!(r#""prev_index":{prev},"entries":{entries},"commit":{commit}"#);
         let lines = format!(
@@ -33,7 +33,7 @@ fn a_leader_may_send_any_part_of_its_log_and_nothing_else() {
                {{"node":"n0","input":"replicate",{part}}}
                {{"node":"n0","send":"append","to":"n2",{part}}}"#
         );
-        let log = Log::new("election", include_str!("../../docs/logs/election.jsonl"));
+        let log = Log::new("election", include_str!("../../../docs/logs/election.jsonl"));
         scenario.check_log(&log.and("append", lines).always("all"))
     };
     for (prev, entries) in [(0, 0), (0, 1), (0, 2), (1, 0), (1, 1), (2, 0)] {
@@ -52,8 +52,8 @@ fn a_leader_may_send_any_part_of_its_log_and_nothing_else() {
 fn an_append_without_its_input_is_guessed() {
     let append = r#"{"node":"n0","input":{"command":"a"}}
                     {"node":"n0","send":"append","to":"n1","entries":1}"#;
-    let log = Log::new("election", include_str!("../../docs/logs/election.jsonl"));
-    let found = common::scenario(&RaftTextbookModel, "storm", None, &[])
+    let log = Log::new("election", include_str!("../../../docs/logs/election.jsonl"));
+    let found = typed::scenario(&RaftTextbookModel, "storm", None, &[])
         .check_log(&log.and("append", append));
     found.assert_conforms();
     assert_eq!(found.guessed, [("input replicate".to_string(), 1)]);
@@ -117,7 +117,7 @@ impl Embeds<RaftTextbook> for Mutant {
 
 #[test]
 fn a_leader_is_elected_after_faults_stop_only_if_candidates_retry() {
-    let model = common::scenario(&RaftTextbookModel, "election", None, &[]);
+    let model = typed::scenario(&RaftTextbookModel, "election", None, &[]);
     let recovers = model
         .invariants
         .iter()
@@ -128,7 +128,7 @@ fn a_leader_is_elected_after_faults_stop_only_if_candidates_retry() {
             .links(Links::Set)
             .timer("elections", |_| true, TimerBound::Times(2))
             .invariant(recovers.clone().seen_through());
-        let verdict = run_search(&scenario, &common::up_to(300_000)).verdict;
+        let verdict = run_search(&scenario, &typed::up_to(300_000)).verdict;
         assert_eq!(verdict.exit_code(), code, "{verdict}");
     }
 }

@@ -3,13 +3,13 @@
 mod machine;
 mod state;
 
-use super::common::{self, only};
-use crate::support::request;
 use splitbrain::catalog::Model;
 use splitbrain::engine::NoObserver;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, Plan, Plans};
 use splitbrain_models::replicated_lock::ReplicatedLockModel;
+use test_support::catalog::typed::{self, only};
+use test_support::engine::request;
 
 #[test]
 fn raft_bugs_are_visible_through_the_lock() {
@@ -25,7 +25,7 @@ fn raft_bugs_are_visible_through_the_lock() {
     ];
     for (invariant, steps) in table {
         let limits = only(invariant, 400_000);
-        let found = common::shortest(&ReplicatedLockModel, scenario, bug, settings, &limits);
+        let found = typed::shortest(&ReplicatedLockModel, scenario, bug, settings, &limits);
         assert_eq!(found, Some(steps), "{invariant}");
     }
 }
@@ -34,7 +34,7 @@ fn raft_bugs_are_visible_through_the_lock() {
 fn a_store_without_a_fence_is_not_linearizable() {
     let reads = &[("reads", 1)];
     let limits = only("store-linearizable", 400_000);
-    let found = common::shortest(&ReplicatedLockModel, "release", "no-fencing", reads, &limits);
+    let found = typed::shortest(&ReplicatedLockModel, "release", "no-fencing", reads, &limits);
     assert_eq!(found, Some(32));
 }
 
@@ -42,11 +42,11 @@ fn a_store_without_a_fence_is_not_linearizable() {
 fn compact_diagrams_show_a_reset_counter_and_the_run_that_does_not_converge() {
     let model: &dyn splitbrain::catalog::AnyModel = &ReplicatedLockModel;
     for text in [
-        include_str!("../../counterexamples/replicated_lock-token-reset-on-failover.json"),
-        include_str!("../../counterexamples/replicated_lock-asks-one-server.json"),
+        include_str!("../../../counterexamples/replicated_lock-token-reset-on-failover.json"),
+        include_str!("../../../counterexamples/replicated_lock-asks-one-server.json"),
     ] {
         let diagram = model.diagram(text, "the file").expect("a valid file");
-        crate::golden::pin(&(diagram.heading() + &diagram.to_text()));
+        test_support::golden::pin(&(diagram.heading() + &diagram.to_text()));
     }
 }
 

@@ -7,9 +7,8 @@ use splitbrain::settings::TimerBound;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Saved, Scenario, Terms, data};
 use splitbrain_models::multi_paxos::{self, MultiPaxosModel};
 use splitbrain_models::raft::{self, RaftModel};
-
-use super::common::scenario;
-use crate::golden::pin;
+use test_support::catalog::typed::scenario;
+use test_support::golden::pin;
 
 type Raft = <RaftModel as Model>::Protocol;
 type MultiPaxos = <MultiPaxosModel as Model>::Protocol;

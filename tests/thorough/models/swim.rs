@@ -2,16 +2,16 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::common::{self, Settings};
-use crate::golden::{pin, pin_lines};
-use crate::support::run_search;
 use splitbrain::simulate::{Plan, Workload, run};
 use splitbrain::{Act, Invariant, NodeId, Observed, Scenario, Step, Units};
 use splitbrain_models::parts::membership::Status;
 use splitbrain_models::swim::{Bug, Event, Purpose, Swim, SwimModel, Timer};
+use test_support::catalog::typed::{self, Settings};
+use test_support::engine::run_search;
+use test_support::golden::{pin, pin_lines};
 
 fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Swim> {
-    common::scenario(&SwimModel, name, None, settings)
+    typed::scenario(&SwimModel, name, None, settings)
 }
 
 /// Accuracy is not a safety property: without timing assumptions, a slow member is declared dead.
@@ -22,7 +22,7 @@ fn without_timing_assumptions_a_healthy_member_is_declared_dead() {
     let mut untimed = scenario("patient", &[("suspicion", 0)]);
     untimed.patience.clear();
     pin_lines(&untimed.in_words());
-    let report = run_search(&untimed, &common::only("no-false-death", 100_000));
+    let report = run_search(&untimed, &typed::only("no-false-death", 100_000));
     pin(&report.found[0].reason);
     let three_timeouts = vec![Step::new(NodeId(0), Act::Timeout(Timer::Probe)); 3];
     assert_eq!(report.found[0].trace, three_timeouts, "no ack, none through n2, dead");
@@ -32,7 +32,7 @@ fn without_timing_assumptions_a_healthy_member_is_declared_dead() {
 /// suspicion that outlasts two losses can still expire after four.
 #[test]
 fn accuracy_fails_if_losses_outnumber_the_probes_of_a_suspicion() {
-    let limits = common::only("no-false-death", 100_000);
+    let limits = typed::only("no-false-death", 100_000);
     let table = [(2, 1, true), (2, 2, false), (3, 2, false), (4, 2, true), (4, 4, false)];
     for (drops, suspicion, violated) in table {
         let settings: Settings<'_> =
@@ -46,7 +46,7 @@ fn accuracy_fails_if_losses_outnumber_the_probes_of_a_suspicion() {
 /// needs one more period to ping again and get the answer.
 #[test]
 fn a_relayed_suspicion_must_last_one_period_longer() {
-    let limits = common::only("no-false-death", 100_000);
+    let limits = typed::only("no-false-death", 100_000);
     for (suspicion, violated) in [(2, true), (3, false)] {
         let report = run_search(&scenario("patient-all", &[("suspicion", suspicion)]), &limits);
         assert_eq!(!report.found.is_empty(), violated, "suspected for {suspicion}");
@@ -59,8 +59,8 @@ fn a_relayed_suspicion_must_last_one_period_longer() {
 #[test]
 fn the_incarnation_hole_needs_deliveries_at_only_one_node() {
     let bug = Bug::DeadIncarnationHole.name();
-    let scenario = common::scenario(&SwimModel, "buried", Some(bug), &[]);
-    let report = run_search(&scenario, &common::only("death-undone-by-next", 100_000));
+    let scenario = typed::scenario(&SwimModel, "buried", Some(bug), &[]);
+    let report = run_search(&scenario, &typed::only("death-undone-by-next", 100_000));
     let found = &report.found[0];
     pin(&found.reason);
     let at_n2 = found.trace.iter().filter(|step| step.node == NodeId(2));

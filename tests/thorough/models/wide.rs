@@ -3,10 +3,10 @@
 use splitbrain::catalog::{AnyModel, BugInfo, Engine};
 use splitbrain::explore::Limits;
 use splitbrain::testing::memory::cores;
+use test_support::each::with_each;
+use test_support::engine::{explore_model, is_wide, request};
 
 use crate::catalog;
-use crate::each::with_each;
-use crate::support::{explore_model, is_wide, request};
 
 /// Bugs that their own scenario finds only with their parameters or with `--deep`: the model, the
 /// bug, and a default scenario that finds it.
@@ -104,7 +104,7 @@ fn default_explorations_find_at_least_180_bugs() {
 }
 
 #[test]
-#[ignore = "takes about a minute"]
+#[ignore = "slow"]
 fn deep_explorations_find_the_other_bugs() {
     let catalog = catalog();
     for &(name, bug, scenario) in MISSED {

@@ -9,8 +9,7 @@ use splitbrain::{
     Act, ClientId, Disk, Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario,
     Step, To, Units, Verdict, data, violated,
 };
-
-use crate::support::{explore_both, run_campaign, simulate_runs};
+use test_support::engine::{explore_both, run_campaign, simulate_runs};
 
 const A: NodeId = NodeId(0);
 

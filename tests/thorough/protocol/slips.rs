@@ -10,9 +10,9 @@ use splitbrain::testing::{CheckOptions, SimulationOptions};
 use splitbrain::{
     Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, Verdict, data, violated,
 };
-
-use crate::golden::{line_with, panic_message, pin_masked};
-use crate::support::in_child;
+use test_support::child::in_child;
+use test_support::deadline::TimedCommand;
+use test_support::golden::{line_with, panic_message, pin_masked};
 
 #[data(Saved, Copy)]
 enum Slip {
@@ -170,7 +170,7 @@ fn compile_errors(code: &str) -> String {
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition=2024", "--crate-type=lib", "--emit=metadata", "slip.rs", "-L"]);
     rustc.arg(libraries).arg("--extern").arg(format!("splitbrain={}", engine.display()));
-    String::from_utf8(rustc.current_dir(&folder).output().unwrap().stderr).unwrap()
+    String::from_utf8(rustc.current_dir(&folder).output_in_time().unwrap().stderr).unwrap()
 }
 
 #[test]

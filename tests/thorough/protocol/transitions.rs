@@ -1,27 +1,27 @@
 //! Transition systems written like their TLA+ specifications. The small ones are checked against
 //! the published counts (`distinctStates` in the manifests of github.com/tlaplus/Examples).
 
-#[path = "../examples/commit_by_messages.rs"]
+#[path = "../../../examples/commit_by_messages.rs"]
 #[expect(dead_code, reason = "its main explores more than a test should")]
 mod commit_by_messages;
-#[path = "../examples/die_hard.rs"]
+#[path = "../../../examples/die_hard.rs"]
 mod die_hard;
 #[allow(dead_code, reason = "the gallery uses the rest")]
-#[path = "../models/gallery/src/ewd998.rs"]
+#[path = "../../../models/gallery/src/ewd998.rs"]
 mod ewd998;
-#[path = "../examples/one_value.rs"]
+#[path = "../../../examples/one_value.rs"]
 mod one_value;
 #[allow(dead_code, reason = "the gallery uses the rest")]
-#[path = "../models/gallery/src/paxos_commit.rs"]
+#[path = "../../../models/gallery/src/paxos_commit.rs"]
 mod paxos_commit;
 #[allow(dead_code, reason = "the gallery uses the rest")]
-#[path = "../models/gallery/src/sets.rs"]
+#[path = "../../../models/gallery/src/sets.rs"]
 mod sets;
 #[allow(dead_code, reason = "the gallery uses the rest")]
-#[path = "../models/gallery/src/termination.rs"]
+#[path = "../../../models/gallery/src/termination.rs"]
 mod termination;
 #[allow(dead_code, reason = "the gallery uses the rest")]
-#[path = "../models/gallery/src/transaction_commit.rs"]
+#[path = "../../../models/gallery/src/transaction_commit.rs"]
 mod transaction_commit;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -43,10 +43,9 @@ use splitbrain::testing::assert_reproduces;
 use splitbrain::{
     Compact, Enabled, NodeId, Protocol, Scenario, SmallSet, StateStorage, Transitions, data,
 };
-
-use super::threads::explore_on_any_threads;
-use crate::golden::pin_lines;
-use crate::support::{explore_all, require, run_search};
+use test_support::compare::threads::explore_on_any_threads;
+use test_support::engine::{explore_all, require, run_search};
+use test_support::golden::pin_lines;
 
 const ONE_MANAGER: paxos_commit::PaxosCommit =
     paxos_commit::PaxosCommit { managers: 1, ballots: 2 };
@@ -129,7 +128,7 @@ fn distinct_counterexamples_are_reported_on_request() {
 #[test]
 fn a_small_system_takes_fewer_than_forty_lines() {
     die_hard::main();
-    let text = include_str!("../examples/die_hard.rs");
+    let text = include_str!("../../../examples/die_hard.rs");
     assert!(text.lines().filter(|line| !line.is_empty()).count() < 40);
 }
 

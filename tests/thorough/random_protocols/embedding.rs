@@ -1,6 +1,5 @@
 //! An embedded protocol behaves as it does alone, and its invariants apply through the outer one.
 
-use super::table::{Table, claims, scenarios, with_sink};
 use proptest::prelude::*;
 use splitbrain::engine::{Embeds, InFlightRef, World};
 use splitbrain::explore::{Exploration, Limits};
@@ -8,9 +7,9 @@ use splitbrain::settings::{ClientScript, TimerRule, Timers};
 use splitbrain::simulate::Campaign;
 use splitbrain::{Act, Invariant, Links, NodeId, Outbox, Protocol, Scenario, Step, Units};
 use splitbrain::{InvariantKind, data};
-
-use crate::golden::pin_panic;
-use crate::support::{run_campaign, run_search};
+use test_support::engine::{run_campaign, run_search};
+use test_support::golden::pin_panic;
+use test_support::protocols::table::{Table, claims, scenarios, with_sink};
 
 /// A shell that runs a random protocol on the first nodes and nothing on the others.
 #[data(Saved)]

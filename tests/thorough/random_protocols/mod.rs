@@ -6,7 +6,6 @@
 mod embedding;
 mod refactoring;
 mod simulation;
-pub mod table;
 
 use std::collections::BTreeMap;
 
@@ -23,9 +22,9 @@ use splitbrain::settings::TimerBound;
 use splitbrain::shrink::{Effort, shrink};
 use splitbrain::simulate::Campaign;
 use splitbrain::{Links, NodeId, Scenario, Step};
-use table::{Table, claims, make_symmetric, scenarios, with_sink};
-
-use crate::support::{run_campaign, run_search};
+use test_support::effort;
+use test_support::engine::{run_campaign, run_search};
+use test_support::protocols::table::{Table, claims, make_symmetric, scenarios, with_sink};
 
 /// Larger spaces take longer and add little.
 const MAX_STATES: usize = 2_000;
@@ -102,7 +101,7 @@ fn within_constraint(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool 
 
 fn config() -> ProptestConfig {
     let defaults = ProptestConfig::default();
-    let cases = crate::cases(if crate::deep() { 100 } else { 40 });
+    let cases = effort::cases(if effort::deep() { 100 } else { 40 });
     let max_global_rejects = cases * 100;
     ProptestConfig { cases, max_global_rejects, failure_persistence: None, ..defaults }
 }
@@ -232,7 +231,7 @@ proptest! {
         // With a threshold of 1, it uses symmetry at once, and finds violations again without it.
         let by_name = Some(if symmetric { 1 } else { usize::MAX });
         let limits = Limits { all_invariants, by_name, at_least_bits, ..Limits::default() };
-        crate::large::modes::assert_same_in_every_mode("random", states, &limits, &|limits, observer| {
+        test_support::compare::modes::assert_same_in_every_mode("random", states, &limits, &|limits, observer| {
             summary(explore(&scenario, limits, observer).expect("a valid scenario"))
         });
     }

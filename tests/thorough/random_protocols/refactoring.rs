@@ -2,12 +2,14 @@
 //! fix.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use proptest::prelude::*;
 use splitbrain::testing::assert_fixed;
 use splitbrain::{Scenario, Step, Units};
+use test_support::effort::by_size;
+use test_support::protocols::table::{Effect, Table, scenarios};
 
-use super::table::{Effect, Table, scenarios};
 use super::{explored, within_constraint};
 
 /// The invariant that is violated when the event 2 is emitted twice.
@@ -58,21 +60,48 @@ fn stays_within_constraint(scenario: &Scenario<Table>, trace: &[Step<Table>]) ->
     (0..trace.len()).all(|taken| within_constraint(scenario, &trace[..taken]))
 }
 
+/// The number of protocols that are invalid or have more than `MAX_STATES` states.
+static UNEXPLORED: AtomicU32 = AtomicU32::new(0);
+/// The number of counterexamples that leave the state constraint.
+static BEYOND_CONSTRAINT: AtomicU32 = AtomicU32::new(0);
+/// The number of fixes that cannot pass, because their simulation omits work.
+static INCOMPLETE: AtomicU32 = AtomicU32::new(0);
+
+#[test]
+fn assert_fixed_fails_after_a_harmless_change_and_passes_after_a_fix() {
+    check_random_protocols();
+
+    let counts = [
+        ("unexplored", &UNEXPLORED, by_size(104, 104, 333)),
+        ("beyond the state constraint", &BEYOND_CONSTRAINT, 0),
+        ("incomplete", &INCOMPLETE, by_size(3, 3, 9)),
+    ];
+    // The limits are the counts for the default numbers of cases.
+    let has_other_cases = std::env::var_os("PROPTEST_CASES").is_some();
+    for (reason, count, limit) in counts {
+        let count = count.load(Relaxed);
+        eprintln!("skipped as {reason}: {count}");
+        assert!(count <= limit || has_other_cases, "{count} cases are {reason}, up from {limit}");
+    }
+}
+
 proptest! {
     #![proptest_config(super::config())]
 
-    #[test]
-    fn assert_fixed_fails_after_a_harmless_change_and_passes_after_a_fix(
+    fn check_random_protocols(
         scenario in scenarios().prop_map(prepared),
         by_simulation: bool,
         (shift, turn) in (0..3_u8, 1..3_usize),
     ) {
         let before = explored(&scenario);
+        UNEXPLORED.fetch_add(before.is_none().into(), Relaxed);
         prop_assume!(before.is_some());
         let checked = if by_simulation { scenario.simulate(20, 1) } else { scenario.explore() };
         prop_assume!(checked.counterexample.is_some());
         let file = checked.assert_violates(INVARIANT);
-        prop_assume!(stays_within_constraint(&scenario, &file.steps));
+        let is_within = stays_within_constraint(&scenario, &file.steps);
+        BEYOND_CONSTRAINT.fetch_add((!is_within).into(), Relaxed);
+        prop_assume!(is_within);
         let folder = tempfile::tempdir().expect("a folder");
         file.save(&folder.path().join("found.json")).expect("saved");
         let passes = |scenario: &Scenario<Table>| {
@@ -89,6 +118,7 @@ proptest! {
         // The file of a simulation is simulated again, and a run that is cut short rules out a pass.
         let fixed = without_the_bug(changed);
         let is_complete = !by_simulation || fixed.simulate(1_000, 1).facts().omitted.is_empty();
+        INCOMPLETE.fetch_add((!is_complete).into(), Relaxed);
         let result = passes(&fixed);
         prop_assert_eq!(result.is_ok(), is_complete, "{:?}", result);
     }

@@ -14,9 +14,8 @@ use splitbrain::{
     Act, Enabled, Faults, Invariant, InvariantResult, Links, Mapping, NodeId, Nodes, Observed,
     RecoveryConfig, Scenario, Step, To, Transitions, Units, data, violated,
 };
-
-use super::table::{Table, tables};
-use crate::support::run_search;
+use test_support::engine::run_search;
+use test_support::protocols::table::{Table, tables};
 
 /// The depth of the search.
 const DEPTH: u32 = 5;

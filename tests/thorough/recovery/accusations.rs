@@ -6,9 +6,9 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, FaultKinds, Sampler, SimulationConfig};
 use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed_with};
 use splitbrain::{Goal, NodeId, Nothing, Outbox, Protocol, Saved, Scenario, To, Units, data};
-
-use crate::each::with_each;
-use crate::support::request;
+use test_support::each::with_each;
+use test_support::effort;
+use test_support::engine::request;
 
 const SAMPLERS: [Sampler; 3] = [Sampler::Timed, Sampler::Paced, Sampler::Tail];
 
@@ -161,8 +161,8 @@ fn a_shrunk_run_keeps_the_requests_that_progress_needs() {
 #[test]
 fn each_sampler_accuses_only_the_bugs_of_the_bundled_models() {
     let catalog = crate::catalog();
-    let count = if crate::deep() { usize::MAX } else { 1 };
-    let bugs = crate::effort::sample(catalog.models())
+    let count = if effort::deep() { usize::MAX } else { 1 };
+    let bugs = test_support::effort::sample(catalog.models())
         .flat_map(|model| model.bugs().iter().take(count).map(move |bug| (model, bug)));
     let found = std::sync::Mutex::new(Vec::new());
     with_each(Vec::from_iter(bugs), |(model, bug)| {

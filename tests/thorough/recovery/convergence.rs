@@ -6,9 +6,8 @@ use splitbrain::{
     Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Units,
     Verdict, data, violated,
 };
-
-use crate::golden::pin;
-use crate::support::{explore_both, require, run_search, simulate_runs};
+use test_support::engine::{explore_both, require, run_search, simulate_runs};
+use test_support::golden::pin;
 
 /// n0 sends n1 one request, and optionally retries until it has the answer.
 #[data]

@@ -12,11 +12,11 @@ use splitbrain::{
     Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Nothing, Outbox, Protocol,
     RecoveryConfig, Scenario, Terms, Units, Verdict, data,
 };
+use test_support::engine::{require, run_search};
+use test_support::golden::{pin, pin_lines};
 
 use super::protocols::{Commit, FIRST, Party};
 use super::{CRASH, HOLDS, INCONCLUSIVE, VIOLATED, pin_verdict, recovers};
-use crate::golden::{pin, pin_lines};
-use crate::support::{require, run_search};
 
 /// The two phases of Paxos without values. Acceptors come first, and proposers start at once.
 #[data(Saved)]

@@ -14,9 +14,8 @@ use splitbrain::{
     Faults, Invariant, Links, NodeId, Nodes, Nothing, Obligations, Observed, Outbox, Protocol,
 };
 use splitbrain::{RecoveryConfig, Scenario, Terms, To, Units, Verdict, data, violated};
-
-use crate::golden::{pin, pin_case};
-use crate::support::{Saver, run_campaign};
+use test_support::engine::{Saver, run_campaign};
+use test_support::golden::{pin, pin_case};
 
 const N0: NodeId = NodeId(0);
 const N1: NodeId = NodeId(1);

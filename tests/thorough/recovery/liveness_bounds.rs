@@ -7,10 +7,11 @@ use splitbrain::explore::Limits;
 use splitbrain::settings::TimerBound;
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with};
 use splitbrain::{Enabled, Fairness, Mapping, Scenario, Temporal, Transitions, data};
+use test_support::deadline::TimedCommand;
+use test_support::engine::run_search;
+use test_support::golden::{line_with, panic_message, pin, pin_lines, pin_panic};
 
-use super::ring::{Ring, RingAction, assert_contains, ring, saved};
-use crate::golden::{line_with, panic_message, pin, pin_lines, pin_panic};
-use crate::support::run_search;
+use crate::testing::ring::{Ring, RingAction, assert_contains, ring, saved};
 
 /// Runs `check` in another process of the test called `name`, and returns what escapes the capture.
 fn uncaptured(name: &str, check: impl FnOnce()) -> Option<String> {
@@ -20,7 +21,7 @@ fn uncaptured(name: &str, check: impl FnOnce()) -> Option<String> {
         return None;
     }
     let mut test = Command::new(std::env::current_exe().expect("this program"));
-    let output = test.arg(name).env(INNER, "1").env_remove("RUST_TEST_NOCAPTURE").output();
+    let output = test.arg(name).env(INNER, "1").env_remove("RUST_TEST_NOCAPTURE").output_in_time();
     let output = output.expect("it runs");
     assert_contains(String::from_utf8_lossy(&output.stdout), "ok. 1 passed");
     Some(String::from_utf8_lossy(&output.stderr).into_owned())

@@ -3,10 +3,12 @@
 mod accusations;
 mod assumptions;
 mod brute_force;
-mod compare;
+mod convergence;
+mod cuts;
 mod in_flight;
 mod interactions;
-#[path = "../../examples/unfair_lock.rs"]
+mod liveness_bounds;
+#[path = "../../../examples/unfair_lock.rs"]
 mod lock;
 mod protocols;
 mod responses;
@@ -14,7 +16,6 @@ mod soundness;
 mod stability;
 mod witnesses;
 
-use compare::explore_and_compare;
 use lock::Lock;
 use protocols::{Commit, FIRST, Ill, Party, Ring, StaleLog, Trap, Vote};
 use splitbrain::counterexample::Counterexample;
@@ -26,9 +27,9 @@ use splitbrain::{
     Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Protocol, RecoveryConfig, Scenario,
     Verdict, violated,
 };
-
-use crate::golden::{pin, pin_case};
-use crate::support::{require, run_search};
+use test_support::compare::recovery::explore_and_compare;
+use test_support::engine::{require, run_search};
+use test_support::golden::{pin, pin_case};
 
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
 const CRASH_AND_RESTART: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };

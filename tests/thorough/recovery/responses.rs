@@ -8,12 +8,12 @@ use splitbrain::{
     Faults, Invariant, NodeId, Obligations, Observed, Outbox, Protocol, RecoveryConfig, Scenario,
     Terms, To, Units, Verdict, data,
 };
+use test_support::engine::{require, run_search};
+use test_support::golden::pin_case;
 
 use super::{
     CRASH, CRASH_AND_RESTART, HOLDS, INCONCLUSIVE, VIOLATED, explore_and_compare, saved_diagram,
 };
-use crate::golden::pin_case;
-use crate::support::{require, run_search};
 
 const BACK: NodeId = NodeId(0);
 const FRONT: NodeId = NodeId(1);

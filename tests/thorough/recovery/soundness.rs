@@ -7,11 +7,11 @@ use splitbrain::{
     Faults, Goal, Invariant, InvariantResult, Links, NodeId, Nodes, Nothing, Outbox, Protocol,
     RecoveryConfig, Scenario, Terms, Units, Verdict, data,
 };
+use test_support::compare::threads::explore_on_any_threads;
+use test_support::engine::{assert_verdict, require, run_search, simulate_runs, without_faults};
 
 use super::protocols::{FIRST, Trap};
 use super::{CRASH, CRASH_AND_RESTART, INCONCLUSIVE, pin_verdict, recovers};
-use crate::support::{assert_verdict, require, run_search, simulate_runs, without_faults};
-use crate::threads::explore_on_any_threads;
 
 /// Keeps timers from firing before faults stop, so that only the recovery search sees their
 /// effects.

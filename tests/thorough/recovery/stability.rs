@@ -4,11 +4,11 @@ use splitbrain::settings::TimerBound;
 use splitbrain::{
     Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, Units, data, violated,
 };
+use test_support::golden::pin_case;
 
 use super::{
     CRASH, CRASH_AND_RESTART, HOLDS, INCONCLUSIVE, VIOLATED, explore_and_compare, saved_diagram,
 };
-use crate::golden::pin_case;
 
 const SENDER: NodeId = NodeId(0);
 const MONITOR: NodeId = NodeId(1);

@@ -7,10 +7,10 @@ use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
     Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Units, data,
 };
+use test_support::engine::{require, run_search, without_faults};
+use test_support::golden::pin_panic;
 
 use super::{HOLDS, VIOLATED, explore_and_compare, pin_verdict, recovers};
-use crate::golden::pin_panic;
-use crate::support::{require, run_search, without_faults};
 
 /// How a bidder gets to a term that does not follow from a current one.
 #[data(Copy)]

@@ -11,10 +11,11 @@ use splitbrain::simulate::{
     Campaign, Fault, FaultKinds, MinAvailable, Plan, Plans, SimulationConfig, TimedFault, run,
 };
 use splitbrain::*;
+use test_support::deadline::TimedCommand;
+use test_support::engine::{require, run_campaign, run_search};
+use test_support::golden::{line_with, pin, pin_lines, pin_panic};
 
-use super::ring::assert_contains;
-use crate::golden::{line_with, pin, pin_lines, pin_panic};
-use crate::support::{require, run_campaign, run_search};
+use crate::testing::ring::assert_contains;
 
 type Payload = Option<Option<u8>>;
 
@@ -291,8 +292,9 @@ fn a_log_with_a_nested_option_conforms_and_says_what_was_not_compared() {
 #[test]
 fn generated_tests_print_what_was_not_compared() {
     let mut test = std::process::Command::new(std::env::current_exe().expect("this program"));
-    let output =
-        test.args(["generated_tests_pass_without_states", "--ignored", "--nocapture"]).output();
+    let output = test
+        .args(["generated_tests_pass_without_states", "--ignored", "--nocapture"])
+        .output_in_time();
     let printed = String::from_utf8(output.expect("it runs").stderr).expect("text");
     pin(line_with(&printed, ": state"));
     assert_contains(&printed, "`Some(None)`");

@@ -11,8 +11,7 @@ use splitbrain::{
     Outbox, Protocol, RecoveryConfig, Scenario, Temporal, Transitions, Units, Verdict, data,
     violated,
 };
-
-use crate::support::{Saver, run_search, simulate_runs};
+use test_support::engine::{Saver, run_search, simulate_runs};
 
 /// Counts to 3 by messages to itself, and emits each count.
 #[data(Saved)]

@@ -5,9 +5,8 @@ use splitbrain::explore::{Limits, oracle, reference};
 use splitbrain::report::CounterexampleReport;
 use splitbrain::simulate::Campaign;
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units, data};
-
-use crate::golden::{pin, pin_lines};
-use crate::support::{require, run_campaign, run_search};
+use test_support::engine::{require, run_campaign, run_search};
+use test_support::golden::{pin, pin_lines};
 
 /// Counts to three and starts again. The field is the shortest delay of its first timer; later ones
 /// take 2 ms.

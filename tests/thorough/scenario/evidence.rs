@@ -1,7 +1,6 @@
 //! Verdicts need evidence: a check that panics is a violation, and a check that was never evaluated
 //! is reported.
 
-use super::puppet::{Note, Order, Puppet};
 use splitbrain::engine::{Replay, replay};
 use splitbrain::explore::{Exploration, Limits, explore, oracle};
 use splitbrain::settings::{NO_PANIC, TimerBound};
@@ -10,9 +9,9 @@ use splitbrain::{
     Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, To, Units, Verdict,
     data,
 };
-
-use crate::golden::{pin, pin_lines};
-use crate::support::{StateLimit, require, run_campaign, run_search, simulate_runs};
+use test_support::engine::{StateLimit, require, run_campaign, run_search, simulate_runs};
+use test_support::golden::{pin, pin_lines};
+use test_support::protocols::puppet::{Note, Order, Puppet};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

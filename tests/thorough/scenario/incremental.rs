@@ -4,9 +4,8 @@ use splitbrain::simulate::{Outcome, Plan, run};
 use splitbrain::{
     Invariant, Node, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario, Units, data, violated,
 };
-
-use super::executed::with_faults;
-use crate::golden::pin_panic;
+use test_support::golden::pin_panic;
+use test_support::protocols::executed::with_faults;
 
 /// Nodes that append stones to a list.
 #[data(Saved)]

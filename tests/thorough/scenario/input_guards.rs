@@ -7,9 +7,8 @@ use splitbrain::{
     Act, ClientId, Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario,
     Step, To, Verdict, data, violated,
 };
-
-use crate::golden::pin;
-use crate::support::{run_search, simulate_runs};
+use test_support::engine::{run_search, simulate_runs};
+use test_support::golden::pin;
 
 /// n0 leads. Each node sends its input to n0 once. n0 never accepts a message, so all of them stay
 /// in flight.

@@ -7,14 +7,13 @@ use splitbrain::shrink::{Effort, shrink};
 use splitbrain::simulate::{Campaign, Plan, record};
 use splitbrain::testing::SimulationOptions;
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
-
-use crate::files::read_text;
-use crate::support::{request, require};
+use test_support::engine::{request, require};
+use test_support::files::read_text;
 
 /// Shrinks a run that `simulate --no-shrink` has saved, so that a change of the sampler cannot make
 /// the case easier.
 fn shrunk(model: &str, bug: &str) -> CounterexampleReport {
-    let text = read_text(format!("{}/shrunk/runs/{bug}.json", env!("CARGO_MANIFEST_DIR")));
+    let text = read_text(format!("{}/thorough/shrink/runs/{bug}.json", env!("CARGO_MANIFEST_DIR")));
     let catalog = crate::catalog();
     let report =
         catalog.model(model).unwrap().shrink(&text, bug, Effort::default(), &mut NoObserver);

@@ -8,9 +8,8 @@ use splitbrain::settings::Clocks;
 use splitbrain::shrink::{Effort, Origin, shrink};
 use splitbrain::simulate::{Campaign, Plan, RunId, SimulationConfig, record};
 use splitbrain::{Act, ClientId, Invariant, NodeId, Scenario, Step, To, Units};
-
-use super::puppet::{Note, Order, Puppet};
-use crate::support::{request, require};
+use test_support::engine::{request, require};
+use test_support::protocols::puppet::{Note, Order, Puppet};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -119,7 +118,7 @@ fn only_a_search_of_the_scenario_claims_its_bounds() {
 
 /// Prints the lengths that docs/performance.md reports.
 #[test]
-#[ignore = "takes over a minute"]
+#[ignore = "slow"]
 fn nine_of_ten_seeds_end_near_the_shortest_trace() {
     for bug in splitbrain_models::catalog().model("raft").unwrap().bugs() {
         let mut lengths: BTreeMap<String, Vec<usize>> = BTreeMap::new();

@@ -1,4 +1,6 @@
-//! The hardest cases of shrinking, and the reports of their results.
+//! Shrinking, its hardest cases, and the reports of its results.
 
 mod lengths;
+mod local_minima;
 mod reports;
+mod shrinking;

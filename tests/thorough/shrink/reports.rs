@@ -8,9 +8,8 @@ use splitbrain::{
     ClientId, Faults, Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Saved,
     Scenario, To, Units, data,
 };
-
-use crate::golden::{line_with, panic_message};
-use crate::support::{require, run_campaign};
+use test_support::engine::{require, run_campaign};
+use test_support::golden::{line_with, panic_message};
 
 const SERVER: NodeId = NodeId(0);
 

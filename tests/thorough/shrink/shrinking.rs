@@ -1,7 +1,5 @@
 //! What shrinking preserves, what it removes, and what it claims about the result.
 
-use super::beacon::{Beacon, Beat, beacons, fault_free};
-use super::puppet::{Note, Order, Puppet};
 use proptest::strategy::ValueTree;
 use splitbrain::catalog::Request;
 use splitbrain::engine::{NoObserver, Replay, replay};
@@ -12,9 +10,10 @@ use splitbrain::simulate::{
 use splitbrain::{
     Act, ClientId, Faults, Invariant, NodeId, Observed, Scenario, Step, To, Units, violated,
 };
-
-use crate::golden::pin;
-use crate::support::{require, simulate_runs};
+use test_support::engine::{require, simulate_runs};
+use test_support::golden::pin;
+use test_support::protocols::beacon::{Beacon, Beat, beacons, fault_free};
+use test_support::protocols::puppet::{Note, Order, Puppet};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

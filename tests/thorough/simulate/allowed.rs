@@ -8,10 +8,9 @@ use splitbrain::{
     Faults, Invariant, InvariantResult, Links, NodeId, Nothing, Observed, Outbox, Protocol,
     Scenario, To, Units, data, violated,
 };
-
-use super::beacon::{Beacon, beacons};
-use crate::golden::{pin, pin_panic};
-use crate::support::{Saver, run_campaign, simulate_runs};
+use test_support::engine::{Saver, run_campaign, simulate_runs};
+use test_support::golden::{pin, pin_panic};
+use test_support::protocols::beacon::{Beacon, beacons};
 
 const A: NodeId = NodeId(0);
 

@@ -8,11 +8,11 @@ use splitbrain::simulate::{
     Campaign, CampaignState, FaultKinds, Simulation, SimulationConfig, Until, simulate,
 };
 use splitbrain::{Goal, Invariant, Node, NodeId, Observed, Scenario, Units, Verdict, violated};
+use test_support::engine::{require, run_campaign, without_faults};
+use test_support::golden::pin;
+use test_support::protocols::beacon::{Beacon, Heard, beacons};
 
-use super::beacon::{Beacon, Heard, beacons};
 use super::measures::shop;
-use crate::golden::pin;
-use crate::support::{require, run_campaign, without_faults};
 
 #[test]
 fn a_campaign_by_virtual_time_ends_with_the_run_that_reaches_it() {

@@ -7,9 +7,9 @@ use splitbrain::{
     Disk, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, Units, data,
     violated,
 };
+use test_support::engine::require;
 
 use super::network_bugs::{BEAT, Beat, SOURCE, Said, any_fault};
-use crate::support::require;
 
 /// A source sends numbers to keepers in order, and each keeper reports how many it has.
 ///

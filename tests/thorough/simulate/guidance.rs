@@ -6,9 +6,8 @@ use splitbrain::simulate::{
     SimulationConfig, run,
 };
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, violated};
-
-use crate::golden::pin;
-use crate::support::run_campaign;
+use test_support::engine::run_campaign;
+use test_support::golden::pin;
 
 /// A node that climbs one rung at each restart and emits its height. It falls to the ground if it
 /// runs for long.

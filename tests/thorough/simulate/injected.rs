@@ -10,9 +10,8 @@ use splitbrain::simulate::{
 };
 use splitbrain::testing::assert_fixed;
 use splitbrain::*;
-
-use crate::golden::pin;
-use crate::support::{Saver, require, run_campaign};
+use test_support::engine::{Saver, require, run_campaign};
+use test_support::golden::pin;
 
 const RUNS: u64 = 100;
 

@@ -15,9 +15,8 @@ use splitbrain::{
     Goal, Invariant, InvariantResult, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units,
     Verdict, data,
 };
-
-use crate::golden::{first_clause, pin, pin_lines};
-use crate::support::{require, run_campaign, simulate_runs, without_faults};
+use test_support::engine::{require, run_campaign, simulate_runs, without_faults};
+use test_support::golden::{first_clause, pin, pin_lines};
 
 /// Each node counts its timeouts.
 #[data(Saved)]

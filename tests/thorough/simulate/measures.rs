@@ -7,10 +7,9 @@ use splitbrain::simulate::{
 use splitbrain::{
     ClientId, Goal, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, To, Units, data,
 };
-
-use super::executed::with_faults;
-use crate::golden::pin_lines;
-use crate::support::{run_campaign, simulate_runs};
+use test_support::engine::{run_campaign, simulate_runs};
+use test_support::golden::pin_lines;
+use test_support::protocols::executed::with_faults;
 
 /// A counter that takes requests from clients, and a store that has the answers.
 #[data(Saved)]

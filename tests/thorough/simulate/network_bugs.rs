@@ -8,8 +8,7 @@ use splitbrain::{
     ClientId, Invariant, Node, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, To,
     Units, data, violated,
 };
-
-use crate::support::require;
+use test_support::engine::require;
 
 pub const SOURCE: NodeId = NodeId(0);
 

@@ -1,9 +1,11 @@
 //! Sources of plans (fault kinds, presets and explicit plans), and the plans that are refused.
 
 use proptest::strategy::ValueTree;
+use test_support::engine::run_campaign;
+use test_support::golden::{pin, pin_case};
+use test_support::protocols::beacon::{Beacon, beacons, fault_free};
+use test_support::protocols::executed::{receives_goal, with_clocks};
 
-use super::beacon::{Beacon, beacons, fault_free};
-use super::executed::{receives_goal, with_clocks};
 use splitbrain::engine::NoObserver;
 use splitbrain::simulate::{
     Campaign, Fault, FaultKinds, Link, Loss, MinAvailable, Network, Plan, PlanTree, Plans, Preset,
@@ -11,9 +13,6 @@ use splitbrain::simulate::{
     simulate,
 };
 use splitbrain::{NodeId, Scenario, Span, Units};
-
-use crate::golden::{pin, pin_case};
-use crate::support::run_campaign;
 
 const A: NodeId = NodeId(0);
 
@@ -351,7 +350,7 @@ fn a_plan_that_leaves_too_few_nodes_is_refused_with_the_moment_and_its_line() {
 /// Covers every plan, fault, latency and topology in docs/plans.md.
 #[test]
 fn the_plans_in_the_docs_parse() {
-    let page = include_str!("../../docs/plans.md");
+    let page = include_str!("../../../docs/plans.md");
     let plans: Vec<&str> = page.split("```toml\n").skip(1).collect();
     assert_eq!(plans.len(), 4);
     for text in plans {

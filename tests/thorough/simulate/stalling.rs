@@ -18,9 +18,8 @@ use splitbrain::{
     Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, Verdict,
     Violation, data,
 };
-
-use crate::golden::{line_with, panic_message, pin, pin_lines, pin_panic};
-use crate::support::{run_campaign, simulate_runs, without_faults};
+use test_support::engine::{run_campaign, simulate_runs, without_faults};
+use test_support::golden::{line_with, panic_message, pin, pin_lines, pin_panic};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

@@ -9,8 +9,7 @@ use splitbrain::testing::SimulationOptions;
 use splitbrain::{
     Goal, Invariant, Links, NodeId, Outbox, Protocol, Scenario, To, Units, Verdict, data,
 };
-
-use crate::support::{Saver, require};
+use test_support::engine::{Saver, require};
 
 /// Two nodes greet each other and then pass a ball. They assume that no greeting outlasts the rally,
 /// or a timer of one second.

@@ -7,8 +7,7 @@ use splitbrain::{
     ClientId, Faults, Goal, Invariant, InvariantResult, NodeId, Nothing, Observed, Outbox,
     Protocol, Scenario, To, data,
 };
-
-use crate::support::require;
+use test_support::engine::require;
 
 /// A register at node 0, to which every node forwards its requests.
 #[data(Saved, Copy)]
@@ -143,7 +142,7 @@ fn the_store_is_linearizable_only_if_clients_never_retry() {
     }
     for mut scenario in workloads(Store { has_waiting_clients: false, ..CORRECT }) {
         scenario.storm = scenario.storm.answered(ANSWERED).repeats(false);
-        assert!(crate::support::simulate_runs(&scenario, 100).failure.is_some());
+        assert!(test_support::engine::simulate_runs(&scenario, 100).failure.is_some());
     }
 }
 

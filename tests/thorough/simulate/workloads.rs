@@ -11,11 +11,10 @@ use splitbrain::simulate::{
 use splitbrain::{
     Act, ClientId, Node, NodeId, Nothing, Outbox, Protocol, Scenario, Span, To, Units, data,
 };
+use test_support::engine::run_campaign;
+use test_support::golden::{pin, pin_case};
 
 use proptest::strategy::ValueTree;
-
-use crate::golden::{pin, pin_case};
-use crate::support::run_campaign;
 
 /// A desk that records requests, and answers after a delay or never.
 #[data]

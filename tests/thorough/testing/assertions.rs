@@ -1,6 +1,6 @@
 //! Checks a protocol from a test, and checks what a failing assertion prints and saves.
 
-#[path = "../examples/election.rs"]
+#[path = "../../../examples/election.rs"]
 mod election;
 
 use std::path::{Path, PathBuf};
@@ -12,9 +12,8 @@ use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::testing::{assert_fixed, assert_reproduces};
 use splitbrain::{Act, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, data};
-
-use crate::files::read_text;
-use crate::golden::{panic_message, pin, pin_panic};
+use test_support::files::read_text;
+use test_support::golden::{panic_message, pin, pin_panic};
 
 #[test]
 fn three_votes_of_four_elect_one_leader() {

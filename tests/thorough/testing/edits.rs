@@ -9,9 +9,8 @@ use splitbrain::{
     data, violated,
 };
 use tempfile::TempDir;
-
-use crate::golden::{line_with, panic_message, pin_panic};
-use crate::support::in_child;
+use test_support::child::in_child;
+use test_support::golden::{line_with, panic_message, pin_panic};
 
 /// n0 sends the versions 1 and 2 to n1, which must apply them in order.
 #[data(Saved)]

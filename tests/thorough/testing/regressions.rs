@@ -12,9 +12,8 @@ use splitbrain::{
     data,
 };
 use tempfile::TempDir;
-
-use crate::golden::pin_panic;
-use crate::support::require;
+use test_support::engine::require;
+use test_support::golden::pin_panic;
 
 /// A node that counts requests and timeouts. The bug is an overflow at a certain count.
 #[data(Saved)]

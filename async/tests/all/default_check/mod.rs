@@ -9,8 +9,8 @@ use splitbrain::testing::{assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{ClientId, Scenario, Units, Verdict};
 use splitbrain_async::Async;
 use tempfile::TempDir;
+use test_support::golden::panic_message;
 
-use crate::golden::panic_message;
 use services::{Case, Event, liveness, safety};
 
 fn notes(checked: &Checked<Async<Case>>) -> String {

@@ -8,6 +8,7 @@ use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::{Campaign, Plan, Plans, simulate};
 use splitbrain::{Invariant, Observed, Scenario, Units, Verdict, violated};
 use splitbrain_async::Async;
+use test_support::random::{GOLDEN_GAMMA, Rng};
 use tokio::sync::Notify;
 
 use super::{Program, real};
@@ -36,13 +37,12 @@ pub enum Op {
     Spawn(Vec<Op>),
 }
 
-/// A linear congruential generator, so that a seed means the same program everywhere.
-struct Random(u64);
+/// Generates the operations of a program.
+struct Random(Rng);
 
 impl Random {
     fn below(&mut self, n: u8) -> u8 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        ((self.0 >> 33) % u64::from(n)) as u8
+        self.0.below(n.into()) as u8
     }
 
     fn op(&mut self) -> Op {
@@ -75,7 +75,7 @@ impl Random {
 }
 
 pub fn program(seed: u64) -> Vec<Op> {
-    Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15)).task(2)
+    Random(Rng::new(seed.wrapping_mul(GOLDEN_GAMMA))).task(2)
 }
 
 /// The task and the result of each operation, in the order in which they finished.
@@ -131,7 +131,7 @@ fn scenario(seed: u64, target: Option<Outcome>) -> Scenario<Async<Program>> {
 
 /// Returns the seeds to try. `TEST_SIZE=thorough` asks for more.
 fn seeds() -> std::ops::Range<u64> {
-    0..if crate::effort::thorough() { 3_000 } else { 300 }
+    0..if test_support::effort::thorough() { 3_000 } else { 300 }
 }
 
 #[test]

@@ -1,10 +1,7 @@
 //! Raft, and a protocol that is smaller, on real sockets, clocks and files.
 
 mod buggy;
-#[path = "../../../../tests/golden.rs"]
-mod golden;
 mod logs;
-#[path = "../../../../tests/released/drive.rs"]
 mod released;
 mod saved;
 
@@ -19,9 +16,10 @@ use splitbrain::{ClientId, NodeId, Nothing, Outbox, Protocol, Units};
 use splitbrain_drive::{Driver, Running};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{Event, Input, Raft};
+use test_support::deadline::{DEADLINE, TimedCommand};
+use test_support::golden::{pin, pin_masked};
 
 use crate::buggy::Buggy;
-use crate::golden::{pin, pin_masked};
 
 type Counter = Raft<Total>;
 
@@ -183,7 +181,7 @@ fn a_node_has_timers_a_clock_and_messages_from_itself() {
         let _ = sender.send(entry);
     });
     let node = node.expect("a thread");
-    let entries = [(); 3].map(|()| events.recv().expect("an entry"));
+    let entries = [(); 3].map(|()| events.recv_timeout(DEADLINE).expect("an entry"));
     node.stop().expect("it ran until now");
     let written = entries.map(|[written, _]| written);
     assert!(written[0] > 0 && written[0] < written[1] && written[1] < written[2], "{entries:?}");
@@ -222,7 +220,7 @@ fn a_message_that_a_node_defers_waits_for_its_state() {
     let (sender, events) = channel();
     let driver = Driver::new(Sorter, NodeId(0), ports.remove(0), &addresses).expect("its place");
     let node = driver.start(move |number| sender.send(number).expect("the test waits"));
-    let numbers = [(); 4].map(|()| events.recv().expect("a number"));
+    let numbers = [(); 4].map(|()| events.recv_timeout(DEADLINE).expect("a number"));
     assert_eq!(numbers, [1, 2, 3, 4]);
     node.expect("a thread").stop().expect("it ran until now");
 }
@@ -251,7 +249,8 @@ fn committed_command_survives_a_killed_leader() {
     let test = std::env::current_exe().expect("this test");
     let profile = test.ancestors().nth(2).expect("target/PROFILE/deps/THIS");
     let program = profile.join("examples/three_processes");
-    let output = Command::new(program.with_extension(std::env::consts::EXE_EXTENSION)).output();
+    let output =
+        Command::new(program.with_extension(std::env::consts::EXE_EXTENSION)).output_in_time();
     let output = output.expect("`cargo test` builds examples");
     let stdout = String::from_utf8_lossy(&output.stdout);
     let stderr = String::from_utf8_lossy(&output.stderr);

@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-drive`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_drive: Driver Inputs Running;

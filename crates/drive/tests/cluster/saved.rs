@@ -6,12 +6,9 @@ use std::sync::mpsc::{Receiver, channel};
 
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, data};
 use splitbrain_drive::{Driver, Running};
+use test_support::deadline::DEADLINE;
 
 use crate::ports;
-
-#[cfg(all(target_os = "linux", target_env = "gnu"))]
-#[path = "../../../../tests/disk_errors.rs"]
-mod disk_errors;
 
 /// `Some(None)` is an accepted no-op.
 type Vote = Option<Option<u8>>;
@@ -64,7 +61,7 @@ fn start(driver: Driver<Acceptor>) -> (Running<Acceptor>, Receiver<Vote>) {
 
 fn restarts_with(file: &Path) -> Vote {
     let (_node, events) = start(single_node().file(file).expect("its file"));
-    events.recv().expect("a restart")
+    events.recv_timeout(DEADLINE).expect("a restart")
 }
 
 #[test]
@@ -76,7 +73,7 @@ fn an_accepted_no_op_survives_the_wire() {
     let nodes: Vec<_> = drivers.collect();
     for vote in [Some(None), None, Some(Some(1))] {
         nodes[0].0.input(vote);
-        assert_eq!(nodes[1].1.recv(), Ok(vote));
+        assert_eq!(nodes[1].1.recv_timeout(DEADLINE), Ok(vote));
     }
 }
 
@@ -104,7 +101,8 @@ fn a_file_in_plain_json_opens_and_one_of_an_older_type_suggests_an_attribute() {
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[test]
 fn the_state_and_the_log_survive_every_error() {
-    use disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
+    use test_support::deadline::TimedCommand;
+    use test_support::disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
 
     let disk = FailingDisk::compile();
     let dir = tempfile::tempdir().expect("a folder");
@@ -118,7 +116,7 @@ fn the_state_and_the_log_survive_every_error() {
         fs::write(&path, old).expect("written");
         let mut child = disk.command(std::env::current_exe().expect("this program"), errors);
         child.args(["--ignored", "--exact", "saved::a_node_stops_on_a_failing_disk"]);
-        let output = child.env("FAILING_FILE", file).current_dir(dir.path()).output();
+        let output = child.env("FAILING_FILE", file).current_dir(dir.path()).output_in_time();
         let out = String::from_utf8(output.expect("it runs").stdout).expect("text");
         assert_eq!(fs::read_to_string(&path).expect("text"), old, "{file}, {errors:?}");
         assert!(out.contains("ok. 1 passed"), "{file}, {errors:?}: {out}");

@@ -1,8 +1,8 @@
 //! Compares the algorithms for sets and queues with the general search.
 
 use splitbrain_histories::objects::{Object, Options};
+use test_support::random::Rng;
 
-use super::workloads::Rng;
 use super::{checked, verdict};
 
 /// Returns a short history of four clients with timeouts, failures, drains and wrong answers.
@@ -53,8 +53,8 @@ fn history(object: Object, repeats: bool, rng: &mut Rng) -> String {
 
 #[test]
 fn sets_and_queues_get_the_verdict_of_the_general_search() {
-    let mut rng = Rng(7);
-    let rounds = if crate::effort::thorough() { 2_000 } else { 80 };
+    let mut rng = Rng::new(7);
+    let rounds = test_support::effort::by_size(80, 80, 2_000);
     for object in [Object::Set, Object::Queue, Object::UnorderedQueue] {
         let mut options = Options::default();
         options.object = Some(object);

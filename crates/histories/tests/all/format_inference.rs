@@ -1,9 +1,9 @@
 //! Guesses about the format of a history must not hide a violation or invent one.
 
 use splitbrain_histories::objects::{Options, check};
+use test_support::golden::{pin, pin_lines};
 
 use super::{checked, verdict};
-use crate::golden::{pin, pin_lines};
 
 fn assert_result(text: &str, expected: &str, note: &str) {
     let result = checked(text, &Options::default());

@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 use splitbrain_histories::objects::{Object, Options};
+use test_support::random::Rng;
 
-use super::workloads::{Operation, Outcome, Rng, history};
+use super::workloads::{Operation, Outcome, history};
 use super::{checked, verdict};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -200,8 +201,8 @@ fn common_verdict(history: &[Operation], object: Object, rng: &mut Rng) -> (&'st
 #[test]
 fn an_impossible_answer_is_found_in_every_format_and_spelling() {
     use clap::ValueEnum;
-    let mut rng = Rng(1);
-    let rounds = if crate::effort::thorough() { 120 } else { 4 };
+    let mut rng = Rng::new(1);
+    let rounds = test_support::effort::by_size(4, 4, 120);
     for &object in Object::value_variants() {
         let mut changed = 0;
         for round in 0..rounds {

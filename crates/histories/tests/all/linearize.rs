@@ -5,9 +5,9 @@ use splitbrain_histories::objects::{
 };
 use splitbrain_histories::record::{OkFalse, Records, Unchecked};
 use splitbrain_histories::{MAX_DEPTH, value};
+use test_support::golden::{pin, pin_lines};
 
 use super::{checked, verdict};
-use crate::golden::{pin, pin_lines};
 
 fn completed(f: &str, input: &str, output: &str) -> String {
     format!("0 :invoke :{f} {input}\n0 :ok :{f} {output}\n")

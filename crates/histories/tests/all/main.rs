@@ -1,16 +1,11 @@
 //! The readers and the checks, through the public interface.
 
 mod collections;
-#[path = "../../../../tests/effort.rs"]
-mod effort;
 mod format_inference;
 mod formats;
-#[path = "../../../../tests/golden.rs"]
-mod golden;
 mod linearize;
 #[cfg(feature = "online")]
 mod online;
-#[path = "../../../../tests/released/histories.rs"]
 mod released;
 mod transactions;
 mod workloads;

@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-histories`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_histories: Datum MAX_DEPTH Misread ParseError Place Position calls has_answer

@@ -3,8 +3,7 @@
 use splitbrain_histories::record::Records;
 use splitbrain_histories::transactions::{Finding, Transactions};
 use splitbrain_invariants::Isolation::{self, *};
-
-use crate::golden::{pin, pin_case};
+use test_support::golden::{pin, pin_case};
 
 fn history(text: &str) -> Transactions {
     Transactions::of(Records::read_transactions(text).expect(text), None).expect(text)

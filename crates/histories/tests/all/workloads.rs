@@ -5,20 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use splitbrain_histories::objects::Object;
-
-/// A linear congruential generator.
-pub struct Rng(pub u64);
-
-impl Rng {
-    pub fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        (self.0 >> 33) as usize % bound
-    }
-
-    pub fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
-        choices[self.below(choices.len())]
-    }
-}
+use test_support::random::Rng;
 
 #[derive(Clone, PartialEq, Debug)]
 pub enum Outcome {

@@ -4,8 +4,8 @@ use std::process::{Command, Stdio};
 
 use splitbrain::{NodeId, RawNode, To, Verdict, data};
 use splitbrain_process::{Host, Process, Program};
-
-use crate::golden::pin;
+use test_support::deadline::TimedCommand;
+use test_support::golden::pin;
 
 /// JSON has `null` for both `None` and `Some(())`.
 type Lossy = Option<()>;
@@ -61,7 +61,8 @@ fn the_cpu_time_of_nodes_counts_for_the_test_program() {
     let child = crate::child("boundary::spins_for_a_second_of_cpu_time");
     let mut shell = Command::new("sh");
     shell.args(["-c", r#""$@" >&2; cat /proc/$$/stat"#, "sh"]).stderr(Stdio::null());
-    let stat = shell.arg(child.get_program()).args(child.get_args()).output().unwrap().stdout;
+    let stat =
+        shell.arg(child.get_program()).args(child.get_args()).output_in_time().unwrap().stdout;
     let stat = String::from_utf8(stat).unwrap();
     // `cutime` and `cstime`, in hundredths of a second.
     let fields = stat.rsplit_once(") ").unwrap().1.split(' ').skip(13).take(2);

@@ -12,9 +12,9 @@ use std::time::Duration;
 use rustix::fs::{Mode, OFlags};
 use splitbrain::{Faults, Goal, Nothing, Scenario, Verdict, data};
 use splitbrain_process::{Host, Output, Process, Program};
+use test_support::golden::{first_clause, pin};
 
 use crate::ffi;
-use crate::golden::{first_clause, pin};
 
 #[data(Copy, Saved)]
 enum Case {

@@ -9,8 +9,7 @@ use splitbrain::explore::{Limits, explore};
 use splitbrain::shrink::{Effort, Minimality, shrink};
 use splitbrain::{Act, ClientId, NodeId, Scenario, Step, To, Verdict, data};
 use splitbrain_process::{Host, Process, Program};
-
-use crate::golden::{first_clause, pin};
+use test_support::golden::{first_clause, pin};
 
 #[data(Copy, Saved)]
 enum Action {

@@ -11,8 +11,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use splitbrain::simulate::{FaultKinds, Plan, SimulationConfig, record};
 use splitbrain::{Faults, Invariant, Nodes, Nothing, Scenario, Units, data, violated};
 use splitbrain_process::{Host, Process, Program};
-
-use crate::golden::{pin, pin_panic};
+use test_support::golden::{pin, pin_panic};
 
 const RECORD: &[u8] = b"record";
 const SECOND: Duration = Duration::from_secs(1);

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use splitbrain::{Invariant, NodeId, RawNode, data, violated};
 use splitbrain_process::{Host, Process, Program};
+use test_support::deadline::{TimedChild, TimedReader};
 
 #[data(Saved)]
 enum Probe {
@@ -126,7 +127,7 @@ fn no_process_outlives_its_test_program() {
         let mut command = crate::child("isolation::holds_an_idle_and_a_spinning_node");
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut program = command.spawn().unwrap();
-        let mut lines = BufReader::new(program.stdout.take().unwrap()).lines();
+        let mut lines = BufReader::new(TimedReader::new(program.stdout.take().unwrap())).lines();
         assert!(lines.any(|line| line.unwrap() == "ready"));
         let [origin] = children(program.id())[..] else { panic!("there is one origin") };
         let nodes = children(origin);
@@ -136,7 +137,7 @@ fn no_process_outlives_its_test_program() {
             program.kill().unwrap();
         }
         // This closes its stdin, so it panics.
-        assert!(!program.wait().unwrap().success());
+        assert!(!program.wait_in_time().unwrap().success());
         for pid in nodes.into_iter().chain([origin]) {
             eventually("it is gone", || status(pid).is_none_or(|(state, _)| state == 'Z'));
         }

@@ -126,7 +126,7 @@ fn a_kill_cuts_a_message_between_its_writes() {
     for checked in [message(2).explore(), message(2).simulate(2000, 1)] {
         assert_eq!(checked.assert_violates("correct").reason, "head");
     }
-    crate::golden::pin(&crate::rendered_steps(&message(2).explore()));
+    test_support::golden::pin(&crate::rendered_steps(&message(2).explore()));
     let mut uncut = message(2);
     uncut.protocol.crash_points(0);
     uncut.explore().assert_holds();

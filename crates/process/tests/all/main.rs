@@ -5,8 +5,6 @@
 mod boundary;
 mod default_check;
 mod determinism;
-#[path = "../../../../tests/effort.rs"]
-mod effort;
 mod environment;
 mod executables;
 mod failures;
@@ -14,8 +12,6 @@ mod faults;
 #[allow(unsafe_code, reason = "mappings, C functions and `rdtsc` have no safe interface")]
 mod ffi;
 mod file_systems;
-#[path = "../../../../tests/golden.rs"]
-mod golden;
 mod isolation;
 mod keepalive;
 mod kills;
@@ -26,11 +22,8 @@ mod power_failures;
 mod real_kernel;
 mod real_network;
 mod real_sockets;
-#[path = "../../../../tests/released/process.rs"]
 mod released;
 mod saved;
-#[path = "../linux/schedules.rs"]
-mod schedules;
 mod semantics;
 mod shrinking;
 mod shutdown;
@@ -47,7 +40,7 @@ use splitbrain_process::{Output, Process, Program};
 
 /// Returns `full` with `TEST_SIZE=thorough`, and otherwise `quick`.
 fn effort(quick: u64, full: u64) -> u64 {
-    if crate::effort::thorough() { full } else { quick }
+    if test_support::effort::thorough() { full } else { quick }
 }
 
 /// A scenario whose nodes emit `Ok` for progress, which must happen, and `Err` for a violation of

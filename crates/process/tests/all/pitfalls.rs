@@ -15,8 +15,7 @@ use splitbrain::settings::TimerBound;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Faults, Invariant, NodeId, Nothing, Scenario, Units, data, violated};
 use splitbrain_process::{Host, Process, Program};
-
-use crate::golden::{pin, pin_lines};
+use test_support::golden::{pin, pin_lines};
 
 const BUFFER: usize = 8;
 

@@ -10,6 +10,7 @@ use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{Faults, Invariant, NodeId, Nothing, Observed, Scenario, Units, data, violated};
 use splitbrain_process::{Host, Output, Process, Program};
+use test_support::deadline::TimedCommand;
 
 #[data(Copy, Saved)]
 enum Bug {
@@ -118,7 +119,8 @@ fn each_bug_is_found_shrunk_and_replayed_in_a_fresh_process() {
             file.save(&dir.path().join(format!("{bug:?}-{engine}.json"))).unwrap();
         }
     }
-    let output = crate::child("planted::replays").env("FOLDER", dir.path()).output().unwrap();
+    let output =
+        crate::child("planted::replays").env("FOLDER", dir.path()).output_in_time().unwrap();
     assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"), "{output:?}");
 }
 

@@ -192,7 +192,7 @@ fn a_search_loses_a_bounded_number_of_sectors_and_a_simulation_any() {
     scenario.protocol.lost_sectors(2);
     let checked = scenario.explore();
     checked.assert_violates("correct");
-    crate::golden::pin(&crate::rendered_steps(&checked));
+    test_support::golden::pin(&crate::rendered_steps(&checked));
 
     let mut ordered = store(Update::RecordThenPointer, false);
     ordered.protocol.lost_sectors(0);

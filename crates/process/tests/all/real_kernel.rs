@@ -16,6 +16,7 @@ use rustix::event::{PollFd, PollFlags, Timespec};
 use rustix::fs::{AtFlags, FallocateFlags, Timestamps, linkat, readlinkat_raw, symlinkat};
 use splitbrain::{NodeId, RawNode, data};
 use splitbrain_process::{Host, Output, Process, Program, Timer};
+use test_support::random::Rng;
 
 use crate::ffi::{Mapping, read_mapped};
 
@@ -29,23 +30,9 @@ enum Layer {
     Pair,
 }
 
-/// A generator of random numbers.
-pub struct Random(pub u64);
-
-impl Random {
-    pub fn below(&mut self, n: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        (self.0 >> 33) % n
-    }
-
-    pub fn bytes(&mut self) -> Vec<u8> {
-        (0..=self.below(9)).map(|_| self.below(256) as u8).collect()
-    }
-}
-
 /// A source of calls, and the record of their results.
 struct Script {
-    random: Random,
+    random: Rng,
     results: Vec<String>,
     /// How long the real kernel gets to deliver what a call has sent.
     pause: Duration,
@@ -53,7 +40,7 @@ struct Script {
 
 impl Script {
     fn below(&mut self, n: u64) -> u64 {
-        self.random.below(n)
+        self.random.below_u64(n)
     }
 
     fn record<T: Debug>(&mut self, call: impl Debug, result: io::Result<T>) {
@@ -76,7 +63,7 @@ impl Script {
             let names = [(); 2].map(|()| NAMES[self.below(8) as usize]);
             let [path, target] = names.map(|name| root.join(name));
             let (slot, offset, bytes) =
-                (self.below(3) as usize, self.below(20), self.random.bytes());
+                (self.below(3) as usize, self.below(20), self.random.bytes(9));
             match (self.below(33), &mut open[slot]) {
                 (0, _) => self.record(("mkdir", names), fs::create_dir(path)),
                 (1, _) => self.record(("rmdir", names), fs::remove_dir(path)),
@@ -184,7 +171,7 @@ impl Script {
         for _ in 0..60 {
             let mapping = &mut mappings[self.below(2) as usize];
             let offset = (1 + self.below(3)) * PAGE as u64 + self.below(6) - 3;
-            let bytes = self.random.bytes();
+            let bytes = self.random.bytes(9);
             let is_mapped =
                 (mapping.range.start as u64..file.metadata().unwrap().len()).contains(&offset);
             match self.below(12) {
@@ -238,7 +225,7 @@ impl Script {
             ends.iter().flatten().for_each(|it| it.set_nonblocking(true).unwrap());
             ends.iter().flatten().for_each(|it| it.set_nodelay(true).unwrap());
             for _ in 0..25 {
-                let (side, bytes) = (self.below(2) as usize, self.random.bytes());
+                let (side, bytes) = (self.below(2) as usize, self.random.bytes(9));
                 let Some(end) = &mut ends[side] else { continue };
                 self.record("side", Ok(side));
                 match self.below(20) {
@@ -265,7 +252,7 @@ impl Script {
         for _ in 0..60 {
             let (socket, to) =
                 (&sockets[self.below(3) as usize], addresses[self.below(3) as usize]);
-            let bytes = self.random.bytes();
+            let bytes = self.random.bytes(9);
             match self.below(10) {
                 0..=2 => self.record("send to", socket.send_to(&bytes[1..], to)),
                 3 => self.record("send", socket.send(&bytes)),
@@ -287,7 +274,7 @@ impl Script {
         let (mut reader, mut writer) = io::pipe().unwrap();
         ends.iter().for_each(|it| it.set_nonblocking(true).unwrap());
         for _ in 0..40 {
-            let (end, bytes) = (&mut ends[self.below(2) as usize], self.random.bytes());
+            let (end, bytes) = (&mut ends[self.below(2) as usize], self.random.bytes(9));
             match self.below(20) {
                 0..=6 => self.record("write", end.write(&bytes)),
                 7..=12 => self.read("read", |buffer| end.read(buffer)),
@@ -332,7 +319,7 @@ fn lock_range(file: &File, lock: libc::flock) -> io::Result<i32> {
 }
 
 fn results(layer: Layer, seed: u64, root: &Path, pause: Duration) -> Vec<String> {
-    let mut script = Script { random: Random(seed), results: Vec::new(), pause };
+    let mut script = Script { random: Rng::new(seed), results: Vec::new(), pause };
     match layer {
         Layer::Files => script.files(root),
         Layer::Locks => script.locks(root),

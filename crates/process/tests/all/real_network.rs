@@ -17,8 +17,9 @@ use rustix::net::{self, AddressFamily, SocketFlags, SocketType, sockopt};
 use rustix::pipe::{PipeFlags, pipe_with};
 use splitbrain::{Effects, NodeId, RawNode, data};
 use splitbrain_process::{Host, Output, Packet, Process, Program};
+use test_support::random::Rng;
 
-use crate::real_kernel::{Random, assert_agree, poll};
+use crate::real_kernel::{assert_agree, poll};
 
 /// A descriptor of a peer.
 #[data(Copy, Saved)]
@@ -225,11 +226,11 @@ const OBJECTS: [Object; 8] = [
 const TOKIO: EventFlags =
     EventFlags::IN.union(EventFlags::OUT).union(EventFlags::RDHUP).union(EventFlags::ET);
 
-fn random_events(random: &mut Random, object: Object) -> u32 {
+fn random_events(random: &mut Rng, object: Object) -> u32 {
     let optional =
         [EventFlags::IN, EventFlags::OUT, EventFlags::RDHUP, EventFlags::ET, EventFlags::ONESHOT];
-    let mut events = optional.into_iter().filter(|_| random.below(2) == 0).collect();
-    if random.below(2) == 0 {
+    let mut events = optional.into_iter().filter(|_| random.below_u64(2) == 0).collect();
+    if random.below_u64(2) == 0 {
         events = TOKIO;
     }
     // Whenever it frees a buffer of these, Linux repeats the edge of a descriptor that was writable
@@ -241,24 +242,25 @@ fn random_events(random: &mut Random, object: Object) -> u32 {
     events.bits()
 }
 
-fn random_call(random: &mut Random, objects: &[Object]) -> Call {
-    let object = objects[random.below(objects.len() as u64) as usize];
-    match (random.below(40), object) {
+fn random_call(random: &mut Rng, objects: &[Object]) -> Call {
+    let object = objects[random.below_u64(objects.len() as u64) as usize];
+    match (random.below_u64(40), object) {
         (0..=9, _) => Call::Wait,
         (10..=13, _) => Call::Watch(object, random_events(random, object)),
         (14, _) => Call::Unwatch(object),
         (15 | 16, _) => Call::Poll(object),
-        (17..=20, Object::Listener) => {
-            Call::Connect { is_refused: random.below(4) == 0, sets_buffers: random.below(2) == 0 }
-        }
+        (17..=20, Object::Listener) => Call::Connect {
+            is_refused: random.below_u64(4) == 0,
+            sets_buffers: random.below_u64(2) == 0,
+        },
         (21..=26, Object::Listener) => Call::Accept,
         (_, Object::Listener) => Call::Wait,
         (17, Object::Stream | Object::PipeReader | Object::PipeWriter) => Call::Close(object),
         (18, Object::Stream) => Call::ShutDown,
         (19, Object::Stream) => Call::TakeError,
         (20, Object::Stream) => Call::NoLinger,
-        (..=29, _) => Call::Write(object, random.bytes()),
-        _ => Call::Read(object, 1 + random.below(12) as usize),
+        (..=29, _) => Call::Write(object, random.bytes(9)),
+        _ => Call::Read(object, 1 + random.below_u64(12) as usize),
     }
 }
 
@@ -275,9 +277,9 @@ fn connect_calls() -> Vec<(usize, Call)> {
 
 /// Returns random calls on `objects`. Then a peer is killed, and the other still uses its stream.
 fn random_calls(seed: u64, objects: &[Object]) -> Vec<(usize, Call)> {
-    let (random, mut calls) = (&mut Random(seed), connect_calls());
-    calls.extend((0..100).map(|_| (random.below(2) as usize, random_call(random, objects))));
-    let killed = random.below(2) as usize;
+    let (random, mut calls) = (&mut Rng::new(seed), connect_calls());
+    calls.extend((0..100).map(|_| (random.below_u64(2) as usize, random_call(random, objects))));
+    let killed = random.below_u64(2) as usize;
     calls.push((killed, Call::Kill));
     calls.extend((0..10).map(|_| (1 - killed, random_call(random, &[Object::Stream]))));
     calls
@@ -333,7 +335,7 @@ struct Cluster {
     nodes: Vec<RawNode<Process<Peers>>>,
     in_flight: Vec<InFlight>,
     segments: Vec<InFlight>,
-    random: Random,
+    random: Rng,
 }
 
 impl Cluster {
@@ -341,7 +343,7 @@ impl Cluster {
         // Every second sequence uses the transport of simulations.
         let schedule = (seed % 2 * seed * 2) as u32;
         let node = |index| {
-            crate::schedules::start(
+            test_support::schedules::start(
                 Process::new(Peers, hosts),
                 NodeId::at(index),
                 hosts.len(),
@@ -349,7 +351,7 @@ impl Cluster {
             )
         };
         let nodes = (0..hosts.len()).map(node).collect();
-        Cluster { nodes, in_flight: Vec::new(), segments: Vec::new(), random: Random(seed) }
+        Cluster { nodes, in_flight: Vec::new(), segments: Vec::new(), random: Rng::new(seed) }
     }
 
     fn enqueue(&mut self, from: NodeId, effects: Effects<Process<Peers>>) {
@@ -372,10 +374,10 @@ impl Cluster {
             (result, effects)
         };
         self.enqueue(NodeId::at(index), effects);
-        let old = self.random.below(self.segments.len() as u64 + 1) as usize;
+        let old = self.random.below_u64(self.segments.len() as u64 + 1) as usize;
         self.in_flight.extend(self.segments.get(old).cloned());
         while !self.in_flight.is_empty() {
-            let next = self.random.below(self.in_flight.len() as u64) as usize;
+            let next = self.random.below_u64(self.in_flight.len() as u64) as usize;
             let (from, to, packet) = self.in_flight.swap_remove(next);
             let effects = self.nodes[to.index()].on_message(from, packet);
             self.enqueue(to, effects);

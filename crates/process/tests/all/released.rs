@@ -1,6 +1,6 @@
 //! The released items of `splitbrain-process`.
 
-include!("macro.rs");
+use test_support::released;
 
 released! {
     mod splitbrain_process: Executable FileSystem Host IS_SUPPORTED LogLine Machine Output Packet

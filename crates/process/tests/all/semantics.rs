@@ -15,9 +15,8 @@ use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nodes, Nothing, Observed, Scenario, Units, data, violated,
 };
 use splitbrain_process::{Host, Output, Process, Program};
+use test_support::golden::{pin, pin_lines};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-
-use crate::golden::{pin, pin_lines};
 
 #[data(Copy, Saved)]
 enum Case {

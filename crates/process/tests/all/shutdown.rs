@@ -6,9 +6,8 @@ use std::time::Duration;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Faults, Nothing, Scenario, Units, Verdict, data};
 use splitbrain_process::{Host, Process, Program};
+use test_support::golden::pin_panic;
 use tokio::signal::unix::{SignalKind, signal};
-
-use crate::golden::pin_panic;
 
 /// After a clean shutdown, the next process relies on a saved index.
 #[data(Copy, Saved)]

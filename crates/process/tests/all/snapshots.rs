@@ -11,9 +11,10 @@ use splitbrain::engine::replay_all;
 use splitbrain::simulate::{Plan, record};
 use splitbrain::{Act, ClientId, NodeId, Nothing, Step, To, Units, data};
 use splitbrain_process::{Host, Process, Program};
+use test_support::deadline::{TimedChild, TimedReader};
+use test_support::golden::pin_panic;
 
 use crate::ffi;
-use crate::golden::pin_panic;
 
 /// Adds up its inputs in this kind of memory, and writes each sum to `/sum`.
 #[data(Copy, Saved)]
@@ -117,12 +118,14 @@ fn a_replay_waits_for_a_debugger() {
         let mut command = crate::child("snapshots::stops_a_replay");
         command.env("STEP", step).stdin(Stdio::piped()).stdout(Stdio::null());
         let mut test = command.stderr(Stdio::piped()).spawn().unwrap();
-        let mut lines = BufReader::new(test.stderr.take().unwrap()).lines().map(Result::unwrap);
+        let mut lines = BufReader::new(TimedReader::new(test.stderr.take().unwrap()))
+            .lines()
+            .map(Result::unwrap);
         let pid: u32 = lines.find_map(|line| line.split_once(" -p ")?.1.parse().ok()).unwrap();
         let name = std::fs::read_to_string(format!("/proc/{pid}/comm")).unwrap();
         assert_eq!(name.trim(), "splitbrain-node");
         // This closes its stdin, so it continues.
-        assert!(test.wait().unwrap().success());
+        assert!(test.wait_in_time().unwrap().success());
     }
     for (host, step) in [("c", 1), ("a", 3), ("b", 1)] {
         pin_panic(|| debug(host, step));

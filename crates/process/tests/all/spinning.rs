@@ -10,8 +10,7 @@ use std::time::Duration;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Nothing, Scenario, Units, Verdict, data};
 use splitbrain_process::{Host, Process, Program};
-
-use crate::golden::pin;
+use test_support::golden::pin;
 
 static TURN: AtomicU32 = AtomicU32::new(0);
 

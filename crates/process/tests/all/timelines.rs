@@ -13,8 +13,7 @@ use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::testing::{Checked, SimulationOptions};
 use splitbrain::{Faults, Goal, NodeId, Nothing, Scenario, Span, Units, data};
 use splitbrain_process::{Host, Process, Program};
-
-use crate::golden::pin;
+use test_support::golden::pin;
 
 const FIRST_VALUE: u32 = 1000;
 const LOST_VALUE: u32 = 1007;
@@ -327,7 +326,7 @@ fn a_lost_rename_is_named_and_regression_tests_number_steps_like_the_timeline() 
     let file = checked.assert_violates("correct");
     assert!(file.length() > timeline.rows().last().unwrap().step, "the file includes the starts");
     file.save(&folder.path().join("rename.json")).unwrap();
-    crate::golden::pin_panic(|| splitbrain::testing::assert_fixed(&folder, &[renames]));
+    test_support::golden::pin_panic(|| splitbrain::testing::assert_fixed(&folder, &[renames]));
 }
 
 #[test]

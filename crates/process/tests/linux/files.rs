@@ -7,6 +7,7 @@ use splitbrain::{Faults, Goal, Nothing, data};
 use splitbrain_process::executable::Command;
 use splitbrain_process::{Executable, Host, Process, Program};
 use tempfile::tempdir;
+use test_support::deadline::TimedCommand;
 
 use crate::{compare, compile, simulate};
 
@@ -40,7 +41,8 @@ fn shell(script: &str) -> Command {
 }
 
 fn real_shell(folder: &Path, script: &str) -> Vec<String> {
-    let output = std::process::Command::new("sh").args(["-c", script]).current_dir(folder).output();
+    let output =
+        std::process::Command::new("sh").args(["-c", script]).current_dir(folder).output_in_time();
     String::from_utf8(output.unwrap().stdout).unwrap().lines().map(String::from).collect()
 }
 

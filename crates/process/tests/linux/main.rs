@@ -2,13 +2,10 @@
 
 #![cfg(supported)]
 
-#[path = "../../../../tests/effort.rs"]
-mod effort;
 mod files;
 mod memory;
 mod net;
 mod processes;
-mod schedules;
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
@@ -20,6 +17,7 @@ use splitbrain::{NodeId, data};
 use splitbrain_process::executable::{Command, Failure, Streams};
 use splitbrain_process::{Executable, Host, Output, Process, Program, Timer};
 use tempfile::TempDir;
+use test_support::deadline::TimedCommand;
 
 /// The user and the group of a host.
 const USER: u32 = 1000;
@@ -53,7 +51,7 @@ fn compile(name: &str) -> TempDir {
     let output = cc
         .args([&source, "-pthread", "-lrt", "-o", "program"])
         .current_dir(&folder)
-        .output()
+        .output_in_time()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     fs::set_permissions(folder.path().join("program"), Permissions::from_mode(0o755)).unwrap();
@@ -67,7 +65,7 @@ fn on_linux(folder: &Path) -> Vec<String> {
         command.uid(USER).gid(USER);
     }
     // In a group of its own, it cannot signal the tests.
-    let output = command.current_dir(folder).process_group(0).output().unwrap();
+    let output = command.current_dir(folder).process_group(0).output_in_time().unwrap();
     assert!(output.status.success(), "on Linux: {output:?}");
     String::from_utf8_lossy(&output.stdout).lines().map(String::from).collect()
 }
@@ -81,7 +79,7 @@ fn simulate_with_seed(command: Command, seed: u32) -> Result<Vec<String>, String
     let mut process = Process::new(Printer(command.resolve().unwrap()), &["a"]);
     process.crash_points(0).late_deliveries(0);
     Interrupt::when(|| None).run(|| {
-        let mut node = schedules::start(process, NodeId(0), 1, seed);
+        let mut node = test_support::schedules::start(process, NodeId(0), 1, seed);
         let mut effects = node.on_input(());
         let mut lines = Vec::new();
         for _ in 0..MAX_STEPS {
@@ -112,7 +110,7 @@ fn compare(name: &str) {
     let folder = compile(name);
     let run =
         |seed| (seed, simulate_with_seed(Command::new("./program").folder(folder.path()), seed));
-    let runs = Vec::from_iter(schedules::seeds(6).map(run));
+    let runs = Vec::from_iter(test_support::schedules::seeds(6).map(run));
     let real = on_linux(folder.path());
     assert!(!real.is_empty(), "{name}.c prints nothing");
     for (seed, simulated) in runs {

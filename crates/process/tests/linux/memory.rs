@@ -6,6 +6,7 @@ use std::process::Stdio;
 use splitbrain::{NodeId, Protocol, RawNode};
 use splitbrain_process::executable::Command;
 use splitbrain_process::{Output, Process, Timer};
+use test_support::deadline::{TimedChild, TimedReader};
 
 use crate::{Printer, compare, compile, in_host};
 
@@ -69,9 +70,10 @@ fn a_host_reaches_no_real_shared_memory() {
     let file = tempfile::NamedTempFile::new_in("/dev/shm").unwrap();
     let mut owner = std::process::Command::new(folder.path().join("program"));
     let mut owner = owner.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(owner.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut lines =
+        BufReader::new(TimedReader::new(owner.stdout.take().unwrap())).lines().map(Result::unwrap);
     let seen = in_host("real_memory", &[&lines.next().unwrap(), file.path().to_str().unwrap()]);
-    assert!(owner.wait().unwrap().success());
+    assert!(owner.wait_in_time().unwrap().success());
     assert_eq!(seen.unwrap(), ["-1 -1 -1 -1", "1 1 0"]);
     assert_eq!(lines.next().unwrap(), "0 0 -1");
     assert_eq!(std::fs::read(file).unwrap(), b"");

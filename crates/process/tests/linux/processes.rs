@@ -2,6 +2,8 @@
 
 use std::process::{Command, Stdio};
 
+use test_support::deadline::TimedChild;
+
 use crate::{compare, in_host, simulate};
 
 #[test]
@@ -42,7 +44,7 @@ fn a_host_reaches_no_real_process() {
             || lines.len() == 10 && lines.iter().all(|line| line.ends_with("No such process")),
         "{lines:#?}"
     );
-    assert!(cat.wait().unwrap().success());
+    assert!(cat.wait_in_time().unwrap().success());
 }
 
 #[test]

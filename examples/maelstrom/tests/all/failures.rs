@@ -9,8 +9,8 @@ use splitbrain::engine::{Interrupt, NoObserver, Observer, Progress};
 use splitbrain_maelstrom::Property::*;
 use splitbrain_maelstrom::{COUNTEREXAMPLE, NodeOptions, Options, Report, RunProgress, replay};
 use tempfile::tempdir;
+use test_support::golden::pin;
 
-use crate::golden::pin;
 use crate::{NODE, ONE_ECHO, assert_holds, assert_violates, shell_node, test, test_node, write};
 
 fn test_hook(hook: &str, flags: &str) -> Report {

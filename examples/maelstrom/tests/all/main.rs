@@ -4,11 +4,7 @@
 
 mod bugs;
 mod challenges;
-#[path = "../../../../tests/effort.rs"]
-mod effort;
 mod failures;
-#[path = "../../../../tests/golden.rs"]
-mod golden;
 mod layouts;
 mod lesson;
 mod mistakes;
@@ -17,10 +13,10 @@ mod saved;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use effort::thorough;
 use splitbrain::engine::NoObserver;
 use splitbrain_maelstrom::{Counterexample, Error, Options, Property, Report};
 use tempfile::TempDir;
+use test_support::effort::thorough;
 
 const NODE: &str = env!("CARGO_BIN_EXE_maelstrom-node");
 const ONE_ECHO: &str = "-w echo --node-count 1 --time-limit 0.001 --shrink-tries 0";

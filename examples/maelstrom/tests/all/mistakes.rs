@@ -3,9 +3,9 @@
 use splitbrain::Verdict;
 use splitbrain_maelstrom::Property::*;
 use splitbrain_maelstrom::{Error, Report};
+use test_support::golden::pin;
 
-use crate::golden::pin;
-use crate::{NODE, ONE_ECHO, assert_holds, assert_violates, test, test_node, thorough, try_test};
+use crate::{NODE, ONE_ECHO, assert_holds, assert_violates, test, test_node, try_test};
 
 /// Sends one `echo` to a node with a mistake.
 fn run(mistake: &str) -> Report {
@@ -67,10 +67,9 @@ fn a_file_that_is_not_executable_is_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_line_may_have_16_mib() {
-    if thorough() {
-        assert_holds(&run("longest-line"));
-    }
+    assert_holds(&run("longest-line"));
 }
 
 #[test]

@@ -68,7 +68,7 @@ fn a_history_depends_only_on_the_seed_and_is_in_jepsens_format() {
 fn a_file_without_a_kernel_model_replays_as_recorded() {
     let wrong = node(&["unique-ids", "in-memory"]);
     let report = replay("tests/kernel-v2.json".as_ref(), &wrong, &mut NoObserver).unwrap();
-    crate::golden::pin(&report.result);
+    test_support::golden::pin(&report.result);
 }
 
 #[test]

@@ -1,18 +1,16 @@
 //! Runs `check-raft` as a user would.
 
-#[path = "../../../../tests/golden.rs"]
-mod golden;
-
 use std::process::Command;
 
 use splitbrain::catalog::{AnyModel, Engine};
 use splitbrain_raft::RaftModel;
-
-use crate::golden::pin;
+use test_support::deadline::TimedCommand;
+use test_support::golden::pin;
 
 /// Returns the program's exit code, standard output and standard error.
 fn run(arguments: &[&str]) -> (i32, String, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_check-raft")).args(arguments).output().unwrap();
+    let output =
+        Command::new(env!("CARGO_BIN_EXE_check-raft")).args(arguments).output_in_time().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
 }
@@ -26,7 +24,7 @@ fn without_hint(text: &str) -> &str {
 }
 
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn the_details_are_the_report_of_the_command_line() {
     let (code, out, _) = run(&["--details", "--runs", "20"]);
     assert_eq!((code, without_hint(&out)), (0, without_hint(COMMAND_LINE)));

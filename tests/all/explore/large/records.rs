@@ -8,11 +8,11 @@ use serde_json::{Value, json};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::{Invariant, Node};
+use test_support::engine::require;
+use test_support::files::contents;
+use test_support::golden::{first_clause, pin_masked};
 
 use super::{Counting, Interrupter, checkpoint_in, counting};
-use crate::files::contents;
-use crate::golden::{first_clause, pin_masked};
-use crate::support::require;
 
 const STATES: u8 = 1;
 const CHECKPOINT: u8 = 2;

@@ -12,12 +12,12 @@ use splitbrain::explore::{Exploration, ExploreOptions, Limits, ObsoleteMessages,
 use splitbrain::report::{Assumption, Reduction};
 use splitbrain::testing::CheckOptions;
 use splitbrain::{Faults, Goal, Invariant, Links, Node, NodeId, Observed, Scenario, To};
-
-use super::compare::{
+use test_support::compare::reductions::{
     Interrupter, Seen, assert_is_counterexample, compare, limits, outcome, search,
 };
-use crate::random_protocols::table::{Table, claims, make_symmetric, scenarios, with_sink};
-use crate::support::require;
+use test_support::effort;
+use test_support::engine::require;
+use test_support::protocols::table::{Table, claims, make_symmetric, scenarios, with_sink};
 
 type Random = WithByzantine<Table>;
 
@@ -229,7 +229,9 @@ fn check(scenario: &Scenario<Random>, variation: &Variation) -> Option<Vec<(&'st
             assert_is_counterexample(scenario, &found.trace, &found.invariant);
         }
     }
-    let shrunk = scenario.explore_using(&super::compare::reduced().all_invariants()).counterexample;
+    let shrunk = scenario
+        .explore_using(&test_support::compare::reductions::reduced().all_invariants())
+        .counterexample;
     if let Some((scenario, file)) = &shrunk {
         assert_is_counterexample(scenario, &file.steps, &file.invariant);
     }
@@ -306,5 +308,5 @@ fn compare_random(cases: u32) {
 
 #[test]
 fn random_protocols_agree() {
-    compare_random(crate::cases(crate::by_size(80, 400, 6_000)));
+    compare_random(effort::cases(effort::by_size(80, 400, 6_000)));
 }

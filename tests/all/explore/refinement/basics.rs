@@ -7,9 +7,8 @@ use splitbrain::{
     Enabled, Faults, Mapping, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Transitions,
     Units, Verdict, data,
 };
-
-use super::compare::{NAME, explored};
-use crate::golden::{pin, pin_lines, pin_panic};
+use test_support::compare::refinement::{NAME, explored};
+use test_support::golden::{pin, pin_lines, pin_panic};
 
 /// Counts from 0 to `limit`, by any of `steps` at a time.
 #[data(Saved)]

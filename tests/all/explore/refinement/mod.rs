@@ -1,6 +1,5 @@
 //! Tests of `Scenario::refines`.
 
 mod basics;
-mod compare;
 mod models;
 mod saved;

@@ -7,9 +7,9 @@ use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::paxos::{Consensus, PaxosModel, refining_consensus};
 use splitbrain_models::raft::{CommandLog, Input, Raft, RaftModel, refining_log};
 use splitbrain_models::two_phase_commit::{TwoPhaseCommitModel, refining_transaction_commit};
-
-use super::compare::{NAME, explored, without_checks};
-use crate::support::simulate_runs;
+use test_support::compare::refinement::{NAME, explored, without_checks};
+use test_support::effort;
+use test_support::engine::simulate_runs;
 
 type Settings<'a> = &'a [(&'a str, u64)];
 
@@ -61,7 +61,7 @@ fn paxos_refines_consensus() {
     assert_refines(&refining(("race", &[]), None, 2));
     assert_runs_refine(&refining(("storm", &[]), None, 150), 2);
     let bugs = PaxosModel.bugs().iter().filter(|bug| bug.invariant != "learned-in-the-end");
-    for bug in bugs.take(if crate::thorough() { usize::MAX } else { 1 }) {
+    for bug in bugs.take(if effort::thorough() { usize::MAX } else { 1 }) {
         assert_does_not_refine(&refining(bug.explored, Some(bug.name), 2));
     }
 }
@@ -92,7 +92,7 @@ fn raft_refines_a_log() {
 
 /// Most bugs need more commands here than in the catalog, where an internal invariant fails first.
 #[test]
-#[ignore = "slow; `.ci/run thorough` runs it"]
+#[ignore = "slow"]
 fn every_safety_bug_of_raft_breaks_the_refinement() {
     let two_leaders =
         |turns, crashes| [("turns", turns), ("crashes", crashes), ("commands", 2), ("at", 12)];

@@ -3,9 +3,8 @@
 use splitbrain::counterexample::Counterexample;
 use splitbrain::testing::assert_fixed;
 use splitbrain::{Enabled, Fairness, Mapping, Scenario, Transitions, data};
-
-use super::compare::NAME;
-use crate::golden::pin_panic;
+use test_support::compare::refinement::NAME;
+use test_support::golden::pin_panic;
 
 /// Must finish, but stalls if it has waited for `max_waits` steps.
 #[data(Saved)]

@@ -12,11 +12,10 @@ use splitbrain::settings::TimerBound;
 use splitbrain::shrink::{Effort, Minimality, shrink};
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{Act, NodeId, Scenario, Step, Temporal, Transitions};
+use test_support::engine::{assert_verdict, run_search};
+use test_support::golden::{pin, pin_panic};
 
 use graph::{Edge, Fair, Graph, Property};
-
-use crate::golden::{pin, pin_panic};
-use crate::support::{assert_verdict, run_search};
 
 /// Action 0 leads into a loop of the states 1 and 2. Action 1 leaves it, but only from state 2.
 const LOOP: [Edge; 4] = [(0, 0, 1), (1, 0, 2), (2, 0, 1), (2, 1, 3)];

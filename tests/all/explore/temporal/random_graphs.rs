@@ -9,20 +9,19 @@ use splitbrain::engine::{Replay, replay, replay_all};
 use splitbrain::explore::{Found, Limits};
 use splitbrain::shrink::Minimality;
 use splitbrain::{Act, Evidence, Scenario, Verdict, Violation};
+use test_support::compare::threads::explore_on_any_threads;
+use test_support::effort;
+use test_support::engine::run_search;
+use test_support::random::Rng;
 
 use super::graph::{Edge, Fair, Graph, Property, States, has};
-use crate::support::run_search;
-use crate::threads::explore_on_any_threads;
 
-/// SplitMix64.
-struct Random(u64);
+/// Generates the parts of a graph.
+struct Random(Rng);
 
 impl Random {
     fn below(&mut self, bound: u16) -> u8 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((mixed ^ mixed >> 31) % u64::from(bound)) as u8
+        self.0.below(bound.into()) as u8
     }
 
     fn edges(&mut self, states: u16, count: u8) -> Vec<Edge> {
@@ -41,7 +40,7 @@ impl Random {
 
 /// Returns a graph of up to six states, and a property. One in four has a state constraint.
 pub fn random_case(seed: u64) -> (Graph, Property) {
-    let random = &mut Random(seed);
+    let random = &mut Random(Rng::split_mix(seed));
     let states = 3 + u16::from(random.below(4));
     let edges = states as u8 + random.below(2 * states + 1);
     let conditions = random.below(6);
@@ -290,7 +289,7 @@ pub fn check(graph: &Graph, property: &Property) -> &'static str {
 
 #[test]
 fn verdicts_and_prefixes_equal_those_of_brute_force() {
-    let cases = crate::by_size(1_000, 6_000, 30_000);
+    let cases = effort::by_size(1_000, 6_000, 30_000);
     let mut results: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in 0..cases {
         let (graph, property) = random_case(seed);

@@ -9,10 +9,10 @@ use splitbrain::{
     Act, Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, RecoveryConfig, Scenario,
     Step, To, Units, data,
 };
+use test_support::engine::require;
+use test_support::random::Rng;
 
 use super::features::PROPERTY;
-use super::tables::Random;
-use crate::support::require;
 
 const SENDER: NodeId = NodeId(0);
 const WORKER: NodeId = NodeId(1);
@@ -190,7 +190,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    pub fn new(random: &mut Random) -> Settings {
+    pub fn new(random: &mut Rng) -> Settings {
         let retry = random.pick(&[1, 2, 3]);
         let (property, bug) = random.pick(&[
             (Property::RunsOnce, Bug::Renumbers(retry)),

@@ -15,11 +15,12 @@ use splitbrain::testing::{
 };
 use splitbrain::{Act, Links, Omission, Saved, Scenario, WithConnections};
 use tempfile::TempDir;
+use test_support::effort;
+use test_support::engine::{explore_model, request};
+use test_support::random::Rng;
 
 use super::courier::{Courier, Settings};
 use super::features::{Network, Ring, System, VIEWS};
-use super::tables::Random;
-use crate::support::{explore_model, request};
 
 #[test]
 fn a_finding_reproduces_and_has_only_allowed_faults() {
@@ -157,7 +158,7 @@ fn saved<P: Saved>(checked: &Checked<P>) -> Option<TempDir> {
     Some(folder)
 }
 
-fn ring<N: Network>(number: u32, random: &mut Random) -> Case<N> {
+fn ring<N: Network>(number: u32, random: &mut Rng) -> Case<N> {
     let mut system = System::<N>::new(number, random);
     for _ in 0..VIEWS / 2 {
         system.ring.good &= !(1 << random.below(VIEWS));
@@ -192,7 +193,7 @@ fn courier<P: Saved>(
 
 fn assert_case(law: Law, number: u32) -> Option<()> {
     // The tables and the other laws use lower seeds.
-    let random = &mut Random::new(u64::from(number) + (2 << 32));
+    let random = &mut Rng::xorshift(u64::from(number) + (2 << 32));
     let settings = Settings::new(random);
     match (number % 3, settings.resets) {
         (0, None) => ring::<Ring>(number, random).assert(law),
@@ -211,7 +212,7 @@ fn assert_case(law: Law, number: u32) -> Option<()> {
 
 fn check_cases(law: Law) {
     let first = std::env::var("FIRST_CASE").map_or(0, |first| first.parse().expect("a number"));
-    let count = crate::cases(crate::by_size(12, 30, 300));
+    let count = effort::cases(effort::by_size(12, 30, 300));
     let mut tested = 0;
     let mut failed = Vec::new();
     for number in first..first + count {

@@ -8,9 +8,10 @@ use splitbrain::{
     Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Obligations, Observed, Outbox,
     Protocol, RecoveryConfig, Scenario, Span, Step, Terms, To, Units, data,
 };
+use test_support::engine::require;
+use test_support::random::Rng;
 
-use super::tables::{Case, Property, Random, TIMEOUT, Tables};
-use crate::support::require;
+use super::tables::{Case, Property, TIMEOUT, Tables};
 
 /// The name of the liveness property.
 pub const PROPERTY: &str = "well";
@@ -259,7 +260,7 @@ pub struct System<N: Network> {
 
 impl<N: Network> System<N> {
     /// Returns a random system in which every view is good.
-    pub fn new(number: u32, random: &mut Random) -> Self {
+    pub fn new(number: u32, random: &mut Rng) -> Self {
         let mut tables = Case::new(Property::Stabilizes, number).tables;
         // Zero delays mostly stop time, which the comparison with brute force covers.
         if !random.one_in(10) {

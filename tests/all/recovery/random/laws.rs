@@ -15,10 +15,12 @@ use splitbrain::report::Note;
 use splitbrain::simulate::Sampler;
 use splitbrain::testing::{CheckOptions, Checked, Recheck, SimulationOptions, assert_fixed_with};
 use splitbrain::{Links, Verdict};
+use test_support::effort;
+use test_support::engine::run_search;
+use test_support::random::Rng;
 
 use super::features::{Jitter, Network, PROPERTY, Ring, System, VIEWS};
-use super::tables::{Property, Random};
-use crate::support::run_search;
+use super::tables::Property;
 
 /// The most states of a search that tunes a case, and of one that checks a law.
 const TUNING_STATES: usize = 2_000;
@@ -34,7 +36,7 @@ macro_rules! laws {
             use splitbrain::connections::WithConnections;
             $(
                 #[test]
-                #[ignore = "slow; `.ci/run thorough` runs it"]
+                #[ignore = "slow"]
                 fn $law() { super::$law::<WithConnections<super::Ring>>() }
             )*
         }
@@ -203,7 +205,7 @@ struct Pair<N: Network> {
 
 impl<N: Network> Pair<N> {
     /// Removes good views in a random order, as long as the property holds.
-    fn new(number: u32, random: &mut Random) -> Option<Self> {
+    fn new(number: u32, random: &mut Rng) -> Option<Self> {
         let limits = Limits { states: Some(TUNING_STATES), ..Limits::default() };
         let verdict = |system: &System<N>| run_search(&system.scenario(), &limits).verdict;
         let mut correct = System::<N>::new(number, random);
@@ -287,18 +289,15 @@ impl Laws {
 }
 
 /// Checks a range of cases, and the `regressions`, which have failed before.
-fn with_each_pair<N: Network>(
-    regressions: &[u32],
-    check: impl Fn(&Pair<N>, &mut Random, &mut Laws),
-) {
+fn with_each_pair<N: Network>(regressions: &[u32], check: impl Fn(&Pair<N>, &mut Rng, &mut Laws)) {
     let first = std::env::var("FIRST_CASE").map_or(0, |first| first.parse().expect("a number"));
-    let count = crate::cases(crate::by_size(12, 50, 400));
+    let count = effort::cases(effort::by_size(12, 50, 400));
     let mut laws = Laws::default();
     let regressions = regressions.iter().copied().filter(|_| count > 1);
     for case in (first..first + count).chain(regressions) {
         laws.case = case;
         // The tables use the seeds below 2^32.
-        let random = &mut Random::new(u64::from(case) + (1 << 32));
+        let random = &mut Rng::xorshift(u64::from(case) + (1 << 32));
         if let Some(pair) = Pair::<N>::new(case, random) {
             check(&pair, random, &mut laws);
             if count == 1 {

@@ -18,9 +18,9 @@ use splitbrain::explore::{Exploration, Limits, Symmetry};
 use splitbrain::report::RecoveryBound;
 use splitbrain::{Verdict, Violation};
 use tables::{Case, Property, Tables};
-
-use super::compare::{ends_in_loop, explore_and_compare};
-use crate::support::run_search;
+use test_support::compare::recovery::{ends_in_loop, explore_and_compare};
+use test_support::effort;
+use test_support::engine::run_search;
 
 /// The number of random protocols for each property, unless `PROPTEST_CASES` is set.
 const DEEP_CASES: u32 = 500;
@@ -48,7 +48,7 @@ fn stabilizes_agrees_with_a_brute_force_search_on_random_protocols() {
 /// Compares many cases, among which the usual results and the `special` ones must all occur. The
 /// thorough suite continues until they have.
 fn compare_cases(property: Property, special: &[&str]) {
-    let cases = crate::cases(crate::by_size(QUICK_CASES, THOROUGH_CASES, DEEP_CASES));
+    let cases = effort::cases(effort::by_size(QUICK_CASES, THOROUGH_CASES, DEEP_CASES));
     let mut seen: BTreeMap<&str, u32> = BTreeMap::new();
     let expected = [&["holds", "ends", "loops", "unknown", "symmetric"], special].concat();
     let is_covered = |seen: &BTreeMap<&str, u32>| {
@@ -72,7 +72,7 @@ fn compare_case(property: Property, number: u32) -> BTreeSet<&'static str> {
     let (scenario, expected) = (case.scenario(), case.decide());
     let mut results = BTreeSet::new();
     // Dividing such small searches between threads is slow on a busy machine.
-    let is_parallel = crate::deep() || number < PARALLEL_CASES;
+    let is_parallel = effort::deep() || number < PARALLEL_CASES;
     let modes: &[_] = if is_parallel {
         &[(true, false, 1), (false, false, 2), (false, true, 1), (false, true, 2)]
     } else {

@@ -4,8 +4,8 @@ use splitbrain::{
     Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Nothing, Obligations, Observed,
     Outbox, Protocol, RecoveryConfig, Scenario, Span, Units, data,
 };
-
-use crate::support::require;
+use test_support::engine::require;
+use test_support::random::Rng;
 
 /// The trigger of a timeout. The two messages are 0 and 1.
 pub const TIMEOUT: usize = 2;
@@ -120,34 +120,10 @@ pub fn has_few_messages(counts: &[usize]) -> bool {
     }
 }
 
-/// A xorshift generator.
-pub struct Random(u64);
-
-impl Random {
-    pub fn new(seed: u64) -> Random {
-        Random(0x9e37_79b9_7f4a_7c15_u64.wrapping_mul(seed + 1))
-    }
-
-    pub fn below(&mut self, bound: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 32) as usize % bound
-    }
-
-    pub fn one_in(&mut self, count: usize) -> bool {
-        self.below(count) == 0
-    }
-
-    pub fn pick<T: Copy>(&mut self, values: &[T]) -> T {
-        values[self.below(values.len())]
-    }
-}
-
 impl Case {
     /// Returns the random case with this number.
     pub fn new(property: Property, number: u32) -> Case {
-        let mut random = Random::new(number.into());
+        let mut random = Rng::xorshift(number.into());
         let mut sample = |bound: usize| random.below(bound);
         let nodes = [2, 2, 2, 3][sample(4)];
         // Timers that are mostly set again give the endless runs in which delays matter.

@@ -8,7 +8,7 @@
 //! `TEST_SIZE=deep cargo test --release bugs` checks every row in full. `.ci/guard.py` checks the shrunk
 //! lengths, over several seeds.
 //!
-//! The tests in `models/` check that the correct protocol passes in the same scenarios.
+//! The tests in `expected.rs` check that the correct protocol passes in the same scenarios.
 
 use std::collections::BTreeMap;
 
@@ -19,9 +19,10 @@ use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 
-use super::each::with_each;
-use super::{BUGS as PAGE, by_size, catalog, thorough};
-use crate::support::{explore_model, request};
+use super::{Suite, read};
+use crate::each::with_each;
+use crate::effort::{by_size, thorough};
+use crate::engine::{explore_model, request};
 
 /// If a bug is found within this many runs, the earlier runs are repeated too.
 fn max_repeated_runs() -> u64 {
@@ -51,10 +52,10 @@ struct Simulated {
 }
 
 /// Parses the page into rows, by model and bug.
-fn page() -> BTreeMap<(String, String), Row> {
+fn page(suite: &Suite) -> BTreeMap<(String, String), Row> {
     let mut rows = BTreeMap::new();
     let mut model = String::new();
-    for line in PAGE.lines() {
+    for line in read(suite.bugs).lines() {
         if let Some(name) = line.strip_prefix("## ") {
             model = name.to_string();
         }
@@ -84,9 +85,13 @@ fn page() -> BTreeMap<(String, String), Row> {
 
 /// Calls `check` with each bug in the catalog and its row. The quick suite takes only the bug of
 /// each model that has the lowest `cost`.
-fn with_each_bug(cost: fn(&Row) -> usize, check: impl Fn(&dyn AnyModel, &BugInfo, &Row) + Sync) {
-    let catalog = catalog();
-    let rows = page();
+fn with_each_bug(
+    suite: &Suite,
+    cost: fn(&Row) -> usize,
+    check: impl Fn(&dyn AnyModel, &BugInfo, &Row) + Sync,
+) {
+    let catalog = (suite.catalog)();
+    let rows = page(suite);
     let mut selected = Vec::new();
     for model in catalog.models() {
         let row = |bug: &BugInfo| {
@@ -117,11 +122,11 @@ fn exploration_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
 }
 
 /// Asserts that the listed run is the first to fail, and that it replays and shrinks.
-fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
+fn simulation_finds(suite: &Suite, model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     let Some(row) = &row.simulated else {
         let reason = model.why_only_explored(bug.name);
         return assert!(
-            reason.is_some_and(|reason| PAGE.contains(reason)),
+            reason.is_some_and(|reason| read(suite.bugs).contains(reason)),
             "{}: the page says why",
             bug.name
         );
@@ -160,9 +165,8 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
 }
 
 /// A deviation that is listed as equivalent passes with the protocol's state and transition counts.
-#[test]
-fn equivalent_deviations_make_no_difference() {
-    for model in catalog().models() {
+pub fn equivalent_deviations_make_no_difference(suite: &Suite) {
+    for model in (suite.catalog)().models() {
         for equivalent in model.equivalents() {
             let counts = |settings: &[(&'static str, u64)]| {
                 let given = settings.iter().map(|(name, value)| ((*name).to_string(), *value));
@@ -175,7 +179,8 @@ fn equivalent_deviations_make_no_difference() {
             };
             assert_eq!(counts(equivalent.settings), counts(&[]), "{}", equivalent.name);
             assert!(
-                PAGE.contains(equivalent.name) && PAGE.contains(equivalent.why),
+                read(suite.bugs).contains(equivalent.name)
+                    && read(suite.bugs).contains(equivalent.why),
                 "{}: tests/tables/bugs.md does not list it with this reason",
                 equivalent.name
             );
@@ -183,25 +188,22 @@ fn equivalent_deviations_make_no_difference() {
     }
 }
 
-#[test]
-fn the_page_has_exactly_one_row_for_each_bug() {
-    let catalog = catalog();
+pub fn the_page_has_exactly_one_row_for_each_bug(suite: &Suite) {
+    let catalog = (suite.catalog)();
     let bugs_of = |model: &dyn AnyModel| {
         let named = |bug: &BugInfo| (model.name().to_string(), bug.name.to_string());
         model.bugs().iter().map(named).collect::<Vec<_>>()
     };
     let mut bugs: Vec<(String, String)> = catalog.models().flat_map(bugs_of).collect();
     bugs.sort();
-    assert_eq!(page().into_keys().collect::<Vec<_>>(), bugs);
+    assert_eq!(page(suite).into_keys().collect::<Vec<_>>(), bugs);
 }
 
-#[test]
-fn exploration_finds_every_bug() {
-    with_each_bug(|row| row.states, exploration_finds);
+pub fn exploration_finds_every_bug(suite: &Suite) {
+    with_each_bug(suite, |row| row.states, exploration_finds);
 }
 
-#[test]
-fn simulation_finds_and_shrinks_every_bug_listed_for_it() {
+pub fn simulation_finds_and_shrinks_every_bug_listed_for_it(suite: &Suite) {
     let runs = |row: &Row| row.simulated.as_ref().map_or(usize::MAX, |run| run.runs as usize);
-    with_each_bug(runs, simulation_finds);
+    with_each_bug(suite, runs, |model, bug, row| simulation_finds(suite, model, bug, row));
 }

@@ -10,11 +10,13 @@ use splitbrain::explain::abbreviate;
 use splitbrain::report::ReplayOutcome;
 use splitbrain::shrink::FixStatus;
 
-use super::{COUNTEREXAMPLES as FOLDER, catalog, thorough};
-use crate::files::entries;
+use super::Suite;
+use crate::effort::thorough;
+use crate::files::{entries, repository};
 
-fn files() -> Vec<(PathBuf, String)> {
-    let paths = entries(FOLDER).into_iter().filter(|path| path.is_file());
+fn files(suite: &Suite) -> Vec<(PathBuf, String)> {
+    let paths =
+        entries(repository().join(suite.counterexamples)).into_iter().filter(|path| path.is_file());
     paths.map(|path| (path.clone(), read(&path).expect("a file"))).collect()
 }
 
@@ -26,17 +28,16 @@ fn names(catalog: &Catalog) -> BTreeSet<String> {
     catalog.models().flat_map(files_of).collect()
 }
 
-#[test]
-fn there_is_exactly_one_for_each_bug() {
+pub fn there_is_exactly_one_for_each_bug(suite: &Suite) {
     let file_name = |path: &Path| path.file_name().map(|name| name.to_string_lossy().into_owned());
-    let actual: BTreeSet<String> = files().iter().filter_map(|(path, _)| file_name(path)).collect();
-    assert_eq!(actual, names(&catalog()));
+    let actual: BTreeSet<String> =
+        files(suite).iter().filter_map(|(path, _)| file_name(path)).collect();
+    assert_eq!(actual, names(&(suite.catalog)()));
 }
 
-#[test]
-fn each_reproduces_with_its_bug_and_not_without_it() {
-    let catalog = catalog();
-    for (index, (path, text)) in files().into_iter().enumerate() {
+pub fn each_reproduces_with_its_bug_and_not_without_it(suite: &Suite) {
+    let catalog = (suite.catalog)();
+    for (index, (path, text)) in files(suite).into_iter().enumerate() {
         let source = path.display().to_string();
         let model = catalog.model_of(&text, &source).expect("a model of the catalog");
         let recorded = model.replay(&text, &source, false).expect("a valid file");
@@ -61,10 +62,9 @@ fn each_reproduces_with_its_bug_and_not_without_it() {
     }
 }
 
-#[test]
-fn loading_and_saving_one_again_gives_the_same_bytes() {
-    let catalog = catalog();
-    for (path, text) in files() {
+pub fn loading_and_saving_one_again_gives_the_same_bytes(suite: &Suite) {
+    let catalog = (suite.catalog)();
+    for (path, text) in files(suite) {
         let source = path.display().to_string();
         let model = catalog.model_of(&text, &source).expect("a model of the catalog");
         let again = model.reserialize(&text, &source).expect("a valid file");
@@ -72,11 +72,10 @@ fn loading_and_saving_one_again_gives_the_same_bytes() {
     }
 }
 
-#[test]
-fn each_has_a_sentence_for_a_reason_and_a_diagram_that_fits() {
-    let catalog = catalog();
+pub fn each_has_a_sentence_for_a_reason_and_a_diagram_that_fits(suite: &Suite) {
+    let catalog = (suite.catalog)();
     let mut heights = Vec::new();
-    for (path, text) in files() {
+    for (path, text) in files(suite) {
         let source = path.display().to_string();
         let model = catalog.model_of(&text, &source).expect("a model of the catalog");
         let diagram = model.diagram(&text, &source).expect("a valid file");

@@ -6,11 +6,11 @@ use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 
+use super::{Suite, read};
+use crate::catalog::requests::{requests, simulate};
 use crate::each::with_each;
+use crate::engine::explore_model;
 use crate::golden::golden;
-use crate::models::requests::{requests, simulate};
-use crate::support::explore_model;
-use crate::{EXPECTED, INVALID_SETTINGS, catalog};
 
 /// More states than any small scenario has.
 const MAX_STATES: usize = 2_000_000;
@@ -40,8 +40,9 @@ struct Expected {
     invalid: Vec<(String, BTreeMap<String, u64>)>,
 }
 
-fn expected(model: &dyn AnyModel) -> Expected {
-    let mut all: BTreeMap<String, Expected> = toml::from_str(EXPECTED).expect("a valid table");
+fn expected(suite: &Suite, model: &dyn AnyModel) -> Expected {
+    let mut all: BTreeMap<String, Expected> =
+        toml::from_str(&read(suite.expected)).expect("a valid table");
     all.remove(model.name()).unwrap_or_else(|| panic!("{} has no entry", model.name()))
 }
 
@@ -55,10 +56,9 @@ fn explore(model: &dyn AnyModel, request: &Request, states: usize) -> ExploreRep
     explore_model(model, request, &limits)
 }
 
-#[test]
-fn small_scenarios_hold_with_their_counts() {
-    with_each(catalog().models(), |model| {
-        let Expected { counts, unreduced, symmetry, .. } = expected(model);
+pub fn small_scenarios_hold_with_their_counts(suite: &Suite) {
+    with_each((suite.catalog)().models(), |model| {
+        let Expected { counts, unreduced, symmetry, .. } = expected(suite, model);
         for request in requests(model, Engine::Explore) {
             assert!(counts.contains_key(&request.scenario), "{} {request:?}", model.name());
         }
@@ -77,10 +77,9 @@ fn small_scenarios_hold_with_their_counts() {
     });
 }
 
-#[test]
-fn correct_protocols_hold_in_the_explored_scenarios_of_their_bugs() {
-    with_each(catalog().models(), |model| {
-        let Expected { counts, partly_explored, bug_states, .. } = expected(model);
+pub fn correct_protocols_hold_in_the_explored_scenarios_of_their_bugs(suite: &Suite) {
+    with_each((suite.catalog)().models(), |model| {
+        let Expected { counts, partly_explored, bug_states, .. } = expected(suite, model);
         // Some bugs share a scenario.
         let mut reports = BTreeMap::new();
         for bug in model.bugs() {
@@ -99,10 +98,9 @@ fn correct_protocols_hold_in_the_explored_scenarios_of_their_bugs() {
     });
 }
 
-#[test]
-fn correct_protocols_hold_in_the_simulated_scenarios_of_their_bugs() {
-    with_each(catalog().models(), |model| {
-        let runs = expected(model).bug_runs.unwrap_or(5);
+pub fn correct_protocols_hold_in_the_simulated_scenarios_of_their_bugs(suite: &Suite) {
+    with_each((suite.catalog)().models(), |model| {
+        let runs = expected(suite, model).bug_runs.unwrap_or(5);
         let scenarios: BTreeSet<_> = model.bugs().iter().map(|bug| bug.simulated).collect();
         for (scenario, settings) in scenarios {
             simulate(model, &request(scenario, settings), runs);
@@ -110,10 +108,9 @@ fn correct_protocols_hold_in_the_simulated_scenarios_of_their_bugs() {
     });
 }
 
-#[test]
-fn simulated_scenarios_hold() {
-    with_each(catalog().models(), |model| {
-        let runs = expected(model).runs.unwrap_or(20);
+pub fn simulated_scenarios_hold(suite: &Suite) {
+    with_each((suite.catalog)().models(), |model| {
+        let runs = expected(suite, model).runs.unwrap_or(20);
         for request in requests(model, Engine::Simulate) {
             // A rare goal needs more runs.
             if !simulate(model, &request, runs).holds() {
@@ -124,9 +121,10 @@ fn simulated_scenarios_hold() {
     });
 }
 
-#[test]
-fn bugs_violate_their_own_invariant_first() {
-    for model in catalog().models().filter(|model| expected(*model).own_invariant_first) {
+pub fn bugs_violate_their_own_invariant_first(suite: &Suite) {
+    for model in
+        (suite.catalog)().models().filter(|model| expected(suite, *model).own_invariant_first)
+    {
         for bug in model.bugs() {
             let buggy = Request { bug: Some(bug.name.to_string()), ..request(bug.explored.0, &[]) };
             let report = explore(model, &buggy, MAX_STATES);
@@ -136,15 +134,14 @@ fn bugs_violate_their_own_invariant_first() {
     }
 }
 
-#[test]
-fn invalid_settings_are_refused() {
+pub fn invalid_settings_are_refused(suite: &Suite) {
     let mut errors = String::new();
-    for model in catalog().models() {
-        for (scenario, parameters) in expected(model).invalid {
+    for model in (suite.catalog)().models() {
+        for (scenario, parameters) in expected(suite, model).invalid {
             let name = format!("{} {scenario} {parameters:?}", model.name());
             let request = Request { scenario, parameters, ..Request::default() };
             errors += &format!("{name}\n    {}\n", model.describe(&request).expect_err(&name));
         }
     }
-    golden(INVALID_SETTINGS, &errors);
+    golden(suite.invalid_settings, &errors);
 }

@@ -5,7 +5,7 @@ use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::NoObserver;
 use splitbrain::simulate::Campaign;
 
-use crate::support::narrow_scenarios;
+use crate::engine::narrow_scenarios;
 
 pub fn requests(model: &dyn AnyModel, engine: Engine) -> Vec<Request> {
     let scenarios = narrow_scenarios(model, engine);

@@ -1,11 +1,11 @@
-//! Helpers for the tests of single models.
+//! Helpers for the tests of single models, with their own protocol types.
 
 use splitbrain::catalog::{Model, build};
 use splitbrain::explore::{Exploration, Limits};
 use splitbrain::simulate::{Campaign, Simulation};
 use splitbrain::{Protocol, Scenario};
 
-use crate::support::{run_campaign, run_search};
+use crate::engine::{run_campaign, run_search};
 
 /// Values for parameters.
 pub type Settings<'a> = &'a [(&'a str, u64)];

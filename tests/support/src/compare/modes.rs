@@ -10,8 +10,10 @@ use std::thread;
 use splitbrain::engine::{DiskUse, NoObserver, Observer, Progress};
 use splitbrain::explore::{Limits, Peers};
 
+use crate::deadline::DEADLINE;
 use crate::effort::thorough;
 use crate::files::entries;
+use crate::random::Rng;
 
 /// Threads connected by channels.
 #[derive(Debug)]
@@ -35,7 +37,7 @@ impl Peers for ChannelPeers {
     }
 
     fn receive(&self, from: usize) -> io::Result<Vec<u8>> {
-        self.from[from].lock().expect("no panic").recv().map_err(io::Error::other)
+        self.from[from].lock().expect("no panic").recv_timeout(DEADLINE).map_err(io::Error::other)
     }
 }
 
@@ -128,11 +130,8 @@ pub fn assert_same_in_every_mode(
         assert_eq!(found, expected, "{name}, {workers} workers");
     }
     assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 0, "no file is left");
-    let mut seed = states as u64;
-    let mut sample = |bound: u64| {
-        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (seed >> 33) % bound
-    };
+    let mut rng = Rng::mmix(states as u64);
+    let mut sample = |bound| rng.below_u64(bound);
     let kills = if thorough() { 10 } else { 3 };
     let mut latest = None;
     for left in (0..=kills).rev() {

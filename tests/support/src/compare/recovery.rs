@@ -4,8 +4,8 @@ use splitbrain::explain::{RenderedTrace, render};
 use splitbrain::explore::{Exploration, Found, Limits};
 use splitbrain::{Protocol, Scenario};
 
-use crate::support::run_search;
-use crate::threads::explore_on_any_threads;
+use crate::compare::threads::explore_on_any_threads;
+use crate::engine::run_search;
 
 /// Explores with both searches, with symmetry reduction and on several threads, all of which must
 /// agree.

@@ -3,7 +3,7 @@
 use splitbrain::explore::{Exploration, Limits};
 use splitbrain::{Protocol, Scenario};
 
-use crate::support::run_search;
+use crate::engine::run_search;
 
 /// The default name of the invariant.
 pub const NAME: &str = "refinement";

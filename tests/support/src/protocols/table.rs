@@ -9,7 +9,7 @@ use splitbrain::{
     data, violated,
 };
 
-use crate::support::require;
+use crate::engine::require;
 
 /// The number of states, messages, timers and inputs in a random protocol.
 const KINDS: u8 = 3;

@@ -17,8 +17,7 @@ use splitbrain::{
     Act, Faults, Goal, Invariant, NodeId, Omission, Saved, Scenario, Span, Step, Units,
 };
 use tempfile::TempDir;
-
-use crate::support::{assert_verdict, request, require, run_campaign, run_search};
+use test_support::engine::{assert_verdict, request, require, run_campaign, run_search};
 
 const DROP: Faults = Faults { drops: 1, ..Faults::NONE };
 

@@ -8,8 +8,7 @@ use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, RecoveryConfig, Scenario,
     To, Units, WithConnections, data,
 };
-
-use crate::support::require;
+use test_support::engine::require;
 
 pub const A: NodeId = NodeId(0);
 pub const B: NodeId = NodeId(1);

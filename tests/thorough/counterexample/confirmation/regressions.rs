@@ -8,11 +8,11 @@ use splitbrain::simulate::{Fault, Plan, SimulationConfig, TimedFault};
 use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed, assert_fixed_with};
 use splitbrain::{Faults, Goal, Invariant, Links, Saved, Scenario, Span, Units, Verdict};
 use tempfile::TempDir;
+use test_support::engine::{explore_model, request, require};
+use test_support::golden::{line_with, panic_message, pin};
 
 use super::protocols::{A, B, C, CRASH, Forward, Jobs, Poll, REBOOT, Relay, Retry, answered};
 use super::{DROP, budget, folder_with, saved};
-use crate::golden::{line_with, panic_message, pin};
-use crate::support::{explore_model, request, require};
 
 #[track_caller]
 fn assert_still_violates<P: Saved>(folder: &TempDir, scenario: Scenario<P>) {

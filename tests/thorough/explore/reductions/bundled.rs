@@ -5,12 +5,13 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use splitbrain::catalog::{Engine, ScenarioRequest};
 use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::explore::{ExploreOptions, Limits, Symmetry};
-
-use super::compare::{Interrupter, Seen, compare, keep_safety, limits};
-use crate::each::with_each;
-use crate::support::{explore_model, request};
+use test_support::compare::reductions::{Interrupter, Seen, compare, keep_safety, limits};
+use test_support::each::with_each;
+use test_support::engine::{explore_model, request};
+use test_support::skipped::Skipped;
 
 fn compare_bundled(max_states: usize) -> u32 {
+    let skipped = Skipped::default();
     let reduced = AtomicU32::new(0);
     let catalog = crate::catalog();
     with_each(Vec::from_iter(catalog.models()), |model| {
@@ -23,6 +24,9 @@ fn compare_bundled(max_states: usize) -> u32 {
                 let seen = Seen::default();
                 let scenario = scenario.clone().invariant(seen.invariant(combinations));
                 let explored = compare(&scenario, &seen, &limits, max_states);
+                if explored.is_none() {
+                    skipped.add(format!("{} {}", model.name(), info.name));
+                }
                 if !explored.is_some_and(|explored| explored.searched.facts.is_reduced()) {
                     break;
                 }
@@ -30,6 +34,7 @@ fn compare_bundled(max_states: usize) -> u32 {
             }
         }
     });
+    skipped.assert_listed("reductions", max_states);
     reduced.into_inner()
 }
 
@@ -40,7 +45,7 @@ fn small_bundled_scenarios_agree() {
 }
 
 #[test]
-#[ignore = "takes minutes; `.ci/programs deep-tests` runs it"]
+#[ignore = "slow"]
 fn large_bundled_scenarios_agree() {
     let reduced = compare_bundled(50_000);
     assert!(reduced >= 200, "only {reduced} searches were reduced");

@@ -11,9 +11,8 @@ use splitbrain::{
     Act, ClientId, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig,
     Scenario, Step, To, Units, data,
 };
-
-use super::compare::{Seen, compare, limits, search};
-use crate::support::require;
+use test_support::compare::reductions::{Seen, compare, limits, search};
+use test_support::engine::require;
 
 /// When its timer fires, each node sends 0 to the next. The variant says what the receiver does.
 #[data(Saved, Copy)]

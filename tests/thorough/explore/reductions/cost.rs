@@ -6,8 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use splitbrain::report::Reduction;
 use splitbrain::*;
-
-use super::compare::{anything, full, reduced};
+use test_support::compare::reductions::{anything, full, reduced};
 
 /// n0 logs eight values from n1, but none twice in a row.
 #[data(Saved)]

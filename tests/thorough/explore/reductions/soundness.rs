@@ -5,8 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use splitbrain::engine::{NoObserver, Replay};
 use splitbrain::settings::TimerBound;
 use splitbrain::*;
-
-use super::compare::{anything, full, limits, outcome, reduced, search};
+use test_support::compare::reductions::{anything, full, limits, outcome, reduced, search};
 
 fn unless(is_bad: bool) -> InvariantResult {
     if is_bad { violated("it happened") } else { Ok(()) }

@@ -3,9 +3,8 @@
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{MinAvailable, SimulationConfig};
 use splitbrain::*;
-
-use super::compare::{full, reduced};
-use crate::support::require;
+use test_support::compare::reductions::{full, reduced};
+use test_support::engine::require;
 
 /// The input `true` opens a file, and `false` writes to it. The bug: the 25th timeout closes it.
 #[data(Saved)]

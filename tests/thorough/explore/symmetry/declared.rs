@@ -10,9 +10,9 @@ use splitbrain::settings::TimerBound;
 use splitbrain::{
     Invariant, NodeId, Nodes, Omission, Outbox, Protocol, Scenario, To, Units, Verdict,
 };
-
-use crate::golden::pin;
-use crate::support::{require, run_search};
+use test_support::effort;
+use test_support::engine::{require, run_search};
+use test_support::golden::pin;
 
 /// Each node pings its peers and remembers who has answered.
 #[data(Copy)]
@@ -252,7 +252,7 @@ impl Protocol for RandomSymmetric {
 
 #[test]
 fn random_symmetric_protocols_are_proved_symmetric_with_the_same_counts() {
-    for seed in 0..u64::from(crate::cases(120)) {
+    for seed in 0..u64::from(effort::cases(120)) {
         let scenario = Scenario::new("random", RandomSymmetric(seed), 3);
         let scenario = scenario.timer("timeouts", |_| true, TimerBound::Times(2));
         let reduced = declared(&scenario);

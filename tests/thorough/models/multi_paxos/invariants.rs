@@ -5,8 +5,7 @@ use splitbrain_models::multi_paxos::{Executions, Proposal, Slot, Value, Votes, i
 use splitbrain_models::parts::ballot::Ballot;
 use splitbrain_models::parts::machine::{Request, Serial};
 use splitbrain_models::parts::quorum::QuorumSystem;
-
-use crate::golden::{pin, pin_case};
+use test_support::golden::{pin, pin_case};
 
 /// The command of that client.
 fn command(client: u8) -> Value<()> {

@@ -6,8 +6,7 @@ use std::ops::Range;
 use splitbrain::NodeId;
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain_models::parts::named::nodes_named;
-
-use crate::golden::pin;
+use test_support::golden::pin;
 
 fn named(number: u64, range: Range<u8>) -> Result<Vec<NodeId>, String> {
     let settings = BTreeMap::from([("turns".to_string(), number)]);

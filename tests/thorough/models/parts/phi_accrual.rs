@@ -3,6 +3,7 @@
 mod curve;
 
 use splitbrain_models::parts::phi_accrual::{History, Phi, PhiAccrual, Settings};
+use test_support::random::Rng;
 
 const SETTINGS: Settings = Settings {
     threshold: Phi::whole(8),
@@ -106,12 +107,8 @@ fn detection_and_grace_hold_for_every_history() {
 #[test]
 fn the_rate_of_false_suspicions_matches_the_threshold() {
     let beats = 400_000;
-    let mut state: u64 = 1;
-    let mut uniform = || {
-        state =
-            state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (state >> 33) % 10_001
-    };
+    let mut rng = Rng::mmix(1);
+    let mut uniform = || rng.below_u64(10_001);
     let settings = Settings { window: 400, least_deviation: 1, longest_sample: None, ..SETTINGS };
     let mut history = History::default();
     let mut at = 0_u64;

@@ -3,8 +3,7 @@
 use QuorumSystem::{Columns, Count, Rows, Weights};
 use splitbrain::NodeId;
 use splitbrain_models::parts::quorum::{Phases, QuorumSystem};
-
-use crate::golden::{pin, pin_case};
+use test_support::golden::{pin, pin_case};
 
 fn nodes(of: &[u8]) -> Vec<NodeId> {
     of.iter().copied().map(NodeId).collect()

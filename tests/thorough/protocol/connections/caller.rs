@@ -3,8 +3,7 @@
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::*;
-
-use crate::support::require;
+use test_support::engine::require;
 
 pub const PRIMARY: NodeId = NodeId(0);
 pub const CLIENT: NodeId = NodeId(2);

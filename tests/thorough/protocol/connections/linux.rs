@@ -13,8 +13,8 @@ use socket2::{Domain, SockRef, Socket, Type};
 use splitbrain::connections::WithConnections;
 use splitbrain::explore::Limits;
 use splitbrain::*;
-
-use crate::support::{require, run_search};
+use test_support::effort;
+use test_support::engine::{require, run_search};
 
 const CLIENT: usize = 0;
 const SERVER: usize = 1;
@@ -270,7 +270,7 @@ fn has_run(log: &Log, rules: Rules) -> bool {
 
 #[test]
 fn what_linux_does_is_a_run_of_the_model_but_not_of_the_older_rules() {
-    let seeds = 0..crate::cases(crate::by_size(80, 80, 1_000));
+    let seeds = 0..effort::cases(effort::by_size(80, 80, 1_000));
     let logs = Vec::from_iter(seeds.map(|seed| Loopback::run(seed, 30, seed % 3 > 0)));
     for (seed, log) in logs.iter().enumerate() {
         assert!(has_run(log, Scenario::with_tcp), "seed {seed}: {log:?}");
@@ -314,7 +314,7 @@ fn without_faults_only_the_older_rules_have_an_outcome_that_tcp_forbids() {
         is_violated(&rules(script.invariant(allowed.clone()), 0), "allowed")
     };
 
-    let mut seeds = 0..crate::cases(crate::by_size(60, 60, 1_000));
+    let mut seeds = 0..effort::cases(effort::by_size(60, 60, 1_000));
     assert_eq!(seeds.clone().find(|seed| is_forbidden(*seed, Scenario::with_tcp)), None);
     assert!(seeds.any(|seed| is_forbidden(seed, Scenario::with_connections)));
 }

@@ -22,9 +22,9 @@ use splitbrain::explore::Limits;
 use splitbrain::simulate::{Fault, Plan, Sampler, SimulationConfig};
 use splitbrain::testing::{SimulationOptions, assert_fixed};
 use splitbrain::*;
-
-use crate::golden::{panic_message, pin};
-use crate::support::{explore_both, require};
+use test_support::effort;
+use test_support::engine::{explore_both, require};
+use test_support::golden::{panic_message, pin};
 
 type Connected = Scenario<WithConnections<Scripted>>;
 
@@ -216,7 +216,7 @@ fn each_sampler_finds_the_bug_of_the_watch_and_its_file_lasts() {
 #[test]
 fn the_stale_list_needs_no_incarnation_numbers() {
     stale_list::scenario(true).explore().assert_violates("one-pod");
-    if crate::deep() {
+    if effort::deep() {
         stale_list::scenario(false).explore().assert_holds();
     }
 }

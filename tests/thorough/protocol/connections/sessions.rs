@@ -3,8 +3,7 @@
 use splitbrain::connections::WithConnections;
 use splitbrain::settings::TimerBound;
 use splitbrain::*;
-
-use crate::support::require;
+use test_support::engine::require;
 
 pub const SERVER: NodeId = NodeId(0);
 const CLIENT: NodeId = NodeId(1);

@@ -11,14 +11,15 @@ use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{Fault, Plan, SimulationConfig, TimedFault};
 use splitbrain::testing::{CheckOptions, SimulationOptions, assert_fixed, assert_reproduces};
 use splitbrain::*;
+use test_support::effort;
+use test_support::engine::{explore_both, require};
+use test_support::golden::{panic_message, pin};
 
 use super::caller::{CLIENT, Caller, PRIMARY, Reaction, Server, answered, durable};
 use super::script::Command::{Close, Keep, Send, SendOnKept};
 use super::script::{A, B, NEVER_FIRST, Scripted, plain};
 use super::sessions::Sessions;
 use super::{Connected, kafka_txn, outcome, outcomes};
-use crate::golden::{panic_message, pin};
-use crate::support::{explore_both, require};
 
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
 const REBOOT: Faults = Faults { restarts: 1, ..CRASH };
@@ -37,7 +38,7 @@ fn holds<P: Saved>(scenario: &Scenario<P>) {
     scenario.explore().assert_holds();
     let (reference, fast) = explore_both(scenario, &Limits::default());
     assert_eq!(reference.states, fast.states);
-    scenario.simulate(crate::by_size(20, 20, 100), 1).assert_holds();
+    scenario.simulate(effort::by_size(20, 20, 100), 1).assert_holds();
 }
 
 /// Asserts that both searches find a violation that replays, and returns its diagram.
@@ -268,7 +269,7 @@ fn a_late_request_ends_the_next_kafka_transaction() {
     bounded(true).with_connections(0).explore().assert_holds();
     violates(&bounded(true).with_tcp(0), "as-asked");
     bounded(false).with_tcp(0).explore().assert_holds();
-    if crate::deep() {
+    if effort::deep() {
         kafka_txn::scenario(true).with_tcp(1).check().assert_violates("as-asked");
         kafka_txn::scenario(false).with_tcp(1).check().assert_no_violation();
     }
@@ -319,7 +320,10 @@ fn the_wrappers_keep_their_auto_traits() {
 fn a_run_that_reconnects_forever_is_explained_by_its_handles() {
     let limits = Limits { states: Some(50_000), ..Limits::default() };
     let scenario = Sessions::RejectsNew.watching(1).depth(6);
-    crate::support::assert_verdict(&scenario.explore_using(&limits.into()).verdict, "inconclusive");
+    test_support::engine::assert_verdict(
+        &scenario.explore_using(&limits.into()).verdict,
+        "inconclusive",
+    );
 }
 
 #[test]

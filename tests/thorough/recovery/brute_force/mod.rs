@@ -272,7 +272,7 @@ fn cuts_give_the_same_verdicts() {
 }
 
 #[test]
-#[ignore = "checks the comparisons, not the engine"]
+#[ignore = "slow"]
 fn each_wrong_rule_is_detected() {
     for (comparison, mutation) in [
         (Comparison::States, Mutation::NoSuffixIsLost),

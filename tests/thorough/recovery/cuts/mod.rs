@@ -10,9 +10,8 @@ use splitbrain::testing::{
     CheckOptions, Checked, SimulationOptions, assert_fixed, assert_reproduces,
 };
 use splitbrain::*;
-
-use crate::golden::{line_with, panic_message, pin};
-use crate::support::{assert_verdict, require, run_search};
+use test_support::engine::{assert_verdict, require, run_search};
+use test_support::golden::{line_with, panic_message, pin};
 
 const SOURCE: NodeId = NodeId(0);
 

@@ -10,10 +10,9 @@ use std::thread;
 use splitbrain::catalog::{Model, build};
 use splitbrain::simulate::{Fault, FaultKinds, Latency, Plan, plan_of, run};
 use splitbrain::{Protocol, Scenario, Units};
+use test_support::golden::golden;
 
 use rows::{baseline, faults, kinds};
-
-use crate::golden::golden;
 
 mod rows;
 
@@ -161,7 +160,7 @@ fn page() -> String {
          Each row names a bug that {RUNS} runs with only that kind of fault find. The same runs \
          without the fault find nothing, and the protocol without the bug passes with it. The \
          bugs come from the catalog ([bugs.md](bugs.md)) or from toy protocols \
-         (`tests/engine/network_bugs.rs`, `crash_bugs.rs`).\n\n\
+         (`tests/thorough/simulate/network_bugs.rs`, `crash_bugs.rs`).\n\n\
          ## Faults in an explicit plan\n\n"
     );
     let mut errors = table(&mut page, &faults());

@@ -6,8 +6,7 @@ use splitbrain::simulate::SimulationConfig;
 use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, data,
 };
-
-use crate::support::require;
+use test_support::engine::require;
 
 #[data(Saved, Copy)]
 pub struct Election {

@@ -4,11 +4,11 @@ use splitbrain::report::Note;
 use splitbrain::simulate::{SimulationConfig, plan_of};
 use splitbrain::testing::{CheckOptions, Checked, SimulationOptions, assert_reproduces};
 use splitbrain::{Faults, Invariant, Scenario, Span, Units};
+use test_support::effort::by_size;
+use test_support::engine::{require, simulate_runs};
+use test_support::golden::pin;
 
 use super::election::{Bug, Election, with_progress};
-use crate::effort::by_size;
-use crate::golden::pin;
-use crate::support::{require, simulate_runs};
 
 fn simulate(scenario: &Scenario<Election>, runs: u64, seed: u64) -> Checked<Election> {
     scenario.simulate_using(&SimulationOptions::new(runs, seed).shrink_tries(0))

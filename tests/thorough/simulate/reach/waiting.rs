@@ -6,9 +6,9 @@ use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use splitbrain::simulate::{Fault, Latency, Plan, RunId, SimulationConfig, record, run};
 use splitbrain::{Faults, Links, NodeId, Scenario, To, Units};
+use test_support::protocols::table::{Table, tables};
 
 use super::election::Election;
-use crate::random_protocols::table::{Table, tables};
 
 #[test]
 fn a_long_wait_costs_no_more_than_a_short_one() {

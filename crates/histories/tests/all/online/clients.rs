@@ -2,8 +2,7 @@
 
 use serde_json::{Value, json};
 use splitbrain_histories::objects::Object;
-
-use crate::workloads::Rng;
+use test_support::random::Rng;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Service {

@@ -12,8 +12,8 @@ use splitbrain_histories::record::Records;
 use splitbrain_histories::transactions::Transactions;
 use splitbrain_invariants::interrupt::Interrupt;
 use splitbrain_invariants::{Isolation, Serialization};
+use test_support::random::Rng;
 
-use crate::workloads::Rng;
 use crate::{checked, verdict};
 use clients::{Service, Workload, event};
 
@@ -69,7 +69,7 @@ fn compare(
 ) -> u64 {
     let mut violated = 0;
     for seed in 0..histories {
-        let rng = &mut Rng(seed);
+        let rng = &mut Rng::new(seed);
         let (operations, timeouts) = rng.pick(&[(10, 100), (12, 400), (16, 250), (40, 40)]);
         let (clients, repeats_values) = (1 + rng.below(4), rng.below(3) == 0);
         let bugs = rng.pick(&[0, 100, 300]);
@@ -145,7 +145,7 @@ fn dozens_of_timeouts_are_decided() {
             timeouts: 300,
             bugs: 0,
         };
-        let mut lines = workload.history(&mut Rng(1));
+        let mut lines = workload.history(&mut Rng::new(1));
         perform(&mut lines, f, "ok", wrong);
         assert_eq!(accepted(checker(service), &lines), lines.len() - 1, "{workload:?}");
     }
@@ -204,7 +204,7 @@ fn the_steps_of_all_searches_grow_linearly() {
                 timeouts: 2,
                 bugs: 0,
             };
-            let lines = workload.history(&mut Rng(1));
+            let lines = workload.history(&mut Rng::new(1));
             let polls = Arc::new(AtomicUsize::new(0));
             let counter = polls.clone();
             let interrupt = Interrupt::when(move || {

@@ -5,9 +5,9 @@ use splitbrain_process::Output::{Event, Log};
 use splitbrain_process::Process;
 use splitbrain_process::executable::{Command, Failure};
 use tempfile::tempdir;
+use test_support::golden::pin;
 
 use super::{Piped, on_linux, python, run, run_within, shell, stdout};
-use crate::golden::pin;
 
 #[test]
 fn processes_signals_and_memory_behave_as_on_linux() {

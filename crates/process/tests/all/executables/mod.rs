@@ -16,6 +16,7 @@ use splitbrain::invariants::interrupt::Interrupt;
 use splitbrain::{NodeId, RawNode, data};
 use splitbrain_process::executable::{Command, Failure, Streams};
 use splitbrain_process::{Executable, Host, Output, Process, Program, Timer};
+use test_support::deadline::TimedCommand;
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
 
@@ -85,7 +86,8 @@ fn python(script: &str) -> Command {
 /// Runs a shell command on the real machine, and returns its lines.
 fn on_linux(folder: &Path, script: &str) -> Vec<String> {
     let mut command = std::process::Command::new("sh");
-    let output = command.args(["-ec", script]).env("NODES", NODES).current_dir(folder).output();
+    let output =
+        command.args(["-ec", script]).env("NODES", NODES).current_dir(folder).output_in_time();
     let output = output.unwrap();
     assert!(output.status.success(), "{script}: {output:?}");
     String::from_utf8(output.stdout).unwrap().lines().map(String::from).collect()

@@ -6,9 +6,9 @@ use splitbrain::{NodeId, RawNode};
 use splitbrain_process::executable::{Command, Failure};
 use splitbrain_process::{Output, Process, Timer};
 use tempfile::{TempDir, tempdir};
+use test_support::golden::pin;
 
 use super::{Piped, on_linux, python, run};
-use crate::golden::pin;
 
 /// The program `fails.c`, beside a file that it cannot see.
 struct Fails(TempDir);

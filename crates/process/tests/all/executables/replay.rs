@@ -7,9 +7,9 @@ use splitbrain::{Faults, Goal, Nothing, data};
 use splitbrain_process::executable::{Command, Difference};
 use splitbrain_process::{Executable, Host, Process, Program};
 use tempfile::tempdir;
+use test_support::golden::pin;
 
 use super::on_linux;
-use crate::golden::pin;
 
 #[data(Saved)]
 struct Plain(Executable);

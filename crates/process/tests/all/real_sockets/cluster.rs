@@ -7,9 +7,9 @@ use libc::{IPV6_RECVTCLASS, IPV6_TCLASS, SOL_IPV6, cmsghdr};
 use rustix::net::{self, AddressFamily, sockopt};
 use splitbrain::{Faults, Nothing, Verdict, data};
 use splitbrain_process::{Host, Packet, Program};
+use test_support::golden::pin;
 
 use super::{ffi, stream_socket};
-use crate::golden::pin;
 use crate::scenario;
 
 const SERVER_V6: &str = "2001:db8::1";

@@ -12,9 +12,9 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use libc::*;
 use nix::fcntl::{FcntlArg, fcntl};
 use rustix::event::epoll::{self, CreateFlags, EventData, EventFlags};
+use test_support::random::Rng;
 
 use super::{Log, ffi, spawn_blocked};
-use crate::real_kernel::Random;
 
 pub fn a_blocked_call_keeps_its_mode(log: &mut Log) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -88,18 +88,18 @@ pub fn process_locks_conflict_with_description_locks(log: &mut Log) {
     File::create(&path).unwrap();
     let open = |index| File::options().read(index != 0).write(index != 1).open(&path).unwrap();
     let mut files = [0, 1, 2].map(open);
-    let mut random = Random(1);
+    let mut random = Rng::new(1);
     for _ in 0..1000 {
-        let index = random.below(3) as usize;
-        let kind = [F_RDLCK, F_WRLCK, F_UNLCK][random.below(3) as usize];
+        let index = random.below_u64(3) as usize;
+        let kind = [F_RDLCK, F_WRLCK, F_UNLCK][random.below_u64(3) as usize];
         let mut lock = flock {
             l_type: kind as _,
             l_whence: SEEK_SET as _,
-            l_start: random.below(8) as _,
-            l_len: random.below(4) as _,
+            l_start: random.below_u64(8) as _,
+            l_len: random.below_u64(4) as _,
             l_pid: 0,
         };
-        let command = match random.below(9) {
+        let command = match random.below_u64(9) {
             0 => {
                 // A child that another test is starting could keep the description open.
                 let all = flock { l_type: F_UNLCK as _, l_start: 0, l_len: 0, ..lock };

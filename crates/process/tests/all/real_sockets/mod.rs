@@ -114,7 +114,7 @@ impl Program for Script {
 /// Returns the results of a script in a node, unless it does not end.
 fn simulate(process: Process<Script>, seed: u32) -> Option<Vec<String>> {
     const MAX_TIMEOUTS: usize = 200;
-    let mut node = crate::schedules::start(process, NodeId(0), 1, seed);
+    let mut node = test_support::schedules::start(process, NodeId(0), 1, seed);
     let first = node.on_input(()).events.pop();
     let event =
         first.or_else(|| (0..MAX_TIMEOUTS).find_map(|_| node.on_timeout(Timer::Wake).events.pop()));
@@ -125,7 +125,7 @@ fn compare(name: &str, can_run_on_host: bool) {
     let script = Script(name.into());
     let run = |seed| simulate(Process::new(script.clone(), &["a"]), seed).expect("the script ends");
     let simulated = run(0);
-    for seed in crate::schedules::seeds(12).skip(1) {
+    for seed in test_support::schedules::seeds(12).skip(1) {
         assert_eq!(run(seed), simulated, "seed {seed}");
     }
     if can_run_on_host {

@@ -173,7 +173,7 @@ fn final_reads_succeed_on_a_slow_network() {
 }
 
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "slow"]
 fn correct_services_hold_in_many_runs() {
     fn holds<S: Service>(service: S) {
         Workload::new(service).clients(3).scenario("many", &["s1"]).simulate(60, 2).assert_holds();

@@ -1,0 +1,5 @@
+//! Confirming, saving and replaying failures.
+
+#[cfg(unix)]
+mod files;
+mod replays;

@@ -1,0 +1,3 @@
+//! Rendered traces and diagrams.
+
+mod diagrams;

@@ -1,0 +1,6 @@
+//! The searches, and the properties that only they check.
+
+mod large;
+mod reductions;
+mod refinement;
+mod temporal;

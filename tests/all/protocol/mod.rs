@@ -1,0 +1,5 @@
+//! What a node can do, and the wrappers of protocols.
+
+mod byzantine;
+mod deferring;
+mod starts;

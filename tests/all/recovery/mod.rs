@@ -1,0 +1,3 @@
+//! Recovery after faults stop.
+
+mod random;

@@ -1,0 +1,3 @@
+//! Invariants, bounds, and the evidence for a verdict.
+
+mod facts;

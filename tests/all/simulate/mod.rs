@@ -1,0 +1,7 @@
+//! Plans, runs and campaigns.
+
+mod determinism;
+mod faults;
+mod networks;
+mod paced;
+mod simulation;

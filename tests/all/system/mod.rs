@@ -1,0 +1,3 @@
+//! What a step does.
+
+mod world;

@@ -1,0 +1,3 @@
+//! The assertions for `cargo test`.
+
+mod example;

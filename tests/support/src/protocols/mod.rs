@@ -1,0 +1,6 @@
+//! Small protocols that several test programs use.
+
+pub mod beacon;
+pub mod executed;
+pub mod puppet;
+pub mod table;

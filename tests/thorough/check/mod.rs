@@ -1,0 +1,5 @@
+//! The default check.
+
+mod budgets;
+mod drafts;
+mod false_passes;

@@ -1,0 +1,4 @@
+//! Confirming, saving and replaying failures.
+
+mod confirmation;
+mod saved_values;

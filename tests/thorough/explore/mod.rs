@@ -1,0 +1,10 @@
+//! The searches, and the properties that only they check.
+
+mod commit;
+mod exploration;
+mod like_tlc;
+mod packed;
+mod parallel_transitions;
+mod reductions;
+mod refinement;
+mod symmetry;

@@ -1,0 +1,6 @@
+//! The code that the manual shows.
+
+mod caspaxos;
+mod conformance;
+mod modelling;
+mod specifications;

@@ -1,0 +1,3 @@
+//! What a report says about its limits.
+
+mod limitations;

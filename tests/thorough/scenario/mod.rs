@@ -1,0 +1,7 @@
+//! Invariants, bounds, and the evidence for a verdict.
+
+mod closures;
+mod counting;
+mod evidence;
+mod incremental;
+mod input_guards;

@@ -1,0 +1,17 @@
+//! Plans, runs and campaigns.
+
+mod allowed;
+mod campaigns;
+mod crash_bugs;
+mod exposed;
+mod guidance;
+mod injected;
+mod interrupts;
+mod measures;
+mod network_bugs;
+mod plans;
+mod reach;
+mod stalling;
+mod tail;
+mod waiting_clients;
+mod workloads;
