@@ -27,7 +27,8 @@ runtimes=(
     # Optimising the tests of this package takes much longer than running them.
     --config profile.dev.package.splitbrain-async.opt-level=0
 )
-unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node})
+# Cargo only warns about a name that an earlier version lacks.
+unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node,test-support})
 
 fail() {
     printf '%s\n' "$@" >&2
@@ -48,14 +49,30 @@ extract() { # version, folder, destination
 }
 
 # Wording may change, so the messages of old tests are not compared.
-ignore_wording() { # copy of tests/golden.rs
+ignore_wording() { # copy of golden.rs
     sed -i '/^pub fn pin(/,/^}/c pub fn pin(_: &(impl Display + ?Sized)) {}' "$1"
 }
 
+# Runs the tests that match the filters after `--`, and fails if a filter matches none.
+test_matching() { # cargo arguments... -- flags and filters...
+    local options=() listed filter
+    while [ "$1" != -- ]; do
+        options+=("$1")
+        shift
+    done
+    listed=$(cargo test "${options[@]}" "$@" --list)
+    for filter; do
+        [[ $filter = -* || $listed = *"$filter"* ]] || fail "no test matches \`$filter\`"
+    done
+    cargo test --no-fail-fast "${options[@]}" "$@"
+}
+
 # Prints the engine and its dependencies, with the features that a selection of packages gives them.
+# The tree also shows `test-support`, which is not part of the engine's build.
 engine_dependencies() { # cargo arguments
     cargo tree "$@" --no-dedupe --prefix depth --format ' {p} {f}' | sed 's/ (\*)$//' |
-        awk '$1 <= depth { depth = 0 } $2 == "splitbrain" { depth = $1 } depth { $1 = ""; print }' | sort -u
+        awk '$1 <= depth { depth = 0 } $2 == "splitbrain" { depth = $1 } depth { $1 = ""; print }' |
+        grep -v '^ test-support ' | sort -u
 }
 
 # Some toolchains come without these two.

@@ -71,11 +71,11 @@ const GOLDENS: &[Golden] = &[
     },
     Golden {
         name: "messages",
-        files: "tests/messages/",
+        files: "tests/messages/, and tests/skipped/ for the thorough size",
         commands: &[
             "cargo test --features thorough",
-            "cargo test --test all -- --ignored --skip an_eager_primary --skip a_large_check \
-             --skip a_million_operations --skip save_the_counterexample --skip find_and_save",
+            "cargo test --test all -- --ignored --skip a_million_operations \
+             --skip save_the_counterexample --skip find_and_save",
             "cargo test -p splitbrain-async -p splitbrain-process",
             "cargo test -p splitbrain-hosts -p splitbrain-workshop",
             "cargo test --features databases --test databases",
