@@ -1,0 +1,348 @@
+//! Checks the boundaries that ARCHITECTURE.md describes, by searching the sources.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use test_support::files::{files_below, read_text};
+
+use super::REPOSITORY;
+
+const ARCHITECTURE: &str = include_str!("../../ARCHITECTURE.md");
+
+/// Returns the path and code of each Rust file under `folder`, sorted by path, without comments and
+/// unit tests.
+fn sources(folder: &str) -> Vec<(String, String)> {
+    let mut files = files_below(&Path::new(REPOSITORY).join(folder));
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "rs"));
+    let code = |path: PathBuf| {
+        let text = read_text(&path);
+        let text = text.split("#[cfg(test)]\nmod tests").next().unwrap_or(&text);
+        let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+        let name = path.strip_prefix(REPOSITORY).expect("a file of the repository");
+        (name.display().to_string(), lines.collect::<Vec<_>>().join("\n"))
+    };
+    let found: Vec<(String, String)> = files.into_iter().map(code).collect();
+    assert!(!found.is_empty(), "no sources in {folder}");
+    found
+}
+
+/// Returns the files whose code contains one of these identifiers.
+fn with_words(sources: &[(String, String)], words: &[&str]) -> Vec<String> {
+    let has = |code: &str| {
+        let mut identifiers = code.split(|c: char| !c.is_alphanumeric() && c != '_');
+        identifiers.any(|word| words.contains(&word))
+    };
+    sources.iter().filter(|(_, code)| has(code)).map(|(path, _)| path.clone()).collect()
+}
+
+/// Returns the files whose code contains one of these substrings.
+fn with_parts(sources: &[(String, String)], parts: &[&str]) -> Vec<String> {
+    let has = |code: &str| parts.iter().any(|part| code.contains(part));
+    sources.iter().filter(|(_, code)| has(code)).map(|(path, _)| path.clone()).collect()
+}
+
+/// The engine's folders, in dependency order.
+const FOLDERS: [&str; 16] = [
+    "util",
+    "protocol",
+    "scenario",
+    "system",
+    "recovery",
+    "simulate",
+    "explain",
+    "explore",
+    "shrink",
+    "counterexample",
+    "play",
+    "conformance",
+    "report",
+    "catalog",
+    "check",
+    "testing",
+];
+
+#[test]
+fn architecture_md_lists_the_engine_folders_in_order() {
+    let row = |folder: &&str| ARCHITECTURE.find(&format!("| `{folder}/` |"));
+    let offsets: Vec<Option<usize>> = FOLDERS.iter().map(row).collect();
+    assert!(offsets.iter().all(Option::is_some) && offsets.is_sorted(), "{offsets:?}");
+    for entry in std::fs::read_dir(Path::new(REPOSITORY).join("src")).expect("a folder") {
+        let path = entry.expect("an entry").path();
+        let name = path.file_name().expect("a name").to_string_lossy().into_owned();
+        assert!(!path.is_dir() || FOLDERS.contains(&name.as_str()), "what is src/{name} for?");
+    }
+}
+
+#[test]
+fn no_folder_of_the_engine_uses_a_later_one() {
+    for (index, folder) in FOLDERS.iter().enumerate() {
+        let later: Vec<String> =
+            FOLDERS[index + 1..].iter().map(|later| format!("crate::{later}")).collect();
+        let later: Vec<&str> = later.iter().map(String::as_str).collect();
+        assert_eq!(with_parts(&sources(&format!("src/{folder}")), &later), [""; 0], "{folder}");
+    }
+}
+
+#[test]
+fn only_the_public_names_and_the_guide_are_outside_the_folders() {
+    let mut files = sources("src");
+    files.retain(|(path, _)| path.matches('/').count() == 1);
+    let paths = Vec::from_iter(files.iter().map(|(path, _)| path.as_str()));
+    assert_eq!(paths, ["src/compat.rs", "src/guide.rs", "src/lib.rs"]);
+}
+
+#[test]
+fn the_engine_only_re_exports_its_former_names() {
+    for (path, code) in sources("src") {
+        for line in code.lines().filter(|line| line.contains("compat::")) {
+            assert!(line.trim_start().starts_with("pub use "), "{path}: {line}");
+        }
+    }
+}
+
+/// Returns the first name of each path that follows `prefix`, also within braces.
+fn names_after<'a>(code: &'a str, prefix: &str) -> Vec<&'a str> {
+    let paths = code.split(prefix).skip(1).flat_map(|rest| match rest.strip_prefix('{') {
+        Some(list) => list[..list.find(';').expect("the end of a `use`")].split(',').collect(),
+        None => vec![rest],
+    });
+    let names = paths
+        .filter_map(|path| path.trim().split(|c: char| !c.is_alphanumeric() && c != '_').next());
+    names.filter(|name| !name.is_empty()).collect()
+}
+
+#[test]
+fn the_modules_of_the_process_crate_form_layers_without_cycles() {
+    const FOLDER: &str = "crates/process/src/";
+    let root = read_text(Path::new(REPOSITORY).join(FOLDER).join("lib.rs"));
+    let layer = |module: &str| {
+        let found =
+            root.split("// Layer:").position(|part| part.contains(&format!("mod {module};")));
+        found.unwrap_or_else(|| {
+            panic!("`crate::{module}` is not a module; name the one that defines it")
+        })
+    };
+    let files = sources(FOLDER);
+    let mut edges = BTreeSet::new();
+    for (path, code) in &files {
+        let path = path[FOLDER.len()..].trim_end_matches("/mod.rs").trim_end_matches(".rs");
+        let user = path.split('/').next().filter(|name| *name != "unsupported").unwrap_or("sys");
+        let upwards = "super::".repeat(path.split('/').count());
+        for used in
+            [names_after(code, "crate::"), names_after(code, &format!("\nuse {upwards}"))].concat()
+        {
+            assert!(layer(used) <= layer(user), "{path} uses `{used}`, of a later layer");
+            edges.extend((used != user).then_some((user, used)));
+        }
+    }
+    assert!(edges.contains(&("sys", "kernel")), "the search finds imports");
+    while let Some(&(_, leaf)) =
+        edges.iter().find(|(_, used)| edges.iter().all(|(user, _)| user != used))
+    {
+        edges.retain(|(_, used)| *used != leaf);
+    }
+    assert!(edges.is_empty(), "these imports contain a cycle: {edges:?}");
+}
+
+#[test]
+fn only_one_file_compares_versions_of_the_kernel() {
+    let comparisons =
+        ["== ", "!= ", "< ", "<= ", "> ", ">= "].map(|operator| format!("{operator}Model::V"));
+    let files =
+        with_parts(&sources("crates/process/src"), &comparisons.each_ref().map(String::as_str));
+    assert_eq!(files, ["crates/process/src/versions.rs"]);
+}
+
+#[test]
+fn only_the_node_calls_handlers() {
+    let handlers = [".on_message(", ".on_timeout(", ".on_input(", ".restart(", ".start("];
+    assert_eq!(with_parts(&sources("src"), &handlers[..3]), ["src/protocol/node.rs"]);
+    let others =
+        with_parts(&sources("src"), &["protocol.restart(", "protocol.start(", ".on_crash("]);
+    assert_eq!(others, ["src/protocol/node.rs"]);
+}
+
+/// Whether the code builds a verdict, as opposed to matching one.
+fn builds_verdict(code: &str) -> bool {
+    let variants = ["Holds {", "Violated {", "Inconclusive {", "Vacuous {"];
+    let mut uses = code.split("Verdict::").skip(1);
+    uses.any(|rest| {
+        let Some((fields, after)) = rest.split_once('}') else { return false };
+        let after = after.trim_start_matches([' ', '\n', ')']);
+        let is_pattern = fields.contains("..")
+            || ["=", "|", "if ", ", None", ", Some", ", _"]
+                .iter()
+                .any(|next| after.starts_with(next));
+        variants.iter().any(|variant| rest.starts_with(variant)) && !is_pattern
+    })
+}
+
+#[test]
+fn only_one_function_derives_verdicts() {
+    let all = ["src", "cli/src", "async/src", "crates/drive/src", "crates/hosts/src"]
+        .into_iter()
+        .chain(["crates/cluster/src", "crates/maelstrom/src"])
+        .flat_map(sources);
+    let builders: Vec<String> =
+        all.filter(|(_, code)| builds_verdict(code)).map(|(path, _)| path).collect();
+    assert_eq!(builders, ["src/scenario/verdict.rs"]);
+}
+
+#[test]
+fn markers_are_converted_only_where_a_released_type_or_a_file_enters_or_leaves() {
+    let mut all =
+        Vec::from_iter(["src", "cli/src", "examples/exercises/src"].into_iter().flat_map(sources));
+    let markers =
+        ["[with restarts]", "[with drops]", "[simulation: ", "[signature ", "stop except for"];
+    assert_eq!(with_parts(&all, &markers), ["src/scenario/reason_format.rs"]);
+
+    all.retain(|(path, _)| path != "src/scenario/reason_format.rs");
+    let users = |word| with_words(&all, &[word]);
+    assert_eq!(users("MarkedReason"), ["src/counterexample/mod.rs", "src/scenario/failure.rs"]);
+    assert_eq!(users("mark_reason"), ["src/counterexample/format.rs"]);
+    // These two write the reason of a `Violation`.
+    assert_eq!(users("recovery_prefix"), ["src/recovery/lasso.rs"]);
+    assert_eq!(users("FAIRNESS"), ["src/system/behaviour.rs"]);
+    assert_eq!(with_parts(&all, &["file.kind()"]), [""; 0], "use `file.facts(scenario)`");
+}
+
+#[test]
+fn only_one_function_finishes_failures() {
+    let mut engine = sources("src");
+    engine
+        .retain(|(path, _)| !path.starts_with("src/shrink/") && !path.starts_with("src/scenario/"));
+    let callers = with_parts(&engine, &["shrink_trace(", "shrink_run(", "facts.recorded("]);
+    assert_eq!(callers, ["src/counterexample/finish.rs"]);
+}
+
+#[test]
+fn the_engine_names_no_protocol() {
+    let words = [
+        "raft",
+        "Raft",
+        "paxos",
+        "Paxos",
+        "ballot",
+        "Ballot",
+        "quorum",
+        "Quorum",
+        "RequestVote",
+        "AppendEntries",
+        "lease",
+        "Lease",
+        "fencing",
+        "gossip",
+        "Gossip",
+    ];
+    // The diagram tests use a toy protocol, which is compiled only for tests.
+    assert_eq!(with_words(&sources("src"), &words), ["src/explain/toy.rs"]);
+    let models = with_words(&sources("models/src"), &words);
+    assert!(models.contains(&"models/src/paxos/mod.rs".to_string()), "the search finds words");
+}
+
+#[test]
+fn the_engine_uses_no_source_of_nondeterminism() {
+    let forbidden = ["HashMap", "HashSet", "Instant", "SystemTime", "thread_rng", "OsRng"];
+    for folder in [
+        "invariants/src",
+        "crates/histories/src",
+        "models/src",
+        "models/raft/src",
+        "models/databases/src",
+    ] {
+        assert_eq!(with_words(&sources(folder), &forbidden), [""; 0], "{folder}");
+    }
+    assert_eq!(with_words(&sources("src"), &forbidden), ["src/testing/watch.rs"]);
+    assert_eq!(with_words(&sources("cli/src"), &forbidden), ["cli/src/progress.rs"]);
+    assert_eq!(with_words(&sources("crates/drive/src"), &forbidden), ["crates/drive/src/node.rs"]);
+}
+
+#[test]
+fn dependencies_point_one_way() {
+    let names = ["splitbrain-invariants", "splitbrain", "splitbrain-models", "splitbrain-cli"];
+    // Each manifest, with the number of leading `names` that it may depend on.
+    let manifests = [
+        ("crates/macros/Cargo.toml", 0),
+        ("invariants/Cargo.toml", 0),
+        ("crates/histories/Cargo.toml", 1),
+        ("Cargo.toml", 1),
+        ("crates/drive/Cargo.toml", 2),
+        ("crates/hosts/Cargo.toml", 2),
+        ("crates/summary/Cargo.toml", 2),
+        ("crates/process/Cargo.toml", 2),
+        ("crates/cluster/Cargo.toml", 2),
+        ("crates/maelstrom/Cargo.toml", 2),
+        ("async/Cargo.toml", 2),
+        ("models/raft/Cargo.toml", 2),
+        ("models/raft/check/Cargo.toml", 2),
+        ("models/Cargo.toml", 2),
+        ("models/databases/Cargo.toml", 3),
+        ("cli/Cargo.toml", 3),
+    ];
+    for (manifest, below) in manifests {
+        let text = read_text(Path::new(REPOSITORY).join(manifest));
+        let normal = text.split("\n[dependencies]\n").nth(1).unwrap_or("");
+        let normal = normal.split("\n[").next().expect("the end of the section");
+        for line in normal.lines() {
+            let dependency = line.split([' ', '.', '=']).next().unwrap_or("");
+            let depth = names.iter().position(|name| *name == dependency);
+            assert!(depth.is_none_or(|depth| depth < below), "{manifest} depends on {dependency}");
+        }
+    }
+}
+
+#[test]
+fn the_engine_treats_a_runtime_as_its_profile_says() {
+    let engine = sources("src");
+    let mut users = with_words(&engine, &["affordable_states", "timeline_rows", "paced_servers"]);
+    // Searches read two hooks that no profile changes.
+    users.retain(|path| !path.starts_with("src/explore/") && !path.starts_with("src/check/"));
+    assert_eq!(users, ["src/protocol/profile.rs", "src/protocol/runtime.rs"]);
+    let users = with_words(&engine, &["failure_policy"]);
+    assert_eq!(users, ["src/scenario/audit.rs", "src/shrink/costly/plan.rs"]);
+}
+
+#[test]
+fn the_rules_for_clusters_read_only_plain_data() {
+    let users =
+        with_words(&sources("crates/cluster/src/audit"), &["AuditedStep", "Machine", "Packet"]);
+    assert_eq!(users, ["crates/cluster/src/audit/step.rs"]);
+}
+
+/// Returns the public enums and structs in formatted code that could never gain a variant or field.
+fn exhaustive_types(code: &str) -> Vec<&str> {
+    let items = ["\npub enum ", "\npub struct "].into_iter().flat_map(|it| code.match_indices(it));
+    let names = items.filter_map(|(start, keyword)| {
+        let attributes = code[..start].rsplit("\n\n").next()?;
+        let item = &code[start + keyword.len()..];
+        let head = item.lines().next()?;
+        let has_private_field = if head.ends_with(';') {
+            head.contains('(') && !head.contains("(pub ")
+        } else {
+            let lines = item.lines().take_while(|line| *line != "}");
+            let mut fields = lines.filter_map(|line| line.strip_prefix("    "));
+            fields.any(|it| {
+                it.starts_with(|c: char| c.is_lowercase() || c == '_') && !it.starts_with("pub ")
+            })
+        };
+        let can_grow = attributes.contains("#[non_exhaustive]")
+            || keyword.contains("struct") && has_private_field;
+        head.split(|c: char| !c.is_alphanumeric()).next().filter(|_| !can_grow)
+    });
+    names.collect()
+}
+
+#[test]
+fn a_new_public_type_of_the_engine_can_grow() {
+    let sample = "\npub enum A {}\n\n#[non_exhaustive]\npub enum B {}\n\npub struct C(u8);\n\n\
+        pub struct D {\n    pub a: u8,\n}\n\npub struct E {\n    pub(crate) a: u8,\n}";
+    assert_eq!(exhaustive_types(sample), ["A", "D"]);
+    let engine = sources("src");
+    let mut added = Vec::from_iter(engine.iter().flat_map(|(_, code)| exhaustive_types(code)));
+    for released in include_str!("exhaustive-types.txt").lines() {
+        if let Some(index) = added.iter().position(|name| *name == released) {
+            added.remove(index);
+        }
+    }
+    assert_eq!(added, [""; 0], "add `#[non_exhaustive]` or a private field");
+}

@@ -1,0 +1,62 @@
+//! Saving a file preserves symbolic links, pipes and file modes.
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::process::Command;
+
+use splitbrain::counterexample::write_whole;
+use test_support::files::read_text;
+
+#[test]
+fn the_target_of_a_link_is_written_and_keeps_its_mode() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("kept/file.json");
+    let link = folder.path().join("link.json");
+    write_whole(&file, "first").expect("a new file in a new folder");
+    fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).expect("its mode");
+    symlink("kept/file.json", &link).expect("a link");
+    write_whole(&link, "second").expect("a file behind a link");
+    assert!(fs::symlink_metadata(&link).expect("the link").is_symlink());
+    assert_eq!(read_text(&file), "second");
+    assert_eq!(fs::metadata(&file).expect("the file").permissions().mode() & 0o777, 0o640);
+    assert_eq!(fs::read_dir(folder.path().join("kept")).expect("the folder").count(), 1);
+}
+
+#[test]
+fn a_pipe_is_written_into() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let pipe = folder.path().join("pipe");
+    assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo runs").success());
+    let received = std::thread::scope(|threads| {
+        let reader = threads.spawn(|| fs::read_to_string(&pipe));
+        write_whole(&pipe, "a text").expect("somebody reads");
+        reader.join().expect("no panic")
+    });
+    assert_eq!(received.expect("a text"), "a text");
+}
+
+#[test]
+fn in_a_read_only_folder_an_existing_file_is_written_and_a_new_one_is_refused() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("file.json");
+    let other = folder.path().join("other.json");
+    write_whole(&file, "first").expect("a new file");
+    let mode = |mode| fs::set_permissions(folder.path(), fs::Permissions::from_mode(mode));
+    mode(0o500).expect("a mode");
+    // Root ignores permissions.
+    let is_read_only = fs::File::create(folder.path().join("probe")).is_err();
+    write_whole(&file, "second").expect("a file that may be written");
+    assert_eq!(read_text(&file), "second");
+    assert_eq!(write_whole(&other, "new").is_err(), is_read_only);
+    mode(0o700).expect("a mode");
+}
+
+#[test]
+fn a_failed_write_leaves_no_file() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let taken = folder.path().join("taken");
+    fs::create_dir(&taken).expect("a folder in its place");
+    assert!(write_whole(&taken, "a text").is_err());
+    assert!(write_whole(&taken.join("x".repeat(300)), "a text").is_err());
+    assert_eq!(fs::read_dir(&taken).expect("the folder").count(), 0);
+}

@@ -1,0 +1,5 @@
+//! Tests of `Scenario::refines`.
+
+mod basics;
+mod models;
+mod saved;

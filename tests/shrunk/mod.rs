@@ -1,4 +1,0 @@
-//! The hardest cases of shrinking, and the reports of their results.
-
-mod lengths;
-mod reports;

@@ -1,0 +1,6 @@
+//! Shrinking, its hardest cases, and the reports of its results.
+
+mod lengths;
+mod local_minima;
+mod reports;
+mod shrinking;
