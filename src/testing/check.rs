@@ -31,7 +31,7 @@ const BUDGET_ENV_VAR: &str = "SPLITBRAIN_BUDGET";
 // With the bound on each method, the compiler's error says what to write.
 impl<P: Protocol> Scenario<P> {
     /// Checks the scenario with searches and simulations, which take turns. Start here: it needs no
-    /// bounds, and its budget takes about half a minute on two cores.
+    /// bounds, and its budget takes about a minute on two cores.
     ///
     /// - It stops at the first **violation**. A simulated run may have more faults and timeouts than
     ///   the scenario's bounds allow a search, and the report then says so.
@@ -100,7 +100,7 @@ impl CheckOptions {
         CheckOptions::default()
     }
 
-    /// Sets the budget as a multiple of the default, which takes about half a minute on two cores.
+    /// Sets the budget as a multiple of the default, which takes about a minute on two cores.
     /// It is counted in steps and states, so the result does not depend on the machine's speed.
     /// This overrides `SPLITBRAIN_BUDGET`.
     ///
