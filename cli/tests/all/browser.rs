@@ -39,7 +39,7 @@ fn chromium() -> String {
     let is_installed = |name: &&str| {
         let mut version = Command::new(name);
         version.arg("--version").stdout(Stdio::null()).stderr(Stdio::null());
-        version.status().is_ok_and(|status| status.success())
+        version.status_in_time().is_ok_and(|status| status.success())
     };
     if let Ok(configured) = std::env::var("CHROMIUM") {
         assert!(is_installed(&configured.as_str()), "CHROMIUM names no browser: {configured}");

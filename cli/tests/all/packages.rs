@@ -6,11 +6,12 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
+use test_support::deadline::TimedCommand;
 use test_support::files::{entries, read_text};
 
 fn packages() -> Vec<Value> {
     let args = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
-    let output = Command::new(env!("CARGO")).args(args).output().expect("cargo runs");
+    let output = Command::new(env!("CARGO")).args(args).output_in_time().expect("cargo runs");
     let output: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     output["packages"].as_array().expect("packages").clone()
 }
@@ -22,7 +23,7 @@ fn adding_the_command_line_does_not_rebuild_the_engine() {
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args(["tree", "--offline", "--no-default-features", "--package", package]);
         cargo.args(["--edges=normal,build", "--prefix=none", "--no-dedupe", "--format={p} {f}"]);
-        let output = cargo.output().expect("cargo runs");
+        let output = cargo.output_in_time().expect("cargo runs");
         assert!(output.status.success(), "{output:?}");
         String::from_utf8_lossy(&output.stdout).lines().map(String::from).collect()
     };

@@ -13,7 +13,7 @@ use super::{binary, decode, parse_json, splitbrain, splitbrain_in, suggested};
 /// Sends a signal to a process, and waits for it to exit.
 #[cfg(unix)]
 fn stop(child: std::process::Child, signal: &str) -> super::CommandOutput {
-    let sent = Command::new("kill").args([signal, &child.id().to_string()]).status();
+    let sent = Command::new("kill").args([signal, &child.id().to_string()]).status_in_time();
     assert!(sent.expect("kill runs").success());
     decode(child.output_in_time())
 }

@@ -28,7 +28,8 @@ const RUN: &str = "run cluster.toml --runs 1 --threads 1 --no-shrink";
 fn project(faults: &str, edits: &[(&str, &str)]) -> Project {
     let project = Project::new(&[]);
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clusters/standby.c");
-    let compiled = Command::new("cc").args([source, "-o"]).arg(project.path("standby")).status();
+    let compiled =
+        Command::new("cc").args([source, "-o"]).arg(project.path("standby")).status_in_time();
     assert!(compiled.unwrap().success());
     fs::write(project.path("cluster.toml"), format!("{CLUSTER}{faults}")).unwrap();
     edits.iter().for_each(|(old, new)| project.edit("cluster.toml", old, new));

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
-use test_support::deadline::{TimedChild, TimedReader};
+use test_support::deadline::{TimedChild, TimedCommand, TimedReader};
 use test_support::golden::pin;
 
 use super::{Project, exit};
@@ -38,7 +38,7 @@ fn interrupt_at(command: &mut Command, property: &str) -> std::process::Output {
     assert!(lines.any(|line| line.unwrap().contains(property)));
     // The loop keeps the two signals from being merged.
     let script = "kill $0; i=0; while [ $((i += 1)) -lt 2000 ]; do :; done; kill $0";
-    Command::new("sh").args(["-c", script, &child.id().to_string()]).status().unwrap();
+    Command::new("sh").args(["-c", script, &child.id().to_string()]).status_in_time().unwrap();
     child.output_in_time().unwrap()
 }
 

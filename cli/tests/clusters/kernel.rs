@@ -20,7 +20,7 @@ fn a_service_that_is_correct_on_linux_holds_with_its_file_systems() {
         Command::new("cc")
             .args([source, "-o"])
             .arg(project.path("register"))
-            .status()
+            .status_in_time()
             .unwrap()
             .success()
     );
@@ -51,7 +51,12 @@ fn a_script_finds_the_programs_in_the_callers_path_with_their_data() {
             grep true "${0%/lib/*}/share/data"' >b/lib/tool/bin/inner
         chmod +x a/bin/outer b/lib/tool/bin/inner"#;
     assert!(
-        Command::new("sh").args(["-ec", setup]).current_dir(&installed).status().unwrap().success()
+        Command::new("sh")
+            .args(["-ec", setup])
+            .current_dir(&installed)
+            .status_in_time()
+            .unwrap()
+            .success()
     );
     let folders = ["unused", "a/bin", "/usr/bin", "/bin", "b/lib/tool/bin"];
     let path = std::env::join_paths(folders.map(|folder| installed.path().join(folder))).unwrap();
@@ -66,7 +71,8 @@ fn a_run_sees_nothing_that_an_earlier_one_has_left_in_its_process() {
                  [simulation]\nsnapshots = 1\n[[clients]]";
     let project = Project::new(&[("[[clients]]", nodes), (r#"["kill"]"#, r#"["pause"]"#)]);
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clusters/leftovers.c");
-    let compiled = Command::new("cc").args([source, "-o"]).arg(project.path("leftovers")).status();
+    let compiled =
+        Command::new("cc").args([source, "-o"]).arg(project.path("leftovers")).status_in_time();
     assert!(compiled.unwrap().success());
     project.run(exit::HOLDS);
 }

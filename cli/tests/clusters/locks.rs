@@ -2,13 +2,16 @@
 
 use std::process::Command;
 
+use test_support::deadline::TimedCommand;
+
 use crate::{Project, exit};
 
 fn locks(variable: &str) -> Project {
     let unchecked = ("linearizable = \"register\"\ninitial = \"0\"", "");
     let project = Project::new(&[unchecked, ("SERVER_BUG", variable)]);
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clusters/locks.c");
-    let compiled = Command::new("cc").args([source, "-o"]).arg(project.path("register")).status();
+    let compiled =
+        Command::new("cc").args([source, "-o"]).arg(project.path("register")).status_in_time();
     assert!(compiled.unwrap().success());
     project
 }

@@ -56,7 +56,9 @@ static REGISTER: LazyLock<PathBuf> = LazyLock::new(|| {
     let binary =
         Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("register-{}", std::process::id()));
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clusters/register.c");
-    assert!(Command::new("cc").args([source, "-o"]).arg(&binary).status().unwrap().success());
+    assert!(
+        Command::new("cc").args([source, "-o"]).arg(&binary).status_in_time().unwrap().success()
+    );
     binary
 });
 

@@ -154,7 +154,7 @@ fn a_program_does_the_same_in_setup_as_in_a_run() {
         Command::new("cc")
             .args([source, "-o"])
             .arg(project.path("echo"))
-            .status()
+            .status_in_time()
             .unwrap()
             .success()
     );

@@ -5,6 +5,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 
 use splitbrain::counterexample::write_whole;
+use test_support::deadline::TimedCommand;
 use test_support::files::read_text;
 
 #[test]
@@ -26,7 +27,7 @@ fn the_target_of_a_link_is_written_and_keeps_its_mode() {
 fn a_pipe_is_written_into() {
     let folder = tempfile::tempdir().expect("a folder");
     let pipe = folder.path().join("pipe");
-    assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo runs").success());
+    assert!(Command::new("mkfifo").arg(&pipe).status_in_time().expect("mkfifo runs").success());
     let received = std::thread::scope(|threads| {
         let reader = threads.spawn(|| fs::read_to_string(&pipe));
         write_whole(&pipe, "a text").expect("somebody reads");

@@ -60,6 +60,9 @@ pub trait TimedCommand {
     /// Like [`Command::output`], but returns an error after the deadline. The process is left
     /// running, because `output` does not reveal it.
     fn output_in_time(&mut self) -> io::Result<Output>;
+
+    /// Like [`Command::status`], but kills the process and returns an error after the deadline.
+    fn status_in_time(&mut self) -> io::Result<ExitStatus>;
 }
 
 impl TimedCommand for Command {
@@ -71,6 +74,10 @@ impl TimedCommand for Command {
         let (output, command) = receiver.recv_timeout(DEADLINE).map_err(timed_out)?;
         *self = command;
         output
+    }
+
+    fn status_in_time(&mut self) -> io::Result<ExitStatus> {
+        self.spawn()?.wait_in_time()
     }
 }
 

@@ -3,6 +3,8 @@
 use std::ffi::OsStr;
 use std::process::Command;
 
+use crate::deadline::TimedCommand;
+
 use crate::files::target_folder;
 
 /// The calls that fail, as variables of `disk_errors.c` with their errno.
@@ -35,7 +37,7 @@ impl FailingDisk {
         std::fs::write(folder.path().join("errors.c"), source).expect("written");
         let mut cc = Command::new("cc");
         cc.args(["-shared", "-fPIC", "-o", "errors.so", "errors.c"]).current_dir(folder.path());
-        assert!(cc.status().expect("cc runs").success());
+        assert!(cc.status_in_time().expect("cc runs").success());
         FailingDisk(folder)
     }
 

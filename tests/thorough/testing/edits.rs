@@ -10,6 +10,7 @@ use splitbrain::{
 };
 use tempfile::TempDir;
 use test_support::child::in_child;
+use test_support::deadline::TimedCommand;
 use test_support::golden::{line_with, panic_message, pin_panic};
 
 /// n0 sends the versions 1 and 2 to n1, which must apply them in order.
@@ -271,7 +272,7 @@ fn keeping_a_failure_never_replaces_another() {
             let message = panic_message(|| updates(Code::AppliesAll, nodes).check().assert_holds());
             let command = line_with(&message, "keep it:").strip_prefix("keep it:").unwrap();
             let mut shell = std::process::Command::new("sh");
-            shell.args(["-c", command]).current_dir(&elsewhere).status().unwrap()
+            shell.args(["-c", command]).current_dir(&elsewhere).status_in_time().unwrap()
         });
         assert!(commands.iter().all(|status| status.success()));
     };

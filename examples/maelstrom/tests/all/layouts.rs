@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::Command;
 
+use test_support::deadline::TimedCommand;
+
 use splitbrain::Verdict;
 use splitbrain::engine::NoObserver;
 use splitbrain_maelstrom::{COUNTEREXAMPLE, Error, NodeOptions, Property, replay};
@@ -84,8 +86,11 @@ fn editable_installs_are_followed() {
     let install = r#"python3 -m venv --without-pip env; cd env/lib/*/site-packages
         printf '%s\n' "$0/listed" 'import __editable___wire_finder' >wire.pth
         echo "import sys; sys.path.append('$0/hooked')" >__editable___wire_finder.py"#;
-    let status =
-        Command::new("sh").args(["-ec", install]).arg(sources.path()).current_dir(&root).status();
+    let status = Command::new("sh")
+        .args(["-ec", install])
+        .arg(sources.path())
+        .current_dir(&root)
+        .status_in_time();
     assert!(status.unwrap().success());
     let main = format!("#!{}/env/bin/python\nimport first, wire", root.path().display());
     assert_holds(&test(&write(&root, "main", &main), &format!("{ONE_ECHO} none")));
