@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::{Value, json};
+use test_support::deadline::{DEADLINE, exit_if_blocked};
 
 const SCHEMA: &str = include_str!("../../docs/counterexample.schema.json");
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
@@ -33,7 +34,8 @@ fn seeded_run(folder: &Path) -> Vec<(PathBuf, String)> {
     cargo.current_dir(REPOSITORY).args(["run", "--quiet", "--locked", "--"]);
     cargo.args("simulate raft_membership --scenario storm --loyal 0 --seed 2".split(' '));
     cargo.arg("--save").arg(folder);
-    let output = cargo.output().expect("cargo runs");
+    // Cargo may have to compile the program first.
+    let output = exit_if_blocked(6 * DEADLINE, || cargo.output()).expect("cargo runs");
     assert_eq!(output.status.code(), Some(1), "{}", String::from_utf8_lossy(&output.stderr));
     files(folder)
 }

@@ -9,6 +9,7 @@ use splitbrain::{Goal, Invariant, NodeId, Nothing, Observed, RawNode, data};
 use splitbrain_async::tokio::sync::{mpsc, oneshot};
 use splitbrain_async::tokio::task::{spawn_blocking, yield_now};
 use splitbrain_async::{Async, Net, Service};
+use test_support::deadline::DEADLINE;
 use test_support::golden::pin;
 
 #[data(Copy, Saved)]
@@ -82,7 +83,7 @@ fn a_parked_function_ends_when_its_node_is_dropped() {
     let node = RawNode::new(Async::new(Function::Outlives), NodeId(0), 1);
     assert!(has_ended.try_recv().is_err());
     drop(node);
-    has_ended.recv().unwrap();
+    has_ended.recv_timeout(DEADLINE).unwrap();
 }
 
 #[test]

@@ -92,7 +92,7 @@ mod hosts {
     use std::thread::sleep;
     use std::time::Duration;
 
-    use test_support::deadline::TimedChild;
+    use test_support::deadline::{DEADLINE, TimedChild, exit_if_blocked};
 
     use super::*;
 
@@ -166,8 +166,8 @@ mod hosts {
             |_| TcpStream::connect(&address).inspect_err(|_| sleep(Duration::from_millis(50))).ok();
         let mut socket = (0..600).find_map(connect).expect("it listens");
         let handshake = [*b"splitbr1", 1_u64.to_le_bytes(), 2_u64.to_le_bytes()];
-        let received =
-            socket.write_all(handshake.as_flattened()).and_then(|()| socket.read(&mut [0]));
+        let sent = socket.write_all(handshake.as_flattened());
+        let received = sent.and_then(|()| exit_if_blocked(DEADLINE, || socket.read(&mut [0])));
         let is_running = leader.try_wait().expect("a child").is_none();
         leader.kill().and_then(|()| leader.wait()).expect("it ends");
         assert_eq!((received.unwrap_or(0), is_running), (0, true));

@@ -292,7 +292,7 @@ fn fetch(address: &str, method: &str, path: &str) -> String {
     let request = format!("{method} {path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
     stream.write_all(request.as_bytes()).expect("asked");
     let mut response = String::new();
-    stream.read_to_string(&mut response).expect("an answer");
+    TimedReader::new(stream).read_to_string(&mut response).expect("an answer");
     response.split_once("\r\n\r\n").expect("a body").1.to_string()
 }
 

@@ -1,6 +1,6 @@
 //! Waits that fail instead of hanging.
 
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::process::{Child, Command, ExitStatus, Output};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
@@ -25,6 +25,21 @@ fn holds_in_time(mut condition: impl FnMut() -> bool) -> bool {
 #[track_caller]
 pub fn wait_until(what: &str, condition: impl FnMut() -> bool) {
     assert!(holds_in_time(condition), "timed out waiting until {what}");
+}
+
+/// Runs code that may block in a system call. Such a call cannot be cancelled, so the whole test
+/// program exits after the deadline.
+pub fn exit_if_blocked<T>(deadline: Duration, action: impl FnOnce() -> T) -> T {
+    let test = thread::current().name().unwrap_or("a test").to_string();
+    let (_running, ended) = channel::<()>();
+    thread::spawn(move || {
+        if ended.recv_timeout(deadline) == Err(RecvTimeoutError::Timeout) {
+            // The test harness would capture the output of `eprintln!`.
+            let _ = writeln!(io::stderr(), "error: `{test}` is still blocked after {deadline:?}");
+            std::process::exit(1);
+        }
+    });
+    action()
 }
 
 /// The waits of a child process, which kill it and return an error after the deadline.

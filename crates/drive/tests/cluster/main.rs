@@ -16,7 +16,7 @@ use splitbrain::{ClientId, NodeId, Nothing, Outbox, Protocol, Units};
 use splitbrain_drive::{Driver, Running};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{Event, Input, Raft};
-use test_support::deadline::{DEADLINE, TimedCommand};
+use test_support::deadline::{DEADLINE, TimedCommand, exit_if_blocked};
 use test_support::golden::{pin, pin_masked};
 
 use crate::buggy::Buggy;
@@ -116,7 +116,8 @@ fn cluster_ignores_malformed_messages() {
     for garbage in ["GET / HTTP/1.1\r\n", "[\"n9\",{\"vote\":{\"term\":1,\"granted\":true}}]\n"] {
         let mut stream = TcpStream::connect(addresses[0]).expect("it listens");
         stream.write_all(garbage.as_bytes()).expect("it reads");
-        assert_eq!(stream.read(&mut [0]).unwrap_or(0), 0, "it closes the connection");
+        let received = exit_if_blocked(DEADLINE, || stream.read(&mut [0]));
+        assert_eq!(received.unwrap_or(0), 0, "it closes the connection");
     }
     assert_eq!(cluster.add(0, 5), 5);
 }

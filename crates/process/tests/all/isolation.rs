@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use splitbrain::{Invariant, NodeId, RawNode, data, violated};
 use splitbrain_process::{Host, Process, Program};
-use test_support::deadline::{TimedChild, TimedReader};
+use test_support::deadline::{DEADLINE, TimedChild, TimedReader, exit_if_blocked};
 
 #[data(Saved)]
 enum Probe {
@@ -78,14 +78,16 @@ fn a_node_does_not_reach_the_sockets_of_the_test_which_keep_working() {
         .assert_holds();
 
     // Whatever the node had sent would be first in these queues.
-    let mut buffer = [0; 4];
-    let mut client = TcpStream::connect(tcp).unwrap();
-    let (mut server, peer) = listener.accept().unwrap();
-    assert_eq!(peer, client.local_addr().unwrap());
-    client.write_all(b"test").unwrap();
-    server.read_exact(&mut buffer).unwrap();
-    socket.send_to(b"self", udp).unwrap();
-    assert_eq!((socket.recv(&mut buffer).unwrap(), &buffer), (4, b"self"));
+    exit_if_blocked(DEADLINE, || {
+        let mut buffer = [0; 4];
+        let mut client = TcpStream::connect(tcp).unwrap();
+        let (mut server, peer) = listener.accept().unwrap();
+        assert_eq!(peer, client.local_addr().unwrap());
+        client.write_all(b"test").unwrap();
+        server.read_exact(&mut buffer).unwrap();
+        socket.send_to(b"self", udp).unwrap();
+        assert_eq!((socket.recv(&mut buffer).unwrap(), &buffer), (4, b"self"));
+    });
 }
 
 #[test]

@@ -16,6 +16,7 @@ use rustix::event::{PollFd, PollFlags, Timespec};
 use rustix::fs::{AtFlags, FallocateFlags, Timestamps, linkat, readlinkat_raw, symlinkat};
 use splitbrain::{NodeId, RawNode, data};
 use splitbrain_process::{Host, Output, Process, Program, Timer};
+use test_support::deadline::{DEADLINE, exit_if_blocked};
 use test_support::random::Rng;
 
 use crate::ffi::{Mapping, read_mapped};
@@ -362,7 +363,7 @@ pub fn assert_agree(label: &str, simulated: &[String], real: impl Fn(Duration) -
     // that another test is starting. So a difference counts only if it persists.
     let mut last = Vec::new();
     let agrees = [0, 1, 20, 50].into_iter().any(|millis| {
-        last = real(Duration::from_millis(millis));
+        last = exit_if_blocked(DEADLINE, || real(Duration::from_millis(millis)));
         last == simulated
     });
     let index = last.iter().zip(simulated).take_while(|(left, right)| left == right).count();

@@ -10,6 +10,7 @@ use exercises::{Course, Options, lesson_8};
 use serde_json::Value as Json;
 use splitbrain::catalog::Catalog;
 use splitbrain::data;
+use test_support::deadline::TimedCommand;
 
 use crate::bug::{self, Bug};
 use crate::{paxos::Paxos, quorums::Quorums, raft::Raft, receipts::Receipts, sessions::Sessions};
@@ -89,7 +90,7 @@ pub fn empty_folder(name: &str) -> PathBuf {
 }
 
 pub fn run(command: &mut Command) -> Graded {
-    let output = command.output().expect("the grader starts");
+    let output = command.output_in_time().expect("the grader runs");
     let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
     Graded { code: output.status.code().expect("an exit code"), text }
 }

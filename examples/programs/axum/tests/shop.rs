@@ -103,9 +103,10 @@ fn both_engines_find_the_retry_bug_and_a_fresh_process_replays_it() {
             file.save(&folder.path().join(format!("{engine}-{http2}.json"))).unwrap();
         }
     }
+    use test_support::deadline::TimedCommand;
     let mut replay = std::process::Command::new(std::env::current_exe().unwrap());
     let output = replay.args(["replays", "--exact", "--ignored"]).env("FOLDER", folder.path());
-    let output = output.output().unwrap();
+    let output = output.output_in_time().unwrap();
     assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"), "{output:?}");
 }
 

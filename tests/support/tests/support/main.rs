@@ -3,9 +3,11 @@
 mod messages;
 
 use std::io::read_to_string;
+use std::thread::sleep;
+use std::time::Duration;
 
 use test_support::child::in_child;
-use test_support::deadline::TimedReader;
+use test_support::deadline::{TimedReader, exit_if_blocked};
 use test_support::files::{read_text, repository};
 use test_support::skipped::Skipped;
 
@@ -14,6 +16,13 @@ fn a_timed_reader_returns_all_bytes() {
     let text = "a line\n".repeat(100);
     let reader = TimedReader::new(std::io::Cursor::new(text.clone()));
     assert_eq!(read_to_string(reader).unwrap(), text);
+}
+
+#[test]
+fn a_blocked_test_fails_its_program() {
+    let block = || exit_if_blocked(Duration::ZERO, || sleep(Duration::from_secs(60)));
+    let Some((code, printed)) = in_child(&[], block) else { return };
+    assert_eq!(code, Some(1), "{printed}");
 }
 
 #[test]

@@ -109,6 +109,7 @@ impl Loopback {
             }
             connected => connected.unwrap(),
         };
+        self.listener.set_read_timeout(Some(DEADLINE)).unwrap();
         let server = TcpStream::from(self.listener.accept().unwrap().0);
         for (side, socket) in [(CLIENT, client), (SERVER, server)] {
             socket.set_nonblocking(true).unwrap();
