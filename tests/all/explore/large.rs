@@ -15,7 +15,7 @@ use splitbrain::report::ExploreReport;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 use test_support::compare::modes::{Interrupter, assert_same_in_every_mode, with_workers};
 use test_support::each::with_each;
-use test_support::effort::{self, max_states};
+use test_support::effort;
 use test_support::engine::run_search;
 use test_support::files::{contents, read_text};
 use test_support::golden::{first_clause, pin, pin_masked};
@@ -34,12 +34,17 @@ fn comparable(report: ExploreReport, limits: &Limits) -> String {
     format!("{:?}", ExploreReport { searched: SearchStats::default(), ..report })
 }
 
+/// Returns the size of the largest search to compare. With a lower limit, some models have none.
+fn max_states() -> usize {
+    effort::by_size(5_500, 5_500, 25_000)
+}
+
 /// Returns false if the scenario is too large to compare.
 fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits, skipped: &Skipped) -> bool {
     let search = |limits: &Limits, observer: &mut dyn Observer| {
         model.explore(request, limits, observer).expect("it is listed")
     };
-    let limited = Limits { states: Some(max_states() / 2), ..limits.clone() };
+    let limited = Limits { states: Some(max_states()), ..limits.clone() };
     let report = search(&limited, &mut NoObserver);
     if report.completed.is_some() || report.verdict.exit_code() == 3 {
         let bug = request.bug.as_ref().map_or(String::new(), |bug| format!(" --bug {bug}"));
@@ -89,7 +94,7 @@ fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
         let comparable = comparable > 0 || depths.any(|depth| compare_to_depth(first, Some(depth)));
         assert!(comparable, "no search of {} is small enough to compare", model.name());
     });
-    skipped.assert_listed("modes", max_states() / 2);
+    skipped.assert_listed("modes", max_states());
 }
 
 /// Nodes that count to three independently, in steps of one or of `STRIDE`.
