@@ -5,6 +5,8 @@
 export CARGO_TERM_COLOR=never
 # Nothing is edited between builds, so incremental compilation would only cost time.
 export CARGO_INCREMENTAL=0
+# rustc's allocator then uses huge pages, which makes it faster on large crates.
+export MALLOC_CONF=thp:always,metadata_thp:always
 # These would let tests pass without checking, or change their size.
 unset GOLDENS PROPTEST_CASES SPLITBRAIN_BUDGET SPLITBRAIN_SEED TEST_SIZE
 
@@ -27,6 +29,9 @@ runtimes=(
     # Optimising the tests of this package takes much longer than running them.
     --config profile.dev.package.splitbrain-async.opt-level=0
 )
+# The ignored tests of the programs `all` that are not checks: a benchmark, and the two with which a
+# reader of the guide saves a file.
+not_checks=(--skip={a_million_operations,election::save_the_counterexample,jobs::find_and_save_the_bug})
 # Cargo only warns about a name that an earlier version lacks.
 unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node,test-support})
 

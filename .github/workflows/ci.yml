@@ -22,11 +22,12 @@ jobs:
       fail-fast: false
       matrix:
         # The stages of one job share a build.
-        stages:
-          - format scripts lints docs
-          - platforms
-          - quick thorough
-          - runtimes promise
+        command:
+          - run format scripts lints docs
+          - run quick thorough
+          - run runtimes promise
+          - programs platforms
+          - programs more-cases
     steps:
       - uses: actions/checkout@v7
         with:
@@ -35,8 +36,8 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
         with:
-          key: ${{ matrix.stages }}
-      - run: .ci/run ${{ matrix.stages }}
+          key: ${{ matrix.command }}
+      - run: .ci/${{ matrix.command }}
 
   api:
     runs-on: ubuntu-24.04
@@ -69,7 +70,7 @@ jobs:
         stages:
           - packages schema workshop course features minimal
           - msrv
-          - install full servers systems deep planted speed
+          - install full servers systems deep guard planted speed
           - bugs deep-modes deep-sizes deep-random deep-tests
           - mutants benchmarks
           - runtimes workloads languages tokio old-tests

@@ -74,6 +74,7 @@ const GOLDENS: &[Golden] = &[
         files: "tests/messages/, and tests/skipped/ for the thorough size",
         commands: &[
             "cargo test --features thorough",
+            "cargo test --features thorough --test thorough -- --ignored",
             "cargo test --test all -- --ignored --skip a_million_operations \
              --skip save_the_counterexample --skip find_and_save",
             "cargo test -p splitbrain-async -p splitbrain-process",

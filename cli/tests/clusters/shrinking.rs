@@ -10,6 +10,7 @@ const FORGET: (&str, &str) = ("SERVER_BUG", "FORGET");
 const MANY_CLIENTS: (&str, &str) = (r#"["c1"]"#, "['c1', 'c2', 'c3']");
 
 #[test]
+#[ignore = "slow"]
 fn no_strategy_depends_on_the_number_of_threads() {
     let failing_check = ("[faults]", "[final]\ncommand = 'false'\n[faults]");
     for (edit, invariant, tries) in [
@@ -30,6 +31,7 @@ fn no_strategy_depends_on_the_number_of_threads() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_longer_timeout_has_a_budget() {
     for (recovery, later) in [("2s", "stuck"), ("150s", "unknown")] {
         let project = Project::new(&[("SERVER_BUG", "READ_ONLY"), ("2s", recovery)]);

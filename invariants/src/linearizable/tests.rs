@@ -195,7 +195,6 @@ fn mutated<S: Specification>(
 fn compare<S: Specification>(initial: &S, operations: &[S::Operation], outputs: &[S::Output]) {
     let mut rng = Rng::mmix(operations.len() as u64);
     let (mut good, mut bad) = (0, 0);
-    // `.ci/run` asks for more.
     let rounds = if test_support::effort::thorough() { 3000 } else { 600 };
     for round in 0..rounds {
         let clients = 2 + (round % 3) as u32;

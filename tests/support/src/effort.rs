@@ -1,7 +1,7 @@
 //! The size of the tests, which the environment variable `TEST_SIZE` chooses when they run.
 //!
 //! - `quick`, the default, checks every feature and every model once, in small sizes.
-//! - `thorough` tries more cases. `.ci/run` uses it.
+//! - `thorough` tries more cases. The test program `thorough` and `.ci/programs more-cases` use it.
 //! - `deep` also raises the size limits, and replaces samples with whole lists.
 //!   `.ci/programs` uses it.
 

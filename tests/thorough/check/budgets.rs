@@ -114,6 +114,7 @@ fn a_draft_without_a_proof_gets_more_than_one_budget_of_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_finite_system_that_seems_endless_is_proved() {
     let scenario = draft(Counter { limit: 500, reports: false, odds: 1 });
     let checked = scenario.check_using(&budget(0.2));

@@ -63,6 +63,7 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
     let skipped = Skipped::default();
     with_each(crate::catalog().models(), |model| {
@@ -366,6 +367,7 @@ fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
 
 /// Searches stop at `max_states()`.
 #[test]
+#[ignore = "slow"]
 fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
     with_each(crate::catalog().models(), |model| {
         let explored = narrow_scenarios(model, Engine::Explore);

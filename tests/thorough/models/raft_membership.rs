@@ -44,6 +44,7 @@ fn a_leader_without_an_entry_of_its_own_term_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulated_membership_changes_make_progress() {
     for (name, settings) in [
         ("storm", &[][..]),
@@ -59,6 +60,7 @@ fn simulated_membership_changes_make_progress() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn removed_servers_block_progress_unless_the_others_are_loyal() {
     let name = scenario("storm", None, &[("loyal", 0)]);
     let report = typed::simulated(&name, None, 200);

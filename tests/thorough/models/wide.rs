@@ -70,6 +70,7 @@ fn assert_finds(model: &dyn AnyModel, bug: &str, scenario: &str, threads: usize)
 }
 
 #[test]
+#[ignore = "slow"]
 fn wide_scenarios_hold_and_are_reduced_where_they_ask_for_it() {
     // The golden report of `check raft` shows this for Raft.
     with_each(catalog().models().filter(|model| model.name() != "raft"), |model| {
@@ -86,6 +87,7 @@ fn wide_scenarios_hold_and_are_reduced_where_they_ask_for_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn default_explorations_find_at_least_180_bugs() {
     let catalog = catalog();
     let all = catalog.models().flat_map(|model| model.bugs().iter().map(move |bug| (model, bug)));

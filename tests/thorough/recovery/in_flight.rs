@@ -153,6 +153,7 @@ fn proposers(acceptors: u8, proposers: usize, timer: bool) -> Scenario<Duel> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn duelling_proposers_livelock_without_any_fault() {
     let cases = [(3, Links::Unordered, true), (3, Links::Fifo, false), (1, Links::Set, true)];
     for (acceptors, links, timer) in cases {

@@ -357,6 +357,7 @@ fn watchdog(millis: [u64; 2], ticks: u8, beats: bool) -> Scenario<Watchdog> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_timer_that_is_far_longer_than_another_needs_no_large_search() {
     let scenario = watchdog([3_600_000, 10], 2, false);
     scenario.explore_using(&ExploreOptions::new().states(20_000)).assert_holds();

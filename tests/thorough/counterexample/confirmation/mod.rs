@@ -70,6 +70,7 @@ fn shrinking_fires_no_timer_that_waits_for_a_handshake() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_budget_of_a_check_does_not_set_the_deadline_of_a_stall() {
     let scenario = Pinger { ping_ms: 100, chore_s: Some(300), goes_mute: true }.scenario();
     let scenario = scenario.simulation(Pinger::progress());
