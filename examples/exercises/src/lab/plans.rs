@@ -19,6 +19,19 @@ pub(super) fn churn_plan(stage: &Stage) -> Plan {
     })
 }
 
+/// Returns a plan in which each client misses one server, so that the servers seldom agree. While
+/// one message of a write is late, clients with other majorities can complete whole requests.
+pub(super) fn majorities_plan(stage: &Stage) -> Plan {
+    const FAULT_PHASE: Span = Span::seconds(20);
+    let mut plan = Plan::fault_free(FAULT_PHASE);
+    plan.workload.think = Span::millis(100);
+    plan.latency = Latency::Spiky { usual: Span::millis(1), slow: Span::millis(100) };
+    (0..stage.clients).fold(plan, |plan, client| {
+        let (from, to) = (NodeId(stage.servers + client), NodeId(client % stage.servers));
+        plan.fault(Span::ZERO, FAULT_PHASE, Fault::OneWay { from, to })
+    })
+}
+
 /// Returns the plan of one run of a stage with splits, and the seed of its other random choices.
 ///
 /// In each turn, every node picks a side. So few leaders outlast a turn, and many are left with a

@@ -11,7 +11,7 @@ use splitbrain::testing::{Checked, LimitReached, LimitWatcher, SimulationOptions
 use splitbrain::{Evidence, Omission, Scenario, Verdict};
 
 use crate::grader::result::Sampled;
-use crate::lab::plans::{churn_plan, splits_plan};
+use crate::lab::plans::{churn_plan, majorities_plan, splits_plan};
 use crate::lab::stages::{Schedule, Stage};
 
 /// The number of attempts to shrink a failure. More would keep the student waiting.
@@ -99,6 +99,7 @@ pub(super) fn simulate<P: Saved>(
     let options = match &stage.schedule {
         Schedule::Timely | Schedule::EarlyTimers => limits.options(runs, seed),
         Schedule::Churn => limits.options(runs, seed).plan(churn_plan(stage)),
+        Schedule::Majorities => limits.options(runs, seed).plan(majorities_plan(stage)),
         Schedule::Splits(splits) => {
             let plan_of = |run| splits_plan(stage, splits, seed, run);
             return simulate_plans(scenario, runs, plan_of, limits);

@@ -82,7 +82,7 @@ impl<S: Solution> Model for LabModel<S> {
 fn scenario<S: Solution>(stage: &Stage, is_small: bool) -> Scenario<Cluster<S>> {
     let &Stage { servers, clients, requests, .. } = stage;
     let has_early_timers = stage.has_early_timers();
-    let has_few_values = matches!(stage.schedule, Schedule::Churn);
+    let has_few_values = matches!(stage.schedule, Schedule::Churn | Schedule::Majorities);
     let scripts = match is_small {
         true => S::Service::LAB.small_requests.to_vec(),
         false => vec![requests as usize; clients.into()],

@@ -12,7 +12,7 @@ pub trait Service: Specification + Default {
     #[doc(hidden)]
     const LAB: Lab;
 
-    /// Chooses the operation of the request `id`. Only a stage with churn repeats an id.
+    /// Chooses the operation of the request `id`. Only a stage with few values repeats an id.
     #[doc(hidden)]
     fn operation(id: u32, choices: &mut Choices) -> Self::Operation;
 }

@@ -108,6 +108,13 @@ fn bugs_of_quorums_fail_lab_2() {
 }
 
 #[test]
+fn a_rare_bug_of_quorums_fails_lab_2_with_each_seed() {
+    for lab in (2..=5).map(|seed| format!("lab_2 --seed {seed}")) {
+        assert_rejects("quorums", &lab, "linearizable", &[ComparesValues]);
+    }
+}
+
+#[test]
 fn bugs_of_raft_fail_lab_3() {
     let unsafe_bugs = [
         LocalReads,
