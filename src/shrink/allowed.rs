@@ -4,10 +4,10 @@
 //! opens a file, and blame the protocol for the write that follows.
 
 use crate::scenario::{DETERMINISTIC, Violation};
-use crate::shrink::Origin;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::requests::Requests;
 use crate::shrink::search::is_recovery;
+use crate::shrink::trace::Source;
 use crate::system::replay::{down_after, is_within_bounds, replay_all, step_in_place};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
@@ -23,7 +23,7 @@ pub(super) struct Allowed {
     available: bool,
     /// Its timers wait for the messages behind a TCP handshake, which a replay does not demand.
     awaits_handshakes: bool,
-    /// The most nodes that are down when faults stop, if they then stay down.
+    /// The most nodes that are down at its end, if they then stay down.
     pub(super) max_down: Option<usize>,
     /// The kinds of fault that it may have besides those of the budget.
     pub(super) faults: ExtraFaults,
@@ -32,27 +32,29 @@ pub(super) struct Allowed {
 }
 
 impl Allowed {
-    /// Returns the rules of a failing trace. One with an `origin` was simulated.
+    /// Returns the rules of a failing trace.
     pub(super) fn of(
         scenario: &AnyScenario,
         trace: &[AnyStep],
         violation: &Violation,
-        origin: Option<&Origin>,
+        source: Source<'_>,
     ) -> Allowed {
         // Programs have the rules of `costly`, and a nondeterministic handler does not repeat.
         if scenario.runs_programs() || violation.invariant == DETERMINISTIC {
             return Allowed::default();
         }
+        let max_down = max_down(scenario, trace, violation);
+        let origin = match source {
+            Source::Run(origin) => Some(origin),
+            Source::Search => None,
+            Source::Other => return Allowed { max_down, ..Allowed::default() },
+        };
         let constrained = is_constrained(scenario, trace, violation);
         if origin.is_none() && is_within_bounds(scenario, trace) {
             return Allowed { searched: true, constrained, ..Allowed::default() };
         }
         let repeats = origin.map_or(scenario.repeats(), |origin| origin.plan.workload.repeats);
         let requests = Some(Requests { repeats }).filter(|one| one.are_in_order(scenario, trace));
-        let stay_down =
-            scenario.faults.restarts == 0 && is_recovery(scenario, &violation.invariant);
-        let max_down =
-            stay_down.then(|| down_after(trace).len().max(scenario.faults.crashes.into()));
         Allowed {
             max_down,
             constrained,
@@ -78,6 +80,20 @@ impl Allowed {
             && (!self.searched || is_within_bounds(scenario, trace))
             && (!self.constrained || is_constrained(scenario, trace, violation))
     }
+}
+
+/// Returns how many nodes may be down at the end of a shorter trace, if they then stay down.
+///
+/// This is the only number of a fault budget that a simulation obeys. A run in which nodes come
+/// back may exceed it until faults stop.
+fn max_down(scenario: &AnyScenario, trace: &[AnyStep], violation: &Violation) -> Option<usize> {
+    let stay_down = if is_recovery(scenario, &violation.invariant) {
+        scenario.faults.restarts == 0
+    } else {
+        let comes_back = |step: &AnyStep| matches!(step.act, AnyAct::Restart | AnyAct::Wiped);
+        scenario.permanent_crashes().is_some() && !trace.iter().any(comes_back)
+    };
+    stay_down.then(|| down_after(trace).len().max(scenario.faults.crashes.into()))
 }
 
 /// Returns whether at most the last step leaves the state constraint. Faults stop only within it.

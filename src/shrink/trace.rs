@@ -77,10 +77,8 @@ pub(crate) fn shrink_trace(
             return shrinker.stop(EarlyStop::Unsupported);
         }
         shrinker.keep_only_target();
-        if !matches!(source, Source::Other) {
-            shrinker.allowed =
-                Allowed::of(&shrinker.scenario, &trace[..steps], &shrinker.violation, origin);
-        }
+        shrinker.allowed =
+            Allowed::of(&shrinker.scenario, &trace[..steps], &shrinker.violation, source);
         let own = ExtraFaults::default().with_steps(scenario, trace);
         shrinker.allowed.faults = origin.map_or(own, |it| own.with_simulated(scenario, &it.plan));
         // A replay checks recovery only at the end, but an earlier state may fail too.

@@ -9,6 +9,7 @@ use proptest::test_runner::TestRunner;
 use splitbrain::engine::{NoObserver, replay_all, walk};
 use splitbrain::explore::Limits;
 use splitbrain::settings::Clocks;
+use splitbrain::shrink::{Effort, Origin, shrink};
 use splitbrain::simulate::{Campaign, Sampler, SimulationConfig, plan_of, record, simulate_with};
 use splitbrain::{
     Act, Enabled, Faults, Invariant, InvariantResult, Links, Mapping, NodeId, Nodes, Observed,
@@ -258,4 +259,33 @@ fn simulation_finds_the_violations_that_are_within_five_steps() {
         assert!(violated > 500 && missed.len() * 100 <= violated, "{summary}");
         println!("{summary}");
     }
+}
+
+#[test]
+fn a_shrunk_run_has_no_more_permanent_crashes_than_the_budget() {
+    let mut runner = TestRunner::deterministic();
+    let mut violated = 0;
+    for case in 0..200 {
+        // Crashing both nodes is often the shortest way to violate this.
+        let serves = Invariant::<Table>::nodes("serves", "Some node serves.", |_, nodes| {
+            require(nodes.iter().any(|node| node.up && node.state != 2))
+        });
+        let scenario = Scenario::new("table", table(&mut runner, false), 2)
+            .faults(CRASH)
+            .client([(To::Any, 1)])
+            .invariant(serves);
+        let origin = Origin::sampled(&scenario, 1, case);
+        let mut steps = steps_of(&scenario, case);
+        steps.truncate(100);
+        let effort = Effort::default();
+        // A run without a violation cannot be shrunk.
+        if let Ok(shrunk) =
+            shrink(&scenario, &steps, "serves", Some(&origin), effort, &mut NoObserver)
+        {
+            violated += 1;
+            let crashes = shrunk.trace.iter().filter(|step| step.act == Act::Crash).count();
+            assert!(crashes <= 1, "case {case}: {:#?}", shrunk.trace);
+        }
+    }
+    assert!(violated >= 50, "only {violated} runs were shrunk");
 }

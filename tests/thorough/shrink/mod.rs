@@ -2,5 +2,6 @@
 
 mod lengths;
 mod local_minima;
+mod permanent_crashes;
 mod reports;
 mod shrinking;
