@@ -52,8 +52,8 @@ jobs:
       - uses: actions/cache@v6
         with:
           path: target/tools/semver
-          key: semver-checks-${{ hashFiles('.ci/run') }}
-      - run: .ci/run semver
+          key: semver-checks-${{ hashFiles('.ci/programs') }}
+      - run: .ci/programs semver
 
   programs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -1,4 +1,4 @@
-//! Compile-only tests that name the items of every release, hidden or not. `.ci/run semver`
+//! Compile-only tests that name the items of every release, hidden or not. `.ci/programs semver`
 //! ignores hidden items, but covers what is left out here: public fields, associated types and
 //! generic methods that are not hidden.
 //!
