@@ -2,8 +2,8 @@
 //! and what to try next.
 
 use crate::check::climb::{Climb, Probe};
-use crate::check::engines::Check;
 use crate::check::jobs::Basis;
+use crate::check::state::CheckState;
 use crate::observer::Observer;
 use crate::report::Assumption;
 use crate::scenario::InvariantKind;
@@ -15,7 +15,7 @@ use crate::util::words::{pluralize, to_strings};
 /// The budget is divided by this for the search that finds what varies most.
 const HINT_DIVISOR: u64 = 9;
 
-impl Check {
+impl CheckState {
     /// Adds the findings of the climb, and advice.
     pub(super) fn advise(&self, facts: &mut Facts, observer: &mut dyn Observer) {
         if self.needs_only_reduction() {

@@ -1,16 +1,16 @@
 //! What no engine has covered. A check without a proof may pass only if it has no such gaps.
 
 use crate::check::climb::{Climb, Probe};
-use crate::check::engines::Check;
 use crate::check::sampling::Sampling;
 use crate::check::search::Search;
+use crate::check::state::CheckState;
 use crate::check::turn::OUT_OF_BUDGET;
 use crate::explore::Exploration;
 use crate::observer::Observer;
 use crate::scenario::facts::PropertyStatus;
 use crate::scenario::verdict::Omission;
 
-impl Check {
+impl CheckState {
     /// Returns whether nothing but a search of the whole scenario is missing from a result.
     pub(super) fn lacks_only_proof(&self, explored: &Exploration, observer: &dyn Observer) -> bool {
         let mut expected = self.unsearchable();

@@ -6,6 +6,7 @@
 //!   `sampling`. `batch` spreads runs over threads, and `turn` counts work.
 //! - `drivers` finds what keeps a search from ending, and `climb` then searches within narrower
 //!   `bounds`. `wider` searches a service beyond the bounds of its scheduler.
+//! - `state` holds the engines and their results. Only `engines` changes it.
 //! - `report` says what was found, proved and sampled, `gaps` what was not, and `advice` what to
 //!   try next. `summary` is the short form for a pass.
 //! - `after_fix` runs the check before a regression test accepts a sample.
@@ -25,6 +26,7 @@ mod request;
 mod sampling;
 mod scheduler;
 mod search;
+mod state;
 pub(crate) mod summary;
 mod turn;
 mod wider;

@@ -1,13 +1,12 @@
 //! The report of a check: what it found, what it proved and what it sampled.
 //!
-//! [`Check::report`] is the entry point. `gaps` decides whether a result without a proof may pass.
+//! `engines` chooses one of the findings here, and [`CheckState::report`] completes it. `gaps`
+//! decides whether a result without a proof may pass.
 
 use crate::check::advice::search_within;
-use crate::check::climb::{Climb, Probe};
-use crate::check::engines::Check;
-use crate::check::jobs::Basis;
 use crate::check::sampling::Sampling;
 use crate::check::search::{Search, is_stop};
+use crate::check::state::CheckState;
 use crate::check::summary::Summary;
 use crate::check::turn::OUT_OF_BUDGET;
 use crate::explore::Exploration;
@@ -106,43 +105,14 @@ impl Report {
     }
 }
 
-impl Check {
-    /// Returns what the scenario asks for, and neither a search nor the requested runs check.
-    pub(super) fn unsearchable(&self) -> Vec<Omission> {
-        if self.sampling.is_some() && self.request.runs.is_some() {
-            return Vec::new();
-        }
-        let progress = self.scenario.storm.progress.iter().map(|goal| {
-            format!(
-                "no search checks the progress goal `{}`: state it with Invariant::responds or \
-                 Invariant::recovers, or call `simulate`",
-                goal.name
-            )
-        });
-        let requests = "no search sends generated requests: add a script with Scenario::client";
-        let requests = self.lacks_scripts().then(|| requests.to_string());
-        progress.chain(requests).map(Omission::Unchecked).collect()
-    }
-
-    /// Returns whether all requests are generated, so that a search sends none.
-    pub(super) fn lacks_scripts(&self) -> bool {
-        self.scenario.storm.generates_requests() && self.scenario.lanes.is_empty()
-    }
-
-    /// Stops the engines and returns their report. Only an unfinished declared search can continue.
-    pub(super) fn report(&mut self, observer: &mut dyn Observer) -> Report {
-        self.sampling.iter_mut().for_each(Sampling::cancel);
-        self.reducible.iter_mut().for_each(Search::stop);
-        let (scenario, finding) = match self.schedule.basis {
-            Basis::AllEngines => self.combined_finding(observer),
-            Basis::Search => self.declared_finding(observer),
-            Basis::Simulation => self.simulated_finding(),
-        };
-
-        if !matches!(finding, Finding::Unfinished(_)) {
-            self.main.stop();
-        }
-
+impl CheckState {
+    /// Returns the report of a `finding` that was made in `scenario`.
+    pub(super) fn report(
+        &self,
+        scenario: AnyScenario,
+        finding: Finding,
+        observer: &dyn Observer,
+    ) -> Report {
         let sampled = self.sampling.as_ref().map(Sampling::covered).unwrap_or_default();
         let lacks_only_proof = match &finding {
             Finding::Explored(explored) => self.lacks_only_proof(explored, observer),
@@ -173,19 +143,19 @@ impl Check {
         }
     }
 
-    fn simulated_finding(&self) -> (AnyScenario, Finding) {
+    /// Returns the result of a simulation that has failed, or has made its requested runs.
+    pub(super) fn simulated_finding(&self) -> (AnyScenario, Finding) {
         let sampling = self.sampling.as_ref().expect("a check that simulates");
         let (campaign, simulated) = sampling.final_result().expect("a campaign that has ended");
         (sampling.scenario().clone(), Finding::Simulated(campaign, Box::new(simulated)))
     }
 
     /// Returns a violation of any engine, or else one result that covers them all.
-    fn combined_finding(&mut self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
+    pub(super) fn combined_finding(&self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
         if self.sampling.iter().any(Sampling::has_failed) {
             return self.simulated_finding();
         }
-        self.main.stop();
-        if let Some(violation) = self.searched_violation(observer) {
+        if let Some(violation) = self.searched_violation() {
             return violation;
         }
 
@@ -198,37 +168,31 @@ impl Check {
         explored(&self.scenario, result)
     }
 
-    /// Returns the result of a declared search, or the findings so far if it can continue.
-    fn declared_finding(&mut self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
+    /// Returns the result of the main search, unless it can continue or only another has a violation.
+    pub(super) fn final_search_finding(&self) -> Option<(AnyScenario, Finding)> {
         let is_final =
             self.main.violation().is_some() || (self.main.has_ended && !self.is_violated());
-        if let Some(result) = self.main.result.as_ref().filter(|_| is_final) {
-            return explored(&self.scenario, result.clone());
-        }
-        if let Some(violation) = self.searched_violation(observer) {
-            return violation;
-        }
+        let result = self.main.result.as_ref().filter(|_| is_final)?;
+        Some(explored(&self.scenario, result.clone()))
+    }
 
-        if observer.reached_limit().is_none() {
-            let undecided = self.undecided_search().into_iter().flat_map(undecided_runs);
-            let mut facts = Facts { undecided_runs: undecided.collect(), ..Facts::default() };
-            self.add_findings(&mut facts, Completeness::Incomplete, observer);
-            return (self.scenario.clone(), Finding::Unfinished(Box::new(facts)));
-        }
+    /// Returns the findings and the advice for a declared search that continues.
+    pub(super) fn unfinished_finding(&self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
+        let undecided = self.undecided_search().into_iter().flat_map(undecided_runs);
+        let mut facts = Facts { undecided_runs: undecided.collect(), ..Facts::default() };
+        self.add_findings(&mut facts, Completeness::Incomplete, observer);
+        (self.scenario.clone(), Finding::Unfinished(Box::new(facts)))
+    }
 
-        self.main.stop();
+    /// Returns the result of a declared search that a limit has stopped.
+    pub(super) fn stopped_finding(&self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
         let mut result = self.joined_result(Vec::new(), observer);
         result.verdict = result.evidence.verdict();
         explored(&self.scenario, result)
     }
 
     /// Returns the violation that a search has found.
-    fn searched_violation(
-        &mut self,
-        observer: &mut dyn Observer,
-    ) -> Option<(AnyScenario, Finding)> {
-        // A check that has run out of memory has skipped this job, but can still do it.
-        self.choose_bounds(observer);
+    pub(super) fn searched_violation(&self) -> Option<(AnyScenario, Finding)> {
         if let Some(result) = self.searches().find_map(Search::violation) {
             return Some(explored(&self.scenario, result.clone()));
         }
@@ -271,11 +235,6 @@ impl Check {
         )))
     }
 
-    /// Returns the limit on time or memory that has ended work that a pass needs.
-    pub(super) fn required_limit(&self, observer: &dyn Observer) -> Option<String> {
-        observer.reached_limit().filter(|_| !self.is_required_work_done).map(|(_, reason)| reason)
-    }
-
     /// Returns the note on a limit that has not changed the verdict.
     fn limit_note(&self, observer: &dyn Observer) -> Option<Note> {
         let is_harmless = self.is_required_work_done || self.main.is_complete();
@@ -316,12 +275,6 @@ impl Check {
         {
             evidence.covered.insert_str(0, "the rest was searched ");
         }
-    }
-
-    /// Returns the search of the climb that has left something open, unless the main one has decided it.
-    pub(super) fn undecided_search(&self) -> Option<&Exploration> {
-        let probe = self.climb.as_ref().and_then(Climb::undecided);
-        probe.filter(|_| self.main.is_too_large()).map(Probe::result)
     }
 
     /// Adds what was proved and what was sampled, followed by the advice.

@@ -61,9 +61,10 @@ impl Scheduler {
     ) -> Result<Option<Report>, String> {
         let (round, index) = self.turns.pop_front().expect("a turn");
 
-        let name = &self.checks[index].scenario.name;
-        let is_sampled = |check: &Check| check.scenario.name == *name && check.has_sampled_all();
-        self.checks[index].is_sampled_elsewhere = self.checks.iter().any(is_sampled);
+        let name = &self.checks[index].state().scenario.name;
+        let mut states = self.checks.iter().map(Check::state);
+        let is_sampled = states.any(|it| it.scenario.name == *name && it.has_sampled_all());
+        self.checks[index].set_sampled_elsewhere(is_sampled);
 
         let report = match self.waiting.remove(&index) {
             Some(report) => Some(report),
@@ -81,7 +82,7 @@ impl Scheduler {
         }
 
         if report.is_violated() {
-            self.has_failed |= !self.checks[index].request.keep_going;
+            self.has_failed |= !self.checks[index].state().request.keep_going;
         } else if round == Round::FirstLook && observer.reached_limit().is_none() {
             // A report at a limit cannot wait: the caller needs this observer to explain it.
             self.waiting.insert(index, report);
@@ -96,7 +97,7 @@ impl Scheduler {
     /// Removes the unfinished searches from [`Round::Budget`], so that the simulations come first.
     fn postpone_searches(&mut self) {
         self.turns.retain(|(round, index)| {
-            let simulates = self.checks[*index].schedule.basis == Basis::Simulation;
+            let simulates = self.checks[*index].state().schedule.basis == Basis::Simulation;
             *round != Round::Budget || simulates || self.waiting.contains_key(index)
         });
     }

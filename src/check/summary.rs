@@ -1,7 +1,7 @@
 //! The few lines with which a check passes: what it proved, and what it sampled.
 
-use crate::check::engines::Check;
 use crate::check::search::Search;
+use crate::check::state::CheckState;
 use crate::report::limitations::scenario_notes;
 use crate::scenario::InvariantKind;
 use crate::scenario::facts::{Note, PropertyStatus, quote_all};
@@ -23,7 +23,7 @@ pub(crate) struct Summary {
     pub(crate) replaced: Vec<Note>,
 }
 
-impl Check {
+impl CheckState {
     pub(super) fn summary(&self) -> Summary {
         let proofs = self.climb.iter().filter_map(|climb| self.proofs_note(climb));
         let replaced = proofs.map(Note::Other).chain(self.property_notes()).collect();
