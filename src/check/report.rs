@@ -49,6 +49,12 @@ impl CheckSize {
         format!("{runs} with {}", pluralize(self.steps + self.tail_steps, "step"))
     }
 
+    /// Combines these counts of runs with the size of a search.
+    pub(crate) fn with_search(self, explored: &Exploration) -> CheckSize {
+        let Exploration { states, transitions, .. } = *explored;
+        CheckSize { states, transitions, depth: explored.depth(), ..self }
+    }
+
     pub(crate) fn add_runs(&mut self, simulated: &Simulation) {
         self.runs += simulated.runs;
         self.paced_runs += simulated.paced.runs;

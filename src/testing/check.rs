@@ -4,8 +4,7 @@ use std::any::type_name;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::check::report::{Finding, Report};
-use crate::check::summary::Summary;
+use crate::check::report::Finding;
 use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::finish::Given;
 use crate::counterexample::{Counterexample, FoundBy};
@@ -15,9 +14,10 @@ use crate::scenario::facts::{Facts, Note};
 use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::{AnyAct, AnyScenario};
 use crate::testing::engines::{from_exploration, from_simulation, use_this_machine};
+use crate::testing::outcome::{Details, FinishedFinding, Outcome, Source};
 use crate::testing::pass::PassReport;
 use crate::testing::progress::TestObserver;
-use crate::testing::{CheckSize, Checked, LimitReached, SimulationOptions};
+use crate::testing::{Checked, LimitReached, SimulationOptions};
 use crate::util::words::to_strings;
 
 /// The time after which the default budget counts as spent, however slow the handlers are.
@@ -68,7 +68,7 @@ impl<P: Protocol> Scenario<P> {
         P: Saved,
     {
         match run_check(&self.erased_saved(), type_name::<P::Timer>(), options) {
-            Ok(checked) => checked.typed(self),
+            Ok(outcome) => Checked::new(self, outcome),
             Err(why) => panic!("{why}"),
         }
     }
@@ -225,54 +225,47 @@ fn run_check(
     scenario: &AnyScenario,
     timer_type: &'static str,
     options: &CheckOptions,
-) -> Result<Checked, String> {
+) -> Result<Outcome, String> {
     let (request, mut observer) = options.prepare(&scenario.name)?;
     let observer = &mut observer;
     let report = check_scenario(scenario.clone(), timer_type, request.clone(), observer);
     let report = report.map_err(|why| scenario.invalid(&why))?;
-    let (mut checked, summary) = from_report(report, observer);
 
-    if let Some((shrunk, file)) = &checked.counterexample {
-        explain_why_other_engine_missed(shrunk, file, &mut checked.facts);
-        checked.facts.notes.extend(seed_note(&request, file));
-    }
-
-    checked.facts.notes.extend(options.environment_note(&request));
-    let shortfall = checked.facts.notes.iter().find(|note| matches!(note, Note::FewRuns { .. }));
-    checked.caveats.extend(shortfall.map(Note::to_string));
+    let given = Given { simulation: report.simulation, ..Given::new(&report.declared) };
+    let (mut finding, covered) = match report.finding {
+        Finding::Explored(mut explored) => {
+            let finding = from_exploration(&report.scenario, &mut explored, given, None, observer);
+            (finding, report.sampled.with_search(&explored))
+        }
+        Finding::Simulated(campaign, mut simulated) => {
+            let options = SimulationOptions::new(campaign.runs, campaign.seed);
+            let finding = from_simulation(given, &options, &campaign, &mut simulated, observer);
+            (finding, report.sampled)
+        }
+        Finding::Unfinished(_) => unreachable!("only a declared search continues"),
+    };
+    add_notes(&mut finding, options, &request);
 
     let further = match observer.limits.reached() {
         Some(LimitReached::Time(_)) => "CheckOptions::time allows more time".to_string(),
         _ => options.advice_after_pass(&request),
     };
-    checked.pass = Some(PassReport { summary, bounds: scenario.in_words(), further });
-    Ok(checked)
+    let pass = PassReport { summary: report.summary, bounds: scenario.in_words(), further };
+    let source = Source::Check { lacks_only_proof: report.lacks_only_proof, pass };
+    Ok(Outcome { finding, covered, source })
 }
 
-/// Converts a report to the result of a test, and the summary that it prints if it passes.
-fn from_report(report: Report, observer: &mut TestObserver) -> (Checked, Summary) {
-    let Report {
-        declared, scenario, simulation, finding, sampled, lacks_only_proof, summary, ..
-    } = report;
+/// Adds what one engine cannot know: how it relates to the other, and how to repeat the check.
+fn add_notes(finding: &mut FinishedFinding, options: &CheckOptions, request: &CheckRequest) {
+    let Details { facts, caveats, .. } = &mut finding.details;
+    if let Some((shrunk, file)) = &finding.counterexample {
+        explain_why_other_engine_missed(shrunk, file, facts);
+        facts.notes.extend(seed_note(request, file));
+    }
+    facts.notes.extend(options.environment_note(request));
 
-    let given = Given { simulation, ..Given::new(&declared) };
-    let mut checked = match finding {
-        Finding::Explored(explored) => {
-            from_exploration(&scenario, *explored, given, None, observer)
-        }
-        Finding::Simulated(campaign, simulated) => {
-            let options = SimulationOptions::new(campaign.runs, campaign.seed);
-            from_simulation(given, &options, &campaign, *simulated, observer)
-        }
-        Finding::Unfinished(_) => unreachable!("only a declared search continues"),
-    };
-
-    // The finding is that of one engine, but the result covers them all.
-    let CheckSize { states, transitions, depth, .. } = checked.covered;
-    checked.covered = CheckSize { states, transitions, depth, ..sampled };
-    checked.preempted = None;
-    checked.lacks_only_proof = lacks_only_proof;
-    (checked, summary)
+    let shortfall = facts.notes.iter().find(|note| matches!(note, Note::FewRuns { .. }));
+    caveats.extend(shortfall.map(Note::to_string));
 }
 
 /// Returns a note if the seed in a counterexample is not the one that repeats its check.

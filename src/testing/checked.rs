@@ -11,11 +11,11 @@ use crate::scenario::Scenario;
 use crate::scenario::facts::Facts;
 use crate::scenario::verdict::Verdict;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
+use crate::testing::CheckSize;
 use crate::testing::coverage::describe_coverage;
 use crate::testing::engines::run_simulation;
 use crate::testing::failure::{Novelty, save_and_describe};
-use crate::testing::pass::PassReport;
-use crate::testing::{CheckSize, SimulationOptions};
+use crate::testing::outcome::{Details, Outcome, Source};
 
 /// The result of [`Scenario::check`], [`Scenario::explore`] or [`Scenario::simulate`]. Call
 /// [`assert_holds`](Checked::assert_holds), [`assert_no_violation`](Checked::assert_no_violation) or
@@ -52,28 +52,16 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     /// The first violation after shrinking, and the scenario in which it replays. That scenario may
     /// have fewer nodes.
     pub counterexample: Option<(Scenario<P>, Counterexample<P>)>,
-    /// The verdict if the known violations do not count.
-    pub(super) verdict_except_known: Verdict,
-    /// Whether a check is inconclusive only because no search of the whole scenario has ended.
-    pub(super) lacks_only_proof: bool,
-    /// What a default check prints if it passes.
-    pub(super) pass: Option<PassReport>,
-    pub(super) scenario: Scenario<P>,
-    /// The scenario's name, with its bounds or its simulated faults.
-    pub(super) headline: String,
-    pub(super) facts: Facts,
-    pub(super) coverage: Option<Coverage>,
-    /// What a pass does not show of the properties that were asked for.
-    pub(super) caveats: Vec<String>,
-    /// If an added run ended the simulation, the arguments that repeat it without such runs.
-    pub(super) preempted: Option<SimulationOptions>,
-    /// The result of that simulation, once it is needed.
-    pub(super) repeated: OnceLock<Option<Box<Checked<P>>>>,
+    scenario: Scenario<P>,
+    details: Details,
+    source: Source,
+    /// The result of the simulation without added runs, once it is needed.
+    repeated: OnceLock<Option<Box<Checked<P>>>>,
 }
 
-impl Checked {
-    /// Converts the result to the protocol of `original`.
-    pub(super) fn typed<P: Protocol>(self, original: &Scenario<P>) -> Checked<P> {
+impl<P: Protocol> Checked<P> {
+    /// Converts an outcome to the protocol of `original`, which is the scenario that was checked.
+    pub(super) fn new(original: &Scenario<P>, outcome: Outcome) -> Self {
         let typed = |(scenario, file): (AnyScenario, Counterexample)| {
             let (mut scenario, file) = (original.with_nodes(scenario.nodes), file.typed::<P>());
             // A check may have widened the bounds of the scheduler.
@@ -85,19 +73,14 @@ impl Checked {
             (scenario, file)
         };
 
+        let Outcome { finding, covered, source } = outcome;
         Checked {
-            counterexample: self.counterexample.map(typed),
+            verdict: finding.verdict,
+            covered,
+            counterexample: finding.counterexample.map(typed),
             scenario: original.clone(),
-            verdict: self.verdict,
-            covered: self.covered,
-            verdict_except_known: self.verdict_except_known,
-            lacks_only_proof: self.lacks_only_proof,
-            pass: self.pass,
-            headline: self.headline,
-            facts: self.facts,
-            coverage: self.coverage,
-            caveats: self.caveats,
-            preempted: self.preempted,
+            details: finding.details,
+            source,
             repeated: OnceLock::new(),
         }
     }
@@ -135,7 +118,7 @@ impl<P: Saved> Checked<P> {
     /// there is a violation. The result of `explore` or `simulate` must hold.
     #[track_caller]
     pub fn assert_no_violation(&self) {
-        if self.verdict.holds() || !self.lacks_only_proof {
+        if self.verdict.holds() || !self.lacks_only_proof() {
             return self.assert_holds();
         }
         print_uncaptured(&self.pass_text(&self.verdict));
@@ -149,7 +132,7 @@ impl<P: Saved> Checked<P> {
     /// As `assert_holds` for the other runs, or if there are none.
     #[track_caller]
     pub fn assert_holds_except_known(&self) {
-        self.assert_pass(&self.verdict_except_known);
+        self.assert_pass(&self.details.verdict_except_known);
     }
 
     /// Asserts that the invariant called `invariant` is violated, and returns the counterexample.
@@ -165,7 +148,7 @@ impl<P: Saved> Checked<P> {
         self.scenario.require_property(invariant).unwrap_or_else(|why| panic!("{why}"));
 
         let Some((scenario, file)) = &self.counterexample else {
-            let Checked { headline, verdict, .. } = self;
+            let (headline, verdict) = (&self.details.headline, &self.verdict);
             panic!("`{invariant}` should be violated\n{headline}\n{verdict}{}", self.notes());
         };
         if file.invariant == invariant {
@@ -181,14 +164,15 @@ impl<P: Saved> Checked<P> {
 
     /// Returns the bounds, notes and omissions that qualify the verdict.
     pub fn facts(&self) -> &Facts {
-        &self.facts
+        &self.details.facts
     }
 
     /// Returns the coverage of the search, if
     /// [`ExploreOptions::coverage`](crate::explore::ExploreOptions::coverage) has asked for it.
     /// Assertions print it, for `--nocapture`.
     pub fn coverage(&self) -> Option<&Coverage> {
-        self.coverage.as_ref()
+        let Source::Exploration { coverage } = &self.source else { return None };
+        coverage.as_ref()
     }
 
     /// Returns the counterexample as a trace that can be rendered as text or as a diagram.
@@ -209,8 +193,8 @@ impl<P: Saved> Checked<P> {
         if verdict.holds() {
             let name = &self.scenario.name;
             eprint!("{}", self.pass_text(verdict));
-            if !self.caveats.is_empty() {
-                print_uncaptured(&format!("{name}: {}\n", self.caveats.join("; ")));
+            if !self.details.caveats.is_empty() {
+                print_uncaptured(&format!("{name}: {}\n", self.details.caveats.join("; ")));
             }
             return;
         }
@@ -219,27 +203,31 @@ impl<P: Saved> Checked<P> {
             Some((scenario, file)) => save_new_failure(scenario, file),
             None => verdict.to_string(),
         };
-        let hint = if self.counterexample.is_none() && self.lacks_only_proof {
+        let hint = if self.counterexample.is_none() && self.lacks_only_proof() {
             "\nnote: only the proof is missing, so `assert_no_violation` accepts this result"
         } else {
             ""
         };
-        panic!("{outcome}{}{hint}\nscenario {}", self.notes(), self.headline)
+        panic!("{outcome}{}{hint}\nscenario {}", self.notes(), self.details.headline)
+    }
+
+    fn lacks_only_proof(&self) -> bool {
+        matches!(self.source, Source::Check { lacks_only_proof: true, .. })
     }
 
     fn pass_text(&self, verdict: &Verdict) -> String {
-        let Some(pass) = &self.pass else {
-            return format!("{verdict}{}\nscenario {}\n", self.notes(), self.headline);
+        let Source::Check { pass, .. } = &self.source else {
+            return format!("{verdict}{}\nscenario {}\n", self.notes(), self.details.headline);
         };
-        pass.render(&self.scenario.name, verdict.holds(), &self.facts.notes)
+        pass.render(&self.scenario.name, verdict.holds(), &self.details.facts.notes)
     }
 
     /// Returns the violation of `invariant` that the simulation finds with fewer kinds of run.
     fn preempted_counterexample(&self, invariant: &str) -> Option<&Counterexample<P>> {
-        let options = self.preempted.as_ref()?;
+        let Source::Simulation { preempted: Some(options) } = &self.source else { return None };
         let simulate = || {
             let repeated = run_simulation(&self.scenario.erased_saved(), options).ok()?;
-            Some(Box::new(repeated.typed(&self.scenario)))
+            Some(Box::new(Checked::new(&self.scenario, repeated)))
         };
         let repeated = self.repeated.get_or_init(simulate).as_ref()?;
         let (_, file) = repeated.counterexample.as_ref()?;
@@ -252,12 +240,11 @@ impl<P: Saved> Checked<P> {
 
     /// Returns what follows the verdict: undecided runs, notes and coverage.
     fn notes(&self) -> String {
-        let runs = self.facts.undecided_runs.iter().map(|run| format!("\n\n{}", run.diagram));
-        let notes = self.facts.notes.iter().map(|note| format!("\nnote: {note}"));
-        let coverage = self
-            .coverage
-            .iter()
-            .map(|coverage| describe_coverage(&self.scenario.erased(), coverage));
+        let runs =
+            self.details.facts.undecided_runs.iter().map(|run| format!("\n\n{}", run.diagram));
+        let notes = self.details.facts.notes.iter().map(|note| format!("\nnote: {note}"));
+        let coverage =
+            self.coverage().map(|coverage| describe_coverage(&self.scenario.erased(), coverage));
         runs.chain(notes).chain(coverage).collect()
     }
 }

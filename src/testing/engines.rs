@@ -1,6 +1,5 @@
 //! Exploring or simulating a scenario in a test, and converting the result to a [`Checked`].
 
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use crate::counterexample::findings::{finish_search, finish_simulation};
@@ -20,6 +19,7 @@ use crate::system::CheckedBy;
 use crate::system::refinement::is_safety_only;
 use crate::system::untyped::AnyScenario;
 use crate::testing::memory::cores;
+use crate::testing::outcome::{Details, FinishedFinding, Outcome, Source};
 use crate::testing::progress::TestObserver;
 use crate::testing::{CheckSize, Checked, LimitReached, SimulationOptions};
 
@@ -72,9 +72,8 @@ impl<P: Protocol> Scenario<P> {
     where
         P: Saved,
     {
-        run_exploration(&self.erased_saved(), options.clone())
-            .unwrap_or_else(|why| panic!("{why}"))
-            .typed(self)
+        let outcome = run_exploration(&self.erased_saved(), options.clone());
+        Checked::new(self, outcome.unwrap_or_else(|why| panic!("{why}")))
     }
 
     /// Simulates `runs` random runs on all cores, stops at the first failure, and shrinks it. The
@@ -120,19 +119,25 @@ impl<P: Protocol> Scenario<P> {
     where
         P: Saved,
     {
-        let result = run_simulation(&self.erased_saved(), options);
-        result.unwrap_or_else(|why| panic!("{why}")).typed(self)
+        let outcome = run_simulation(&self.erased_saved(), options);
+        Checked::new(self, outcome.unwrap_or_else(|why| panic!("{why}")))
     }
 }
 
-fn run_exploration(scenario: &AnyScenario, mut options: ExploreOptions) -> Result<Checked, String> {
+fn run_exploration(scenario: &AnyScenario, mut options: ExploreOptions) -> Result<Outcome, String> {
     let mut observer = TestObserver::with_time_limit(&scenario.name, options.time);
     use_this_machine(&mut options.limits.threads, &mut options.limits.bytes);
     observer.limits.limit_states(options.limits.bytes);
-    let explored =
+    let mut explored =
         options.explore(scenario, &mut observer).map_err(|why| scenario.invalid(&why))?;
+
     let only = options.limits.only.as_deref();
-    Ok(from_exploration(scenario, explored, Given::new(scenario), only, &mut observer))
+    let given = Given::new(scenario);
+    Ok(Outcome {
+        finding: from_exploration(scenario, &mut explored, given, only, &mut observer),
+        covered: CheckSize::default().with_search(&explored),
+        source: Source::Exploration { coverage: explored.coverage },
+    })
 }
 
 /// Gives a search all cores and the available memory, unless it has its own limits.
@@ -146,23 +151,17 @@ pub(super) fn use_this_machine(threads: &mut usize, memory: &mut Option<usize>) 
 /// Finishes the violation of a search, if it has one. `scenario` is the one that was searched.
 pub(super) fn from_exploration(
     scenario: &AnyScenario,
-    mut explored: Exploration,
+    explored: &mut Exploration,
     given: Given<'_>,
     only: Option<&str>,
     observer: &mut TestObserver,
-) -> Checked {
+) -> FinishedFinding {
     if let Some(index) = explored.found.iter().position(|it| Some(it.invariant.as_str()) == only) {
         explored.found.swap(0, index);
     }
-    let finished = finish_search(&mut explored, scenario, given, 1, observer).pop();
+    let finished = finish_search(explored, scenario, given, 1, observer).pop();
     let counterexample = finished.map(|finished| (finished.scenario, finished.file));
 
-    let covered = CheckSize {
-        states: explored.states,
-        transitions: explored.transitions,
-        depth: explored.depth(),
-        ..CheckSize::default()
-    };
     let mut caveats = safety_only(scenario, CheckedBy::Exploration);
     caveats.extend(blocked_timers(scenario));
     if explored.cuts_behaviours() {
@@ -170,29 +169,17 @@ pub(super) fn from_exploration(
         caveats.extend(scenario.temporal_names(only).into_iter().map(bounded));
     }
 
-    let verdict = explored_verdict(scenario, &explored);
-    let facts = explored_facts(scenario, &explored);
-    Checked {
-        verdict_except_known: verdict.clone(),
-        lacks_only_proof: false,
-        pass: None,
-        verdict,
-        covered,
-        counterexample,
-        scenario: scenario.clone(),
-        headline: scenario.headline(),
-        facts,
-        coverage: explored.coverage.clone(),
-        caveats,
-        preempted: None,
-        repeated: OnceLock::new(),
-    }
+    let verdict = explored_verdict(scenario, explored);
+    let facts = explored_facts(scenario, explored);
+    let headline = scenario.headline();
+    let details = Details { verdict_except_known: verdict.clone(), headline, facts, caveats };
+    FinishedFinding { verdict, counterexample, details }
 }
 
 pub(super) fn run_simulation(
     scenario: &AnyScenario,
     options: &SimulationOptions,
-) -> Result<Checked, String> {
+) -> Result<Outcome, String> {
     let SimulationOptions { runs, seed, sampler, time_limit, shrink_tries, ref known, .. } =
         *options;
     known.iter().try_for_each(|known| scenario.require_property(&known.invariant))?;
@@ -212,10 +199,15 @@ pub(super) fn run_simulation(
     }
 
     let extras = Extras { known, ..Extras::default() };
-    let simulated = simulate(scenario, &campaign, sampler, extras, &mut observer)
+    let mut simulated = simulate(scenario, &campaign, sampler, extras, &mut observer)
         .map_err(|why| scenario.invalid(&why))?;
     let given = Given { known, ..Given::new(scenario) };
-    Ok(from_simulation(given, options, &campaign, simulated, &mut observer))
+    let finding = from_simulation(given, options, &campaign, &mut simulated, &mut observer);
+
+    let mut covered = CheckSize::default();
+    covered.add_runs(&simulated);
+    let source = Source::Simulation { preempted: without_added_runs(options, &simulated) };
+    Ok(Outcome { finding, covered, source })
 }
 
 /// Finishes the failure of a simulation, if it has one.
@@ -223,39 +215,36 @@ pub(super) fn from_simulation(
     given: Given<'_>,
     options: &SimulationOptions,
     campaign: &Campaign,
-    mut simulated: Simulation,
+    simulated: &mut Simulation,
     observer: &mut TestObserver,
-) -> Checked {
+) -> FinishedFinding {
     let SimulationOptions { shrink_tries, ref known, .. } = *options;
     let scenario = &given.simulation.applied_to(given.scenario);
     let states = scenario.profile().search_states.unwrap_or(Effort::default().states);
     let tries = shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });
-    let found = finish_simulation(&mut simulated, &campaign.plans, given, effort, observer);
+    let found = finish_simulation(simulated, &campaign.plans, given, effort, observer);
     let stop = found.as_ref().and_then(|found| EarlyStop::of(&found.shrinking.stages));
     let counterexample = found.map(|found| (found.scenario, found.file));
 
-    let mut covered = CheckSize::default();
-    covered.add_runs(&simulated);
-
     // A known violation still fails `assert_holds`.
-    let verdict_except_known = simulated_verdict(scenario, &simulated);
+    let verdict_except_known = simulated_verdict(scenario, simulated);
     if let Some(first) = simulated.known.first() {
         simulated.evidence.violation.get_or_insert_with(|| first.violation.clone());
     }
-    let verdict = simulated_verdict(scenario, &simulated);
+    let verdict = simulated_verdict(scenario, simulated);
 
-    let mut facts = simulated_facts(scenario, campaign, &simulated);
+    let mut facts = simulated_facts(scenario, campaign, simulated);
     if let Some((shrunk, file)) = &counterexample {
         // What the runs did not exercise is irrelevant next to a counterexample.
-        facts.notes = Vec::from_iter(stall_note(scenario, &simulated).map(Note::Other));
-        facts.notes.extend(pause_note(scenario, campaign, &simulated).map(Note::Other));
+        facts.notes = Vec::from_iter(stall_note(scenario, simulated).map(Note::Other));
+        facts.notes.extend(pause_note(scenario, campaign, simulated).map(Note::Other));
         facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
         let shrunk = &file.facts(shrunk).with_cuts(shrunk);
         facts.notes.extend(drift_note(shrunk, &file.invariant, &file.steps));
     }
 
-    let mut headline = scenario.describe_simulation(&campaign.plans, &simulated);
+    let mut headline = scenario.describe_simulation(&campaign.plans, simulated);
     let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
     if observer.shrink_timed_out || is_out_of_time && effort.is_some() && counterexample.is_some() {
         headline.push_str(
@@ -275,22 +264,8 @@ pub(super) fn from_simulation(
         caveats.push(text);
     }
 
-    let scenario = scenario.clone();
-    Checked {
-        verdict,
-        verdict_except_known,
-        lacks_only_proof: false,
-        pass: None,
-        covered,
-        counterexample,
-        scenario,
-        headline,
-        facts,
-        coverage: None,
-        caveats,
-        preempted: without_added_runs(options, &simulated),
-        repeated: OnceLock::new(),
-    }
+    let details = Details { verdict_except_known, headline, facts, caveats };
+    FinishedFinding { verdict, counterexample, details }
 }
 
 /// If an added run has ended a simulation, returns the options that leave out its kind of run.

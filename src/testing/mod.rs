@@ -9,10 +9,10 @@
 //! or at the time limit given to [`explore_within`](crate::Scenario::explore_within) or
 //! [`simulate_within`](crate::Scenario::simulate_within).
 
-// `check` and `engines` run a scenario, and `checked` asserts on the result. `failure`, `pass` and
-// `coverage` word it, and `files` saves a failure. `progress` observes the work, within the limits
-// of `watch` and `memory`. `regression` replays saved files, and `real_system` compares a scenario
-// with an implementation.
+// `check` and `engines` run a scenario, and return an `outcome`.
+// `checked` asserts on it. `failure`, `pass` and `coverage` word it, and `files` saves a failure.
+// `progress` observes the work, within the limits of `watch` and `memory`.
+// `regression` replays saved files, and `real_system` compares a scenario with an implementation.
 
 mod check;
 mod checked;
@@ -24,6 +24,7 @@ mod keys;
 #[doc(hidden)]
 pub mod memory;
 mod options;
+mod outcome;
 mod pass;
 mod profile;
 mod progress;

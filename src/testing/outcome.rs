@@ -1,0 +1,56 @@
+//! The parts from which a [`Checked`](super::Checked) is built.
+
+use crate::counterexample::Counterexample;
+use crate::explore::coverage::Coverage;
+use crate::scenario::facts::Facts;
+use crate::scenario::verdict::Verdict;
+use crate::system::untyped::AnyScenario;
+use crate::testing::pass::PassReport;
+use crate::testing::{CheckSize, SimulationOptions};
+
+/// The result of `check`, `explore` or `simulate`, without the protocol's type.
+pub(super) struct Outcome {
+    pub(super) finding: FinishedFinding,
+    /// The work of all engines, and not only of the one that made the finding.
+    pub(super) covered: CheckSize,
+    pub(super) source: Source,
+}
+
+/// The result of one engine, whose violation has been confirmed and shrunk.
+pub(super) struct FinishedFinding {
+    pub(super) verdict: Verdict,
+    /// The first violation, and the scenario in which it replays.
+    pub(super) counterexample: Option<(AnyScenario, Counterexample)>,
+    pub(super) details: Details,
+}
+
+/// What qualifies a verdict.
+#[derive(Clone, Debug)]
+pub(super) struct Details {
+    /// The verdict if the known violations do not count.
+    pub(super) verdict_except_known: Verdict,
+    /// The scenario's name, with its bounds or its simulated faults.
+    pub(super) headline: String,
+    pub(super) facts: Facts,
+    /// What a pass does not show of the properties that were asked for.
+    pub(super) caveats: Vec<String>,
+}
+
+/// The method that produced a result, with the data that only this method has.
+#[derive(Clone, Debug)]
+pub(super) enum Source {
+    Exploration {
+        /// The coverage, if it was requested.
+        coverage: Option<Coverage>,
+    },
+    Simulation {
+        /// If an added run ended the simulation, the options that repeat it without such runs.
+        preempted: Option<SimulationOptions>,
+    },
+    Check {
+        /// Whether it is inconclusive only because no search of the whole scenario has ended.
+        lacks_only_proof: bool,
+        /// What it prints if it passes.
+        pass: PassReport,
+    },
+}
