@@ -8,7 +8,7 @@ use std::iter::once;
 use crate::catalog::operations::ReplayedFile;
 use crate::catalog::{AnyModel, Engine, Error, Request};
 use crate::check::report::Finding;
-use crate::check::{CheckRequest, check_scenario};
+use crate::check::{CheckError, CheckRequest, check_scenario};
 use crate::counterexample::Counterexample;
 use crate::counterexample::findings::{finish_search, finish_simulation};
 use crate::counterexample::finish::{Finished, Given};
@@ -37,7 +37,7 @@ pub(crate) fn check_after_fix(
     files: &[Counterexample],
     request: &CheckRequest,
     observer: &mut dyn Observer,
-) -> Result<Option<Remaining>, String> {
+) -> Result<Option<Remaining>, CheckError> {
     let default = request.repeats_in(declared).unwrap_or(declared.repeats());
     let setting_of = |file: &Counterexample| match file.facts(declared).simulation() {
         SimulationSetting::AsDeclared if default => SimulationSetting::InputsRepeat,
@@ -82,7 +82,7 @@ fn find_violation(
     timer_type: &'static str,
     request: CheckRequest,
     observer: &mut dyn Observer,
-) -> Result<Option<Remaining>, String> {
+) -> Result<Option<Remaining>, CheckError> {
     let report = check_scenario(scenario, timer_type, request, observer)?;
     let given = Given { simulation: report.simulation, ..Given::new(&report.declared) };
     let (counterexample, evidence) = match report.finding {
@@ -133,8 +133,8 @@ impl dyn AnyModel + '_ {
         let (budget, threads) = (effort.budget(&declared), observer.threads());
         let request = CheckRequest { budget, threads, simulates, ..CheckRequest::default() };
         let remaining = check_after_fix(&declared, timer_type, &[file], &request, observer);
-        let Some(Remaining { violation, counterexample }) = remaining.map_err(Error::Scenario)?
-        else {
+        let remaining = remaining.map_err(|error| Error::Scenario(error.to_string()))?;
+        let Some(Remaining { violation, counterexample }) = remaining else {
             return Ok(report);
         };
 

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::check::CheckRequest;
 use crate::check::bounds::BoundSpace;
 use crate::check::climb::Climb;
 use crate::check::drivers::{Diagnosis, diagnose};
@@ -14,6 +13,7 @@ use crate::check::search::Search;
 use crate::check::state::CheckState;
 use crate::check::turn::{COSTLY_DEPTH, Ending, Turn};
 use crate::check::wider::WiderSearch;
+use crate::check::{CheckError, CheckRequest};
 use crate::observer::Observer;
 use crate::system::untyped::AnyScenario;
 
@@ -48,7 +48,7 @@ impl Check {
         &mut self,
         round: Round,
         observer: &mut dyn Observer,
-    ) -> Result<Option<Report>, String> {
+    ) -> Result<Option<Report>, CheckError> {
         let jobs = self.state.schedule.take(round);
         if jobs.is_empty() {
             return Ok(None);
@@ -66,7 +66,7 @@ impl Check {
         Ok((has_ended || round == Round::Advice).then(|| self.conclude(observer)))
     }
 
-    fn run(&mut self, job: Job, observer: &mut dyn Observer) -> Result<(), String> {
+    fn run(&mut self, job: Job, observer: &mut dyn Observer) -> Result<(), CheckError> {
         match job {
             Job::SearchBriefly { work, may_reduce } => {
                 self.state.main.look_briefly(observer, work, may_reduce)?;
@@ -100,7 +100,7 @@ impl Check {
         Ok(())
     }
 
-    fn simulate(&mut self, runs: Runs, observer: &mut dyn Observer) -> Result<(), String> {
+    fn simulate(&mut self, runs: Runs, observer: &mut dyn Observer) -> Result<(), CheckError> {
         let is_proved = self.state.is_proved();
         let wants_runs = self.state.wants_runs();
         let unused = self.state.unused_work();
@@ -155,7 +155,7 @@ impl Check {
         of: Properties,
         work: u64,
         observer: &mut dyn Observer,
-    ) -> Result<(), String> {
+    ) -> Result<(), CheckError> {
         let Schedule { basis, budget, .. } = self.state.schedule;
         if self.state.main.depth >= COSTLY_DEPTH && !self.state.main.has_ended {
             // From this depth on, the cost of a step depends on whether states grow.

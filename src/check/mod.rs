@@ -8,7 +8,7 @@
 //!   `bounds`. `wider` searches a service beyond the bounds of its scheduler.
 //! - `state` holds the engines and their results. Only `engines` changes it.
 //! - `report` says what was found, proved and sampled, `gaps` what was not, and `advice` what to
-//!   try next. `summary` is the short form for a pass.
+//!   try next. `summary` is the short form for a pass, and `error` says why there is no report.
 //! - `after_fix` runs the check before a regression test accepts a sample.
 
 mod advice;
@@ -18,6 +18,7 @@ mod bounds;
 mod climb;
 mod drivers;
 mod engines;
+mod error;
 mod gaps;
 mod jobs;
 mod model;
@@ -31,6 +32,7 @@ pub(crate) mod summary;
 mod turn;
 mod wider;
 
+pub(crate) use error::CheckError;
 pub use model::{ModelCheck, ModelReport};
 pub use request::CheckRequest;
 pub(crate) use scheduler::check_scenario;

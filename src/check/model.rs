@@ -113,7 +113,8 @@ impl<'a> ModelCheck<'a> {
         if let Some(index) = self.opaque.next() {
             return self.run_opaque(index, observer).map(Some);
         }
-        let report = self.scheduler.take_turn(observer).map_err(Error::Scenario)?;
+        let report = self.scheduler.take_turn(observer);
+        let report = report.map_err(|error| Error::Scenario(error.to_string()))?;
         let Some(Report { declared, simulation, scenario, finding, only, .. }) = report else {
             return Ok(None);
         };

@@ -4,11 +4,11 @@ use std::mem::discriminant;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::check::CheckRequest;
 use crate::check::batch::{Batch, RoundEnd, Share};
 use crate::check::jobs::{Budget, Quota};
 use crate::check::report::CheckSize;
 use crate::check::turn::{Ending, Turn};
+use crate::check::{CheckError, CheckRequest};
 use crate::explain::liveness::render_undecided;
 use crate::observer::{LimitReached, Observer, grace_for};
 use crate::scenario::InvariantKind;
@@ -106,7 +106,7 @@ impl Sampling {
         &mut self,
         observer: &mut dyn Observer,
         limit: Option<u64>,
-    ) -> Result<(), String> {
+    ) -> Result<(), CheckError> {
         let Some(mut campaign) = self.requested.clone().filter(|_| self.owes_runs()) else {
             return Ok(());
         };
@@ -119,7 +119,8 @@ impl Sampling {
         }
 
         let simulated =
-            simulate(self.scenario(), &campaign, Sampler::Both, Extras::default(), &mut turn)?;
+            simulate(self.scenario(), &campaign, Sampler::Both, Extras::default(), &mut turn)
+                .map_err(CheckError::InvalidScenario)?;
         if simulated.failure.is_some() || !turn.is_over() || turn.reached_limit().is_some() {
             self.series[0].result = Some((campaign, simulated));
         }
@@ -132,11 +133,11 @@ impl Sampling {
         &mut self,
         observer: &mut dyn Observer,
         quota: Quota,
-    ) -> Result<(), String> {
+    ) -> Result<(), CheckError> {
         if self.requested.is_some() {
             return Ok(());
         }
-        self.scenario().validate()?;
+        self.scenario().validate().map_err(CheckError::InvalidScenario)?;
 
         let measure = || RoundSource::new(self.scenario(), self.seed, MAX_STEPS);
         match observer.interrupt(Duration::ZERO).run(measure) {

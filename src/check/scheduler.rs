@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::check::CheckRequest;
 use crate::check::engines::Check;
 use crate::check::jobs::Basis;
 use crate::check::report::{Finding, Report};
+use crate::check::{CheckError, CheckRequest};
 use crate::observer::Observer;
 use crate::system::untyped::AnyScenario;
 
@@ -58,7 +58,7 @@ impl Scheduler {
     pub(super) fn take_turn(
         &mut self,
         observer: &mut dyn Observer,
-    ) -> Result<Option<Report>, String> {
+    ) -> Result<Option<Report>, CheckError> {
         let (round, index) = self.turns.pop_front().expect("a turn");
 
         let name = &self.checks[index].state().scenario.name;
@@ -109,7 +109,7 @@ pub(crate) fn check_scenario(
     timer_type: &'static str,
     request: CheckRequest,
     observer: &mut dyn Observer,
-) -> Result<Report, String> {
+) -> Result<Report, CheckError> {
     let mut scheduler = Scheduler::new(vec![Check::new(scenario, timer_type, request)]);
     loop {
         if let Some(report) = scheduler.take_turn(observer)? {

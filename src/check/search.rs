@@ -1,8 +1,8 @@
 //! A search that proves properties of a scenario, and continues from turn to turn.
 
-use crate::check::CheckRequest;
 use crate::check::jobs::Basis;
 use crate::check::turn::{Ending, Turn};
+use crate::check::{CheckError, CheckRequest};
 use crate::explore::paused::PausedSearch;
 use crate::explore::{Exploration, ExploreOptions, reducible_part};
 use crate::observer::Observer;
@@ -70,7 +70,7 @@ impl Search {
         observer: &mut dyn Observer,
         work: u64,
         may_reduce: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), CheckError> {
         let options = self.options.clone().threads(1);
         let options = if may_reduce { options } else { options.reduce(false) };
         self.attempt(&options, &mut Turn::new(observer, work, Ending::Interrupt))
@@ -81,21 +81,26 @@ impl Search {
         &mut self,
         observer: &mut dyn Observer,
         work: u64,
-    ) -> Result<(), String> {
+    ) -> Result<(), CheckError> {
         let turn = &mut Turn::new(observer, work, Ending::Interrupt);
         self.attempt(&self.options.clone().threads(1), turn)?;
         self.work = turn.done();
         Ok(())
     }
 
-    fn attempt(&mut self, options: &ExploreOptions, turn: &mut Turn<'_>) -> Result<(), String> {
-        let explored = options.explore(&self.scenario, turn)?;
+    fn attempt(&mut self, options: &ExploreOptions, turn: &mut Turn<'_>) -> Result<(), CheckError> {
+        let explored =
+            options.explore(&self.scenario, turn).map_err(CheckError::InvalidScenario)?;
         self.record(explored, turn.is_over());
         Ok(())
     }
 
     /// Continues the search until it ends, or the turn is over.
-    pub(super) fn resume(&mut self, turn: &mut Turn<'_>, first_turn: u64) -> Result<(), String> {
+    pub(super) fn resume(
+        &mut self,
+        turn: &mut Turn<'_>,
+        first_turn: u64,
+    ) -> Result<(), CheckError> {
         let paused = match &mut self.paused {
             Some(paused) => paused,
             none => {
@@ -113,7 +118,7 @@ impl Search {
         }
         (self.work, self.depth) = (self.work + turn.done(), turn.depth);
         if let Some(result) = paused.result.take() {
-            let explored = result?;
+            let explored = result.map_err(CheckError::InvalidScenario)?;
             self.added_limit = size_limit(&explored).filter(|_| self.is_added).cloned();
             let is_limited = self.is_added && turn.reached_limit().is_some();
             self.record(explored, is_limited || self.added_limit.is_some());

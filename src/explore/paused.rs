@@ -144,6 +144,11 @@ impl Observer for Pausing {
 /// The result of a search, or the reason for which it cannot start.
 type SearchResult = Result<Exploration, String>;
 
+/// The operating system has refused the thread of a search.
+#[derive(Debug, thiserror::Error)]
+#[error("no thread could be started: {0}")]
+pub(crate) struct NoThread(std::io::Error);
+
 /// How the thread of a search has ended.
 enum Exit {
     NeverResumed,
@@ -163,11 +168,11 @@ pub(crate) struct PausedSearch {
 
 impl PausedSearch {
     /// Prepares a search that does about `min_work` between two pauses, each of which costs two
-    /// context switches. The error says why it has no thread.
+    /// context switches.
     pub(crate) fn new(
         min_work: u64,
         search: impl FnOnce(&mut dyn Observer) -> SearchResult + Send + 'static,
-    ) -> Result<PausedSearch, String> {
+    ) -> Result<PausedSearch, NoThread> {
         let (sender, pauses) = channel();
         let (answers, receiver) = channel();
         let caller = Arc::<RwLock<Caller>>::default();
@@ -191,8 +196,7 @@ impl PausedSearch {
             });
             exit.unwrap_or_else(|reason| Exit::Interrupted { reason })
         };
-        let thread = Builder::new().stack_size(STACK_BYTES).spawn(run);
-        let thread = thread.map_err(|error| format!("no thread could be started: {error}"))?;
+        let thread = Builder::new().stack_size(STACK_BYTES).spawn(run).map_err(NoThread)?;
         Ok(PausedSearch { pauses, answers, caller, thread: Some(thread), result: None })
     }
 

@@ -14,6 +14,7 @@ use crate::scenario::facts::{Facts, Note};
 use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::{AnyAct, AnyScenario};
 use crate::testing::engines::{from_exploration, from_simulation, use_this_machine};
+use crate::testing::error::TestError;
 use crate::testing::outcome::{Details, FinishedFinding, Outcome, Source};
 use crate::testing::pass::PassReport;
 use crate::testing::progress::TestObserver;
@@ -171,7 +172,7 @@ impl CheckOptions {
     }
 
     /// Returns the request for this machine, and the observer that enforces its limits.
-    pub(super) fn prepare(&self, name: &str) -> Result<(CheckRequest, TestObserver), String> {
+    pub(super) fn prepare(&self, name: &str) -> Result<(CheckRequest, TestObserver), TestError> {
         let mut request = self.request.clone();
         let seed =
             explicit_or_env(self.seed, SEED_ENV_VAR, "an integer from 0 to 2^64 - 1", |_| true)?;
@@ -220,16 +221,16 @@ impl CheckOptions {
     }
 }
 
-/// Runs the check, and finishes its counterexample. The error is the message to panic with.
+/// Runs the check, and finishes its counterexample.
 fn run_check(
     scenario: &AnyScenario,
     timer_type: &'static str,
     options: &CheckOptions,
-) -> Result<Outcome, String> {
+) -> Result<Outcome, TestError> {
     let (request, mut observer) = options.prepare(&scenario.name)?;
     let observer = &mut observer;
     let report = check_scenario(scenario.clone(), timer_type, request.clone(), observer);
-    let report = report.map_err(|why| scenario.invalid(&why))?;
+    let report = report.map_err(|error| TestError::of_check(scenario, error))?;
 
     let given = Given { simulation: report.simulation, ..Given::new(&report.declared) };
     let (mut finding, covered) = match report.finding {
@@ -313,15 +314,17 @@ fn is_budget(factor: &f64) -> bool {
 /// Returns the explicit value, or else that of an environment variable that is not empty.
 fn explicit_or_env<T: FromStr>(
     explicit: Option<T>,
-    variable: &str,
-    expected: &str,
+    variable: &'static str,
+    expected: &'static str,
     is_valid: fn(&T) -> bool,
-) -> Result<Option<T>, String> {
+) -> Result<Option<T>, TestError> {
     let text = std::env::var_os(variable).unwrap_or_default();
     let text = text.to_string_lossy();
     if explicit.is_some() || text.trim().is_empty() {
         return Ok(explicit);
     }
-    let value = text.trim().parse().ok().filter(is_valid);
-    value.map(Some).ok_or_else(|| format!("{variable} is `{text}`, but must be {expected}"))
+    match text.trim().parse().ok().filter(is_valid) {
+        Some(value) => Ok(Some(value)),
+        None => Err(TestError::InvalidVariable { variable, value: text.into_owned(), expected }),
+    }
 }

@@ -18,6 +18,7 @@ use crate::simulate::{Campaign, Plans, RunId, Sampler, Simulation};
 use crate::system::CheckedBy;
 use crate::system::refinement::is_safety_only;
 use crate::system::untyped::AnyScenario;
+use crate::testing::error::TestError;
 use crate::testing::memory::cores;
 use crate::testing::outcome::{Details, FinishedFinding, Outcome, Source};
 use crate::testing::progress::TestObserver;
@@ -124,12 +125,16 @@ impl<P: Protocol> Scenario<P> {
     }
 }
 
-fn run_exploration(scenario: &AnyScenario, mut options: ExploreOptions) -> Result<Outcome, String> {
+fn run_exploration(
+    scenario: &AnyScenario,
+    mut options: ExploreOptions,
+) -> Result<Outcome, TestError> {
     let mut observer = TestObserver::with_time_limit(&scenario.name, options.time);
     use_this_machine(&mut options.limits.threads, &mut options.limits.bytes);
     observer.limits.limit_states(options.limits.bytes);
-    let mut explored =
-        options.explore(scenario, &mut observer).map_err(|why| scenario.invalid(&why))?;
+    let mut explored = options
+        .explore(scenario, &mut observer)
+        .map_err(|reason| TestError::invalid(scenario, reason))?;
 
     let only = options.limits.only.as_deref();
     let given = Given::new(scenario);
@@ -179,14 +184,16 @@ pub(super) fn from_exploration(
 pub(super) fn run_simulation(
     scenario: &AnyScenario,
     options: &SimulationOptions,
-) -> Result<Outcome, String> {
+) -> Result<Outcome, TestError> {
     let SimulationOptions { runs, seed, sampler, time_limit, shrink_tries, ref known, .. } =
         *options;
-    known.iter().try_for_each(|known| scenario.require_property(&known.invariant))?;
-    if let Plans::Given(plan) = &options.plans {
-        let name = &scenario.name;
-        plan.validate_for(scenario)
-            .map_err(|why| format!("the plan does not suit `{name}`: {why}"))?;
+    for known in known {
+        scenario.require_property(&known.invariant).map_err(TestError::UnknownProperty)?;
+    }
+    if let Plans::Given(plan) = &options.plans
+        && let Err(reason) = plan.validate_for(scenario)
+    {
+        return Err(TestError::UnsuitablePlan { scenario: scenario.name.clone(), reason });
     }
 
     let campaign =
@@ -200,7 +207,7 @@ pub(super) fn run_simulation(
 
     let extras = Extras { known, ..Extras::default() };
     let mut simulated = simulate(scenario, &campaign, sampler, extras, &mut observer)
-        .map_err(|why| scenario.invalid(&why))?;
+        .map_err(|reason| TestError::invalid(scenario, reason))?;
     let given = Given { known, ..Given::new(scenario) };
     let finding = from_simulation(given, options, &campaign, &mut simulated, &mut observer);
 
@@ -315,10 +322,6 @@ impl AnyScenario {
 
     fn headline(&self) -> String {
         format!("{}: {}", self.name, list_bounds(self, &self.in_words()))
-    }
-
-    pub(super) fn invalid(&self, why: &str) -> String {
-        format!("the scenario `{}` is invalid: {why}", self.name)
     }
 }
 

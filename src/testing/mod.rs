@@ -9,8 +9,8 @@
 //! or at the time limit given to [`explore_within`](crate::Scenario::explore_within) or
 //! [`simulate_within`](crate::Scenario::simulate_within).
 
-// `check` and `engines` run a scenario, and return an `outcome`.
-// `checked` asserts on it. `failure`, `pass` and `coverage` word it, and `files` saves a failure.
+// `check` and `engines` run a scenario, and return an `outcome` or an `error`.
+// `checked` asserts on an outcome, `failure`, `pass` and `coverage` word it, and `files` saves it.
 // `progress` observes the work, within the limits of `watch` and `memory`.
 // `regression` replays saved files, and `real_system` compares a scenario with an implementation.
 
@@ -18,6 +18,7 @@ mod check;
 mod checked;
 mod coverage;
 mod engines;
+mod error;
 mod failure;
 mod files;
 mod keys;

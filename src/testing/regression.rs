@@ -166,9 +166,10 @@ fn check_scenario(
     effort: &Recheck,
 ) -> Result<(), String> {
     let (name, budget) = (&scenario.name, effort.budget(scenario));
-    let (request, mut observer) = CheckOptions::new().budget(budget).seed(1).prepare(name)?;
+    let options = CheckOptions::new().budget(budget).seed(1);
+    let (request, mut observer) = options.prepare(name).map_err(|error| error.to_string())?;
     let checked = check_after_fix(scenario, timer_type, files, &request, &mut observer);
-    match (checked, observer.limits.reached_with_reason()) {
+    match (checked.map_err(|error| error.to_string()), observer.limits.reached_with_reason()) {
         (Ok(Some(Remaining { violation, counterexample })), _) => {
             return Err(format!(
                 "the saved traces no longer fail, but in the default check, `{name}` still \

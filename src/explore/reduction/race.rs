@@ -31,7 +31,7 @@ impl<'a> Race<'a> {
         let max_full_bytes = limits.bytes.map_or(usize::MAX, |bytes| bytes / 3);
         let scenario = scenario.clone();
         let search = move |pausing: &mut dyn Observer| packed::explore(&scenario, &limits, pausing);
-        let full = PausedSearch::new(0, search)?;
+        let full = PausedSearch::new(0, search).map_err(|error| error.to_string())?;
         Ok(Race { observer, lead: -HEAD_START, full_bytes: 0, max_full_bytes, full })
     }
 
