@@ -16,10 +16,13 @@ use crate::observer::Observer;
 use crate::report::{Recheck, ReplayReport};
 use crate::scenario::Violation;
 use crate::scenario::failure::SimulationSetting;
-use crate::scenario::verdict::Evidence;
+use crate::scenario::verdict::{Evidence, Verdict};
 use crate::shrink::{Effort, FixStatus};
 use crate::system::untyped::AnyScenario;
 use crate::util::lists::distinct;
+
+/// What an accepted sample says if its default check was cut off.
+pub(crate) const NOT_ENDED: &str = "the default check has not ended";
 
 /// A violation that remains after a fix.
 pub(crate) struct Remaining {
@@ -135,7 +138,7 @@ impl dyn AnyModel + '_ {
         let remaining = check_after_fix(&declared, timer_type, &[file], &request, observer);
         let remaining = remaining.map_err(|error| Error::Scenario(error.to_string()))?;
         let Some(Remaining { violation, counterexample }) = remaining else {
-            return Ok(report);
+            return Ok(with_reached_limit(report, observer));
         };
 
         let reason = declared.with_node_names(&violation.reason);
@@ -148,4 +151,15 @@ impl dyn AnyModel + '_ {
             ..report
         })
     }
+}
+
+/// Appends the limit that has stopped the default check, if any, to a passing verdict.
+#[inline]
+fn with_reached_limit(mut report: ReplayReport, observer: &dyn Observer) -> ReplayReport {
+    if let Verdict::Holds { covered } = &mut report.result
+        && let Some((_, reason)) = observer.reached_limit()
+    {
+        *covered += &format!("; {NOT_ENDED}: {reason}");
+    }
+    report
 }

@@ -1,6 +1,5 @@
 //! The result of a check in a test, and the assertions on it.
 
-use std::io::Write;
 use std::sync::OnceLock;
 
 use crate::counterexample::Counterexample;
@@ -16,6 +15,7 @@ use crate::testing::coverage::describe_coverage;
 use crate::testing::engines::run_simulation;
 use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::outcome::{Details, Outcome, Source};
+use crate::testing::progress::print_uncaptured;
 
 /// The result of [`Scenario::check`], [`Scenario::explore`] or [`Scenario::simulate`]. Call
 /// [`assert_holds`](Checked::assert_holds), [`assert_no_violation`](Checked::assert_no_violation) or
@@ -252,9 +252,4 @@ impl<P: Saved> Checked<P> {
 /// Saves a counterexample that a check has found, and returns its failure message.
 fn save_new_failure<P: Saved>(scenario: &Scenario<P>, file: &Counterexample<P>) -> String {
     save_and_describe(&scenario.erased_saved(), &file.untyped(), Novelty::New)
-}
-
-/// Prints even without `--nocapture`: `cargo test` captures `eprint!`, but not direct writes.
-fn print_uncaptured(text: &str) {
-    let _ = std::io::stderr().write_all(text.as_bytes());
 }

@@ -145,6 +145,11 @@ impl Drop for StatusLine {
     }
 }
 
+/// Prints even without `--nocapture`: `cargo test` captures `eprint!`, but not direct writes.
+pub(super) fn print_uncaptured(text: &str) {
+    let _ = std::io::stderr().write_all(text.as_bytes());
+}
+
 fn describe_limit(limit: LimitReached) -> String {
     match limit {
         LimitReached::Cancelled => "cancelled".to_string(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::check::after_fix::{Remaining, check_after_fix};
+use crate::check::after_fix::{NOT_ENDED, Remaining, check_after_fix};
 use crate::counterexample::confirm::leaves_a_node_down;
 use crate::counterexample::finish::Finished;
 use crate::counterexample::{Counterexample, Header, parse, parse_for, read, write_whole};
@@ -21,7 +21,7 @@ use crate::system::Replay;
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 use crate::testing::CheckOptions;
 use crate::testing::failure::{Novelty, save_and_describe};
-use crate::testing::progress::TestObserver;
+use crate::testing::progress::{TestObserver, print_uncaptured};
 use crate::util::lists::{SharedSort, distinct};
 use crate::util::words::pluralize;
 
@@ -169,7 +169,7 @@ fn check_scenario(
     let options = CheckOptions::new().budget(budget).seed(1);
     let (request, mut observer) = options.prepare(name).map_err(|error| error.to_string())?;
     let checked = check_after_fix(scenario, timer_type, files, &request, &mut observer);
-    match (checked.map_err(|error| error.to_string()), observer.limits.reached_with_reason()) {
+    match (checked, observer.limits.reached_with_reason()) {
         (Ok(Some(Remaining { violation, counterexample })), _) => {
             return Err(format!(
                 "the saved traces no longer fail, but in the default check, `{name}` still \
@@ -179,9 +179,8 @@ fn check_scenario(
                 paragraphs(counterexample)
             ));
         }
-        (Err(why), _) | (_, Some((_, why))) => {
-            eprintln!("{name}: the default check has not ended: {why}");
-        }
+        (Err(error), _) => print_uncaptured(&format!("{name}: {NOT_ENDED}: {error}\n")),
+        (Ok(None), Some((_, why))) => print_uncaptured(&format!("{name}: {NOT_ENDED}: {why}\n")),
         (Ok(None), None) => {
             let checked = distinct(files.iter().map(|file| &*file.invariant)).join("` or `");
             eprintln!("{name}: no violation of `{checked}` in the default check (budget {budget})");
