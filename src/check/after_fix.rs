@@ -109,7 +109,7 @@ impl dyn AnyModel + '_ {
     /// Like [`AnyModel::replay`], which uses [`Recheck::QUICK`], but with a chosen effort.
     ///
     /// # Errors
-    /// The file is not a valid counterexample of this model.
+    /// The file is not a valid counterexample of this model, or the default check cannot run.
     #[inline]
     pub fn recheck(
         &self,
@@ -136,7 +136,7 @@ impl dyn AnyModel + '_ {
         let (budget, threads) = (effort.budget(&declared), observer.threads());
         let request = CheckRequest { budget, threads, simulates, ..CheckRequest::default() };
         let remaining = check_after_fix(&declared, timer_type, &[file], &request, observer);
-        let remaining = remaining.map_err(|error| Error::Scenario(error.to_string()))?;
+        let remaining = remaining.map_err(CheckError::into_catalog_error)?;
         let Some(Remaining { violation, counterexample }) = remaining else {
             return Ok(with_reached_limit(report, observer));
         };

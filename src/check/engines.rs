@@ -6,7 +6,7 @@ use crate::check::bounds::BoundSpace;
 use crate::check::climb::Climb;
 use crate::check::drivers::{Diagnosis, diagnose};
 use crate::check::jobs::{Basis, Job, Properties, Quota, Runs, Schedule};
-use crate::check::report::{Finding, Report};
+use crate::check::report::{Conclusion, Finding, Report};
 use crate::check::sampling::Sampling;
 use crate::check::scheduler::Round;
 use crate::check::search::Search;
@@ -215,31 +215,32 @@ impl Check {
 /// # Stopping the engines for a report
 impl Check {
     /// Stops the engines and returns their report. Only an unfinished declared search can continue.
+    ///
+    /// A check that has run out of memory has skipped [`Job::ChooseBounds`], and does that here.
     fn conclude(&mut self, observer: &mut dyn Observer) -> Report {
         self.state.sampling.iter_mut().for_each(Sampling::cancel);
         self.state.reducible.iter_mut().for_each(Search::stop);
 
-        let (scenario, finding) = match self.state.schedule.basis {
+        let conclusion = match self.state.schedule.basis {
             Basis::AllEngines => self.conclude_all_engines(observer),
             Basis::Search => self.conclude_declared_search(observer),
             Basis::Simulation => self.state.simulated_finding(),
         };
 
-        if !matches!(finding, Finding::Unfinished(_)) {
+        if !matches!(conclusion.finding, Finding::Unfinished(_)) {
             self.state.main.stop();
         }
-        self.state.report(scenario, finding, observer)
+        self.state.report(conclusion, observer)
     }
 
-    fn conclude_all_engines(&mut self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
+    fn conclude_all_engines(&mut self, observer: &mut dyn Observer) -> Conclusion {
         self.state.main.stop();
-        // A check that has run out of memory has skipped this job, but can still do it.
         self.choose_bounds(observer);
         self.state.combined_finding(observer)
     }
 
     /// Returns the result of a declared search, or the findings so far if it can continue.
-    fn conclude_declared_search(&mut self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
+    fn conclude_declared_search(&mut self, observer: &mut dyn Observer) -> Conclusion {
         if let Some(finding) = self.state.final_search_finding() {
             return finding;
         }

@@ -1,13 +1,21 @@
 //! The errors that keep a check from running.
 
+use crate::catalog;
 use crate::explore::paused::NoThread;
 
 /// Why a check has no report.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CheckError {
-    /// An engine has refused the scenario. Holds the message of its public function.
+    /// An engine has refused the scenario. Contains the engine's error message.
     #[error("{0}")]
     InvalidScenario(String),
     #[error(transparent)]
     NoThread(#[from] NoThread),
+}
+
+impl CheckError {
+    /// Converts to the released error type, which cannot gain a variant for a refused thread.
+    pub(super) fn into_catalog_error(self) -> catalog::Error {
+        catalog::Error::Scenario(self.to_string())
+    }
 }

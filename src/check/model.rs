@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use crate::catalog::{AnyModel, BugInfo, Engine, Error, Request};
-use crate::check::CheckRequest;
 use crate::check::engines::Check;
 use crate::check::report::{Finding, Report};
 use crate::check::scheduler::Scheduler;
+use crate::check::{CheckError, CheckRequest};
 use crate::counterexample::finish::Given;
 use crate::observer::Observer;
 use crate::report::limitations::simulated_facts;
@@ -104,7 +104,7 @@ impl<'a> ModelCheck<'a> {
     /// Takes the next turn, and returns a report if there is one to print.
     ///
     /// # Errors
-    /// The scenario is invalid.
+    /// The scenario is invalid, or no thread can be started for its search.
     ///
     /// # Panics
     /// If no turn is left; see [`next_turn`](Self::next_turn).
@@ -113,8 +113,7 @@ impl<'a> ModelCheck<'a> {
         if let Some(index) = self.opaque.next() {
             return self.run_opaque(index, observer).map(Some);
         }
-        let report = self.scheduler.take_turn(observer);
-        let report = report.map_err(|error| Error::Scenario(error.to_string()))?;
+        let report = self.scheduler.take_turn(observer).map_err(CheckError::into_catalog_error)?;
         let Some(Report { declared, simulation, scenario, finding, only, .. }) = report else {
             return Ok(None);
         };

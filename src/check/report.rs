@@ -94,6 +94,12 @@ pub(crate) enum Finding {
     Unfinished(Box<Facts>),
 }
 
+/// A finding, with the copy of the scenario in which it was made.
+pub(super) struct Conclusion {
+    scenario: AnyScenario,
+    pub(super) finding: Finding,
+}
+
 /// Whether a result covers all the requested work.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Completeness {
@@ -112,13 +118,9 @@ impl Report {
 }
 
 impl CheckState {
-    /// Returns the report of a `finding` that was made in `scenario`.
-    pub(super) fn report(
-        &self,
-        scenario: AnyScenario,
-        finding: Finding,
-        observer: &dyn Observer,
-    ) -> Report {
+    /// Completes a conclusion with what the other engines have covered.
+    pub(super) fn report(&self, conclusion: Conclusion, observer: &dyn Observer) -> Report {
+        let Conclusion { scenario, finding } = conclusion;
         let sampled = self.sampling.as_ref().map(Sampling::covered).unwrap_or_default();
         let lacks_only_proof = match &finding {
             Finding::Explored(explored) => self.lacks_only_proof(explored, observer),
@@ -150,14 +152,16 @@ impl CheckState {
     }
 
     /// Returns the result of a simulation that has failed, or has made its requested runs.
-    pub(super) fn simulated_finding(&self) -> (AnyScenario, Finding) {
+    pub(super) fn simulated_finding(&self) -> Conclusion {
         let sampling = self.sampling.as_ref().expect("a check that simulates");
         let (campaign, simulated) = sampling.final_result().expect("a campaign that has ended");
-        (sampling.scenario().clone(), Finding::Simulated(campaign, Box::new(simulated)))
+        let finding = Finding::Simulated(campaign, Box::new(simulated));
+        Conclusion { scenario: sampling.scenario().clone(), finding }
     }
 
-    /// Returns a violation of any engine, or else one result that covers them all.
-    pub(super) fn combined_finding(&self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
+    /// Returns a violation of any engine, or else one result that covers them all. The searches
+    /// must have been stopped, because a paused one has no current result.
+    pub(super) fn combined_finding(&self, observer: &mut dyn Observer) -> Conclusion {
         if self.sampling.iter().any(Sampling::has_failed) {
             return self.simulated_finding();
         }
@@ -174,8 +178,9 @@ impl CheckState {
         explored(&self.scenario, result)
     }
 
-    /// Returns the result of the main search, unless it can continue or only another has a violation.
-    pub(super) fn final_search_finding(&self) -> Option<(AnyScenario, Finding)> {
+    /// Returns the main search's result if it has a violation, or if it has ended and no engine
+    /// has one.
+    pub(super) fn final_search_finding(&self) -> Option<Conclusion> {
         let is_final =
             self.main.violation().is_some() || (self.main.has_ended && !self.is_violated());
         let result = self.main.result.as_ref().filter(|_| is_final)?;
@@ -183,22 +188,23 @@ impl CheckState {
     }
 
     /// Returns the findings and the advice for a declared search that continues.
-    pub(super) fn unfinished_finding(&self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
+    pub(super) fn unfinished_finding(&self, observer: &mut dyn Observer) -> Conclusion {
         let undecided = self.undecided_search().into_iter().flat_map(undecided_runs);
         let mut facts = Facts { undecided_runs: undecided.collect(), ..Facts::default() };
         self.add_findings(&mut facts, Completeness::Incomplete, observer);
-        (self.scenario.clone(), Finding::Unfinished(Box::new(facts)))
+        let finding = Finding::Unfinished(Box::new(facts));
+        Conclusion { scenario: self.scenario.clone(), finding }
     }
 
-    /// Returns the result of a declared search that a limit has stopped.
-    pub(super) fn stopped_finding(&self, observer: &mut dyn Observer) -> (AnyScenario, Finding) {
+    /// Returns the result of a declared search at a limit. The search must have been stopped.
+    pub(super) fn stopped_finding(&self, observer: &mut dyn Observer) -> Conclusion {
         let mut result = self.joined_result(Vec::new(), observer);
         result.verdict = result.evidence.verdict();
         explored(&self.scenario, result)
     }
 
     /// Returns the violation that a search has found.
-    pub(super) fn searched_violation(&self) -> Option<(AnyScenario, Finding)> {
+    pub(super) fn searched_violation(&self) -> Option<Conclusion> {
         if let Some(result) = self.searches().find_map(Search::violation) {
             return Some(explored(&self.scenario, result.clone()));
         }
@@ -370,8 +376,9 @@ fn add_sampled_evidence(sampling: &Sampling, evidence: &mut Evidence, facts: &mu
     }
 }
 
-fn explored(scenario: &AnyScenario, result: Exploration) -> (AnyScenario, Finding) {
-    (scenario.clone(), Finding::Explored(Box::new(result)))
+fn explored(scenario: &AnyScenario, result: Exploration) -> Conclusion {
+    let finding = Finding::Explored(Box::new(result));
+    Conclusion { scenario: scenario.clone(), finding }
 }
 
 fn undecided_runs(result: &Exploration) -> Vec<UndecidedRun> {

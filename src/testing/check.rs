@@ -256,7 +256,7 @@ fn run_check(
     Ok(Outcome { finding, covered, source })
 }
 
-/// Adds what one engine cannot know: how it relates to the other, and how to repeat the check.
+/// Adds notes on the other engine, the seed and the environment, and a caveat for too few runs.
 fn add_notes(finding: &mut FinishedFinding, options: &CheckOptions, request: &CheckRequest) {
     let Details { facts, caveats, .. } = &mut finding.details;
     if let Some((shrunk, file)) = &finding.counterexample {

@@ -1,4 +1,4 @@
-//! Exploring or simulating a scenario in a test, and converting the result to a [`Checked`].
+//! Exploring or simulating a scenario in a test, and converting the result to an [`Outcome`].
 
 use std::time::Duration;
 
@@ -138,8 +138,9 @@ fn run_exploration(
 
     let only = options.limits.only.as_deref();
     let given = Given::new(scenario);
+    let finding = from_exploration(scenario, &mut explored, given, only, &mut observer);
     Ok(Outcome {
-        finding: from_exploration(scenario, &mut explored, given, only, &mut observer),
+        finding,
         covered: CheckSize::default().with_search(&explored),
         source: Source::Exploration { coverage: explored.coverage },
     })
@@ -154,6 +155,7 @@ pub(super) fn use_this_machine(threads: &mut usize, memory: &mut Option<usize>) 
 }
 
 /// Finishes the violation of a search, if it has one. `scenario` is the one that was searched.
+/// This updates the violations and the evidence of `explored`, but not its counts.
 pub(super) fn from_exploration(
     scenario: &AnyScenario,
     explored: &mut Exploration,
@@ -217,7 +219,8 @@ pub(super) fn run_simulation(
     Ok(Outcome { finding, covered, source })
 }
 
-/// Finishes the failure of a simulation, if it has one.
+/// Finishes the failure of a simulation, if it has one. This updates the evidence of `simulated`,
+/// in which a known violation then counts too.
 pub(super) fn from_simulation(
     given: Given<'_>,
     options: &SimulationOptions,

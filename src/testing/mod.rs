@@ -10,7 +10,8 @@
 //! [`simulate_within`](crate::Scenario::simulate_within).
 
 // `check` and `engines` run a scenario, and return an `outcome` or an `error`.
-// `checked` asserts on an outcome, `failure`, `pass` and `coverage` word it, and `files` saves it.
+// `checked` asserts on an outcome, `failure`, `pass` and `coverage` word it, and `files` saves a
+// counterexample.
 // `progress` observes the work, within the limits of `watch` and `memory`.
 // `regression` replays saved files, and `real_system` compares a scenario with an implementation.
 

@@ -11,12 +11,12 @@ use crate::testing::{CheckSize, SimulationOptions};
 /// The result of `check`, `explore` or `simulate`, without the protocol's type.
 pub(super) struct Outcome {
     pub(super) finding: FinishedFinding,
-    /// The work of all engines, and not only of the one that made the finding.
+    /// All simulated runs, and the size of the search if the finding comes from one.
     pub(super) covered: CheckSize,
     pub(super) source: Source,
 }
 
-/// The result of one engine, whose violation has been confirmed and shrunk.
+/// A result whose violation, if it has one, has been confirmed and shrunk.
 pub(super) struct FinishedFinding {
     pub(super) verdict: Verdict,
     /// The first violation, and the scenario in which it replays.
@@ -48,9 +48,9 @@ pub(super) enum Source {
         preempted: Option<SimulationOptions>,
     },
     Check {
-        /// Whether it is inconclusive only because no search of the whole scenario has ended.
+        /// Whether the check is inconclusive only because no search of the whole scenario has ended.
         lacks_only_proof: bool,
-        /// What it prints if it passes.
+        /// What the check prints if it passes.
         pass: PassReport,
     },
 }
