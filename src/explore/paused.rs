@@ -147,7 +147,7 @@ type SearchResult = Result<Exploration, String>;
 /// The operating system has refused the thread of a search.
 #[derive(Debug, thiserror::Error)]
 #[error("no thread could be started: {0}")]
-pub(crate) struct NoThread(std::io::Error);
+pub(crate) struct NoThread(pub(crate) std::io::Error);
 
 /// How the thread of a search has ended.
 enum Exit {

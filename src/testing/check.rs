@@ -230,7 +230,7 @@ fn run_check(
     let (request, mut observer) = options.prepare(&scenario.name)?;
     let observer = &mut observer;
     let report = check_scenario(scenario.clone(), timer_type, request.clone(), observer);
-    let report = report.map_err(|error| TestError::of_check(scenario, error))?;
+    let report = report.map_err(|error| TestError::of_check(&scenario.name, error))?;
 
     let given = Given { simulation: report.simulation, ..Given::new(&report.declared) };
     let (mut finding, covered) = match report.finding {

@@ -134,7 +134,7 @@ fn run_exploration(
     observer.limits.limit_states(options.limits.bytes);
     let mut explored = options
         .explore(scenario, &mut observer)
-        .map_err(|reason| TestError::invalid(scenario, reason))?;
+        .map_err(|reason| TestError::invalid(&scenario.name, reason))?;
 
     let only = options.limits.only.as_deref();
     let given = Given::new(scenario);
@@ -209,7 +209,7 @@ pub(super) fn run_simulation(
 
     let extras = Extras { known, ..Extras::default() };
     let mut simulated = simulate(scenario, &campaign, sampler, extras, &mut observer)
-        .map_err(|reason| TestError::invalid(scenario, reason))?;
+        .map_err(|reason| TestError::invalid(&scenario.name, reason))?;
     let given = Given { known, ..Given::new(scenario) };
     let finding = from_simulation(given, options, &campaign, &mut simulated, &mut observer);
 

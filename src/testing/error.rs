@@ -3,7 +3,6 @@
 use crate::check::CheckError;
 use crate::explore::paused::NoThread;
 use crate::simulate::PlanError;
-use crate::system::untyped::AnyScenario;
 
 /// Why a test cannot run its scenario.
 #[derive(Debug, thiserror::Error)]
@@ -22,16 +21,30 @@ pub(super) enum TestError {
 }
 
 impl TestError {
-    pub(super) fn invalid(scenario: &AnyScenario, reason: String) -> TestError {
-        TestError::InvalidScenario { scenario: scenario.name.clone(), reason }
+    pub(super) fn invalid(scenario: &str, reason: String) -> TestError {
+        TestError::InvalidScenario { scenario: scenario.to_string(), reason }
     }
 
-    pub(super) fn of_check(scenario: &AnyScenario, error: CheckError) -> TestError {
+    pub(super) fn of_check(scenario: &str, error: CheckError) -> TestError {
         match error {
             CheckError::InvalidScenario(reason) => TestError::invalid(scenario, reason),
             CheckError::NoThread(source) => {
-                TestError::NoThread { scenario: scenario.name.clone(), source }
+                TestError::NoThread { scenario: scenario.to_string(), source }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refused_thread_is_not_blamed_on_the_scenario() {
+        let refused = NoThread(std::io::Error::other("too many threads"));
+        assert_eq!(
+            TestError::of_check("lock", refused.into()).to_string(),
+            "the scenario `lock` was not checked: no thread could be started: too many threads"
+        );
     }
 }
