@@ -16,19 +16,22 @@ use crate::observer::Observer;
 use crate::report::{Recheck, ReplayReport};
 use crate::scenario::Violation;
 use crate::scenario::failure::SimulationSetting;
-use crate::scenario::verdict::{Evidence, Verdict};
+use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::shrink::{Effort, FixStatus};
 use crate::system::untyped::AnyScenario;
 use crate::util::lists::distinct;
 
-/// What an accepted sample says if its default check was cut off.
-pub(crate) const NOT_ENDED: &str = "the default check has not ended";
-
-/// A violation that remains after a fix.
-pub(crate) struct Remaining {
-    pub(crate) violation: Violation,
-    /// `None` if a handler is nondeterministic.
-    pub(crate) counterexample: Option<Finished>,
+/// The result of the default check after a fix.
+#[expect(clippy::large_enum_variant, reason = "there is one for each scenario")]
+pub(crate) enum AfterFix {
+    Violated {
+        violation: Violation,
+        /// `None` if a handler is nondeterministic.
+        counterexample: Option<Finished>,
+    },
+    /// A limit has ended work that a pass needs, for this reason.
+    Stopped(String),
+    NoViolation,
 }
 
 /// Checks `declared` for the invariants of `files`, and returns the first violation. That takes one
@@ -40,7 +43,7 @@ pub(crate) fn check_after_fix(
     files: &[Counterexample],
     request: &CheckRequest,
     observer: &mut dyn Observer,
-) -> Result<Option<Remaining>, CheckError> {
+) -> Result<AfterFix, CheckError> {
     let default = request.repeats_in(declared).unwrap_or(declared.repeats());
     let setting_of = |file: &Counterexample| match file.facts(declared).simulation() {
         SimulationSetting::AsDeclared if default => SimulationSetting::InputsRepeat,
@@ -61,13 +64,13 @@ pub(crate) fn check_after_fix(
         for scenario in
             once(with_properties_of(declared, &files)).chain(files.iter().filter_map(wider))
         {
-            let remaining = find_violation(scenario, timer_type, request.clone(), observer)?;
-            if remaining.is_some() {
-                return Ok(remaining);
+            let result = find_violation(scenario, timer_type, request.clone(), observer)?;
+            if !matches!(result, AfterFix::NoViolation) {
+                return Ok(result);
             }
         }
     }
-    Ok(None)
+    Ok(AfterFix::NoViolation)
 }
 
 #[inline]
@@ -85,7 +88,7 @@ fn find_violation(
     timer_type: &'static str,
     request: CheckRequest,
     observer: &mut dyn Observer,
-) -> Result<Option<Remaining>, CheckError> {
+) -> Result<AfterFix, CheckError> {
     let report = check_scenario(scenario, timer_type, request, observer)?;
     let given = Given { simulation: report.simulation, ..Given::new(&report.declared) };
     let (counterexample, evidence) = match report.finding {
@@ -102,7 +105,11 @@ fn find_violation(
         Finding::Unfinished(_) => unreachable!("only a declared search continues"),
     };
     let shrunk = counterexample.as_ref().map(|it| it.file.facts(&it.scenario).to_violation());
-    Ok(shrunk.or(evidence.violation).map(|violation| Remaining { violation, counterexample }))
+    Ok(match (shrunk.or(evidence.violation), report.required_limit) {
+        (Some(violation), _) => AfterFix::Violated { violation, counterexample },
+        (None, Some(reason)) => AfterFix::Stopped(reason),
+        (None, None) => AfterFix::NoViolation,
+    })
 }
 
 impl dyn AnyModel + '_ {
@@ -135,10 +142,15 @@ impl dyn AnyModel + '_ {
         let timer_type = self.erased(&selection).map_or("", |(_, timer_type)| timer_type);
         let (budget, threads) = (effort.budget(&declared), observer.threads());
         let request = CheckRequest { budget, threads, simulates, ..CheckRequest::default() };
-        let remaining = check_after_fix(&declared, timer_type, &[file], &request, observer);
-        let remaining = remaining.map_err(CheckError::into_catalog_error)?;
-        let Some(Remaining { violation, counterexample }) = remaining else {
-            return Ok(with_reached_limit(report, observer));
+        let result = check_after_fix(&declared, timer_type, &[file], &request, observer);
+        let result = result.map_err(CheckError::into_catalog_error)?;
+        let (violation, counterexample) = match (result, observer.reached_limit()) {
+            (AfterFix::Violated { violation, counterexample }, _) => (violation, counterexample),
+            // The caller has chosen the limits, so they count even if they end only added work.
+            (AfterFix::Stopped(reason), _) | (AfterFix::NoViolation, Some((_, reason))) => {
+                return Ok(stopped(report, &reason));
+            }
+            (AfterFix::NoViolation, None) => return Ok(report),
         };
 
         let reason = declared.with_node_names(&violation.reason);
@@ -153,13 +165,11 @@ impl dyn AnyModel + '_ {
     }
 }
 
-/// Appends the limit that has stopped the default check, if any, to a passing verdict.
+/// Withdraws the pass of a sample whose default check was stopped.
 #[inline]
-fn with_reached_limit(mut report: ReplayReport, observer: &dyn Observer) -> ReplayReport {
-    if let Verdict::Holds { covered } = &mut report.result
-        && let Some((_, reason)) = observer.reached_limit()
-    {
-        *covered += &format!("; {NOT_ENDED}: {reason}");
-    }
-    report
+fn stopped(report: ReplayReport, reason: &str) -> ReplayReport {
+    let Verdict::Holds { covered } = report.result.clone() else { return report };
+    let omitted = vec![Omission::Stopped(format!("the default check did not finish: {reason}"))];
+    let evidence = Evidence { omitted, covered, ..Evidence::default() };
+    ReplayReport { standing: None, result: evidence.verdict(), ..report }
 }

@@ -87,7 +87,8 @@ impl Recheck {
         Recheck { states: Some(states), ..self }
     }
 
-    /// Sets the number of runs in a sample, which is at least one.
+    /// Sets the number of runs in a sample, which is at least one. At most 1,000 walks are sampled
+    /// near the saved trace.
     pub fn runs(self, runs: u64) -> Recheck {
         Recheck { runs: Some(runs.max(1)), ..self }
     }
@@ -96,8 +97,9 @@ impl Recheck {
     /// miss a bug that is still there.
     ///
     /// Before a sample is accepted, the [default check](crate::Scenario::check) runs once for each
-    /// scenario, for the invariants of its files. Only a violation there changes the result. Its budget
-    /// is scaled by `states` or `runs`, whichever is the smaller multiple of its default.
+    /// scenario, for the invariants of its files. It need not prove them, but it must find no
+    /// violation, and must not be cut off. Its budget is scaled by `states` or `runs`, whichever is
+    /// the smaller multiple of its default.
     pub fn accept_sample(self) -> Recheck {
         Recheck { accepts_sample: true, ..self }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::check::after_fix::{NOT_ENDED, Remaining, check_after_fix};
+use crate::check::after_fix::{AfterFix, check_after_fix};
 use crate::counterexample::confirm::leaves_a_node_down;
 use crate::counterexample::finish::Finished;
 use crate::counterexample::{Counterexample, Header, parse, parse_for, read, write_whole};
@@ -157,7 +157,7 @@ pub fn assert_fixed_with<P: Saved>(
     }
 }
 
-/// Runs the default check for the invariants of `files`, and describes a violation.
+/// Runs the default check for the invariants of `files`, and describes why it fails.
 #[inline]
 fn check_scenario(
     scenario: &AnyScenario,
@@ -169,8 +169,8 @@ fn check_scenario(
     let options = CheckOptions::new().budget(budget).seed(1);
     let (request, mut observer) = options.prepare(name).map_err(|error| error.to_string())?;
     let checked = check_after_fix(scenario, timer_type, files, &request, &mut observer);
-    match (checked, observer.limits.reached_with_reason()) {
-        (Ok(Some(Remaining { violation, counterexample })), _) => {
+    match checked.map_err(|error| format!("the default check of `{name}` cannot run: {error}"))? {
+        AfterFix::Violated { violation, counterexample } => {
             return Err(format!(
                 "the saved traces no longer fail, but in the default check, `{name}` still \
                  violates `{}`: {}{}",
@@ -179,11 +179,18 @@ fn check_scenario(
                 paragraphs(counterexample)
             ));
         }
-        (Err(error), _) => print_uncaptured(&format!("{name}: {NOT_ENDED}: {error}\n")),
-        (Ok(None), Some((_, why))) => print_uncaptured(&format!("{name}: {NOT_ENDED}: {why}\n")),
-        (Ok(None), None) => {
+        AfterFix::Stopped(reason) => {
+            return Err(format!(
+                "inconclusive: the default check of `{name}` did not finish: {reason}\nTo give it a \
+                 smaller budget, lower `Recheck::states` or `Recheck::runs`."
+            ));
+        }
+        AfterFix::NoViolation => {
             let checked = distinct(files.iter().map(|file| &*file.invariant)).join("` or `");
             eprintln!("{name}: no violation of `{checked}` in the default check (budget {budget})");
+            if let Some((_, reason)) = observer.limits.reached_with_reason() {
+                print_uncaptured(&format!("{name}: a part of the budget was not used: {reason}\n"));
+            }
         }
     }
     Ok(())

@@ -94,7 +94,7 @@ fn an_accepted_sample_includes_the_default_check() {
 }
 
 #[test]
-fn a_replay_says_that_a_limit_has_stopped_the_default_check() {
+fn a_replay_is_inconclusive_if_a_limit_stops_the_default_check() {
     /// Only the default check asks for the limit, so the sample before it is complete.
     struct Cancelled;
 
@@ -115,13 +115,13 @@ fn a_replay_says_that_a_limit_has_stopped_the_default_check() {
     };
 
     let Verdict::Holds { covered } = replay(&mut NoObserver) else { panic!("it is fixed") };
-    let covered = format!("{covered}; the default check has not ended: cancelled");
-    assert_eq!(replay(&mut Cancelled), Verdict::Holds { covered });
+    let why = "the default check did not finish: cancelled".to_string();
+    assert_eq!(replay(&mut Cancelled), Verdict::Inconclusive { why, covered });
 }
 
 #[test]
 #[cfg(target_os = "linux")]
-fn an_assertion_says_without_nocapture_that_a_limit_has_stopped_the_default_check() {
+fn an_assertion_fails_if_a_limit_stops_the_default_check() {
     use splitbrain::{NodeId, Nothing, Outbox, Protocol, data};
     use test_support::child::in_child;
 
@@ -160,9 +160,9 @@ fn an_assertion_says_without_nocapture_that_a_limit_has_stopped_the_default_chec
         assert_fixed_with(folder, &[scenario(3)], Recheck::default().states(5).accept_sample());
     };
 
-    let Some((code, printed)) = in_child(&[("RUST_TEST_NOCAPTURE", "0")], recheck) else { return };
-    assert_eq!(code, Some(0), "{printed}");
-    line_with(&printed, "doubling: the default check has not ended: out of memory");
+    let Some((code, printed)) = in_child(&[], recheck) else { return };
+    assert_eq!(code, Some(101), "{printed}");
+    line_with(&printed, "the default check of `doubling` did not finish: out of memory");
 }
 
 #[test]
