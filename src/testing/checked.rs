@@ -125,8 +125,8 @@ impl<P: Saved> Checked<P> {
     }
 
     /// Like [`assert_holds`](Checked::assert_holds), but accepts the
-    /// [known violations](SimulationOptions::known_violation). It prints how many runs each has
-    /// ended, even without `--nocapture`.
+    /// [known violations](super::SimulationOptions::known_violation). It prints how many runs each
+    /// has ended, even without `--nocapture`.
     ///
     /// # Panics
     /// As `assert_holds` for the other runs, or if there are none.
