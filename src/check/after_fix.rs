@@ -12,7 +12,7 @@ use crate::check::{CheckError, CheckRequest, check_scenario};
 use crate::counterexample::Counterexample;
 use crate::counterexample::findings::{finish_search, finish_simulation};
 use crate::counterexample::finish::{Finished, Given};
-use crate::observer::Observer;
+use crate::observer::{Observer, StopRecorder};
 use crate::report::{Recheck, ReplayReport};
 use crate::scenario::Violation;
 use crate::scenario::failure::SimulationSetting;
@@ -29,7 +29,7 @@ pub(crate) enum AfterFix {
         /// `None` if a handler is nondeterministic.
         counterexample: Option<Finished>,
     },
-    /// A limit has ended work that a pass needs, for this reason.
+    /// Work that a pass needs was cut off, for this reason.
     Stopped(String),
     NoViolation,
 }
@@ -105,7 +105,7 @@ fn find_violation(
         Finding::Unfinished(_) => unreachable!("only a declared search continues"),
     };
     let shrunk = counterexample.as_ref().map(|it| it.file.facts(&it.scenario).to_violation());
-    Ok(match (shrunk.or(evidence.violation), report.required_limit) {
+    Ok(match (shrunk.or(evidence.violation), report.required_stop) {
         (Some(violation), _) => AfterFix::Violated { violation, counterexample },
         (None, Some(reason)) => AfterFix::Stopped(reason),
         (None, None) => AfterFix::NoViolation,
@@ -142,12 +142,14 @@ impl dyn AnyModel + '_ {
         let timer_type = self.erased(&selection).map_or("", |(_, timer_type)| timer_type);
         let (budget, threads) = (effort.budget(&declared), observer.threads());
         let request = CheckRequest { budget, threads, simulates, ..CheckRequest::default() };
-        let result = check_after_fix(&declared, timer_type, &[file], &request, observer);
+        let mut observer = StopRecorder::new(observer);
+        let result = check_after_fix(&declared, timer_type, &[file], &request, &mut observer);
         let result = result.map_err(CheckError::into_catalog_error)?;
-        let (violation, counterexample) = match (result, observer.reached_limit()) {
+        let limit = observer.reached_limit().map(|(_, reason)| reason);
+        let (violation, counterexample) = match (result, limit.or_else(|| observer.stop_reason())) {
             (AfterFix::Violated { violation, counterexample }, _) => (violation, counterexample),
             // The caller has chosen the limits, so they count even if they end only added work.
-            (AfterFix::Stopped(reason), _) | (AfterFix::NoViolation, Some((_, reason))) => {
+            (AfterFix::Stopped(reason), _) | (AfterFix::NoViolation, Some(reason)) => {
                 return Ok(stopped(report, &reason));
             }
             (AfterFix::NoViolation, None) => return Ok(report),
@@ -172,4 +174,24 @@ fn stopped(report: ReplayReport, reason: &str) -> ReplayReport {
     let omitted = vec![Omission::Stopped(format!("the default check did not finish: {reason}"))];
     let evidence = Evidence { omitted, covered, ..Evidence::default() };
     ReplayReport { standing: None, result: evidence.verdict(), ..report }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explain::toy;
+    use crate::observer::NoObserver;
+    use crate::scenario::Faults;
+
+    #[test]
+    fn a_search_may_use_up_its_budget_but_not_its_memory() {
+        let check = |memory| {
+            let scenario = toy::scenario(5).faults(Faults::NONE).erased().into_owned();
+            let request =
+                CheckRequest { budget: 0.01, simulates: false, memory, ..CheckRequest::default() };
+            find_violation(scenario, "Timer", request, &mut NoObserver).expect("a valid scenario")
+        };
+        assert!(matches!(check(None), AfterFix::NoViolation));
+        assert!(matches!(check(Some(1)), AfterFix::Stopped(why) if why.contains("out of memory")));
+    }
 }

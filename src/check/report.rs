@@ -80,8 +80,8 @@ pub(crate) struct Report {
     pub(crate) sampled: CheckSize,
     /// Whether the result is inconclusive only because no search of the whole scenario has ended.
     pub(crate) lacks_only_proof: bool,
-    /// The limit on time or memory that has ended work that a pass needs.
-    pub(crate) required_limit: Option<String>,
+    /// Why work that a pass needs was cut off before the end of its budget.
+    pub(crate) required_stop: Option<String>,
     /// What to print if the result passes.
     pub(crate) summary: Summary,
 }
@@ -149,7 +149,7 @@ impl CheckState {
             finding,
             sampled,
             lacks_only_proof,
-            required_limit: self.required_limit(observer),
+            required_stop: self.required_stop(observer),
             summary: self.summary(),
         }
     }

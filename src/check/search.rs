@@ -172,6 +172,12 @@ impl Search {
         !self.has_ended || self.result.as_ref().and_then(size_limit).is_some()
     }
 
+    /// Returns what has stopped the search, unless that was the end of its budget.
+    pub(super) fn early_stop(&self) -> Option<&Omission> {
+        let explored = self.result.as_ref().filter(|_| self.has_ended)?;
+        explored.evidence.omitted.iter().find(|it| is_stop(it, &explored.searched.facts))
+    }
+
     /// Returns whether the search has left nothing out.
     pub(super) fn is_complete(&self) -> bool {
         self.result.as_ref().is_some_and(|explored| explored.evidence.omitted.is_empty())

@@ -144,4 +144,14 @@ impl CheckState {
     pub(super) fn required_limit(&self, observer: &dyn Observer) -> Option<String> {
         observer.reached_limit().filter(|_| !self.is_required_work_done).map(|(_, reason)| reason)
     }
+
+    /// Like [`required_limit`](Self::required_limit), but also returns why an engine has stopped by
+    /// itself: at its own limit on memory, or at a step that is not modelled.
+    pub(super) fn required_stop(&self, observer: &dyn Observer) -> Option<String> {
+        let mut searches = self.searches().chain(self.climb.iter().flat_map(Climb::searches));
+        let searched = searches.find_map(Search::early_stop).filter(|_| !self.main.is_complete());
+        let mut sampled = self.sampling.iter().flat_map(Sampling::omitted);
+        let stop = searched.cloned().or(sampled.find(|it| matches!(it, Omission::Stopped(_))));
+        self.required_limit(observer).or(stop.map(|stop| stop.to_string()))
+    }
 }

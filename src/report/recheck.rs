@@ -8,8 +8,9 @@ use crate::counterexample::finish::{Finished, Given};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::explore::{Exploration, Found, Limits, explore};
-use crate::observer::{Observer, ProgressOnly};
+use crate::observer::{Observer, StopRecorder};
 use crate::protocol::Protocol;
+use crate::scenario::facts::StopReason;
 use crate::scenario::failure::{FailureFacts, SimulationSetting};
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{DETERMINISTIC, InvariantKind, NO_PANIC, Scenario, Violation};
@@ -34,7 +35,7 @@ const DEFAULT_STATES: usize = 1_000_000;
 const WIDER_STATES: usize = 20_000;
 /// The least budget of the default check. With less, it would hardly finish a run.
 const MIN_BUDGET: f64 = 0.01;
-/// The most walks that are sampled near the saved trace.
+/// The most walks that are sampled near the saved trace, if a simulation follows.
 const MAX_WALKS: u64 = 1_000;
 
 /// How hard to look for a violation that its saved counterexample no longer shows.
@@ -87,8 +88,7 @@ impl Recheck {
         Recheck { states: Some(states), ..self }
     }
 
-    /// Sets the number of runs in a sample, which is at least one. At most 1,000 walks are sampled
-    /// near the saved trace.
+    /// Sets the number of runs in a sample, which is at least one.
     pub fn runs(self, runs: u64) -> Recheck {
         Recheck { runs: Some(runs.max(1)), ..self }
     }
@@ -98,8 +98,8 @@ impl Recheck {
     ///
     /// Before a sample is accepted, the [default check](crate::Scenario::check) runs once for each
     /// scenario, for the invariants of its files. It need not prove them, but it must find no
-    /// violation, and must not be cut off. Its budget is scaled by `states` or `runs`, whichever is
-    /// the smaller multiple of its default.
+    /// violation, and nothing but its budget may stop it. That is scaled by `states` or `runs`,
+    /// whichever is the smaller multiple of its default.
     pub fn accept_sample(self) -> Recheck {
         Recheck { accepts_sample: true, ..self }
     }
@@ -301,7 +301,7 @@ struct Rechecker<'a> {
     restored: &'a AnyScenario,
     declared: &'a AnyScenario,
     effort: &'a Recheck,
-    observer: &'a mut dyn Observer,
+    observer: StopRecorder<'a>,
     /// Whether the current stage stays within what the trace spent.
     is_near_trace: bool,
     /// The states of the searches that ended, and what they covered.
@@ -332,7 +332,7 @@ impl<'a> Rechecker<'a> {
             restored,
             declared,
             effort,
-            observer,
+            observer: StopRecorder::new(observer),
             is_near_trace: false,
             states: 0,
             proved: Vec::new(),
@@ -375,7 +375,7 @@ impl<'a> Rechecker<'a> {
                 self.unproved.get_or_insert("no search could contain the trace".to_string());
             }
             if self.unproved.is_some() {
-                let walks = self.runs().min(MAX_WALKS);
+                let walks = self.walks();
                 let Ok(walked) = walk_near(&bounded, trace, &file.invariant, walks) else {
                     let invariant = file.invariant.clone();
                     let why = "near the saved trace, a sampled schedule had not recovered at its \
@@ -434,6 +434,9 @@ impl<'a> Rechecker<'a> {
                     self.proved.push("all behaviours beyond its bounds");
                     return Continue(());
                 }
+                if explored.found.is_empty() {
+                    check_stop(&explored)?;
+                }
                 explored.verdict.to_string()
             }
             Err(why) => why,
@@ -461,7 +464,7 @@ impl<'a> Rechecker<'a> {
     }
 
     /// Searches a service with the wider bounds of the default check, unless a search within narrower
-    /// ones has found the file. As in that check, only a violation changes the result.
+    /// ones has found the file. As in that check, the search need not end.
     fn search_wider(&mut self) -> ControlFlow<RecheckEnd> {
         let Rechecker { file, declared, .. } = *self;
         let Some((protocol, _)) = declared.protocol.runtime().widened() else {
@@ -475,7 +478,9 @@ impl<'a> Rechecker<'a> {
         let wider = Scenario { protocol, ..declared.clone() };
         let states = Some(self.effort.states.unwrap_or(WIDER_STATES));
         let limits = Limits { states, only: Some(file.invariant.clone()), ..Limits::default() };
-        let Ok(explored) = explore(&wider, &limits, self.observer) else { return Continue(()) };
+        let Ok(explored) = explore(&wider, &limits, &mut self.observer) else {
+            return Continue(());
+        };
         if let Some(found) = explored.found.iter().find(|found| found.invariant == file.invariant) {
             self.witness = Some(Witness::explored(&wider, found));
             return Break(found_in(&found.trace, found.violation()));
@@ -484,7 +489,7 @@ impl<'a> Rechecker<'a> {
             self.states += explored.states as u64;
             self.proved.push("the default check's bounds on scheduling");
         }
-        Continue(())
+        self.check_interrupt()
     }
 
     fn after_stalled_run(&mut self, run: &Rerun) -> ControlFlow<RecheckEnd> {
@@ -512,7 +517,7 @@ impl<'a> Rechecker<'a> {
         let states = Some(states.unwrap_or(DEFAULT_STATES));
         let only = Some(self.file.invariant.clone());
         let limits = Limits { states, only, threads: self.observer.threads(), ..Limits::default() };
-        explore(scenario, &limits, self.observer)
+        explore(scenario, &limits, &mut self.observer)
     }
 
     /// Searches a scenario, and returns the search if it was exhaustive.
@@ -551,6 +556,7 @@ impl<'a> Rechecker<'a> {
             return Break(masked_by(&other.invariant, &other.reason));
         }
         self.check_interrupt()?;
+        check_stop(&explored)?;
         if !self.is_near_trace {
             let has_undecided_run = !explored.searched.facts.undecided_runs.is_empty();
             let omitted = explored.evidence.omitted.iter().filter(|omission| match omission {
@@ -571,7 +577,7 @@ impl<'a> Rechecker<'a> {
         Continue(Some(explored))
     }
 
-    /// Ends the hunt if these steps violate the invariant outside the trace's own budget too.
+    /// Ends the recheck if these steps violate the invariant outside the trace's own budget too.
     fn confirm(&mut self, steps: &[AnyStep]) -> ControlFlow<RecheckEnd> {
         match replay(self.restored, steps, Some(&self.file.invariant)) {
             Replay::Breaks { steps: taken, violation } => {
@@ -601,7 +607,7 @@ impl<'a> Rechecker<'a> {
             [Some(declared), differs.then_some(restored), wider.as_ref()].into_iter().flatten()
         {
             let scenario = &self.facts.simulation().applied_to(scenario);
-            let simulated = match simulate(scenario, &campaign, &mut ProgressOnly(self.observer)) {
+            let simulated = match simulate(scenario, &campaign, &mut self.observer) {
                 Ok(simulated) => simulated,
                 Err(why) => return Break(RecheckEnd::Blocked(Omission::Unchecked(why))),
             };
@@ -628,9 +634,9 @@ impl<'a> Rechecker<'a> {
         Continue(())
     }
 
-    /// Ends the hunt at a limit on time or memory, or a signal. Only the limit on states leads to a sample.
+    /// Ends the recheck if the observer has stopped it, for example at a limit on time or memory.
     fn check_interrupt(&self) -> ControlFlow<RecheckEnd> {
-        match self.observer.interrupt(Duration::ZERO).reason() {
+        match self.observer.stop_reason() {
             Some(why) => Break(RecheckEnd::Blocked(Omission::Stopped(why))),
             None => Continue(()),
         }
@@ -653,6 +659,14 @@ impl<'a> Rechecker<'a> {
         self.effort.runs.unwrap_or(needed.saturating_mul(RUNS_FACTOR).clamp(min, max))
     }
 
+    /// Returns the number of walks near the trace. Without a simulation, they are the whole sample.
+    fn walks(&self) -> u64 {
+        match self.file.found_by {
+            FoundBy::Simulate { .. } => self.runs().min(MAX_WALKS),
+            FoundBy::Explore | FoundBy::Hand => self.runs(),
+        }
+    }
+
     fn covered(&self) -> String {
         let mut parts = Vec::new();
         if !self.proved.is_empty() {
@@ -666,7 +680,7 @@ impl<'a> Rechecker<'a> {
         parts.join(", and ")
     }
 
-    /// Returns the result of a hunt that found nothing.
+    /// Returns the result of a recheck that found nothing.
     fn conclude(self) -> (Option<FixStatus>, Evidence) {
         let covered = self.covered();
         let unreached = self.unreached.unwrap_or_default();
@@ -684,6 +698,16 @@ impl<'a> Rechecker<'a> {
             evidence.omitted.push(Omission::Pruned(why));
         }
         (Some(FixStatus::FixedAsDrawn { runs: self.sampled }), evidence)
+    }
+}
+
+/// Ends the recheck if a search was stopped, for example at a step that is not modelled. Only the limit
+/// on states leads to a sample.
+fn check_stop(explored: &Exploration) -> ControlFlow<RecheckEnd> {
+    let is_too_large = matches!(explored.searched.facts.stop, Some(StopReason::StateLimit(_)));
+    match explored.evidence.omitted.iter().find(|it| matches!(it, Omission::Stopped(_))) {
+        Some(stop) if !is_too_large => Break(RecheckEnd::Blocked(stop.clone())),
+        _ => Continue(()),
     }
 }
 

@@ -216,29 +216,50 @@ pub trait Observer {
     fn could_reduce(&mut self) {}
 }
 
-/// Forwards progress to another observer, but saves no campaign file. For work that is part of a
-/// larger task.
-pub(crate) struct ProgressOnly<'a>(pub(crate) &'a mut dyn Observer);
+/// Forwards progress to another observer, and remembers whether that has stopped an engine. It saves
+/// no campaign file. For a task of several engines, which must not mistake a stopped search for one
+/// that was too large.
+pub(crate) struct StopRecorder<'a> {
+    observer: &'a mut dyn Observer,
+    first_stop: Option<String>,
+}
 
-impl Observer for ProgressOnly<'_> {
+impl<'a> StopRecorder<'a> {
+    pub(crate) fn new(observer: &'a mut dyn Observer) -> Self {
+        StopRecorder { observer, first_stop: None }
+    }
+
+    /// Returns why the observer has stopped an engine, or would interrupt one now.
+    pub(crate) fn stop_reason(&self) -> Option<String> {
+        self.first_stop.clone().or_else(|| self.interrupt(Duration::ZERO).reason())
+    }
+}
+
+impl Observer for StopRecorder<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        self.0.look(progress)
+        let reason = self.observer.look(progress)?;
+        self.first_stop.get_or_insert_with(|| reason.clone());
+        Some(reason)
     }
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
-        self.0.interrupt(grace)
+        self.observer.interrupt(grace)
+    }
+
+    fn reached_limit(&self) -> Option<(LimitReached, String)> {
+        self.observer.reached_limit()
     }
 
     fn threads(&self) -> usize {
-        self.0.threads()
+        self.observer.threads()
     }
 
     fn recovering(&mut self, invariant: &str, states: usize) {
-        self.0.recovering(invariant, states);
+        self.observer.recovering(invariant, states);
     }
 
     fn found(&mut self, description: &str) {
-        self.0.found(description);
+        self.observer.found(description);
     }
 }
 

@@ -180,9 +180,14 @@ fn check_scenario(
             ));
         }
         AfterFix::Stopped(reason) => {
+            // A smaller budget would merely hide a step that is not modelled.
+            let advice = if observer.limits.reached().is_some() {
+                "\nTo give it a smaller budget, lower `Recheck::states` or `Recheck::runs`."
+            } else {
+                ""
+            };
             return Err(format!(
-                "inconclusive: the default check of `{name}` did not finish: {reason}\nTo give it a \
-                 smaller budget, lower `Recheck::states` or `Recheck::runs`."
+                "inconclusive: the default check of `{name}` did not finish: {reason}{advice}"
             ));
         }
         AfterFix::NoViolation => {

@@ -2,6 +2,7 @@
 
 mod protocols;
 mod regressions;
+mod unfinished;
 
 use protocols::{A, B, CRASH, Pinger, Poll, REBOOT, Rejoin, Relay, Standby, answered};
 use splitbrain::connections::ConnectionTimer;

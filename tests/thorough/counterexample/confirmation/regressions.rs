@@ -1,13 +1,11 @@
 //! `assert_fixed` judges what the failing check judged.
 
 use splitbrain::catalog::{AnyModel, Scenarios};
-use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Fault, Plan, SimulationConfig, TimedFault};
-use splitbrain::testing::{
-    LimitReached, Recheck, SimulationOptions, assert_fixed, assert_fixed_with,
-};
+use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed, assert_fixed_with};
 use splitbrain::{Faults, Goal, Invariant, Links, Saved, Scenario, Span, Units, Verdict};
 use tempfile::TempDir;
 use test_support::engine::{explore_model, request, require};
@@ -91,78 +89,6 @@ fn an_accepted_sample_includes_the_default_check() {
         model.recheck(&file, "bug.json", true, &effort, &mut NoObserver).unwrap().result
     };
     assert!(matches!([replay(1), replay(2)], [Verdict::Violated { .. }, Verdict::Holds { .. }]));
-}
-
-#[test]
-fn a_replay_is_inconclusive_if_a_limit_stops_the_default_check() {
-    /// Only the default check asks for the limit, so the sample before it is complete.
-    struct Cancelled;
-
-    impl Observer for Cancelled {
-        fn look(&mut self, _: &Progress<'_>) -> Option<String> {
-            None
-        }
-        fn reached_limit(&self) -> Option<(LimitReached, String)> {
-            Some((LimitReached::Cancelled, "cancelled".to_string()))
-        }
-    }
-
-    let file = Retry { last: 0 }.draft().check().assert_violates("answered").to_json();
-    let model: &dyn AnyModel = &Scenarios::new("retry").explore(Retry { last: 2 }.draft());
-    let effort = Recheck::default().states(100).accept_sample();
-    let replay = |observer: &mut dyn Observer| {
-        model.recheck(&file, "bug.json", true, &effort, observer).unwrap().result
-    };
-
-    let Verdict::Holds { covered } = replay(&mut NoObserver) else { panic!("it is fixed") };
-    let why = "the default check did not finish: cancelled".to_string();
-    assert_eq!(replay(&mut Cancelled), Verdict::Inconclusive { why, covered });
-}
-
-#[test]
-#[cfg(target_os = "linux")]
-fn an_assertion_fails_if_a_limit_stops_the_default_check() {
-    use splitbrain::{NodeId, Nothing, Outbox, Protocol, data};
-    use test_support::child::in_child;
-
-    /// Doubles its state at each timeout. A short search stays within the memory.
-    #[data(Saved)]
-    struct Doubling {
-        forbidden: usize,
-    }
-
-    impl Protocol for Doubling {
-        type State = String;
-        type Message = Nothing;
-        type Timer = ();
-        type Input = Nothing;
-        type Event = Nothing;
-
-        fn start(&self, out: &mut Outbox<Self>) -> String {
-            out.set_timer((), 1.ms());
-            "x".to_string()
-        }
-        fn on_message(&self, _: &mut String, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
-        fn on_timeout(&self, state: &mut String, (): (), out: &mut Outbox<Self>) {
-            out.set_timer((), 1.ms());
-            *state = state.repeat(2);
-        }
-    }
-
-    let scenario = |forbidden: usize| {
-        let length = Invariant::<Doubling>::node("length", "Avoids a length.", |it, _, node| {
-            require(node.state.len() != it.forbidden, "it has that length")
-        });
-        Scenario::new("doubling", Doubling { forbidden }, 1).invariant(length)
-    };
-    let recheck = || {
-        let folder = saved(&scenario(2).explore(), "length");
-        assert_fixed_with(folder, &[scenario(3)], Recheck::default().states(5).accept_sample());
-    };
-
-    let Some((code, printed)) = in_child(&[], recheck) else { return };
-    assert_eq!(code, Some(101), "{printed}");
-    line_with(&printed, "the default check of `doubling` did not finish: out of memory");
 }
 
 #[test]

@@ -1,0 +1,180 @@
+//! A sample is accepted only if all of its work was done.
+
+use splitbrain::catalog::{AnyModel, Scenarios};
+use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::invariants::interrupt::abandon;
+use splitbrain::testing::{LimitReached, Recheck, assert_fixed_with};
+use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, Verdict, data};
+use test_support::engine::require;
+use test_support::golden::{line_with, panic_message};
+
+use super::protocols::Retry;
+use super::saved;
+
+/// Counts its timeouts forever.
+#[data(Saved)]
+struct Counter {
+    /// The count that violates the invariant.
+    forbidden: Option<u32>,
+    /// The count at which the handler needs something that is not modelled.
+    unsupported: Option<u32>,
+}
+
+impl Counter {
+    const BUGGY: Counter = Counter { forbidden: Some(1), unsupported: None };
+    const FIXED: Counter = Counter { forbidden: None, unsupported: None };
+
+    fn scenario(self) -> Scenario<Self> {
+        let count = Invariant::<Self>::node("count", "Avoids a count.", |counter, _, node| {
+            require(Some(node.state) != counter.forbidden, "it has that count")
+        });
+        Scenario::new("counter", self, 1).invariant(count)
+    }
+
+    /// Replays the counterexample of [`Counter::BUGGY`], and accepts a sample.
+    fn replay(self, effort: Recheck, observer: &mut dyn Observer) -> Verdict {
+        let file = Counter::BUGGY.scenario().explore().assert_violates("count").to_json();
+        let model: &dyn AnyModel = &Scenarios::new("counter").check(self.scenario());
+        model.recheck(&file, "bug.json", true, &effort.accept_sample(), observer).unwrap().result
+    }
+}
+
+impl Protocol for Counter {
+    type State = u32;
+    type Message = Nothing;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> u32 {
+        out.set_timer((), 100.ms());
+        0
+    }
+    fn on_message(&self, _: &mut u32, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+    fn on_timeout(&self, count: &mut u32, (): (), out: &mut Outbox<Self>) {
+        out.set_timer((), 100.ms());
+        *count += 1;
+        if Some(*count) == self.unsupported {
+            abandon("that is not modelled".to_string());
+        }
+    }
+}
+
+#[test]
+fn a_sample_has_all_the_requested_runs() {
+    let verdict = Counter::FIXED.replay(Recheck::default().states(5).runs(1_500), &mut NoObserver);
+    let Verdict::Holds { covered } = verdict else { panic!("{verdict}") };
+    line_with(&covered, "in 1500 sampled runs");
+}
+
+#[test]
+fn a_sample_does_not_make_up_for_a_step_that_is_not_modelled() {
+    let folder = saved(&Counter::BUGGY.scenario().explore(), "count");
+    let counter = || Counter { unsupported: Some(20), ..Counter::FIXED };
+    // With 5 states, only the default check gets as far as that step.
+    for (states, context) in [(5, "did not finish"), (100, "inconclusive")] {
+        let expected = format!("{context}: that is not modelled");
+        let effort = Recheck::default().states(states).accept_sample();
+        assert_fixed_with(&folder, &[Counter::FIXED.scenario()], effort);
+
+        let assertion = || assert_fixed_with(&folder, &[counter().scenario()], effort);
+        line_with(&panic_message(assertion), &expected);
+        line_with(&counter().replay(effort, &mut NoObserver).to_string(), &expected);
+    }
+}
+
+#[test]
+fn a_replay_is_inconclusive_wherever_the_observer_stops_it() {
+    /// Stops one engine, as a limit on memory does when that frees the memory.
+    struct StopOnce {
+        at: usize,
+        looks: usize,
+    }
+
+    impl Observer for StopOnce {
+        fn look(&mut self, _: &Progress<'_>) -> Option<String> {
+            self.looks += 1;
+            (self.looks == self.at).then(|| "the observer says so".to_string())
+        }
+    }
+
+    let effort = Recheck::default().states(5_000).runs(5);
+    let mut never = StopOnce { at: usize::MAX, looks: 0 };
+    assert!(Counter::FIXED.replay(effort, &mut never).holds());
+    for at in (0..=8).map(|eighths| 1 + (never.looks - 1) * eighths / 8) {
+        let verdict = Counter::FIXED.replay(effort, &mut StopOnce { at, looks: 0 });
+        let Verdict::Inconclusive { why, .. } = verdict else { panic!("look {at}: {verdict}") };
+        line_with(&why, "the observer says so");
+    }
+}
+
+#[test]
+fn a_replay_is_inconclusive_if_a_limit_stops_the_default_check() {
+    /// Only the default check asks for the limit, so the sample before it is complete.
+    struct Cancelled;
+
+    impl Observer for Cancelled {
+        fn look(&mut self, _: &Progress<'_>) -> Option<String> {
+            None
+        }
+        fn reached_limit(&self) -> Option<(LimitReached, String)> {
+            Some((LimitReached::Cancelled, "cancelled".to_string()))
+        }
+    }
+
+    let file = Retry { last: 0 }.draft().check().assert_violates("answered").to_json();
+    let model: &dyn AnyModel = &Scenarios::new("retry").explore(Retry { last: 2 }.draft());
+    let effort = Recheck::default().states(100).accept_sample();
+    let replay = |observer: &mut dyn Observer| {
+        model.recheck(&file, "bug.json", true, &effort, observer).unwrap().result
+    };
+
+    let Verdict::Holds { covered } = replay(&mut NoObserver) else { panic!("it is fixed") };
+    let why = "the default check did not finish: cancelled".to_string();
+    assert_eq!(replay(&mut Cancelled), Verdict::Inconclusive { why, covered });
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn an_assertion_fails_if_a_limit_stops_the_default_check() {
+    use test_support::child::in_child;
+
+    /// Doubles its state at each timeout. A short search stays within the memory.
+    #[data(Saved)]
+    struct Doubling {
+        forbidden: usize,
+    }
+
+    impl Protocol for Doubling {
+        type State = String;
+        type Message = Nothing;
+        type Timer = ();
+        type Input = Nothing;
+        type Event = Nothing;
+
+        fn start(&self, out: &mut Outbox<Self>) -> String {
+            out.set_timer((), 1.ms());
+            "x".to_string()
+        }
+        fn on_message(&self, _: &mut String, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+        fn on_timeout(&self, state: &mut String, (): (), out: &mut Outbox<Self>) {
+            out.set_timer((), 1.ms());
+            *state = state.repeat(2);
+        }
+    }
+
+    let scenario = |forbidden: usize| {
+        let length = Invariant::<Doubling>::node("length", "Avoids a length.", |it, _, node| {
+            require(node.state.len() != it.forbidden, "it has that length")
+        });
+        Scenario::new("doubling", Doubling { forbidden }, 1).invariant(length)
+    };
+    let recheck = || {
+        let folder = saved(&scenario(2).explore(), "length");
+        assert_fixed_with(folder, &[scenario(3)], Recheck::default().states(5).accept_sample());
+    };
+
+    let Some((code, printed)) = in_child(&[], recheck) else { return };
+    assert_eq!(code, Some(101), "{printed}");
+    line_with(&printed, "the default check of `doubling` did not finish: out of memory");
+}
