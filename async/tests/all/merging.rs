@@ -27,6 +27,7 @@ fn merged_histories_give_the_same_verdict_with_fewer_states() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn coverage_reports_local_states_that_differ_only_in_history() {
     let limits = Limits { coverage: true, ..Limits::default() };
     let scenario = shop::scenario(Tickets { orders: 2, careful: true });

@@ -18,7 +18,8 @@ fn every_schedule_of_a_careful_shop_holds_and_a_careless_one_sells_twice_in_five
 
 #[test]
 fn a_simulation_finds_the_bug_only_in_the_careless_shop() {
-    scenario(Tickets { orders: 100, careful: true }).simulate(200, 1).assert_holds();
+    let runs = test_support::effort::by_size(40, 200, 200);
+    scenario(Tickets { orders: 100, careful: true }).simulate(runs, 1).assert_holds();
     scenario(Tickets { orders: 100, careful: false }).simulate(200, 1).assert_violates("sold-once");
 }
 

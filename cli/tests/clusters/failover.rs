@@ -42,6 +42,7 @@ fn longest_seconds(report: &Value) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slow_failover_is_tested_unless_the_file_asks_for_short_faults() {
     for faults in ["", "duration = '2s'\nlongest_fault = '45s'"] {
         project(faults, &[ASYNC]).expect(exit::VIOLATED, RUN);

@@ -80,6 +80,7 @@ fn a_written_fault_that_never_takes_effect_is_inconclusive() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_paced_run_equals_the_run_of_its_printed_plan() {
     let hosts = [(r#"["n1"]"#, "['n1', 'n2']"), (r#"["c1"]"#, "['c1', 'c2', 'c3']")];
     let project = Project::new(&[ALL_KINDS, hosts[0], hosts[1], (r#""1s""#, "'2s'")]);

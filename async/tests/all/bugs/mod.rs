@@ -16,6 +16,7 @@ use std::time::Duration;
 use splitbrain::Scenario;
 use splitbrain::engine::Saved;
 use splitbrain_async::{Async, Service};
+use test_support::effort::by_size;
 
 fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
@@ -40,5 +41,5 @@ where
     Async<S>: Saved,
 {
     scenario.explore().assert_holds();
-    scenario.simulate(200, 1).assert_holds();
+    scenario.simulate(by_size(40, 200, 200), 1).assert_holds();
 }

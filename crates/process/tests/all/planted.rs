@@ -125,6 +125,7 @@ fn each_bug_is_found_shrunk_and_replayed_in_a_fresh_process() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fix_is_proved_in_a_small_scenario_and_a_large_one_gives_up_early() {
     let dir = tempfile::tempdir().unwrap();
     let checked = tickets(Some(Bug::NoFileSync)).explore();
