@@ -29,7 +29,7 @@ pub(crate) enum AfterFix {
         /// `None` if a handler is nondeterministic.
         counterexample: Option<Finished>,
     },
-    /// Work that a pass needs was cut off, for this reason.
+    /// Work that a pass needs was cut off, or a run was given up undecided. Holds the reason.
     Stopped(String),
     NoViolation,
 }
@@ -91,6 +91,7 @@ fn find_violation(
 ) -> Result<AfterFix, CheckError> {
     let report = check_scenario(scenario, timer_type, request, observer)?;
     let given = Given { simulation: report.simulation, ..Given::new(&report.declared) };
+    let stop = report.required_stop.or_else(|| undecided_run(&report.finding));
     let (counterexample, evidence) = match report.finding {
         Finding::Explored(mut explored) => {
             let mut finished = finish_search(&mut explored, &report.scenario, given, 1, observer);
@@ -105,11 +106,24 @@ fn find_violation(
         Finding::Unfinished(_) => unreachable!("only a declared search continues"),
     };
     let shrunk = counterexample.as_ref().map(|it| it.file.facts(&it.scenario).to_violation());
-    Ok(match (shrunk.or(evidence.violation), report.required_stop) {
+    Ok(match (shrunk.or(evidence.violation), stop) {
         (Some(violation), _) => AfterFix::Violated { violation, counterexample },
         (None, Some(reason)) => AfterFix::Stopped(reason),
         (None, None) => AfterFix::NoViolation,
     })
+}
+
+/// Describes a run that has neither recovered nor repeated a state. A remaining bug looks like that
+/// if the protocol counts its retries.
+#[inline]
+fn undecided_run(finding: &Finding) -> Option<String> {
+    let Finding::Explored(explored) = finding else { return None };
+    let run = explored.searched.facts.undecided_runs.first()?;
+    let omission = explored.evidence.omitted.iter().find(|omission| match omission {
+        Omission::Recovery { invariant, .. } => invariant == run.invariant,
+        _ => false,
+    });
+    omission.map(ToString::to_string)
 }
 
 impl dyn AnyModel + '_ {

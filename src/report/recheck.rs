@@ -98,8 +98,8 @@ impl Recheck {
     ///
     /// Before a sample is accepted, the [default check](crate::Scenario::check) runs once for each
     /// scenario, for the invariants of its files. It need not prove them, but it must find no
-    /// violation, and nothing but its budget may stop it. That is scaled by `states` or `runs`,
-    /// whichever is the smaller multiple of its default.
+    /// violation and no undecided run, and only its budget may stop it. That budget is scaled by
+    /// `states` or `runs`, whichever is the smaller multiple of its default.
     pub fn accept_sample(self) -> Recheck {
         Recheck { accepts_sample: true, ..self }
     }

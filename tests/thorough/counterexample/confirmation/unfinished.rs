@@ -4,12 +4,15 @@ use splitbrain::catalog::{AnyModel, Scenarios};
 use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::testing::{LimitReached, Recheck, assert_fixed_with};
-use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, Verdict, data};
+use splitbrain::{
+    Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, To, Units, Verdict,
+    data,
+};
 use test_support::engine::require;
 use test_support::golden::{line_with, panic_message};
 
-use super::protocols::Retry;
-use super::saved;
+use super::protocols::{A, Retry};
+use super::{folder_with, saved};
 
 /// Counts its timeouts forever.
 #[data(Saved)]
@@ -177,4 +180,59 @@ fn an_assertion_fails_if_a_limit_stops_the_default_check() {
     let Some((code, printed)) = in_child(&[], recheck) else { return };
     assert_eq!(code, Some(101), "{printed}");
     line_with(&printed, "the default check of `doubling` did not finish: out of memory");
+}
+
+#[test]
+fn a_sample_does_not_make_up_for_an_undecided_run() {
+    /// Retries one job forever. If it counts its attempts, no state repeats.
+    #[data(Saved)]
+    struct Worker {
+        stuck_at: Option<u8>,
+        counts: bool,
+    }
+
+    impl Protocol for Worker {
+        /// The attempts at an unfinished job.
+        type State = u32;
+        type Message = Nothing;
+        type Timer = ();
+        type Input = u8;
+        type Event = Nothing;
+
+        fn start(&self, _: &mut Outbox<Self>) -> u32 {
+            0
+        }
+        fn on_message(&self, _: &mut u32, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+        fn on_input(&self, attempts: &mut u32, job: u8, out: &mut Outbox<Self>) {
+            if Some(job) == self.stuck_at {
+                *attempts = 1;
+                out.set_timer((), 100.ms());
+            }
+        }
+        fn on_timeout(&self, attempts: &mut u32, (): (), out: &mut Outbox<Self>) {
+            *attempts += u32::from(self.counts);
+            out.set_timer((), 100.ms());
+        }
+    }
+
+    let scenario = |stuck_at, counts| {
+        let config = RecoveryConfig::default();
+        let idle = Invariant::<Worker>::recovers("idle", "Each job ends.", config, |_, nodes| {
+            require(nodes[A].state == 0, "a job is unfinished")
+        });
+        let jobs = (1..=6).map(|job| (To::Node(A), job));
+        Scenario::new("worker", Worker { stuck_at, counts }, 1).client(jobs).invariant(idle)
+    };
+    let file = scenario(Some(1), false).explore().assert_violates("idle").to_json();
+    let effort = Recheck::default().states(3).runs(5).accept_sample();
+    assert_fixed_with(folder_with(&file), &[scenario(None, true)], effort);
+
+    // No walk near the saved trace gets as far as the last job.
+    let half_fixed = || scenario(Some(6), true);
+    let expected = "did not finish: recovery is undecided";
+    let assertion = || assert_fixed_with(folder_with(&file), &[half_fixed()], effort);
+    line_with(&panic_message(assertion), expected);
+    let model: &dyn AnyModel = &Scenarios::new("worker").check(half_fixed());
+    let report = model.recheck(&file, "bug.json", true, &effort, &mut NoObserver).unwrap();
+    line_with(&report.result.to_string(), expected);
 }
