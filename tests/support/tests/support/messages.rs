@@ -43,19 +43,36 @@ fn functions<'a>(code: &'a str, name: &str) -> Vec<&'a str> {
     code.match_indices(&header).filter_map(function).collect()
 }
 
+fn words(code: &str) -> impl Iterator<Item = &str> {
+    code.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty())
+}
+
+fn pins(code: &str) -> bool {
+    words(code).any(|word| word.starts_with("pin_") || PINNING.contains(&word))
+}
+
 /// Returns whether `test` mentions a function that pins, directly or through those of its file.
 fn can_pin(code: &str, test: &str) -> bool {
     let mut seen = BTreeSet::new();
     let mut pending = functions(code, test);
     while let Some(body) = pending.pop() {
-        let words = Vec::from_iter(body.split(|c: char| !c.is_alphanumeric() && c != '_'));
-        if words.iter().any(|word| word.starts_with("pin_") || PINNING.contains(word)) {
+        if pins(body) {
             return true;
         }
-        let new = words.into_iter().filter(|word| !word.is_empty() && seen.insert(*word));
+        let new = words(body).filter(|word| seen.insert(*word));
         pending.extend(new.flat_map(|word| functions(code, word)));
     }
     false
+}
+
+/// Returns whether `test` can return before its first message, other than in a child process.
+fn can_return_early(code: &str, test: &str) -> bool {
+    functions(code, test).into_iter().any(|body| {
+        let start = String::from_iter(body.split_inclusive('\n').take_while(|line| !pins(line)));
+        let returns = ["return;", "return,", "return }"].map(|form| start.matches(form).count());
+        let children = words(&start).filter(|word| ["in_child", "in_limited_child"].contains(word));
+        returns.iter().sum::<usize>() > children.count()
+    })
 }
 
 #[test]
@@ -64,18 +81,40 @@ fn only_a_test_that_reaches_a_pinning_function_can_pin() {
     assert_eq!(["a", "c", "absent"].map(|test| can_pin(code, test)), [true, false, false]);
 }
 
+#[test]
+fn only_a_child_process_may_return_before_the_first_message() {
+    let child = "let Some(output) = in_child(&[], work) else { return };";
+    let skip = "if slow { return; }";
+    for (first, second, is_early) in [
+        (skip, "pin(text);", true),
+        ("pin(text);", skip, false),
+        (child, "pin(text);", false),
+        (child, skip, true),
+    ] {
+        let code = format!("fn a() {{\n    {first}\n    {second}\n    pin(last);\n}}\n");
+        assert_eq!(can_return_early(&code, "a"), is_early, "{code}");
+    }
+}
+
 /// `pin` itself cannot notice a test that never calls it.
 #[test]
 fn every_recorded_message_has_a_test_that_pins() {
     let folder = repository().join("tests/messages");
-    let mut orphans = Vec::new();
+    let (mut orphans, mut early) = (Vec::new(), Vec::new());
     for file in files_below(&folder) {
         let source = file.strip_prefix(&folder).expect("a prefix").with_extension("rs");
         let code = fs::read_to_string(repository().join(&source)).unwrap_or_default();
         let text = read_text(&file);
         assert!(text.starts_with("# "), "{} has no messages", file.display());
-        let tests = sections(&text).into_keys().filter(|test| !can_pin(&code, test));
-        orphans.extend(tests.map(|test| format!("{test} of {}", source.display())));
+        for test in sections(&text).into_keys() {
+            let name = format!("{test} of {}", source.display());
+            if !can_pin(&code, test) {
+                orphans.push(name);
+            } else if can_return_early(&code, test) {
+                early.push(name);
+            }
+        }
     }
     assert!(orphans.is_empty(), "remove their messages, or extend `PINNING`: {orphans:#?}");
+    assert!(early.is_empty(), "these can pass without comparing a message: {early:#?}");
 }
