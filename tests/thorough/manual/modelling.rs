@@ -297,7 +297,7 @@ mod recipes {
 
     const SERVER: NodeId = NodeId(0);
     const WORKER: NodeId = NodeId(1);
-    const CORRECT: Jobs = Jobs { ttl: 3, max_age: Some(1), keeps_counter: true };
+    const CORRECT: Jobs = Jobs { ttl: 4, max_age: Some(2), keeps_counter: true };
 
     /// A worker submits jobs, and retries each once. The server deduplicates them for `ttl` ticks.
     #[data(Saved)]
@@ -452,7 +452,7 @@ mod recipes {
             .faults(Faults { crashes: 1, restarts: 1, drops: 1, ..Faults::NONE })
             .may_crash([WORKER])
             .invariant(Invariant::history("once", "A job runs once.", BTreeSet::new(), runs_once))
-            .clocks(Clocks { of: vec![SERVER, WORKER], until: 4, apart: 1, tick: 1200.s() })
+            .clocks(Clocks { of: vec![SERVER, WORKER], until: 5, apart: 1, tick: 900.s() })
             .goal(Goal::event("expired", "An id expires.", |event| *event == Event::Expired))
     }
 
@@ -475,6 +475,6 @@ mod recipes {
 
     #[test]
     fn the_ttl_must_exceed_the_age_and_the_skew() {
-        assert_fails(jobs(Jobs { ttl: 2, ..CORRECT }), "a job runs twice");
+        assert_fails(jobs(Jobs { ttl: 3, ..CORRECT }), "a job runs twice");
     }
 }
