@@ -11,7 +11,7 @@ export MALLOC_CONF=thp:always,metadata_thp:always
 unset GOLDENS PROPTEST_CASES SPLITBRAIN_BUDGET SPLITBRAIN_SEED TEST_SIZE
 
 # The versions that must keep working.
-versions=(012b93b 20bfb1f addace3 fd69410d 47712c29 98fb8e04 e3a112b7 be6c65e9)
+versions=(012b93b 20bfb1f addace3 fd69410d 47712c29 98fb8e04 e3a112b7 be6c65e9 4fd592d5)
 latest=${versions[-1]}
 platforms=(x86_64-pc-windows-msvc aarch64-apple-darwin)
 
@@ -53,9 +53,10 @@ extract() { # version, folder, destination
     git archive "$1:$2" | tar -xm -C "$3"
 }
 
-# Wording may change, so the messages of old tests are not compared.
+# Wording may change, so the messages and golden files of old tests are not compared.
 ignore_wording() { # copy of golden.rs
     sed -i '/^pub fn pin(/,/^}/c pub fn pin(_: &(impl Display + ?Sized)) {}' "$1"
+    sed -i '/^pub fn golden(/,/^}/c pub fn golden(_: &str, _: &str) {}' "$1"
 }
 
 # Runs the tests that match the filters after `--`, and fails if a filter matches none.

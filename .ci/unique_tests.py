@@ -57,7 +57,7 @@ def main(current: str, *old: str) -> None:
         for file in sorted(Path(folder).rglob("*.rs")):
             module = file.relative_to(folder).parts[0].removesuffix(".rs")
             # Another version's copy of this file is compiled in its place.
-            if declared is not None and f"pub mod {module};" not in declared:
+            if declared is not None and f"::{module};" in declared:
                 continue
             parts = items(file.read_text())
             helpers = [code(part) for part in parts if "#[test]\n" not in part]

@@ -1,5 +1,6 @@
-//! The protocol of the files in `connections/`, which `.ci/promise tests` compiles with the old tests.
-//! be6c65e9 wrote them with `explore`, or with `simulate_using` and no shrinking. Never regenerate them.
+//! The protocol of the files in `connections/` and `tcp/`, which `.ci/promise tests` compiles with the
+//! old tests. be6c65e9 and 4fd592d5 wrote them with `explore`, or with `simulate_using` and no
+//! shrinking. Never regenerate them.
 
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::assert_reproduces;
@@ -40,7 +41,9 @@ impl Protocol for Count {
     }
 }
 
-fn scenarios() -> [Scenario<WithConnections<Count>>; 5] {
+type Connected = Scenario<WithConnections<Count>>;
+
+fn scenarios(connect: fn(Scenario<Count>, u16) -> Connected) -> [Connected; 5] {
     let once = Invariant::<Count>::nodes("once", "One connection ends.", |_, nodes| {
         if nodes[1].state.1 < 2 { Ok(()) } else { violated("two have ended") }
     });
@@ -52,16 +55,22 @@ fn scenarios() -> [Scenario<WithConnections<Count>>; 5] {
     let reboot = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
     let new = |name| Scenario::new(name, Count, 3);
     [
-        new("reset").invariant(once.clone()).with_connections(1),
-        new("crash").faults(reboot).invariant(counts.clone()).with_connections(0),
-        new("cut").invariant(counts.despite_cuts(1)).with_connections(0),
-        new("simulated").faults(reboot).invariant(once).with_connections(2),
-        new("stall").simulation(SimulationConfig::default().progress(four)).with_connections(2),
+        connect(new("reset").invariant(once.clone()), 1),
+        connect(new("crash").faults(reboot).invariant(counts.clone()), 0),
+        connect(new("cut").invariant(counts.despite_cuts(1)), 0),
+        connect(new("simulated").faults(reboot).invariant(once), 2),
+        connect(new("stall").simulation(SimulationConfig::default().progress(four)), 2),
     ]
 }
 
 #[test]
 fn files_with_connections_reproduce() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved/connections");
-    assert_reproduces(folder, &scenarios());
+    assert_reproduces(folder, &scenarios(Scenario::with_connections));
+}
+
+#[test]
+fn files_with_tcp_reproduce() {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved/tcp");
+    assert_reproduces(folder, &scenarios(Scenario::with_tcp));
 }

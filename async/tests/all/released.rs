@@ -31,3 +31,9 @@ released! {
         impl[F: Unpin] Timeout<F>: get_mut into_inner;
     mod splitbrain_async::tokio::time::error: Elapsed;
 }
+
+// The items that 4fd592d5 has added.
+released! {
+    mod splitbrain_async::sync: Mutex RwLock Semaphore;
+    mod splitbrain_async::tokio::sync::watch: channel;
+}

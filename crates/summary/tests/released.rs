@@ -7,9 +7,9 @@ released! {
         count describe_bounds describe_notes describe_recovery exploration_notes fault_kinds
         quantity;
         enum Tone: Good Bad Unsure Plain;
-        impl[] Overview: add add_report finish new;
+        impl[] Overview: add add_report finish finish_without_notes new;
         impl[] Page: block finish fit gap has_colour headline line list new row row_with_width table
             text unwrapped_row;
         impl[] RunCounts: describe tenths_per_run;
-        impl[] Summary: from_exploration from_simulation;
+        impl[] Summary: from_exploration from_simulation of;
 }

@@ -366,3 +366,13 @@ released! {
         impl[] CheckOptions: repeats runs;
         impl[P: splitbrain::Saved] Checked<P>: assert_no_violation;
 }
+
+// The items that 4fd592d5 has added.
+released! {
+    mod splitbrain: Outbox Protocol Scenario;
+        impl[P: Protocol] Outbox<P>: close_connection ended_connection;
+        impl[P: Protocol] Scenario<P>: with_tcp;
+    mod splitbrain::report: Assumption Note;
+        enum Assumption: Tcp;
+        enum Note: FewRuns UnendedSleeps;
+}

@@ -103,3 +103,9 @@ released! {
     mod splitbrain_invariants::interrupt: Interrupt abandon is_interrupt poll poll_now;
         impl[] Interrupt: current reason;
 }
+
+// The items that 4fd592d5 has added.
+released! {
+    mod splitbrain_invariants::conflict: ConflictingOperation recording;
+        struct ConflictingOperation: client operation invoked response;
+}

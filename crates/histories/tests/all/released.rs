@@ -4,7 +4,7 @@ use test_support::released;
 
 released! {
     mod splitbrain_histories: Datum MAX_DEPTH Misread ParseError Place Position calls has_answer
-        is_read objects record transactions value;
+        is_acquire is_read is_release is_write objects record transactions value;
         enum Datum: Nil Bool Int Number Text Name List Set Map Tagged;
         impl[] ParseError: message position;
     mod splitbrain_histories::calls: Calls;

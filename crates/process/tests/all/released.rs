@@ -20,7 +20,7 @@ released! {
             clock_jumps clock_offset cpu_seconds crash_points disk_errors disk_latency file_system
             kernel_v2 late_deliveries longest_fault lost_sectors network_latency new record_files
             reliable_disks restart_after_disk_errors scenario sector_size sigterm snapshots
-            socket_buffer start_date supervise;
+            socket_buffer start_date supervise tracks_free_keys;
         impl[X: Program] X: CPU_LIMIT arguments control describe files is_routine is_server
             is_success is_update run tune;
     mod splitbrain_process::executable: Command CrashSignature Difference Executable FOLDER Failure
