@@ -167,6 +167,16 @@ impl dyn AnyModel + '_ {
         Ok(file.diagram(&scenario).highlighting(self.highlights()))
     }
 
+    /// Returns the SVG diagram of a saved counterexample.
+    ///
+    /// # Errors
+    /// The text is not a valid counterexample of this model.
+    #[inline]
+    pub fn to_svg(&self, text: &str, file_name: &str) -> Result<String, Error> {
+        let (file, scenario) = restore(self, text, file_name)?;
+        Ok(file.to_svg(&scenario, &self.highlights()))
+    }
+
     /// Returns a saved counterexample for stepping through by hand.
     ///
     /// # Errors

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use super::Counterexample;
 use crate::explain::liveness::Unrecovered;
 use crate::explain::{
-    CompactDiagram, RenderedTrace, Timeline, abbreviate, render, render_run, run_to_itf, to_itf,
-    unrecovered_to_itf,
+    CompactDiagram, Highlights, RenderedTrace, Timeline, abbreviate, render, render_run,
+    run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf,
 };
 use crate::protocol::{Act, Links, Protocol};
 use crate::scenario::reason_format::{matches_recorded, without_markers};
@@ -78,6 +78,16 @@ impl<P: Protocol> Counterexample<P> {
         }
         let scenario = self.with_recorded_faults(scenario);
         CompactDiagram::new(&scenario.erased(), &untyped_steps(&self.steps), self.target())
+    }
+
+    /// Returns the space-time diagram as a self-contained SVG document. It shows nodes and messages
+    /// as the protocol [describes](Protocol::describe_state) them.
+    pub fn to_svg(&self, scenario: &Scenario<P>, highlights: &Highlights) -> String {
+        if let Some(run) = &self.run {
+            return run_to_svg(&scenario.erased(), run, &self.invariant, highlights);
+        }
+        let scenario = self.with_recorded_faults(scenario);
+        trace_to_svg(&scenario.erased(), &untyped_steps(&self.steps), self.target(), highlights)
     }
 
     /// Returns the faults, events, messages and log lines of a counterexample of real programs.

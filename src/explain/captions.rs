@@ -2,13 +2,18 @@
 //! and the text "Vote granted".
 
 use crate::explain::highlights::Highlights;
-use crate::explain::markers::{CHOOSING, CLOCK, TIMERS};
+use crate::explain::markers::{CHOOSING, CLOCK, ROLE, TIMERS};
+use crate::explain::notation::{Notation, split_outside};
 use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
+use crate::explain::renderer::NodeViews;
+use crate::protocol::StateView;
 use crate::util::changes::{ARROW, WHOLE_STATE, split_change};
 use crate::util::shape::{Shape, folded};
 
 /// The maximum length of an event as a step's effect. A longer one is shown by its name alone.
 const MAX_EVENT_LEN: usize = 24;
+/// The length up to which a caption lists more effects of a node that the protocol describes.
+const MAX_EFFECTS_LEN: usize = 40;
 /// The maximum length of a step's description and of its effect. The diagram widens to fit them.
 const MAX_CHARS: usize = 160;
 
@@ -24,7 +29,7 @@ pub(super) struct Epoch {
     pub(super) hue: usize,
 }
 
-/// What the diagram shows of a node at one point, reconstructed from the node's changes.
+/// What the diagram shows of a node at one point: its view, or else what its changes reveal.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub(super) struct NodeSnapshot {
     /// The epoch, with the index of its field in [`Highlights::epochs`].
@@ -51,14 +56,44 @@ pub(super) struct StepCaption {
 pub(super) struct Captioner<'a> {
     pub(super) trace: &'a RenderedTrace,
     pub(super) highlights: &'a Highlights,
+    pub(super) views: &'a NodeViews,
 }
 
 impl Captioner<'_> {
+    /// Returns the name of each node, with its initial role unless all roles are the same.
+    pub(super) fn node_titles(&self) -> Vec<String> {
+        let role = |node: usize| self.views.initial.get(node)?.as_deref()?.role_name();
+        let roles = Vec::from_iter((0..self.trace.nodes.len()).filter_map(role));
+        let titles = self.trace.nodes.iter().enumerate().map(|(node, name)| match role(node) {
+            Some(own) if roles.iter().any(|other| *other != own) => format!("{name}: {own}"),
+            _ => name.clone(),
+        });
+        titles.collect()
+    }
+
+    fn view_after(&self, step: &RenderedStep) -> Option<&StateView> {
+        self.views.after.get(step.number - 1)?.as_deref()
+    }
+
+    fn snapshot_of(&self, view: &StateView, up: bool) -> NodeSnapshot {
+        let mut snapshot = NodeSnapshot { up, ..NodeSnapshot::default() };
+        for field in view.values() {
+            self.record_field(&mut snapshot, &field.name, &field.value.to_string());
+        }
+        if let Some(role) = view.role_name() {
+            (snapshot.role, snapshot.is_leader) = (role.to_string(), up && view.leads());
+        }
+        snapshot
+    }
+
     /// Returns a snapshot of every node before the first step and after each step.
     pub(super) fn snapshots(&self) -> Vec<Vec<NodeSnapshot>> {
         let first = |node: usize| {
             let mut snapshot =
                 NodeSnapshot { up: !self.trace.down.contains(&node), ..NodeSnapshot::default() };
+            if let Some(Some(view)) = self.views.initial.get(node) {
+                return self.snapshot_of(view, snapshot.up);
+            }
             // A field's initial value is the old value in its first change.
             let own = self.trace.steps.iter().filter(|step| step.node == node);
             let changes = own.flat_map(|step| &step.changes).rev();
@@ -77,6 +112,9 @@ impl Captioner<'_> {
                 self.record_field(snapshot, key, new);
             }
             snapshot.is_leader &= snapshot.up;
+            if let Some(view) = self.view_after(step) {
+                *snapshot = self.snapshot_of(view, step.up);
+            }
             snapshots.push(next);
         }
         snapshots
@@ -199,13 +237,21 @@ impl Captioner<'_> {
             };
         }
         let shape = Shape::parse_simplified(&step.subject);
-        let (epoch, _, text) = self.summarize(&shape);
-        let client = || step.client.as_deref().unwrap_or("client");
+        let (epoch, _, mut text) = self.summarize(&shape);
+        if epoch.is_none() && self.view_after(step).is_some() && !text.is_empty() {
+            // Values such as sets need their brackets.
+            text = self.with_names(&Notation::default().format(&shape, ""));
+        }
         let describe = |text: &str| match step.kind {
             StepKind::Deliver | StepKind::Action => text.to_string(),
             StepKind::Timeout if text.is_empty() => "timeout".to_string(),
             StepKind::Timeout => text.to_string(),
-            StepKind::Input => format!("{} sends {text}", client()),
+            StepKind::Input => match &step.client {
+                Some(client) => format!("{client} sends {text}"),
+                None => text.to_string(),
+            },
+            // The effect names the clock.
+            StepKind::Tick if self.view_after(step).is_some() => "tick".to_string(),
             StepKind::Tick => "clock ticks".to_string(),
             StepKind::Crash => "crashes".to_string(),
             StepKind::Restart => "restarts".to_string(),
@@ -218,6 +264,41 @@ impl Captioner<'_> {
         let action = folded(&describe(&text), MAX_CHARS);
         let changed = after.epoch().filter(|epoch| Some(*epoch) != before.epoch());
         StepCaption { epoch: epoch.or(changed.cloned()), action, effect }
+    }
+
+    /// Lists the first effects that the protocol has selected: a new role, events and new values.
+    fn described_effect(
+        &self,
+        step: &RenderedStep,
+        after: &NodeSnapshot,
+        restarts: bool,
+    ) -> String {
+        let format = |value: &str| Notation::default().format(&Shape::parse(value), "");
+        let mut parts = Vec::from_iter(step.events.iter().map(|event| format(event)));
+        for (key, diff) in step.changes.iter().filter_map(|line| split_outside(line, ": ")) {
+            let new = split_outside(diff, ARROW).map_or(diff, |(_, new)| new);
+            match key {
+                ROLE => {
+                    parts.insert(0, format!("{}{new}", if after.is_leader { "★ " } else { "" }))
+                }
+                // The badge has the epoch.
+                _ if key == TIMERS || self.highlights.epochs.contains(&key) => {}
+                _ if new == "None" && !parts.is_empty() && !restarts => {}
+                _ => {
+                    let value = match new.strip_prefix("+ ") {
+                        Some(added) => {
+                            format!("+{}", format(&Shape::parse(added).folded(MAX_EVENT_LEN)))
+                        }
+                        None => format(new),
+                    };
+                    parts.push(format!("{} {value}", key.replace('_', " ")));
+                }
+            }
+        }
+        while parts.len() > 1 && parts.join(", ").chars().count() > MAX_EFFECTS_LEN {
+            parts.pop();
+        }
+        self.with_names(&parts.join(", "))
     }
 
     /// Summarises a step's effect: the node's new role, or else an event, or else a changed field.
@@ -235,6 +316,9 @@ impl Captioner<'_> {
                 }
                 _ => String::new(),
             };
+        }
+        if self.view_after(step).is_some() {
+            return self.described_effect(step, after, restarts);
         }
         if before.role != after.role && !restarts {
             return format!("{}{}", if after.is_leader { "★ " } else { "" }, after.role);
@@ -325,7 +409,11 @@ mod tests {
     #[test]
     fn captions_include_all_nonempty_fields() {
         let trace = render(&scenario(3).names(&["ann", "bob"]), &[], None);
-        let captioner = Captioner { trace: &trace, highlights: &Highlights::default() };
+        let captioner = Captioner {
+            trace: &trace,
+            highlights: &Highlights::default(),
+            views: &NodeViews::default(),
+        };
         for (printed, expected) in [
             ("LearnCommitPoint { at: 0, from: 1 }", "LearnCommitPoint at 0, from 1"),
             ("Pour(0, 0)", "Pour 0, 0"),

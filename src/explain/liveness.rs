@@ -2,6 +2,7 @@
 //! lasso of a transition system.
 
 use crate::explain::CompactDiagram;
+use crate::explain::described::Wording;
 use crate::explain::renderer::render_from;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::node::try_user_code;
@@ -134,7 +135,8 @@ pub(crate) fn render_undecided(
     UnfinishedRun { run, growing, .. }: UnfinishedRun,
 ) -> UndecidedRun {
     let steps = [trace, &run.steps].concat();
-    let (mut rendered, _) = render_from(scenario, &[], &steps);
+    // What keeps growing may be a field that the protocol's description leaves out.
+    let mut rendered = render_from(scenario, &[], &steps, Wording::Debug).trace;
     rendered.remarks = vec![faults_stop(scenario, trace, &run)];
     rendered.remarks.extend(
         run.loop_start

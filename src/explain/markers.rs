@@ -11,6 +11,8 @@ pub(crate) const CHOOSING: &str = "choosing";
 pub(crate) const TIMERS: &str = "timers";
 /// The path of a change to a node's clock.
 pub(crate) const CLOCK: &str = "clock";
+/// The path of a change to the role that a protocol gives a node.
+pub(crate) const ROLE: &str = "role";
 /// The first remark on a trace of real programs, which precedes its steps.
 const PROGRAMS: &str = "the nodes are real programs, whose text is shown as written";
 

@@ -6,7 +6,9 @@
 //! terminal, [`RenderedTrace::to_svg`] for a page or a slide, [`RenderedTrace::to_mermaid`] for a README and
 //! [`RenderedTrace::to_shiviz`] for ShiViz. [`to_itf`] exports the states instead.
 //!
-//! A [`CompactDiagram`] is the shorter view that the command line and failing tests print. A
+//! A [`CompactDiagram`] is the shorter view that the command line and failing tests print. Like
+//! [`Counterexample::to_svg`](crate::counterexample::Counterexample::to_svg), it shows nodes and
+//! messages as the protocol [describes](Protocol::describe_state) them. A
 //! [`Timeline`] is that of real programs: faults, events, messages and log lines.
 //!
 //! Diagrams follow Lamport ("Time, Clocks, and the Ordering of Events in a Distributed System",
@@ -16,6 +18,7 @@ mod canvas;
 mod captions;
 mod compact;
 mod connections;
+pub(crate) mod described;
 mod ending;
 pub(crate) mod folds;
 mod highlights;
@@ -35,6 +38,7 @@ mod timeline;
 #[cfg(test)]
 pub(crate) mod toy;
 
+use self::described::Wording;
 use crate::protocol::{Protocol, Step};
 use crate::scenario::Scenario;
 use crate::simulate::Rerun;
@@ -49,6 +53,7 @@ pub use notation::abbreviate;
 pub use rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 pub use shiviz::SHIVIZ;
 pub(crate) use stall::describe_plan;
+pub(crate) use svg::{run_to_svg, trace_to_svg};
 pub use timeline::{Row, RowKind, Timeline};
 
 /// Replays `trace` until it violates `invariant` (any invariant, if `None`), and records what each
@@ -61,14 +66,14 @@ pub fn render<P: Protocol>(
     trace: &[Step<P>],
     invariant: Option<&str>,
 ) -> RenderedTrace {
-    renderer::render(&scenario.erased(), &untyped_steps(trace), invariant)
+    renderer::render(&scenario.erased(), &untyped_steps(trace), invariant, Wording::Debug).trace
 }
 
 /// Repeats a simulation run and renders its end: the point at which the progress goal `goal` timed
 /// out or was met. The result has the last steps and the final state of each node. If the run stalls,
 /// its remarks locate the last progress and the faults.
 pub fn render_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> RenderedTrace {
-    stall::render_run(&scenario.erased(), run, goal)
+    stall::render_run(&scenario.erased(), run, goal, Wording::Debug).trace
 }
 
 /// Exports the states of a trace in the [Informal Trace

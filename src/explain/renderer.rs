@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use crate::explain::connections::{is_discarded, lost_connection, subject_on_connection};
+use crate::explain::described::{StepValues, Wording};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::markers::{CHOOSING, CLOCK, TIMERS};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 use crate::explain::step_words::at_node;
-use crate::protocol::{Links, NodeId, Protocol};
+use crate::protocol::{Links, NodeId, Protocol, StateView};
 use crate::recovery::FailingRun;
 use crate::scenario::reason_format::escape_controls;
 use crate::system::replay::{replay, try_step, without_monitors};
@@ -16,29 +17,47 @@ use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
 use crate::system::{Replay, SearchState, Start};
 use crate::util::changes::{ARROW, ParseCache, ParsedDebug, TRACE_WIDTH, WHOLE_STATE};
-use crate::util::shape::{Shape, simplified_debug};
+use crate::util::shape::simplified_debug;
 use crate::util::words::pluralize;
+
+/// A rendered trace, with what its released type has no field for.
+pub(super) struct Rendering {
+    pub(super) trace: RenderedTrace,
+    /// The final state.
+    pub(super) world: AnyWorld,
+    pub(super) views: NodeViews,
+}
+
+/// The protocol's views of the nodes during a trace, where it has any.
+#[derive(Clone, Default)]
+pub(super) struct NodeViews {
+    /// Each node before the first step.
+    pub(super) initial: Vec<Option<Arc<StateView>>>,
+    /// The node of each step, after it.
+    pub(super) after: Vec<Option<Arc<StateView>>>,
+}
 
 /// See [`render`](super::render).
 pub(super) fn render(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     invariant: Option<&str>,
-) -> RenderedTrace {
-    render_with(scenario, trace, invariant, &mut |renderer, step| renderer.take(step)).0
+    wording: Wording<'_>,
+) -> Rendering {
+    render_with(scenario, trace, invariant, wording, &mut |renderer, step| renderer.take(step)).0
 }
 
-/// Like [`render`], but takes each step with `take`, and also returns the final state and the run
-/// after faults stop.
+/// Like [`render`], but takes each step with `take`, and also returns the run after faults stop.
 pub(super) fn render_with(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     invariant: Option<&str>,
+    wording: Wording<'_>,
     take: &mut dyn FnMut(&mut Renderer<'_>, &AnyStep) -> Result<(), String>,
-) -> (RenderedTrace, AnyWorld, Option<FailingRun>) {
+) -> (Rendering, Option<FailingRun>) {
     let outcome = replay(scenario, trace, invariant);
     let taken = steps_taken(&outcome, trace);
-    let mut renderer = Renderer::new(scenario, &trace[..taken]);
+    let mut renderer = Renderer::new(scenario, &trace[..taken], wording);
     for step in &trace[initial_step_count(&trace[..taken])..taken] {
         if take(&mut renderer, step).is_err() {
             // Only a nondeterministic handler gets here, because the replay took this step.
@@ -58,25 +77,26 @@ pub(super) fn render_with(
         *step = renderer.steps.len();
         renderer.remarks.clone_from(&run.remarks);
     }
-    let world = renderer.state.world.clone();
-    (RenderedTrace { prefix, ..renderer.finish(ending) }, world, run.map(|it| it.run))
+    let mut rendering = renderer.finish(ending);
+    rendering.trace.prefix = prefix;
+    (rendering, run.map(|it| it.run))
 }
 
-/// Renders the steps `last`, which follow `before`, and returns the final state too.
+/// Renders the steps `last`, which follow `before`.
 pub(super) fn render_from(
     scenario: &AnyScenario,
     before: &[AnyStep],
     last: &[AnyStep],
-) -> (RenderedTrace, AnyWorld) {
+    wording: Wording<'_>,
+) -> Rendering {
     let scenario = &without_monitors(scenario);
     let (mut renderer, starts) = match before {
-        [] => (Renderer::new(scenario, last), initial_step_count(last)),
-        _ => (Renderer::after(scenario, before), 0),
+        [] => (Renderer::new(scenario, last, wording), initial_step_count(last)),
+        _ => (Renderer::at(scenario, SearchState::after_trace(scenario, before).0, wording), 0),
     };
     // Only the last step can fail, by panicking.
     let _ = last[starts..].iter().try_for_each(|step| renderer.take(step));
-    let world = renderer.state.world.clone();
-    (renderer.finish(Ending::RanToEnd), world)
+    renderer.finish(Ending::RanToEnd)
 }
 
 /// Renders `steps` of a longer run, which start in `state`.
@@ -85,11 +105,12 @@ pub(super) fn render_at(
     scenario: &AnyScenario,
     state: SearchState,
     steps: &[AnyStep],
+    wording: Wording<'_>,
 ) -> RenderedTrace {
-    let mut renderer = Renderer::at(scenario, state);
+    let mut renderer = Renderer::at(scenario, state, wording);
     // The run has taken these steps, so only a nondeterministic handler can fail here.
     let _ = steps.iter().try_for_each(|step| renderer.take(step));
-    renderer.finish(Ending::RanToEnd)
+    renderer.finish(Ending::RanToEnd).trace
 }
 
 /// Returns the number of steps of `trace` that a replay has taken.
@@ -239,6 +260,10 @@ fn describe_disk_loss(out: &AnyOutbox) -> Option<String> {
 #[derive(Clone)]
 pub(crate) struct Renderer<'a> {
     scenario: &'a AnyScenario,
+    wording: Wording<'a>,
+    views: NodeViews,
+    /// The last step as `Debug` output, if the protocol describes it differently.
+    pub(crate) last_in_full: Option<RenderedStep>,
     pub(super) state: SearchState,
     /// The width to which the values in changes are shortened.
     pub(super) value_width: usize,
@@ -259,10 +284,13 @@ pub(crate) struct Renderer<'a> {
 
 impl<'a> Renderer<'a> {
     /// Starts in the initial state that `trace` chooses, and records its start steps.
-    pub(crate) fn new(scenario: &'a AnyScenario, trace: &[AnyStep]) -> Self {
+    pub(crate) fn new(scenario: &'a AnyScenario, trace: &[AnyStep], wording: Wording<'a>) -> Self {
         let mut out = scenario.outbox();
         let mut renderer = Renderer {
             scenario,
+            wording,
+            views: NodeViews::default(),
+            last_in_full: None,
             state: Start::of_trace(scenario, trace).state,
             messages: SentMessages::default(),
             down: Vec::new(),
@@ -278,7 +306,11 @@ impl<'a> Renderer<'a> {
         out.choices.descriptions = Some(Vec::new());
         // If a node panics at its start there is no state to show. The ending reports the panic.
         let _ = AnyWorld::initial(scenario, initial_choices(trace), &mut out, |me, _, out| {
-            renderer.initial_sends[me.index()] = record_sends(&mut renderer.messages, me, 0, out);
+            let mut sends = record_sends(&mut renderer.messages, me, 0, out);
+            for (sent, (_, message)) in sends.iter_mut().zip(&out.sends) {
+                sent.message = wording.message(scenario, message);
+            }
+            renderer.initial_sends[me.index()] = sends;
             if let Some(text) =
                 described_choices(scenario, out, None).filter(|text| !text.is_empty())
             {
@@ -286,11 +318,13 @@ impl<'a> Renderer<'a> {
             }
             out.choices.descriptions = Some(Vec::new());
         });
+        renderer.record_initial_views();
         for (number, step) in (1..).zip(&trace[..initial_step_count(trace)]) {
             let node = renderer.state.world.nodes.get(step.node.index());
-            let state = node.map(|node| {
-                Shape::parse_simplified(&format!("{:?}", node.state)).folded(MAX_STATE_LEN)
-            });
+            let state = node
+                .map(|node| wording.state(scenario, step.node.index(), node).folded(MAX_STATE_LEN));
+            let view = renderer.views.initial.get(step.node.index());
+            renderer.views.after.push(view.cloned().flatten());
             renderer.steps.push(RenderedStep {
                 number,
                 node: step.node.index(),
@@ -309,17 +343,16 @@ impl<'a> Renderer<'a> {
         renderer
     }
 
-    /// Starts after the steps `before`, with the messages that are in flight there.
-    fn after(scenario: &'a AnyScenario, before: &[AnyStep]) -> Self {
-        if before.is_empty() {
-            return Renderer::new(scenario, &[]);
-        }
-        Renderer::at(scenario, SearchState::after_trace(scenario, before).0)
+    fn record_initial_views(&mut self) {
+        let nodes = self.state.world.nodes.iter().enumerate();
+        let views = nodes.map(|(at, node)| self.wording.view(self.scenario, at, node));
+        self.views.initial = views.map(|view| view.map(Arc::new)).collect();
     }
 
     /// Starts in the state `state`, with the messages that are in flight there.
-    pub(crate) fn at(scenario: &'a AnyScenario, state: SearchState) -> Self {
-        let mut renderer = Renderer { state, ..Renderer::new(scenario, &[]) };
+    pub(crate) fn at(scenario: &'a AnyScenario, state: SearchState, wording: Wording<'a>) -> Self {
+        let mut renderer = Renderer { state, ..Renderer::new(scenario, &[], wording) };
+        renderer.record_initial_views();
         renderer.initial_sends.iter_mut().for_each(Vec::clear);
         renderer.messages = SentMessages::default();
         let nodes = renderer.state.world.nodes.iter().enumerate();
@@ -347,11 +380,12 @@ impl<'a> Renderer<'a> {
         Arc::clone(self.states[node].get_or_insert_with(|| printout(self.cache, state)))
     }
 
-    fn finish(self, ending: Ending) -> RenderedTrace {
+    fn finish(self, ending: Ending) -> Rendering {
         let Renderer { scenario, down, initial_sends: greetings, steps, remarks, .. } = self;
         let mut trace = RenderedTrace::empty(scenario, ending);
         trace.remarks.extend(remarks);
-        RenderedTrace { down, greetings, steps, ..trace }
+        let trace = RenderedTrace { down, greetings, steps, ..trace };
+        Rendering { trace, world: self.state.world, views: self.views }
     }
 
     /// Returns the sender, receiver and content of each message in flight.
@@ -429,9 +463,41 @@ impl<'a> Renderer<'a> {
             rendered.sends = record_sends(&mut self.messages, step.node, number, &out);
             rendered.events = out.events.iter().map(simplified_debug).collect();
         }
+        if self.wording != Wording::Debug {
+            self.describe(&mut rendered, step, &before, &out);
+        }
         name_clients(self.scenario, &mut rendered);
         self.steps.push(rendered);
         Ok(())
+    }
+
+    /// Rewrites the step that was just taken in the protocol's terms. `before` is its node before it.
+    fn describe(
+        &mut self,
+        rendered: &mut RenderedStep,
+        step: &AnyStep,
+        before: &AnyNode,
+        out: &AnyOutbox,
+    ) {
+        let Renderer { scenario, wording, .. } = *self;
+        let at = rendered.node;
+        let old = wording.view(scenario, at, before);
+        let new = wording.view(scenario, at, &self.state.world.nodes[at]);
+        let values = StepValues {
+            act: &displayed_act(scenario, &step.act),
+            views: old.as_ref().zip(new.as_ref()),
+            sends: &out.sends,
+            // A handler that panics emits nothing.
+            events: &out.events[..rendered.events.len()],
+        };
+        let mut in_full = rendered.clone();
+        wording.rewrite(scenario, rendered, &values, self.value_width);
+
+        self.last_in_full = (in_full != *rendered).then(|| {
+            name_clients(scenario, &mut in_full);
+            in_full
+        });
+        self.views.after.push(new.map(|view| Arc::new(view.into_card(&|value| value))));
     }
 
     /// Returns the number of the step that sent the message of `step`, and notes there if the step

@@ -5,12 +5,17 @@
 
 use crate::explain::canvas::{Anchor, Canvas, Point, chars_in, width_of};
 use crate::explain::captions::{Captioner, Epoch, NodeSnapshot, StepCaption};
+use crate::explain::described::Wording;
 use crate::explain::ending::Footer;
 use crate::explain::folds::Fold;
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
+use crate::explain::renderer::{NodeViews, render};
+use crate::explain::stall::render_run;
 use crate::explain::text::wrap;
+use crate::simulate::Rerun;
 use crate::system::causality::conflicting_steps;
+use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::util::shape::folded;
 
 /// The height of a step.
@@ -34,31 +39,60 @@ const WIDTH: f64 = 640.0;
 
 impl RenderedTrace {
     /// Returns the space-time diagram as a self-contained SVG document, which follows the reader's
-    /// light or dark theme.
+    /// light or dark theme. For the protocol's own description of its nodes and messages, use
+    /// [`Counterexample::to_svg`](crate::counterexample::Counterexample::to_svg).
     pub fn to_svg(&self) -> String {
         self.to_svg_highlighting(&Highlights::default())
     }
 
     /// Like [`to_svg`](RenderedTrace::to_svg), but takes badges and roles from the given fields.
     pub fn to_svg_highlighting(&self, highlights: &Highlights) -> String {
-        let layout = Layout::new(self, highlights);
-        let mut canvas = Canvas::default();
-        layout.lifelines(&mut canvas);
-        layout.shown_steps().for_each(|step| layout.arrow(&mut canvas, step));
-        layout.heading(&mut canvas);
-        for step in layout.shown_steps() {
-            layout.step(&mut canvas, step, &layout.captions[step.number - 1]);
-        }
-        layout.folds(&mut canvas);
-        layout.remarks(&mut canvas);
-        let height = layout.footer(&mut canvas);
-        canvas.finish(layout.width, height, &self.title(), &self.description())
+        draw(self, &NodeViews::default(), highlights)
     }
+}
+
+/// Replays `steps` until they violate `invariant`, and draws them as the protocol describes them.
+pub(crate) fn trace_to_svg(
+    scenario: &AnyScenario,
+    steps: &[AnyStep],
+    invariant: Option<&str>,
+    highlights: &Highlights,
+) -> String {
+    let rendering = render(scenario, steps, invariant, Wording::Described { violated: invariant });
+    draw(&rendering.trace, &rendering.views, highlights)
+}
+
+/// The same for the end of a run that misses its progress `goal`.
+pub(crate) fn run_to_svg(
+    scenario: &AnyScenario,
+    run: &Rerun,
+    goal: &str,
+    highlights: &Highlights,
+) -> String {
+    let rendering = render_run(scenario, run, goal, Wording::Described { violated: Some(goal) });
+    draw(&rendering.trace, &rendering.views, highlights)
+}
+
+fn draw(trace: &RenderedTrace, views: &NodeViews, highlights: &Highlights) -> String {
+    let layout = Layout::new(&Captioner { trace, highlights, views });
+    let mut canvas = Canvas::default();
+    layout.lifelines(&mut canvas);
+    layout.shown_steps().for_each(|step| layout.arrow(&mut canvas, step));
+    layout.heading(&mut canvas);
+    for step in layout.shown_steps() {
+        layout.step(&mut canvas, step, &layout.captions[step.number - 1]);
+    }
+    layout.folds(&mut canvas);
+    layout.remarks(&mut canvas);
+    let height = layout.footer(&mut canvas);
+    canvas.finish(layout.width, height, &trace.title(), &trace.description())
 }
 
 /// The layout of a diagram.
 struct Layout<'a> {
     trace: &'a RenderedTrace,
+    /// The text above each node's line.
+    names: Vec<String>,
     /// The x coordinate of each node's line, or `None` if the node is not drawn.
     lines: Vec<Option<f64>>,
     captions: Vec<StepCaption>,
@@ -77,9 +111,10 @@ struct Layout<'a> {
 }
 
 impl<'a> Layout<'a> {
-    fn new(trace: &'a RenderedTrace, highlights: &'a Highlights) -> Self {
+    fn new(captioner: &Captioner<'a>) -> Self {
+        let trace = captioner.trace;
         let visible = trace.visible_nodes();
-        let captioner = Captioner { trace, highlights };
+        let names = captioner.node_titles();
         let snapshots = captioner.snapshots();
         let captions = trace.steps.iter().enumerate().map(|(at, rendered)| {
             let before = &snapshots[at][rendered.node];
@@ -99,7 +134,7 @@ impl<'a> Layout<'a> {
                 .map(|((_, captions), _)| captions.width() + CAPTION_GAP + 8.0)
                 .fold(34.0, f64::max)
         };
-        let card = |node: usize| width_of(&trace.nodes[node], SIZE) * 0.55 + 12.0;
+        let card = |node: usize| width_of(&names[node], SIZE) * 0.55 + 12.0;
         let (min, max) = match visible.len() {
             ..=3 => (230.0, 270.0),
             4 => (180.0, 210.0),
@@ -120,7 +155,9 @@ impl<'a> Layout<'a> {
             lines[node] = Some(first + at as f64 * pitch);
         }
         // Captions on the right may cross other lines.
-        let ends = visible.iter().filter_map(|node| Some(lines[*node]? + widest(*node, 1.0)));
+        let ends = visible
+            .iter()
+            .filter_map(|node| Some(lines[*node]? + widest(*node, 1.0).max(card(*node))));
         let width = ends.fold(WIDTH, f64::max) + 8.0;
         let steps: Vec<_> = trace.steps.iter().map(RenderedStep::causality).collect();
         let conflicts = match &trace.ending {
@@ -135,7 +172,19 @@ impl<'a> Layout<'a> {
             let continues = folds.iter().any(|fold| fold.first < step && step <= fold.last);
             rows.push(rows[step - 1] + usize::from(!continues));
         }
-        Layout { trace, lines, captions, sides, snapshots, width, pitch, conflicts, folds, rows }
+        Layout {
+            trace,
+            names,
+            lines,
+            captions,
+            sides,
+            snapshots,
+            width,
+            pitch,
+            conflicts,
+            folds,
+            rows,
+        }
     }
 
     /// Returns the steps that have a row of their own.
@@ -201,7 +250,7 @@ impl<'a> Layout<'a> {
         }
         let summary = folded(&summary, chars_in(self.width - 20.0, SMALL));
         canvas.text(at(56.0), Anchor::Start, "dim", &summary);
-        for (name, x) in self.trace.nodes.iter().zip(&self.lines) {
+        for (name, x) in self.names.iter().zip(&self.lines) {
             let Some(x) = x.filter(|_| self.trace.has_nodes()) else { continue };
             let name = folded(name, chars_in(self.pitch - 34.0, SIZE));
             let width = (width_of(&name, SIZE) * 1.1 + 24.0).max(56.0);

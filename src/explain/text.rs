@@ -280,11 +280,11 @@ impl<'a> Page<'a> {
         };
         // Readers assume that sending a message was the sender's last step, so note when it was
         // not.
-        let busy = |sent: &usize| {
+        let is_earlier = |sent: &usize| {
             let mut between = self.trace.steps[*sent..rendered.number - 1].iter();
-            between.any(|other| Some(other.node) == rendered.from)
+            between.any(|other| other.kind != StepKind::Start)
         };
-        let since = match rendered.sent_at.filter(busy) {
+        let since = match rendered.sent_at.filter(is_earlier) {
             Some(0) => "sent at the start".to_string(),
             Some(step) => format!("sent in step {}", self.trace.number_of(step)),
             None => String::new(),

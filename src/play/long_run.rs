@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Serialize;
 
-use super::{Annotations, Card, Detail, LONG_RUN, Play, PlayPosition, View};
+use super::{Annotations, Card, Detail, LONG_RUN, Play, PlayPosition, View, WORDING};
 use crate::explain::renderer::Renderer;
 use crate::protocol::{Act, Links, NodeId};
 use crate::system::SearchState;
@@ -139,7 +139,8 @@ impl Play {
             Card::new(&self.unmonitored, node, printouts.parse(&node.state).shape.clone())
         });
         let position = PlayPosition {
-            renderer: Renderer::at(&self.unmonitored, start.unmonitored.clone()).caching(printouts),
+            renderer: Renderer::at(&self.unmonitored, start.unmonitored.clone(), WORDING)
+                .caching(printouts),
             state: start.state.clone(),
             hidden: 0,
             start: Some(&start),

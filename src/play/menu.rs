@@ -2,12 +2,11 @@
 
 use super::path::{self, RECORDED};
 use super::position::{Detail, PlayPosition};
-use super::{BlockedMessage, Menu, Play, PossibleStep};
+use super::{BlockedMessage, Menu, Play, PossibleStep, WORDING};
 use crate::protocol::{Act, Links};
 use crate::scenario::Scenario;
 use crate::system::untyped::AnyStep;
 use crate::util::lists::distinct;
-use crate::util::shape::simplified_debug;
 
 impl Play {
     /// Returns the menu after the steps `taken`.
@@ -71,7 +70,7 @@ impl Play {
                 node: me.index(),
                 why,
                 from: from.index(),
-                message: self.scenario.with_client_names(simplified_debug(message)),
+                message: self.scenario.with_client_names(WORDING.message(&self.scenario, message)),
             })
         });
         distinct(blocked)

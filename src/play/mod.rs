@@ -25,6 +25,7 @@ use self::path::DecodedPath;
 use self::position::{Detail, PlayPosition};
 use self::view::Annotations;
 use crate::explain::RenderedStep;
+use crate::explain::described::Wording;
 use crate::explain::folds::{Fold, find_folds};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
@@ -47,6 +48,7 @@ pub use self::view::{
 #[doc(hidden, no_inline)]
 pub use crate::compat::play::*;
 pub use crate::explain::Highlights;
+pub use crate::protocol::label::Label;
 pub use crate::protocol::state_view::{LogView, StateView};
 
 /// The self-contained HTML page. Without an embedded recording, it queries a server.
@@ -68,6 +70,9 @@ pub const PAGE: &str = concat!(
 
 /// The number of steps above which a run is long.
 const LONG_RUN: usize = 100;
+
+/// The page is not about one invariant, because the reader can take other steps.
+const WORDING: Wording<'_> = Wording::Described { violated: None };
 
 /// A scenario to step through, with an optional recorded trace.
 #[derive(Clone)]
@@ -157,10 +162,12 @@ impl Play {
         let mut replayed = self.replay(&path.steps, &mut position, visit);
         let loop_start = self.unrecovered_by(&path.steps).and_then(|run| run.loop_start);
         let state_views = std::mem::take(&mut replayed.state_views);
+        let steps_in_full = replayed.steps_in_full.clone();
         let view = self.view(path, &position, replayed);
 
         let annotations = Annotations {
             state_views,
+            steps_in_full,
             folds: if self.scenario.profile().has_timeline() { Vec::new() } else { folds(&view) },
             cycle: loop_start.map(|start| (start - self.start_steps.len(), self.recorded.len())),
             is_saved: self.is_saved,
@@ -184,10 +191,12 @@ impl Play {
         let mut violations = position.violations(self);
 
         let mut effects = Vec::with_capacity(steps.len() - skipped);
+        let mut steps_in_full = Vec::new();
         for (taken, step) in steps.iter().enumerate().skip(skipped) {
             visit(position, &steps[..taken]);
             if let Some(effect) = position.take(self, step) {
                 effects.push(effect);
+                steps_in_full.push(position.renderer.last_in_full.take());
                 state_views.push(position.state_view(self, step.node.index()));
             }
         }
@@ -206,13 +215,13 @@ impl Play {
             let violations = last.map_or(&mut violations, |last| &mut last.broken);
             violations.push((invariant.clone(), self.scenario.with_node_names(reason)));
         }
-        Replayed { cards, state_views, violations, effects }
+        Replayed { cards, state_views, steps_in_full, violations, effects }
     }
 
     /// Builds the view of a replayed path, which ends at `position`.
     fn view(&self, path: DecodedPath, position: &PlayPosition<'_>, replayed: Replayed) -> View {
         let DecodedPath { codes, steps } = path;
-        let Replayed { cards, violations, effects, .. } = replayed;
+        let Replayed { cards, violations, effects, steps_in_full, .. } = replayed;
         let skipped = position.skipped();
         let menu = self.menu(position, &steps);
 
@@ -254,7 +263,7 @@ impl Play {
             cards,
             greetings: initial_sends,
             broken: violations,
-            mistake: self.buggy_step(position.start, &steps[skipped..], &effects),
+            mistake: self.buggy_step(position.start, &steps[skipped..], &effects, &steps_in_full),
             remarks,
             steps: effects,
             menu,
@@ -338,21 +347,26 @@ impl Play {
         start: Option<&WindowStart>,
         steps: &[AnyStep],
         effects: &[Effect],
+        steps_in_full: &[Option<RenderedStep>],
     ) -> Option<BuggyStep> {
         let correct = self.correct.as_ref()?;
         let mut renderer = match start {
-            Some(start) => {
-                Renderer::at(correct, start.correct.clone()?).caching(&self.cache.printouts)
-            }
-            None => Renderer::new(correct, &self.start_steps),
+            Some(start) => Renderer::at(correct, start.correct.clone()?, WORDING)
+                .caching(&self.cache.printouts),
+            None => Renderer::new(correct, &self.start_steps, WORDING),
         };
 
-        for (step, effect) in steps.iter().zip(effects) {
-            let expected = match renderer.take(step) {
+        for ((step, effect), in_full) in steps.iter().zip(effects).zip(steps_in_full) {
+            let mut expected = match renderer.take(step) {
                 Ok(()) => lines(renderer.steps.last()?),
                 Err(why) => vec![why],
             };
-            let actual = lines(&effect.moment);
+            let mut actual = lines(&effect.moment);
+            if actual == expected {
+                // The difference may be in a field that the protocol's description leaves out.
+                actual = in_full.as_ref().map_or(actual, lines);
+                expected = renderer.last_in_full.as_ref().map_or(expected, lines);
+            }
             if actual != expected {
                 let without = |lines: &[String], others: &[String]| {
                     lines.iter().filter(|line| !others.contains(line)).cloned().collect()
@@ -401,6 +415,7 @@ struct Replayed {
     /// The nodes before the first step.
     cards: Vec<Card>,
     state_views: Vec<StateView>,
+    steps_in_full: Vec<Option<RenderedStep>>,
     /// The name and reason of each invariant violated before the first step.
     violations: Vec<(String, String)>,
     effects: Vec<Effect>,

@@ -1,11 +1,11 @@
 //! A position in a trace, which renders each step that it takes.
 
 use super::long_run::WindowStart;
-use super::{Card, Effect, Play, StateView};
+use super::{Card, Effect, Play, StateView, WORDING};
 use crate::explain::renderer::Renderer;
 use crate::explain::{RenderedStep, Sent};
-use crate::protocol::Protocol;
 use crate::protocol::node::try_user_code;
+use crate::protocol::{NodeId, Protocol};
 use crate::system::SearchState;
 use crate::system::untyped::AnyStep;
 
@@ -37,7 +37,7 @@ pub(super) struct PlayPosition<'a> {
 impl<'a> PlayPosition<'a> {
     pub(super) fn initial(play: &'a Play) -> Self {
         PlayPosition {
-            renderer: Renderer::new(&play.unmonitored, &play.start_steps),
+            renderer: Renderer::new(&play.unmonitored, &play.start_steps, WORDING),
             state: play.initial_state(&play.scenario),
             hidden: play.start_steps.len(),
             start: None,
@@ -81,15 +81,23 @@ impl<'a> PlayPosition<'a> {
     }
 
     pub(super) fn state_view(&self, play: &Play, node: usize) -> StateView {
-        let mut view = StateView::default();
-        let state = &self.state.world.nodes[node].state;
+        let (protocol, me) = (&play.scenario.protocol, NodeId::at(node));
+        let node = &self.state.world.nodes[node];
+        let mut view = StateView::of(me, node.clock, None);
+        let mut described = view.clone();
         // A failing test saves this page, and must still report its violation.
-        if let Err(panic) = try_user_code(|| play.scenario.protocol.visualize(state, &mut view)) {
-            view.field("visualize", panic);
+        match try_user_code(|| protocol.describe_state(&node.state, &mut described))
+            .map(|()| described.into_description())
+        {
+            Ok(Some(described)) => view = described,
+            Ok(None) => {
+                if let Err(panic) = try_user_code(|| protocol.visualize(&node.state, &mut view)) {
+                    view.field("visualize", panic);
+                }
+            }
+            Err(panic) => view.field("describe_state", panic),
         }
-        view.take_pinned();
-        view.map_values(&|value| play.scenario.with_client_names(value));
-        view
+        view.into_card(&|value| play.scenario.with_client_names(value))
     }
 
     /// Takes an enabled step.

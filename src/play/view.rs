@@ -58,6 +58,8 @@ pub struct View {
 pub(super) struct Annotations {
     /// The view of each node before the first step, and then that of each step's node after it.
     pub state_views: Vec<StateView>,
+    /// Each step as `Debug` output, if the protocol describes it differently.
+    pub steps_in_full: Vec<Option<RenderedStep>>,
     /// The numbers of steps before and after the loop, if the path completes one.
     pub cycle: Option<(usize, usize)>,
     /// The steps that share a row.

@@ -13,7 +13,7 @@ use crate::protocol::inner_node::InnerNode;
 use crate::protocol::node::dispatch;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
-    Answered, ClientId, Connections, Delay, Embeds, Node, NodeId, Nodes, Occurrence, Outbox,
+    Answered, ClientId, Connections, Delay, Embeds, Label, Node, NodeId, Nodes, Occurrence, Outbox,
     Protocol, Rules, RuntimeHooks, Saved, Shared, StateView, Steps, Summary, Terms,
 };
 
@@ -254,6 +254,24 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
 
     fn terms_in_message(&self, message: &mut P::Message, terms: &mut Terms<'_>) {
         self.honest.terms_in_message(message, terms);
+    }
+
+    fn describe_state(&self, node: &Self::State, view: &mut StateView) {
+        if let Some(state) = node.honest() {
+            self.honest.describe_state(state, view);
+        }
+    }
+
+    fn describe_message(&self, message: &Self::Message) -> Option<Label> {
+        self.honest.describe_message(message)
+    }
+
+    fn describe_input(&self, input: &Self::Input) -> Option<Label> {
+        self.honest.describe_input(input)
+    }
+
+    fn describe_event(&self, event: &Self::Event) -> Option<Label> {
+        self.honest.describe_event(event)
     }
 
     fn visualize(&self, node: &Self::State, view: &mut StateView) {

@@ -8,7 +8,7 @@
 //! - `choices`, `time`, `disk`: nondeterminism, virtual time and storage.
 //! - `mailbox`, `cluster`: the messages in flight and the global state.
 //! - `step`: the steps of a trace.
-//! - `state_view`: what the `play` page shows of a state.
+//! - `state_view`, `label`: what diagrams show of a state, and of a message, an input or an event.
 //! - `byzantine`: Byzantine nodes; `connections`: connections like those of TCP.
 //! - `cuts`: links that stay cut.
 //! - `runtime`: hooks for async services and processes; `profile`: how the engines treat them.
@@ -28,6 +28,7 @@ pub(crate) mod disk;
 mod embed;
 mod ids;
 mod inner_node;
+pub(crate) mod label;
 pub(crate) mod mailbox;
 pub(crate) mod node;
 mod outbox;
@@ -47,6 +48,7 @@ pub(crate) use byzantine::ByzantineNodes;
 pub(crate) use choices::Chooser;
 pub(crate) use cluster::{InFlightRef, Nodes, Rules, World};
 pub(crate) use connections::Connections;
+pub(crate) use label::Label;
 pub(crate) use mailbox::{Envelope, Links, Mailbox};
 pub(crate) use node::{Node, Occurrence, Panicked};
 pub(crate) use runtime::RuntimeHooks;
@@ -241,9 +243,39 @@ pub trait Protocol: Data {
         let _ = (state, summary);
     }
 
-    /// Selects the fields and logs that the `play` page shows on a node's card. [`StateView`] has an
-    /// example. By default the card shows the fields that have changed.
-    /// [`StateView::pin`] adds a field to the rows of a trace.
+    /// Describes a node in the protocol's own terms: its role, and the fields and logs that matter.
+    /// [`StateView`] has an example.
+    ///
+    /// The view replaces the `Debug` output in the rows and the final state of a printed trace, in
+    /// SVG diagrams and on the `play` page. A step that would show nothing has its changes in full,
+    /// and so does every step of a [`RenderedTrace`](crate::explain::RenderedTrace). A node whose
+    /// view stays empty keeps its `Debug` output. Descriptions affect no verdict or saved file.
+    fn describe_state(&self, state: &Self::State, view: &mut StateView) {
+        let _ = (state, view);
+    }
+
+    /// Returns the label of a message, for the same diagrams as
+    /// [`describe_state`](Protocol::describe_state). `None` keeps its `Debug` output.
+    fn describe_message(&self, message: &Self::Message) -> Option<Label> {
+        let _ = message;
+        None
+    }
+
+    /// Returns the label of an input. [`Label::source`] names a sender that is not a client.
+    fn describe_input(&self, input: &Self::Input) -> Option<Label> {
+        let _ = input;
+        None
+    }
+
+    /// Returns the label of an event. [`Label::hidden`] leaves out one that only monitors need.
+    fn describe_event(&self, event: &Self::Event) -> Option<Label> {
+        let _ = event;
+        None
+    }
+
+    /// Selects the fields and logs that the `play` page shows on a node's card, unless
+    /// [`describe_state`](Protocol::describe_state) does. By default the card shows the fields that
+    /// have changed. [`StateView::pin`] adds a field to the rows of a trace.
     fn visualize(&self, state: &Self::State, view: &mut StateView) {
         let _ = (state, view);
     }

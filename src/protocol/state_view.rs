@@ -4,13 +4,18 @@ use std::fmt::Debug;
 
 use serde::Serialize;
 
-use crate::util::shape::simplified_debug;
+use crate::protocol::NodeId;
+use crate::util::lists::SharedSort;
+use crate::util::shape::{Shape, simplified_debug};
 
 /// The number of entries that a card shows of a log.
 const MAX_ENTRIES: usize = 8;
 
-/// The fields and logs on a node's card, which [`Protocol::visualize`](crate::Protocol::visualize)
-/// selects.
+/// The role, fields and logs that are shown of a node.
+///
+/// [`Protocol::describe_state`](crate::Protocol::describe_state) fills a view for printed traces,
+/// SVG diagrams and the `play` page. [`Protocol::visualize`](crate::Protocol::visualize) fills one
+/// only for the node's card on that page.
 ///
 /// ```
 /// use splitbrain::play::{Play, StateView};
@@ -37,8 +42,9 @@ const MAX_ENTRIES: usize = 8;
 /// #   fn on_message(&self, _: &mut Server, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
 ///     // ...
 ///
-///     fn visualize(&self, server: &Server, view: &mut StateView) {
-///         view.field("voted_for", server.voted_for);
+///     fn describe_state(&self, server: &Server, view: &mut StateView) {
+///         view.role(if server.voted_for == Some(view.me()) { "Candidate" } else { "Follower" });
+///         view.optional("voted_for", server.voted_for);
 ///         let log = view.log("log").commit(server.commit);
 ///         for (index, (term, command)) in (1..).zip(&server.log) {
 ///             log.entry(index, term, command);
@@ -53,8 +59,24 @@ const MAX_ENTRIES: usize = 8;
 pub struct StateView {
     fields: Vec<(String, String)>,
     logs: Vec<LogView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    role: Option<String>,
+    #[serde(skip_serializing_if = "crate::util::is_default")]
+    leads: bool,
+    /// Whether the view stands for the whole state, because `describe_state` has filled it.
+    #[serde(skip_serializing_if = "crate::util::is_default")]
+    is_description: bool,
     #[serde(skip)]
     pinned: Vec<(String, String)>,
+    /// The names of the optional fields that are empty.
+    #[serde(skip)]
+    empty: Vec<String>,
+    #[serde(skip)]
+    me: NodeId,
+    #[serde(skip)]
+    now: u64,
+    #[serde(skip)]
+    violated: Option<String>,
 }
 
 /// A log in a [`StateView`]: one cell for each entry, coloured by term, as in Figure 8 of the Raft
@@ -62,10 +84,16 @@ pub struct StateView {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct LogView {
     name: String,
+    /// The number of fields that precede it.
+    #[serde(skip)]
+    position: usize,
     /// The last entries, sorted by index.
     entries: Vec<LogEntry>,
     /// The number of earlier entries.
     omitted: usize,
+    /// Those entries, which a trace needs to tell what has changed.
+    #[serde(skip)]
+    earlier: Vec<LogEntry>,
     commit: Option<u64>,
     snapshot: u64,
 }
@@ -78,18 +106,46 @@ struct LogEntry {
 }
 
 impl StateView {
-    /// Applies `rename` to every value.
-    pub(crate) fn map_values(&mut self, rename: &dyn Fn(String) -> String) {
-        let entries = self.logs.iter_mut().flat_map(|log| &mut log.entries);
-        let fields = self.fields.iter_mut().map(|(_, value)| value);
-        for value in entries.map(|entry| &mut entry.content).chain(fields) {
-            *value = rename(std::mem::take(value));
-        }
+    /// Returns the node that is shown.
+    pub fn me(&self) -> NodeId {
+        self.me
     }
 
-    /// Adds a named value.
+    /// Returns the reading of the node's clock, or 0 if it has none.
+    pub fn now(&self) -> u64 {
+        self.now
+    }
+
+    /// Returns whether the diagram is about a violation of `invariant`. A view can then add fields
+    /// that explain nothing else. This is always `false` on the `play` page, which shows the whole
+    /// state on request.
+    pub fn is_about(&self, invariant: &str) -> bool {
+        self.violated.as_deref() == Some(invariant)
+    }
+
+    /// Names the node's current role, such as `Follower` or `Tail`.
+    pub fn role(&mut self, name: &str) {
+        (self.role, self.leads) = (Some(name.to_string()), false);
+    }
+
+    /// Names a role that pictures mark with a star and a double line, such as that of a leader.
+    pub fn leading_role(&mut self, name: &str) {
+        (self.role, self.leads) = (Some(name.to_string()), true);
+    }
+
+    /// Adds a named value. For text without quotes, pass `format_args!`.
     pub fn field(&mut self, name: &str, value: impl Debug) {
         self.fields.push((name.to_string(), simplified_debug(&value)));
+    }
+
+    /// Adds a named value that cards and final states leave out while it is `None`, `false`, 0 or an
+    /// empty collection.
+    pub fn optional(&mut self, name: &str, value: impl Debug) {
+        let value = simplified_debug(&value);
+        if ["None", "false", "0", "[]", "{}"].contains(&value.as_str()) {
+            self.empty.push(name.to_string());
+        }
+        self.fields.push((name.to_string(), value));
     }
 
     /// Shows a value in the compact diagram of a trace, in each step of the node that leaves it
@@ -99,17 +155,90 @@ impl StateView {
         self.pinned.push((name.to_string(), simplified_debug(&value)));
     }
 
-    /// Removes and returns the names and values that were pinned.
-    pub(crate) fn take_pinned(&mut self) -> Vec<(String, String)> {
-        std::mem::take(&mut self.pinned)
-    }
-
     /// Adds an empty log, and returns it.
     #[inline]
     pub fn log(&mut self, name: &str) -> &mut LogView {
-        self.logs.push(LogView { name: name.to_string(), ..LogView::default() });
+        let position = self.fields.len();
+        self.logs.push(LogView { name: name.to_string(), position, ..LogView::default() });
         self.logs.last_mut().expect("a log was just added")
     }
+}
+
+/// What diagrams read.
+impl StateView {
+    /// Creates an empty view of node `me`, in a trace that violates the invariant `violated`.
+    pub(crate) fn of(me: NodeId, clock: Option<u64>, violated: Option<&str>) -> StateView {
+        let violated = violated.map(str::to_string);
+        StateView { me, now: clock.unwrap_or(0), violated, ..StateView::default() }
+    }
+
+    /// Marks the view as a description of the whole state, unless nothing was added to it.
+    pub(crate) fn into_description(mut self) -> Option<StateView> {
+        for (name, value) in &mut self.fields {
+            *value = Shape::parse_field(name, value).to_string();
+        }
+        let is_filled = self.role.is_some() || !self.fields.is_empty() || !self.logs.is_empty();
+        is_filled.then_some(StateView { is_description: true, ..self })
+    }
+
+    /// Keeps only what a card shows, and applies `rename` to every value.
+    pub(crate) fn into_card(mut self, rename: &dyn Fn(String) -> String) -> StateView {
+        self.pinned.clear();
+        self.fields.retain(|(name, _)| !self.empty.contains(name));
+        self.logs.iter_mut().for_each(|log| log.earlier = Vec::new());
+        let entries = self.logs.iter_mut().flat_map(|log| &mut log.entries);
+        let fields = self.fields.iter_mut().map(|(_, value)| value);
+        for value in entries.map(|entry| &mut entry.content).chain(fields) {
+            *value = rename(std::mem::take(value));
+        }
+        self
+    }
+
+    /// Returns the names and values that were pinned.
+    pub(crate) fn into_pinned(self) -> Vec<(String, String)> {
+        self.pinned
+    }
+
+    pub(crate) fn role_name(&self) -> Option<&str> {
+        self.role.as_deref()
+    }
+
+    pub(crate) fn leads(&self) -> bool {
+        self.leads
+    }
+
+    /// Returns the fields and the logs with their marks, in the order in which they were added.
+    pub(crate) fn values(&self) -> Vec<ViewValue> {
+        let mut values = Vec::new();
+        for (name, value) in &self.fields {
+            let (value, is_shown) = (Shape::parse(value), !self.empty.contains(name));
+            values.push(ViewValue { name: name.clone(), value, is_shown });
+        }
+        for log in self.logs.iter().rev() {
+            let prefix = if self.logs.len() > 1 { format!("{}_", log.name) } else { String::new() };
+            let mark = |mark: &str, index: u64, is_shown| {
+                let value = Shape::Atom(index.to_string());
+                ViewValue { name: format!("{prefix}{mark}"), value, is_shown }
+            };
+            let entries =
+                ViewValue { name: log.name.clone(), value: log.to_shape(), is_shown: true };
+            let mut parts = vec![mark("snapshot", log.snapshot, log.snapshot > 0), entries];
+            let is_used = !log.entries.is_empty();
+            parts.extend(log.commit.map(|index| mark("commit", index, is_used || index > 0)));
+            // A card has lost its empty fields.
+            let at = log.position.min(self.fields.len());
+            values.splice(at..at, parts);
+        }
+        values
+    }
+}
+
+/// A field of a view, or a part of one of its logs.
+pub(crate) struct ViewValue {
+    pub(crate) name: String,
+    pub(crate) value: Shape,
+    /// Whether a state lists it. Its changes are shown in any case.
+    pub(crate) is_shown: bool,
 }
 
 impl LogView {
@@ -135,11 +264,26 @@ impl LogView {
         self
     }
 
+    /// Returns all entries as a map from their indexes.
+    fn to_shape(&self) -> Shape {
+        let mut entries = Vec::from_iter(self.earlier.iter().chain(&self.entries));
+        entries.shared_sort_by_key(|entry| entry.index);
+        let entries = entries.into_iter().map(|LogEntry { index, term, content }| {
+            let content = Shape::parse_simplified(content);
+            let text = match term.as_str() {
+                "()" => content.to_string(),
+                _ => format!("({term}, {content})"),
+            };
+            (Shape::Atom(index.to_string()), Shape::Atom(text))
+        });
+        Shape::Map(entries.collect())
+    }
+
     fn insert(&mut self, entry: LogEntry) {
         let position = self.entries.partition_point(|other| other.index <= entry.index);
         self.entries.insert(position, entry);
         if self.entries.len() > MAX_ENTRIES {
-            self.entries.remove(0);
+            self.earlier.push(self.entries.remove(0));
             self.omitted += 1;
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use crate::counterexample::Counterexample;
-use crate::explain::{CompactDiagram, RenderedTrace};
+use crate::explain::{CompactDiagram, Highlights, RenderedTrace};
 use crate::explore::coverage::Coverage;
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
@@ -186,6 +186,12 @@ impl<P: Saved> Checked<P> {
     pub fn diagram(&self) -> Option<CompactDiagram> {
         let (scenario, file) = self.counterexample.as_ref()?;
         Some(file.diagram(scenario))
+    }
+
+    /// Returns the counterexample as the SVG diagram that a failed assertion saves.
+    pub fn to_svg(&self) -> Option<String> {
+        let (scenario, file) = self.counterexample.as_ref()?;
+        Some(file.to_svg(scenario, &Highlights::USUAL))
     }
 
     #[track_caller]

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::counterexample::{Counterexample, FileError, Header, write_to_first_free, write_whole};
-use crate::explain::{RenderedTrace, Timeline};
+use crate::explain::{Highlights, RenderedTrace, Timeline};
 use crate::play::Play;
 use crate::scenario::reason_format::stable_hash;
 use crate::system::untyped::AnyScenario;
@@ -41,7 +41,7 @@ pub(super) fn save_views(
     path: &Path,
 ) -> Result<PathBuf, FileError> {
     let diagram = path.with_extension("svg");
-    write_whole(&diagram, &rendered.to_svg())?;
+    write_whole(&diagram, &file.to_svg(scenario, &Highlights::USUAL))?;
 
     let steps = rendered.steps_in_words().join("\n");
     let listing = format!("{}\nStep by step\n\n{steps}\n", rendered.to_text());

@@ -12,6 +12,8 @@ const REASON_WIDTH: usize = 60;
 pub(crate) const TRACE_WIDTH: usize = 100;
 /// A tuple of up to this many columns is shown whole if a part of it changes.
 const MAX_TUPLE_WIDTH: usize = 30;
+/// The same for the old and the new value of a field that the protocol describes, together.
+const MAX_REPLACEMENT_WIDTH: usize = 26;
 
 /// Separates the old value from the new one in a change.
 pub(crate) const ARROW: &str = " → ";
@@ -26,6 +28,28 @@ pub(crate) fn split_change(line: &str) -> Option<(&str, &str)> {
 /// Returns the differences between two values, one per line.
 pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
     ParsedDebug::new(one).changes_within(&ParsedDebug::new(other), REASON_WIDTH)
+}
+
+/// Returns the differences between two values of the field `name`. Short values are shown whole.
+pub(crate) fn field_changes(
+    name: &str,
+    before: &Shape,
+    after: &Shape,
+    width: usize,
+) -> Vec<String> {
+    let mut diff = Changes { lines: Vec::new(), width };
+    let replacement = format_replacement(before, after, width);
+    let max = match (before, after) {
+        // A change for each index would be no shorter.
+        (Shape::List(old), Shape::List(new)) if old.len() == new.len() => 2 * MAX_REPLACEMENT_WIDTH,
+        _ => MAX_REPLACEMENT_WIDTH,
+    };
+    if before != after && replacement.chars().count() <= max {
+        record(name, &replacement, &mut diff);
+    } else {
+        compare(name, before, after, &mut diff);
+    }
+    diff.lines
 }
 
 /// The `Debug` output of a value, parsed once for all comparisons.

@@ -51,6 +51,11 @@ impl Shape {
         Shape::parse(text).simplified()
     }
 
+    /// Like [`parse_simplified`](Shape::parse_simplified), for the value of `field`.
+    pub(crate) fn parse_field(field: &str, text: &str) -> Shape {
+        Shape::parse_simplified(text).without_name_repeating(field)
+    }
+
     fn simplified(self) -> Shape {
         let all = |items: Vec<Shape>| items.into_iter().map(Shape::simplified).collect();
         match self {

@@ -59,10 +59,10 @@ pub(super) fn render(
             format!("{}\n{}", diagram.heading(), diagram.to_text())
         }
         Format::Text => to_text(&trace()?),
-        Format::Svg => trace()?.to_svg_highlighting(&model.highlights()),
+        Format::Svg => model.to_svg(text, source)?,
         // A whole run is too long to step through, so the page shows only its end.
         Format::Html if contains_run(text) => {
-            let svg = trace()?.to_svg_highlighting(&model.highlights());
+            let svg = model.to_svg(text, source)?;
             format!("<!doctype html>\n<meta charset=\"utf-8\">\n{svg}")
         }
         Format::Html => {

@@ -5,7 +5,6 @@ use std::path::Path;
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::counterexample::write_whole;
-use splitbrain::explain::RenderedTrace;
 use splitbrain::explore::Limits;
 use splitbrain::testing::memory::cores;
 
@@ -26,11 +25,10 @@ pub(super) fn write(session: &mut Session<'_>, path: &Path) -> Result<u8, CliErr
         };
         let systems = model.scenarios().iter().map(|info| describe(info.name));
         let systems = systems.collect::<Result<Vec<_>, _>>()?;
-        let (picture, trace) = diagram(session, model)?;
+        let (picture, svg) = diagram(session, model)?;
         let text = pages::model(session.catalog, model, &systems, &picture, session.program);
         files.push((page, text));
-        let picture = trace.to_svg_highlighting(&model.highlights());
-        files.push((dir.join(model.name()).with_extension("svg"), picture));
+        files.push((dir.join(model.name()).with_extension("svg"), svg));
     }
     files.push((path.to_path_buf(), pages::index(session.catalog, &dir_name, session.program)));
     let mut written = Vec::new();
@@ -46,11 +44,8 @@ pub(super) fn write(session: &mut Session<'_>, path: &Path) -> Result<u8, CliErr
     Ok(exit::HOLDS)
 }
 
-/// Returns a shortest trace to the goal that the model names for its diagram.
-fn diagram(
-    session: &Session<'_>,
-    model: &dyn AnyModel,
-) -> Result<(Diagram, RenderedTrace), CliError> {
+/// Draws a shortest trace to the goal that the model names for its diagram.
+fn diagram(session: &Session<'_>, model: &dyn AnyModel) -> Result<(Diagram, String), CliError> {
     let (scenario, goal) = match model.picture() {
         Some((scenario, goal)) => (scenario.to_string(), goal.to_string()),
         None => {
@@ -66,7 +61,7 @@ fn diagram(
     let request = Request { scenario: scenario.clone(), ..Request::default() };
     let title = format!("{} {scenario}", model.name());
     let mut watcher = Watcher::new(&title, &ResourceLimits::default(), session.progress)?;
-    let trace = model.reach(
+    let file = model.run_to(
         &request,
         &goal,
         &Limits { threads: cores(), ..Limits::default() },
@@ -74,5 +69,8 @@ fn diagram(
     )?;
     let goals = model.describe(&request)?.goals;
     let description = goals.into_iter().find(|(name, _)| *name == goal).map(|(_, text)| text);
-    Ok((Diagram { scenario, goal, description: description.unwrap_or_default() }, trace))
+    Ok((
+        Diagram { scenario, goal, description: description.unwrap_or_default() },
+        model.to_svg(&file, &title)?,
+    ))
 }

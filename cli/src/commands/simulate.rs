@@ -372,6 +372,7 @@ pub(super) fn save_and_format(
     metrics::other_failures(&mut page, session.opener(), &report, others, other_commands);
     if let Some(path) = flags.and_then(|flags| flags.long.report.as_ref()) {
         let contents = report::Contents {
+            model,
             report: &report,
             runs,
             tail: facts.tail,

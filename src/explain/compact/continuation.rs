@@ -1,6 +1,7 @@
 //! The fault-free run that follows a counterexample to `converges`. The bug often shows only there.
 
 use super::effects::MAX_VALUE_LEN;
+use crate::explain::described::{StepValues, Wording};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent};
 use crate::explain::renderer::{label, name_clients, node_changes, subject};
 use crate::protocol::{ClientId, Occurrence};
@@ -20,6 +21,7 @@ pub(super) fn append_continuation(
     scenario: &AnyScenario,
     trace: &mut RenderedTrace,
     world: &mut AnyWorld,
+    wording: Wording<'_>,
 ) {
     let Ending::Breaks { invariant, .. } = &trace.ending else { return };
     let scope = scenario.find_invariant(invariant).map(|invariant| &invariant.scope);
@@ -55,7 +57,7 @@ pub(super) fn append_continuation(
             number: trace.steps.len() + 1,
             node: handled.node.index(),
             kind,
-            label: label(scenario, &AnyStep::new(handled.node, act), kind, &subject, None),
+            label: label(scenario, &AnyStep::new(handled.node, act.clone()), kind, &subject, None),
             subject,
             client: None,
             from,
@@ -73,12 +75,22 @@ pub(super) fn append_continuation(
             ),
             up: true,
         };
+        let [old, new] =
+            [&handled.before, &handled.after].map(|node| wording.view(scenario, step.node, node));
+        let views = old.as_ref().zip(new.as_ref());
+        let values =
+            StepValues { act: &act, views, sends: &handled.sends, events: &handled.events };
+        wording.rewrite(scenario, &mut step, &values, MAX_VALUE_LEN);
         name_clients(scenario, &mut step);
-        let senders = trace.steps[start..].iter_mut().filter(|earlier| Some(earlier.node) == from);
+
+        let mut senders =
+            trace.steps[start..].iter_mut().filter(|earlier| Some(earlier.node) == from);
         let is_own = |sent: &&mut Sent| {
             sent.to == step.node && sent.message == step.subject && sent.ends.is_empty()
         };
-        if let Some(sent) = senders.flat_map(|earlier| &mut earlier.sends).find(is_own) {
+        let origin = senders.find_map(|it| Some((it.number, it.sends.iter_mut().find(is_own)?)));
+        if let Some((number, sent)) = origin {
+            step.sent_at = Some(number);
             sent.ends.push(step.number);
         }
         trace.steps.push(step);

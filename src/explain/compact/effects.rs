@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use super::page::SHORT_TRACE;
 use super::states::is_recovery;
 use super::{CompactDiagram, parse_with_names};
-use crate::explain::markers::{CHOOSING, TIMERS};
+use crate::explain::markers::{CHOOSING, ROLE, TIMERS};
 use crate::explain::notation::{Notation, name_of, split_outside};
 use crate::explain::rendered::{Ending, RenderedStep, Sent, StepKind};
 use crate::explain::step_words::list_receivers;
 use crate::scenario::reason_format::split_handler_panic;
-use crate::util::changes::{ARROW, WHOLE_STATE};
+use crate::util::changes::{ARROW, WHOLE_STATE, split_change};
 use crate::util::shape::Shape;
 
 /// The longest `Debug` output that is shown whole in the violating step and in a final state.
@@ -19,13 +19,13 @@ pub(super) const MAX_VALUE_LEN: usize = 2_000;
 const MAX_STEP_VALUE_LEN: usize = 500;
 /// The longest message that is shown whole where it is sent.
 const MAX_SENT_LEN: usize = 32;
+/// The same if that is all that a node does, and the protocol describes the node.
+const MAX_DESCRIBED_LEN: usize = 56;
 /// The longest old and new variants that a change shows with their contents.
 const MAX_VARIANT_LEN: (usize, usize) = (16, 72);
 
 /// An item of a collection that changes more often than this may be a countdown.
 const MAX_RARE: usize = 3;
-/// After this many steps, the row that sent a message is hard to find.
-const OLD_MESSAGE_STEPS: usize = 10;
 
 /// How likely an effect is to explain the violation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,6 +95,12 @@ impl<'a> Describer<'a> {
         matches!(self.diagram.trace.ending, Ending::Breaks { step: last, .. } if last == step.number)
     }
 
+    /// Returns whether the protocol has selected the effects of `step`, so that all of them matter.
+    #[inline]
+    fn is_described(&self, step: &RenderedStep) -> bool {
+        self.diagram.described.contains(&step.node)
+    }
+
     /// Parses a value of `step`, with the names of nodes.
     #[inline]
     fn parse(&self, step: &RenderedStep, value: &str) -> Shape {
@@ -129,11 +135,14 @@ impl<'a> Describer<'a> {
         text
     }
 
-    /// Says when a message was sent, unless that was recently and in the last step of its sender.
+    /// Says when a message was sent, unless that was in the previous step.
     #[inline]
     fn origin(&self, step: &RenderedStep) -> Option<String> {
         let trace = &self.diagram.trace;
-        let sent = step.sent_at.filter(|_| step.kind == StepKind::Deliver)?;
+        let Some(sent) = step.sent_at else {
+            let is_omitted = step.kind == StepKind::Deliver && trace.left_out > 0;
+            return is_omitted.then(|| "sent earlier".to_string());
+        };
         let mut between = trace.steps.get(sent..step.number - 1)?.iter();
         let sends = match sent {
             0 => trace.greetings.get(step.from?)?,
@@ -142,18 +151,16 @@ impl<'a> Describer<'a> {
         // A handler may send equal messages, and those are no duplicates of each other.
         let own = sends.iter().find(|sent| sent.ends.contains(&step.number));
         let is_copy = |other: &&RenderedStep| {
-            other.kind == step.kind && own.is_some_and(|own| own.ends.contains(&other.number))
+            [other.kind, step.kind] == [StepKind::Deliver; 2]
+                && own.is_some_and(|own| own.ends.contains(&other.number))
         };
         if let Some(first) = between.clone().find(is_copy) {
             return Some(format!("a duplicate of step {}", trace.number_of(first.number)));
         }
-        let is_passive = |kind| matches!(kind, StepKind::Drop | StepKind::Duplicate);
-        let is_old = between.len() >= OLD_MESSAGE_STEPS;
-        (is_old || between.any(|other| Some(other.node) == step.from && !is_passive(other.kind)))
-            .then(|| match sent {
-                0 => "sent at the start".to_string(),
-                _ => format!("sent in step {}", trace.number_of(sent)),
-            })
+        between.any(|other| other.kind != StepKind::Start).then(|| match sent {
+            0 => "sent at the start".to_string(),
+            _ => format!("sent in step {}", trace.number_of(sent)),
+        })
     }
 
     /// Returns the last step that sent a different message of the same kind on the same link, if that
@@ -181,8 +188,13 @@ impl<'a> Describer<'a> {
         let mut effects = Vec::new();
         let is_violating = self.is_violating(step);
         let shown = if is_violating { "" } else { action };
+        // A description leaves out timers, unless they decide recovery or are all that changes.
+        let has_more = step.changes.len() + step.events.len() + step.sends.len() > 1 || !step.up;
+        let omits_timers = self.is_described(step) && self.routine() == Rank::Routine && has_more;
         for line in &step.changes {
-            effects.push(self.change(step, line, shown));
+            if !(omits_timers && matches!(split_change(line), Some((TIMERS, _)))) {
+                effects.push(self.change(step, line, shown));
+            }
         }
         // Which of several events the monitor read is not known. The last tends to be the result.
         let is_quoted = |event: &String| self.variants.iter().any(|name| event.contains(name));
@@ -190,8 +202,9 @@ impl<'a> Describer<'a> {
         for (index, event) in step.events.iter().enumerate() {
             let text = self.notation.format(&self.parse(step, event), shown);
             let is_observed = self.diagram.observed.contains(&step.number);
-            let is_read =
-                is_observed && Some(index) == read || self.is_mentioned(&self.notation.name(event));
+            let is_read = self.is_described(step)
+                || is_observed && Some(index) == read
+                || self.is_mentioned(&self.notation.name(event));
             let rank = match (is_read, text.ends_with("(…)")) {
                 (true, false) => Rank::Read,
                 (false, true) => Rank::Routine,
@@ -246,6 +259,8 @@ impl<'a> Describer<'a> {
             step.sends.iter().filter(is_equal).count() > 1
         };
         let repeated = Vec::from_iter(step.sends.iter().map(is_repeated));
+        let is_alone = self.is_described(step) && !has_other_effects;
+        let max_len = if is_alone { MAX_DESCRIBED_LEN } else { MAX_SENT_LEN };
         let mut messages: Vec<(String, Rank, Vec<&str>)> = Vec::new();
         for (sent, name) in step.sends.iter().zip(&names) {
             let kind = || (0..names.len()).filter(|index| names[*index] == *name);
@@ -257,7 +272,7 @@ impl<'a> Describer<'a> {
             let mut text = self.notation.format(&self.parse(step, &sent.message), shown);
             if (arrives || has_other_effects)
                 && !self.is_violating(step)
-                && text.len() > MAX_SENT_LEN
+                && text.len() > max_len
                 && let Some(end) = text.find(['(', '[', '{']).filter(|end| *end > 0)
             {
                 text = text[..end].trim_end().to_string();
@@ -312,13 +327,15 @@ impl<'a> Describer<'a> {
                     .get(path)
                     .is_some_and(|times| *times <= MAX_RARE || !short.contains('['))
             || highlights.roles.contains(&field) && !is_nested
+            || path == ROLE && self.is_described(step)
         {
             Rank::Essential
         } else if highlights.epochs.contains(&field)
             && [',', ')'].iter().any(|end| shown.contains(&format!("{field} {new}{end}")))
         {
             Rank::Ordinary
-        } else if self.is_mentioned(&short)
+        } else if self.is_described(step)
+            || self.is_mentioned(&short)
             || self.is_mentioned(variant)
             || is_announced
             || old == "None" && new.contains(", ")
@@ -335,7 +352,7 @@ impl<'a> Describer<'a> {
             Rank::Ordinary
         };
         let is_new_role =
-            short == "role" && new.starts_with(char::is_uppercase) && !old.contains('(');
+            short == ROLE && new.starts_with(char::is_uppercase) && !old.contains('(');
         Effect {
             text: if is_new_role { format!("{old}→{new}") } else { format!("{short} {text}") },
             rank,

@@ -11,9 +11,10 @@ mod page;
 mod states;
 mod unchanged;
 
+use crate::explain::described::Wording;
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{Ending, RenderedTrace};
-use crate::explain::renderer::{Renderer, render_with};
+use crate::explain::renderer::{NodeViews, Renderer, Rendering, render_with};
 use crate::explain::stall::{COMPACT_STEPS, RenderedRun};
 use crate::explain::text::wrap;
 use crate::protocol::Protocol;
@@ -21,6 +22,7 @@ use crate::scenario::InvariantKind;
 use crate::simulate::Rerun;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::util::lists::distinct;
 use crate::util::shape::{Shape, split_at_quotes};
 
 /// The default width of the text.
@@ -34,7 +36,8 @@ const REASON_LINES: usize = 2;
 ///
 /// Each step has its message and the effects that are most likely to matter, and counts the others.
 /// Runs of clock ticks and repeated rounds take one row. The violating step has all its effects, and
-/// is followed by the states that the invariant read. [`RenderedTrace::to_text`] has every detail.
+/// is followed by the states that the invariant read. Nodes and messages appear as the protocol
+/// [describes](Protocol::describe_state) them. [`RenderedTrace::to_text`] has every detail.
 #[derive(Clone, Debug)]
 pub struct CompactDiagram {
     trace: RenderedTrace,
@@ -59,6 +62,10 @@ pub struct CompactDiagram {
     /// last state.
     is_unstable: bool,
     states: Vec<states::FinalState>,
+    /// The nodes that the protocol describes.
+    described: Vec<usize>,
+    /// The roles of the nodes before the first step, if they differ.
+    initial_roles: Option<String>,
     highlights: Highlights,
     width: usize,
     /// Where to find the earlier steps, if only the end of a long trace is shown.
@@ -91,6 +98,8 @@ impl CompactDiagram {
             resets: Vec::new(),
             observed: Vec::new(),
             states: Vec::new(),
+            described: Vec::new(),
+            initial_roles: None,
             highlights: Highlights::USUAL,
             width: WIDTH,
             rest: None,
@@ -134,8 +143,10 @@ impl CompactDiagram {
             }
             Ok(())
         };
-        let (mut trace, mut world, run) = render_with(scenario, steps, invariant, &mut take);
-        continuation::append_continuation(scenario, &mut trace, &mut world);
+        let wording = Wording::Described { violated: invariant };
+        let (Rendering { mut trace, mut world, views }, run) =
+            render_with(scenario, steps, invariant, wording, &mut take);
+        continuation::append_continuation(scenario, &mut trace, &mut world, wording);
 
         let needless_losses = declared.zip(run).map_or(Vec::new(), |(invariant, run)| {
             let (state, _) = SearchState::after_trace(scenario, steps);
@@ -171,6 +182,8 @@ impl CompactDiagram {
             resets,
             is_unstable,
             states,
+            described: described_nodes(&trace, &views),
+            initial_roles: states::initial_roles(&trace, &views),
             ..CompactDiagram::from_trace(trace)
         }
     }
@@ -178,13 +191,15 @@ impl CompactDiagram {
     /// Repeats a run that misses its progress `goal`, and creates the diagram of its end.
     #[inline]
     pub(crate) fn of_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> CompactDiagram {
-        let run = RenderedRun::new(scenario, run, goal, COMPACT_STEPS);
-        let excerpts = run.excerpts(scenario);
+        let wording = Wording::Described { violated: Some(goal) };
+        let run = RenderedRun::new(scenario, run, goal, COMPACT_STEPS, wording);
+        let excerpts = run.excerpts(scenario, wording);
         CompactDiagram {
             resets: run.resets(&excerpts),
             excerpts,
             open_requests: run.open_requests(scenario),
             states: states::final_states(scenario, &run.trace, &run.world, None, &[], false),
+            described: described_nodes(&run.trace, &run.views),
             ..CompactDiagram::from_trace(run.trace)
         }
     }
@@ -235,6 +250,14 @@ impl CompactDiagram {
     pub fn to_coloured_text(&self) -> String {
         page::to_text(self, true)
     }
+}
+
+/// Returns the nodes that have a view at any point of the trace.
+#[inline]
+fn described_nodes(trace: &RenderedTrace, views: &NodeViews) -> Vec<usize> {
+    let later = trace.steps.iter().map(|step| step.node).zip(&views.after);
+    let all = views.initial.iter().enumerate().chain(later);
+    distinct(all.filter(|(_, view)| view.is_some()).map(|(node, _)| node))
 }
 
 /// Parses a printed value, with the names of nodes. Strings are the user's data, and stay as they are.

@@ -54,8 +54,11 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
     let trace = &diagram.trace;
     let excerpts = Vec::from_iter(diagram.excerpts.iter().map(|excerpt| {
         let trace = RenderedTrace { ending: trace.ending.clone(), ..excerpt.clone() };
-        let part =
-            CompactDiagram { resets: diagram.resets.clone(), ..CompactDiagram::from_trace(trace) };
+        let part = CompactDiagram {
+            resets: diagram.resets.clone(),
+            described: diagram.described.clone(),
+            ..CompactDiagram::from_trace(trace)
+        };
         part.highlighting(diagram.highlights).width(diagram.width)
     }));
     // All parts share their lanes and their notation.
@@ -312,6 +315,9 @@ impl Page<'_> {
     fn remarks_after(&mut self, number: usize) {
         let trace = &self.diagram.trace;
         let mut remarks = Vec::new();
+        if let (0, Some(roles)) = (number, &self.diagram.initial_roles) {
+            remarks.push(format!("at the start: {roles}"));
+        }
         if let Some((_, description)) = trace.prefix.as_ref().filter(|(steps, _)| *steps == number)
         {
             remarks.push(format!("the steps above are scripted: {description}"));
@@ -327,6 +333,9 @@ impl Page<'_> {
         let mut notes = Vec::new();
         if self.diagram.trace.steps.iter().any(|step| step.kind == StepKind::Deliver) {
             notes.push("a message is drawn when it arrives".to_string());
+        }
+        if !self.diagram.described.is_empty() {
+            notes.push("main fields only".to_string());
         }
         if self.has_omissions {
             notes.push("(+n): more effects, not shown".to_string());

@@ -3,8 +3,10 @@
 use super::effects::MAX_VALUE_LEN;
 use super::parse_with_names;
 use super::unchanged::fields_of;
-use crate::explain::notation::{Notation, name_of};
+use crate::explain::described::{NO_ROLE, Wording, view_shape};
+use crate::explain::notation::{Notation, name_of, push_unique};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
+use crate::explain::renderer::NodeViews;
 use crate::explain::step_words::at_node;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Protocol, StateView};
@@ -23,6 +25,8 @@ pub(super) struct FinalState {
     pub(super) node: usize,
     up: bool,
     pub(super) state: String,
+    /// The protocol's view of it, with the names of nodes. `state` is then the text of that.
+    pub(super) view: Option<Shape>,
     clock: Option<u64>,
     /// Its timers, if the invariant is about what happens next.
     timers: Option<Vec<String>>,
@@ -44,9 +48,12 @@ pub(super) fn final_states(
     observed: &[usize],
     in_conflict: bool,
 ) -> Vec<FinalState> {
-    let (Ending::Breaks { reason, .. } | Ending::Stalls { reason, .. }) = &trace.ending else {
+    let (Ending::Breaks { invariant, reason, .. } | Ending::Stalls { invariant, reason, .. }) =
+        &trace.ending
+    else {
         return Vec::new();
     };
+    let wording = Wording::Described { violated: Some(invariant) };
     let stalls = matches!(trace.ending, Ending::Stalls { .. });
     let named =
         Vec::from_iter(reason.split(|ch: char| !ch.is_alphanumeric() && !"_-".contains(ch)));
@@ -88,14 +95,23 @@ pub(super) fn final_states(
         let mut incoming = Vec::new();
         if kind == Some(InvariantKind::World) {
             for envelope in mailbox.envelopes() {
-                let message = scenario.with_client_names(simplified_debug(&envelope.message));
+                let message =
+                    scenario.with_client_names(wording.message(scenario, &envelope.message));
                 incoming.push((envelope.from.index(), message));
             }
         }
+        let named =
+            |value: &Shape| parse_with_names(trace, &scenario.with_client_names(value.to_string()));
+        let view = wording.view(scenario, at, node).map(|view| view_shape(&view, &named));
+        let state = match &view {
+            Some(view) => view.to_string(),
+            None => scenario.with_client_names(simplified_debug(&node.state)),
+        };
         FinalState {
             node: at,
             up: node.up,
-            state: scenario.with_client_names(simplified_debug(&node.state)),
+            state,
+            view,
             clock: node.clock,
             timers: (has_timers && node.up).then(|| timers.map(simplified_debug).collect()),
             incoming,
@@ -109,14 +125,32 @@ pub(super) fn final_states(
 pub(super) fn pinned_fields(
     scenario: &AnyScenario,
     world: &AnyWorld,
-    node: NodeId,
+    me: NodeId,
 ) -> Vec<(String, String)> {
-    let mut view = StateView::default();
-    if let Some(node) = world.nodes.get(node.index()).filter(|node| node.up) {
-        // A faulty view must not hide the counterexample. The `play` page reports its panic.
-        let _ = try_user_code(|| scenario.protocol.visualize(&node.state, &mut view));
+    let Some(node) = world.nodes.get(me.index()).filter(|node| node.up) else { return Vec::new() };
+    let mut view = StateView::of(me, node.clock, None);
+    // A faulty view must not hide the counterexample. The `play` page reports its panic.
+    let _ = try_user_code(|| scenario.protocol.visualize(&node.state, &mut view));
+    let _ = try_user_code(|| scenario.protocol.describe_state(&node.state, &mut view));
+    let mut pinned = Vec::new();
+    view.into_pinned().into_iter().for_each(|field| push_unique(&mut pinned, field));
+    pinned
+}
+
+/// Lists the initial roles, unless all are the same: `n1 Head; n2 & n3 Middle`. No row names a role
+/// that does not change.
+#[inline]
+pub(super) fn initial_roles(trace: &RenderedTrace, views: &NodeViews) -> Option<String> {
+    let mut roles: Vec<(&str, Vec<&str>)> = Vec::new();
+    for (name, view) in trace.nodes.iter().zip(&views.initial) {
+        let Some(role) = view.as_deref().and_then(StateView::role_name) else { continue };
+        match roles.iter_mut().find(|(known, _)| *known == role) {
+            Some((_, names)) => names.push(name),
+            None => roles.push((role, vec![name])),
+        }
     }
-    view.take_pinned()
+    let parts = roles.iter().map(|(role, names)| format!("{} {role}", names.join(" & ")));
+    (roles.len() > 1).then(|| Vec::from_iter(parts).join("; "))
 }
 
 /// Returns whether an invariant is about what happens after faults stop.
@@ -141,7 +175,7 @@ pub(super) fn describe_states(
         if states[..index].iter().any(|other| is_same(&other)) {
             continue;
         }
-        let mut state = parse_with_names(trace, &node.state);
+        let mut state = node.view.clone().unwrap_or_else(|| parse_with_names(trace, &node.state));
         if let Some(fields) = fields_of(&mut state) {
             fields.retain(|(field, _)| !unchanged.contains(field));
         }
@@ -151,7 +185,7 @@ pub(super) fn describe_states(
         let shown =
             |shape: &Shape| if is_large { shape.abridged(MAX_ITEMS) } else { shape.clone() };
         let whole = match notation.unwrap(&shown(&state)) {
-            state @ Shape::Struct { name, .. } if name == "State" => notation.contents(state, ""),
+            state @ Shape::Struct { name, .. } if name == NO_ROLE => notation.contents(state, ""),
             state => notation.format(state, ""),
         };
         let relative = in_full.iter().map(|(name, other)| {

@@ -12,6 +12,7 @@ use crate::util::shape::{Shape, as_newtype};
 const LONG_STATES: usize = 500;
 
 /// Returns the fields that have changed at no node, unless they are pinned or the reason names them.
+/// A protocol that describes its states has chosen their fields itself.
 #[inline]
 pub(super) fn unchanged_fields(
     scenario: &AnyScenario,
@@ -22,7 +23,7 @@ pub(super) fn unchanged_fields(
     let Ending::Breaks { reason, .. } = &trace.ending else { return Vec::new() };
     let mut distinct = Vec::new();
     states.iter().for_each(|node| push_unique(&mut distinct, node.state.as_str()));
-    if distinct.concat().len() <= LONG_STATES {
+    if distinct.concat().len() <= LONG_STATES || states.iter().any(|node| node.view.is_some()) {
         return Vec::new();
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::explain::described::Wording;
 use crate::explain::notation::abbreviate;
 use crate::protocol::{ClientId, NodeId};
 use crate::system::Start;
@@ -10,8 +11,10 @@ use crate::system::starts::initial_step_count;
 use crate::system::untyped::numbered_cluster::Journal;
 use crate::system::untyped::{AnyAct, AnyScenario, Value};
 use crate::util::lists::SharedSort;
-use crate::util::shape::simplified_debug;
 use crate::util::words::pluralize;
+
+/// Only the compact diagram lists the open requests.
+const WORDING: Wording<'_> = Wording::Described { violated: None };
 
 /// What a run has achieved. Steps are identified by their indices.
 #[derive(Default)]
@@ -71,7 +74,7 @@ impl Course {
                     input: input.clone(),
                     node: step.node,
                     step: index,
-                    events: out.events.iter().map(simplified_debug).collect(),
+                    events: WORDING.events(scenario, &out.events),
                     attempts: 0,
                     is_given_up: false,
                 });
@@ -109,7 +112,7 @@ impl OpenRequest {
     pub(super) fn describe(&self, scenario: &AnyScenario, starts: usize) -> String {
         let OpenRequest { client, node, attempts, .. } = self;
         let number = self.step + 1 - starts;
-        let mut request = format!("{} of step {number}", simplified_debug(&self.input));
+        let mut request = format!("{} of step {number}", WORDING.input(scenario, &self.input).0);
         if !self.events.is_empty() {
             request += &format!(", which emitted {}", self.events.join(", "));
         }

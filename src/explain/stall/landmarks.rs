@@ -3,6 +3,7 @@
 
 use std::ops::Range;
 
+use crate::explain::described::Wording;
 use crate::explain::rendered::RenderedTrace;
 use crate::explain::renderer::render_at;
 use crate::explain::stall::course::Course;
@@ -134,6 +135,7 @@ pub(super) fn excerpts(
     steps: &[AnyStep],
     landmarks: &[Landmark],
     unusual: &[usize],
+    wording: Wording<'_>,
 ) -> Vec<RenderedTrace> {
     let mut wanted = Vec::from_iter(landmarks.iter().map(|it| (it.after, it.length)));
     wanted.extend(unusual.iter().map(|index| (*index, 1)));
@@ -163,7 +165,7 @@ pub(super) fn excerpts(
             state.take(scenario, step, &mut out);
         }
         taken = range.start;
-        let mut excerpt = render_at(scenario, state.clone(), &steps[range.clone()]);
+        let mut excerpt = render_at(scenario, state.clone(), &steps[range.clone()], wording);
         excerpt.left_out = range.start;
         for landmark in landmarks.iter().filter(|landmark| range.contains(&landmark.after)) {
             excerpt.remarks.push((landmark.after - range.start, landmark.remark.clone()));

@@ -11,9 +11,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
 
+use crate::explain::described::Wording;
 use crate::explain::itf::itf;
 use crate::explain::rendered::{Ending, RenderedTrace};
-use crate::explain::renderer::{START, render_from, value_with_names};
+use crate::explain::renderer::{NodeViews, Rendering, START, render_from, value_with_names};
 use crate::explain::stall::course::Course;
 use crate::explain::stall::landmarks::{Landmark, excerpts, landmarks, onset};
 use crate::explain::stall::unusual::unusual_steps;
@@ -23,7 +24,7 @@ use crate::simulate::{Plan, Rerun};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWorld};
 use crate::util::lists::SharedSort;
-use crate::util::shape::{Shape, simplified_debug};
+use crate::util::shape::simplified_debug;
 
 /// The number of final steps that are shown. Earlier steps are only counted by kind.
 const SHOWN_STEPS: usize = 24;
@@ -35,19 +36,26 @@ const MAX_REQUESTS: usize = 3;
 const MAX_STATE_LEN: usize = 240;
 
 /// See [`render_run`](super::render_run).
-pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> RenderedTrace {
-    let RenderedRun { mut trace, earlier, .. } = RenderedRun::new(scenario, run, goal, SHOWN_STEPS);
+pub(super) fn render_run(
+    scenario: &AnyScenario,
+    run: &Rerun,
+    goal: &str,
+    wording: Wording<'_>,
+) -> Rendering {
+    let RenderedRun { mut trace, world, views, earlier, .. } =
+        RenderedRun::new(scenario, run, goal, SHOWN_STEPS, wording);
     let remarks = earlier
         .iter()
         .map(|Landmark { after, remark, .. }| (0, format!("before step {}, {remark}", after + 1)));
     trace.remarks.splice(..0, remarks);
-    trace
+    Rendering { trace, world, views }
 }
 
 /// The end of a run, and what is needed to render more of it.
 pub(super) struct RenderedRun {
     pub(super) trace: RenderedTrace,
     pub(super) world: AnyWorld,
+    pub(super) views: NodeViews,
     steps: Vec<AnyStep>,
     /// The landmarks before the steps of `trace`.
     earlier: Vec<Landmark>,
@@ -57,10 +65,17 @@ pub(super) struct RenderedRun {
 
 impl RenderedRun {
     /// Repeats a run, and renders its last `shown` steps.
-    pub(super) fn new(scenario: &AnyScenario, run: &Rerun, goal: &str, shown: usize) -> Self {
+    pub(super) fn new(
+        scenario: &AnyScenario,
+        run: &Rerun,
+        goal: &str,
+        shown: usize,
+        wording: Wording<'_>,
+    ) -> Self {
         let (outcome, journal) = run.record(scenario, goal);
         let parts = split_shown(&journal.steps, shown);
-        let (mut trace, world) = render_end(scenario, run, parts, outcome.violation);
+        let Rendering { mut trace, world, views } =
+            render_end(scenario, run, parts, outcome.violation, wording);
         let stalls = matches!(trace.ending, Ending::Stalls { .. }) && !trace.runs_programs();
         let course = stalls.then(|| Course::of(scenario, &journal));
 
@@ -71,16 +86,20 @@ impl RenderedRun {
                 None => earlier.push(landmark),
             }
         }
-        RenderedRun { trace, world, steps: journal.steps, earlier, course }
+        RenderedRun { trace, world, views, steps: journal.steps, earlier, course }
     }
 
     /// Renders the earlier parts of the run that may explain its stall.
     #[inline]
-    pub(super) fn excerpts(&self, scenario: &AnyScenario) -> Vec<RenderedTrace> {
+    pub(super) fn excerpts(
+        &self,
+        scenario: &AnyScenario,
+        wording: Wording<'_>,
+    ) -> Vec<RenderedTrace> {
         let Some(course) = &self.course else { return Vec::new() };
         let first = onset(course).unwrap_or(initial_step_count(&self.steps));
         let unusual = unusual_steps(scenario, &self.steps, first, course.open.first());
-        excerpts(scenario, &self.steps[..self.trace.left_out], &self.earlier, &unusual)
+        excerpts(scenario, &self.steps[..self.trace.left_out], &self.earlier, &unusual, wording)
     }
 
     /// Returns the timers that are reset in `excerpts` and at the end, with the steps' numbers in the run.
@@ -107,17 +126,18 @@ impl RenderedRun {
     }
 }
 
-/// Renders the last steps of a run, and returns the final state too.
+/// Renders the last steps of a run.
 fn render_end(
     scenario: &AnyScenario,
     run: &Rerun,
     (before, last): (&[AnyStep], &[AnyStep]),
     violation: Option<Violation>,
-) -> (RenderedTrace, AnyWorld) {
-    let (mut trace, world) = render_from(scenario, before, last);
+    wording: Wording<'_>,
+) -> Rendering {
+    let Rendering { mut trace, world, views } = render_from(scenario, before, last, wording);
     trace.left_out = before.len();
     let Some(Violation { invariant, reason }) = violation else {
-        return (trace, world);
+        return Rendering { trace, world, views };
     };
     let reason = scenario.with_node_names(&reason);
     let description = scenario.description_of(&invariant).unwrap_or_default().to_string();
@@ -125,7 +145,7 @@ fn render_end(
         let nodes = scenario
             .node_ids()
             .zip(&world.nodes)
-            .map(|(me, node)| describe_node(scenario, me, node));
+            .map(|(me, node)| describe_node(scenario, me, node, wording));
         let later = run.later;
         let plan = describe_plan(scenario, &run.plan).lines().map(str::to_string).collect();
         let before = kinds(before);
@@ -134,7 +154,7 @@ fn render_end(
     } else {
         Ending::Breaks { step: trace.steps.len(), invariant, sentence: description, reason }
     };
-    (trace, world)
+    Rendering { trace, world, views }
 }
 
 /// Describes a plan with the names of the nodes, and without the settings that the scenario ignores.
@@ -168,14 +188,19 @@ fn split_shown(steps: &[AnyStep], shown: usize) -> (&[AnyStep], &[AnyStep]) {
 }
 
 /// Describes a node in one line: `n1, with the timers [Retry]: State { asked: 3, … }`.
-fn describe_node(scenario: &AnyScenario, me: NodeId, node: &AnyNode) -> String {
+fn describe_node(
+    scenario: &AnyScenario,
+    me: NodeId,
+    node: &AnyNode,
+    wording: Wording<'_>,
+) -> String {
     let timers: Vec<String> = scenario.own_timers(node).map(simplified_debug).collect();
     let status = match (node.up, timers.is_empty()) {
         (false, _) => "down".to_string(),
         (true, true) => "with no timer set".to_string(),
         (true, false) => format!("with the timers [{}]", timers.join(", ")),
     };
-    let state = Shape::parse_simplified(&format!("{:?}", node.state)).folded(MAX_STATE_LEN);
+    let state = wording.state(scenario, me.index(), node).folded(MAX_STATE_LEN);
     format!("{}, {status}: {}", scenario.node_name(me), value_with_names(scenario, &state))
 }
 

@@ -3,16 +3,17 @@
 
 // A node as its card shows it: what it is at the moment, in which epoch, and its other fields.
 function face(card, custom) {
-  let fields = card.fields.flatMap(([key, value]) => /^State \{/.test(value) ? parse(value).fields : [[key, value]]);
+  let fields = custom.is_description ? custom.fields
+    : card.fields.flatMap(([key, value]) => /^State \{/.test(value) ? parse(value).fields : [[key, value]]);
   const epoch = epochIn(fields);
   const at = fields.findIndex(([key, value]) => view.highlights.roles.includes(key) && /^[A-Z]/.test(value));
-  let role = '';
-  if (at >= 0) {
+  let role = custom.role ?? '';
+  if (at >= 0 && !role) {
     const inner = parse(fields[at][1]);
     role = inner.name;
     fields = fields.toSpliced(at, 1, ...inner.fields.map(([key, value]) => [key || fields[at][0], value]));
   }
-  const leads = view.highlights.leading.includes(role) && card.up;
+  const leads = card.up && (custom.role ? !!custom.leads : view.highlights.leading.includes(role));
   return { ...card, custom, epoch, role, is: role || card.name, leads, fields: fields.filter(([key]) => key !== epoch?.name).flatMap(split) };
 }
 // Splits a long field into its parts, such as `clients[0]` and `disk.synced`, so that a card can show those that change.
@@ -51,8 +52,10 @@ function logRow(log, first) {
 }
 
 // Returns the fields that the protocol has selected, or nothing if it has no view of this node.
-function customFields({ custom: { fields, logs } }) {
+function customFields({ epoch, custom: { fields, logs, is_description } }) {
   const commits = logs.filter(log => log.commit !== null).map(log => [`${logs.length > 1 ? log.name + ' ' : ''}commit`, String(log.commit)]);
+  // The heading has the epoch.
+  if (is_description) return [...commits, ...fields.filter(([key, value]) => key !== epoch?.name || plain(value) !== epoch.text)];
   if (fields.length || logs.length) return [...commits, ...fields];
 }
 // Returns the fields of a node that have changed most recently, in their own order.
@@ -74,11 +77,12 @@ function cards() {
   const first = frames[now].some(node => node.custom.logs.some(log => log.entries[0]?.index === 0)) ? 0 : 1;
   $('cards').innerHTML = visibleNodes().map(i => {
     const node = frames[now][i], before = frames[Math.max(0, now - 1)][i];
-    const was = Object.fromEntries(customFields(before) ?? before.fields);
+    const clock = ({ clock }) => clock === null || view.runs_programs ? [] : [['clock', String(clock)]];
+    const was = Object.fromEntries([...customFields(before) ?? before.fields, ...clock(before)]);
     const marked = (isNew, html) => `<span${isNew ? ' class="new"' : ''}>${html}</span>`;
-    const fields = (customFields(node) ?? recentFields(i)).map(([key, value]) =>
+    const fields = [...customFields(node) ?? recentFields(i), ...clock(node)].map(([key, value]) =>
       marked(was[key] !== value, `<i>${esc(key)}:</i> ${esc(short(value, 90).replace(/(?<=^.{90}).+/s, '…'))}`));
-    const kind = node.role || (hasKinds ? node.name : '');
+    const kind = node.role || (hasKinds && !node.custom.is_description ? node.name : '');
     return card(i, node, marked(before.is !== node.is, node.leads ? `<b>★ ${esc(kind)}</b>` : esc(kind)),
       `<div class="body">${node.custom.logs.map(log => logRow(log, first)).join('')}<div class="fields">${fields.join('')}</div></div>`);
   }).join('');

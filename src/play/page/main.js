@@ -38,7 +38,7 @@ function recorded() {
   return {
     ...recording, ...menu, only_recorded, skipped, way: way.slice(0, at), greetings: greetings.map(sends => skipped ? [] : sofar(sends)),
     cards: recording.cards.map((card, i) => before.findLast(it => it.node === i)?.card ?? card),
-    state_views: [...firstViews, ...stepViews.slice(skipped, at)],
+    state_views: [...firstViews, ...stepViews.slice(skipped, at)], steps_in_full: recording.steps_in_full.slice(skipped, at),
     broken: (before.at(-1) ?? recording).broken, reached: before.flatMap(it => it.reached), nodes_in_full: [],
     steps: steps.slice(skipped, at).map(moved), causes: recording.causes.slice(skipped, at).map(shown),
     remarks: recording.remarks.map(([k, remark]) => [k - skipped, remark]),

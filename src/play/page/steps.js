@@ -5,7 +5,8 @@
 function described(step, width) {
   const { epoch, text } = brief(step.subject), subject = styled(text, width);
   const html = {
-    deliver: subject, action: subject, timeout: text === '()' ? 'timeout' : `timeout: ${subject}`, input: `${esc(step.client)} asks ${subject}`,
+    deliver: subject, action: subject, timeout: text === '()' ? 'timeout' : `timeout: ${subject}`,
+    input: step.client ? `${esc(step.client)} asks ${subject}` : subject,
     tick: 'clock tick', crash: 'crash', restart: 'restart', wiped: 'restart with an empty disk', drop: `lost: ${subject}`, duplicate: `duplicated: ${subject}`,
   }[step.kind];
   return { epoch, html };
@@ -29,6 +30,11 @@ function gist(step, before, after) {
     const committed = log.entries.filter(({ index }) => old && isCommitted(log, index) && !isCommitted(old, index));
     const [name, entries] = committed.length ? ['commits', committed] : [esc(log.name), log.entries];
     return `${name} ${entries.length > 4 ? '… ' : ''}${entries.slice(-4).map(entry => cell(log, entry)).join(' ')}`;
+  }
+  if (after.custom.is_description) {
+    const values = step.changes.map(change).filter(([key]) => !['timers', after.epoch?.name].includes(key));
+    const [first, second] = [...step.events.map(plain), ...values.map(([key, how]) => `${key}: ${short(how.split(' → ').at(-1), 30)}`)];
+    return esc(second && first.length + second.length < 32 ? `${first}; ${second}` : first ?? '');
   }
   if (step.events.length) {
     const text = plain(step.events[0]);
@@ -77,6 +83,7 @@ function causes() {
 
 function stepRow(k, style) {
   const step = view.steps[k - 1], before = frames[k - 1][step.node], after = frames[k][step.node], result = gist(step, before, after);
+  const inFull = view.steps_in_full[k - 1] ?? step;
   const label = width => {
     const { epoch, html } = described(step, width - 8 - result.replace(/<[^>]*>/g, '').length);
     return `${badge(epoch || before.epoch?.text !== after.epoch?.text && after.epoch)}<span class="what">${html}</span>
@@ -85,7 +92,7 @@ function stepRow(k, style) {
   return {
     id: `step-${view.skipped + k}`, at: view.skipped + k, node: step.node, state: after, icon: step.kind, label,
     style: `${style} ${view.proof.includes(k) ? 'proof' : ''} ${['crash', 'drop'].includes(step.kind) ? 'fault' : ''}`,
-    details: () => block(fullLabel(step)) + effects(step, block),
+    details: () => block(fullLabel(inFull)) + effects(inFull, block),
   };
 }
 // One row for several steps. Expanding it shows them below.

@@ -35,8 +35,8 @@ use crate::protocol::connections::host::Host;
 use crate::protocol::connections::sockets::Sockets;
 use crate::protocol::inner_node::InnerNode;
 use crate::protocol::{
-    Answered, ByzantineNodes, ClientId, Data, Embeds, Node, NodeId, Occurrence, Outbox, Protocol,
-    Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
+    Answered, ByzantineNodes, ClientId, Data, Embeds, Label, Node, NodeId, Occurrence, Outbox,
+    Protocol, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
 
 /// The protocol `P` over connections; see
@@ -206,6 +206,22 @@ impl<P: Protocol> Protocol for WithConnections<P> {
         if let Body::Message(message) = &mut segment.body {
             self.inner.terms_in_message(message, terms);
         }
+    }
+
+    fn describe_state(&self, node: &Self::State, view: &mut StateView) {
+        self.inner.describe_state(node, view);
+    }
+
+    fn describe_message(&self, message: &Self::Message) -> Option<Label> {
+        self.inner.describe_message(message.message()?)
+    }
+
+    fn describe_input(&self, input: &Self::Input) -> Option<Label> {
+        self.inner.describe_input(input)
+    }
+
+    fn describe_event(&self, event: &Self::Event) -> Option<Label> {
+        self.inner.describe_event(event)
     }
 
     fn visualize(&self, node: &Self::State, view: &mut StateView) {

@@ -69,6 +69,11 @@ pub trait Transitions: Data {
         unquoted(&printed).unwrap_or(printed)
     }
 
+    /// Describes a state for traces, diagrams and the `play` page; see [`Protocol::describe_state`].
+    fn describe_state(&self, state: &Self::State, view: &mut StateView) {
+        let _ = (state, view);
+    }
+
     /// Selects the fields and logs that the `play` page shows; see [`Protocol::visualize`].
     fn visualize(&self, state: &Self::State, view: &mut StateView) {
         let _ = (state, view);
@@ -201,6 +206,10 @@ impl<T: Transitions> Protocol for T {
             .into_iter()
             .for_each(|action| out.set_timer(action, ACTION_DELAY));
         state
+    }
+
+    fn describe_state(&self, state: &T::State, view: &mut StateView) {
+        Transitions::describe_state(self, state, view);
     }
 
     fn visualize(&self, state: &T::State, view: &mut StateView) {

@@ -7,8 +7,8 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use crate::protocol::{
-    Answered, ByzantineNodes, ClientId, Connections, Embeds, Node, NodeId, Occurrence, Outbox,
-    Protocol, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
+    Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence,
+    Outbox, Protocol, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
 use crate::scenario::{FunctionId, SampledOperation, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
@@ -44,6 +44,10 @@ pub(crate) trait ErasedProtocol:
     fn terms_in_state(&self, node: &mut AnyState, terms: &mut Terms<'_>);
     fn terms_in_message(&self, message: &mut Value, terms: &mut Terms<'_>);
     fn summarize(&self, node: &AnyState, summary: &mut Summary);
+    fn describe_state(&self, node: &AnyState, view: &mut StateView);
+    fn describe_message(&self, message: &Value) -> Option<Label>;
+    fn describe_input(&self, input: &Value) -> Option<Label>;
+    fn describe_event(&self, event: &Value) -> Option<Label>;
     fn visualize(&self, node: &AnyState, view: &mut StateView);
     fn includes_node(&self, me: NodeId, node: &AnyNode) -> bool;
     fn includes(&self, world: &AnyWorld) -> bool;
@@ -155,6 +159,22 @@ impl Protocol for AnyProtocol {
 
     fn summarize(&self, node: &AnyState, summary: &mut Summary) {
         self.0.summarize(node, summary);
+    }
+
+    fn describe_state(&self, node: &AnyState, view: &mut StateView) {
+        self.0.describe_state(node, view);
+    }
+
+    fn describe_message(&self, message: &Value) -> Option<Label> {
+        self.0.describe_message(message)
+    }
+
+    fn describe_input(&self, input: &Value) -> Option<Label> {
+        self.0.describe_input(input)
+    }
+
+    fn describe_event(&self, event: &Value) -> Option<Label> {
+        self.0.describe_event(event)
     }
 
     fn visualize(&self, node: &AnyState, view: &mut StateView) {

@@ -10,8 +10,9 @@ use crate::protocol::connections::{
 };
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
-    ByzantineNodes, ClientId, Connections, Embeds, InFlightRef, Mailbox, Node, NodeId, Occurrence,
-    Outbox, Protocol, Rules, Shared, StateExpander, StateView, Steps, Summary, Terms, World,
+    ByzantineNodes, ClientId, Connections, Embeds, InFlightRef, Label, Mailbox, Node, NodeId,
+    Occurrence, Outbox, Protocol, Rules, Shared, StateExpander, StateView, Steps, Summary, Terms,
+    World,
 };
 use crate::scenario::{
     ConstraintPredicate, FunctionId, InputGuard, SampledOperation, Scenario, To,
@@ -162,6 +163,22 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         let mut typed = message.as_typed::<P::Message>().clone();
         self.scenario.protocol.terms_in_message(&mut typed, terms);
         *message = Value::of(typed);
+    }
+
+    fn describe_state(&self, node: &AnyState, view: &mut StateView) {
+        self.scenario.protocol.describe_state(&node.as_typed::<P>().state, view);
+    }
+
+    fn describe_message(&self, message: &Value) -> Option<Label> {
+        self.scenario.protocol.describe_message(message.as_typed())
+    }
+
+    fn describe_input(&self, input: &Value) -> Option<Label> {
+        self.scenario.protocol.describe_input(input.as_typed())
+    }
+
+    fn describe_event(&self, event: &Value) -> Option<Label> {
+        self.scenario.protocol.describe_event(event.as_typed())
     }
 
     fn visualize(&self, node: &AnyState, view: &mut StateView) {

@@ -1,3 +1,4 @@
 //! Rendered traces and diagrams.
 
+mod descriptions;
 mod diagrams;

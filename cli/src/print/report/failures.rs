@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use splitbrain::catalog::AnyModel;
 use splitbrain::report::{CounterexampleReport, FailureReport};
 use splitbrain::simulate::RunId;
 
@@ -37,7 +38,7 @@ pub(super) fn failures(body: &mut String, contents: &Contents<'_>) {
             {
                 put!(body, "<p>Shrunk fault plan:</p><pre>{}</pre>", escape(shrunk));
             }
-            diagram(body, counterexample);
+            diagram(body, contents.model, counterexample);
         }
         if !failure.plan.is_empty() {
             put!(
@@ -57,7 +58,15 @@ fn commands(body: &mut String, contents: &Contents<'_>, index: usize) {
     put!(body, "<pre class=\"commands\">{}</pre>", commands.collect::<Vec<_>>().join("\n"));
 }
 
-fn diagram(body: &mut String, counterexample: &CounterexampleReport) {
+/// Draws a counterexample as its model describes it. That needs a replay, which is left out if it
+/// may differ, or if rendering was interrupted.
+fn to_svg(model: &dyn AnyModel, found: &CounterexampleReport) -> String {
+    let replays = found.invariant != splitbrain::DETERMINISTIC && !found.story.steps.is_empty();
+    let replayed = replays.then(|| model.to_svg(&found.file, "the counterexample").ok());
+    replayed.flatten().unwrap_or_else(|| found.story.to_svg())
+}
+
+fn diagram(body: &mut String, model: &dyn AnyModel, counterexample: &CounterexampleReport) {
     let steps = quantity(counterexample.steps as u64, "step");
     let nodes = quantity(counterexample.nodes as u64, "node");
     let step_texts = counterexample.story.steps_in_words();
@@ -72,7 +81,7 @@ fn diagram(body: &mut String, counterexample: &CounterexampleReport) {
         body,
         "<figure><img class=\"diagram\" alt=\"{}\" src=\"data:image/svg+xml,{}\"><figcaption>{steps}, {nodes}{last}{outlook}</figcaption></figure>",
         escape(&step_texts.join("\n")),
-        percent_encoded(&counterexample.story.to_svg())
+        percent_encoded(&to_svg(model, counterexample))
     );
     put!(
         body,

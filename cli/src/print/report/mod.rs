@@ -7,6 +7,7 @@ mod failures;
 use std::fmt::Write;
 
 use splitbrain::Verdict;
+use splitbrain::catalog::AnyModel;
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::TailRuns;
 use splitbrain::simulate::{Requests, Slice};
@@ -20,6 +21,7 @@ const STYLE: &str = include_str!("style.css");
 
 /// The contents of the report.
 pub(crate) struct Contents<'a> {
+    pub(crate) model: &'a dyn AnyModel,
     pub(crate) report: &'a SimulateReport,
     pub(crate) runs: RunCounts,
     pub(crate) tail: TailRuns,

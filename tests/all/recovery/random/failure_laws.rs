@@ -7,7 +7,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use serde_json::{Value, json};
 use splitbrain::catalog::{AnyModel, Scenarios};
 use splitbrain::engine::NoObserver;
+use splitbrain::explain::{RenderedStep, StepKind, render};
 use splitbrain::explore::Limits;
+use splitbrain::play::Play;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::testing::{
@@ -48,6 +50,29 @@ enum Law {
     Reproduces,
     JudgesFixes,
     SavesTheSame,
+}
+
+/// Asserts that the protocol's descriptions change only the wording of a counterexample: each step
+/// keeps its message and its sender, and seems to have no effect only if it has none.
+fn assert_descriptions_keep_the_steps<P: Saved>(checked: &Checked<P>) {
+    let (scenario, file) = checked.counterexample.as_ref().expect("a failure");
+    assert!(checked.diagram().is_some_and(|diagram| !diagram.to_text().is_empty()));
+    assert!(checked.to_svg().is_some_and(|svg| svg.starts_with("<svg")));
+
+    let outline = |step: &RenderedStep| {
+        let receivers = Vec::from_iter(step.sends.iter().map(|sent| sent.to));
+        let is_idle = receivers.is_empty() && step.changes.is_empty() && step.events.is_empty();
+        (step.node, step.kind, step.from, receivers, is_idle, step.choices().map(str::to_string))
+    };
+    let play = Play::new(scenario, &file.steps);
+    let described = play.look(&play.look("").recorded.join(".")).steps;
+    let mut in_full = render(scenario, &file.steps, Some(&file.invariant)).steps;
+    in_full.truncate(file.steps.len());
+    in_full.retain(|step| step.kind != StepKind::Start);
+    assert_eq!(
+        Vec::from_iter(described.iter().map(|effect| outline(&effect.moment))),
+        Vec::from_iter(in_full.iter().map(outline))
+    );
 }
 
 /// A scenario that may have a bug, and its variants.
@@ -92,6 +117,8 @@ impl<P: Saved> Case<P> {
         let is_refusal = |omission: &Omission| json!(omission).get("Unconfirmed").is_some();
         assert!(!checked.facts().omitted.iter().any(is_refusal), "{}", checked.verdict);
         assert_reproduces(saved(&checked)?, std::slice::from_ref(&self.buggy));
+
+        assert_descriptions_keep_the_steps(&checked);
 
         let Scenario { faults, links, .. } = self.buggy;
         for step in checked.counterexample?.1.steps {

@@ -2,6 +2,7 @@
 
 use splitbrain::connections::WithConnections;
 use splitbrain::engine::{Saved, walk};
+use splitbrain::play::{Label, StateView};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{MinAvailable, SimulationConfig};
 use splitbrain::{
@@ -144,6 +145,26 @@ impl Protocol for Ring {
         self.set_timer(0, 1, out);
         let has_term = self.discarded_terms.is_some() && out.me() == self.node(0);
         State { term: has_term.into(), ..State::default() }
+    }
+
+    /// The descriptions leave out much, so that different states and messages look alike.
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        if self.role(view.me()).is_some() {
+            view.role(if state.mode == 0 { "Resting" } else { "Active" });
+            view.optional("restarts", state.restarts);
+        }
+    }
+
+    fn describe_message(&self, _: &(u8, u32)) -> Option<Label> {
+        Some(Label::new("Signal"))
+    }
+
+    fn describe_input(&self, input: &Input) -> Option<Label> {
+        input.is_report.then(|| Label::new("Report").source("the failure detector"))
+    }
+
+    fn describe_event(&self, (): &()) -> Option<Label> {
+        Some(Label::hidden())
     }
 
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {

@@ -1,0 +1,182 @@
+//! Rewrites steps and states in the protocol's own terms; see `Protocol::describe_state`.
+//!
+//! A description that panics must not hide a counterexample, so the `Debug` output takes its place.
+//! The `play` page reports the panic of a view.
+
+use crate::explain::markers::{CLOCK, ROLE, TIMERS};
+use crate::explain::notation::abbreviate;
+use crate::explain::rendered::{RenderedStep, StepKind};
+use crate::protocol::node::try_user_code;
+use crate::protocol::state_view::ViewValue;
+use crate::protocol::{Label, NodeId, Protocol, StateView};
+use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, Value};
+use crate::util::changes::{ARROW, field_changes, split_change};
+use crate::util::shape::{Shape, simplified_debug};
+
+/// The name of a described state without a role. Diagrams leave it out.
+pub(super) const NO_ROLE: &str = "State";
+
+/// How the values of a trace are written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Wording<'a> {
+    /// As their `Debug` output, with every field.
+    Debug,
+    /// As the protocol describes them, in a trace that is about the invariant `violated`.
+    Described { violated: Option<&'a str> },
+}
+
+/// The values of a step that the protocol may describe.
+pub(super) struct StepValues<'a> {
+    pub(super) act: &'a AnyAct,
+    /// The views of the step's node before and after it.
+    pub(super) views: Option<(&'a StateView, &'a StateView)>,
+    pub(super) sends: &'a [(NodeId, Value)],
+    pub(super) events: &'a [Value],
+}
+
+impl Wording<'_> {
+    /// Returns the protocol's view of node `me`, if it has one.
+    pub(crate) fn view(
+        self,
+        scenario: &AnyScenario,
+        me: usize,
+        node: &AnyNode,
+    ) -> Option<StateView> {
+        let Wording::Described { violated } = self else { return None };
+        let mut view = StateView::of(NodeId::at(me), node.clock, violated);
+        try_user_code(|| scenario.protocol.describe_state(&node.state, &mut view)).ok()?;
+        view.into_description()
+    }
+
+    /// Returns the state of node `me`.
+    pub(super) fn state(self, scenario: &AnyScenario, me: usize, node: &AnyNode) -> Shape {
+        match self.view(scenario, me, node) {
+            Some(view) => view_shape(&view, &Shape::clone),
+            None => Shape::parse_simplified(&format!("{:?}", node.state)),
+        }
+    }
+
+    pub(crate) fn message(self, scenario: &AnyScenario, message: &Value) -> String {
+        let label = self.label(&|| scenario.protocol.describe_message(message));
+        label.and_then(|label| label.text()).unwrap_or_else(|| simplified_debug(message))
+    }
+
+    /// Returns the text of an input, and its source unless that is a client.
+    pub(super) fn input(self, scenario: &AnyScenario, input: &Value) -> (String, Option<String>) {
+        let label = self.label(&|| scenario.protocol.describe_input(input));
+        let text = label.as_ref().and_then(Label::text).unwrap_or_else(|| simplified_debug(input));
+        (text, label.as_ref().and_then(Label::source_name).map(str::to_string))
+    }
+
+    /// Returns the events that are not hidden.
+    pub(super) fn events(self, scenario: &AnyScenario, events: &[Value]) -> Vec<String> {
+        let text = |event| match self.label(&|| scenario.protocol.describe_event(event)) {
+            Some(label) => label.text(),
+            None => Some(simplified_debug(event)),
+        };
+        events.iter().filter_map(text).collect()
+    }
+
+    fn label(self, describe: &dyn Fn() -> Option<Label>) -> Option<Label> {
+        match self {
+            Wording::Debug => None,
+            Wording::Described { .. } => try_user_code(describe).ok()?,
+        }
+    }
+
+    /// Rewrites a `step` that has the `Debug` output of `values`. Changes are shortened to `width`.
+    pub(super) fn rewrite(
+        self,
+        scenario: &AnyScenario,
+        step: &mut RenderedStep,
+        values: &StepValues<'_>,
+        width: usize,
+    ) {
+        self.rewrite_subject(scenario, step, values.act);
+        for (sent, (_, message)) in step.sends.iter_mut().zip(values.sends) {
+            sent.message = self.message(scenario, message);
+        }
+
+        let is_of_state = |line: &String| !matches!(split_change(line), Some((CLOCK | TIMERS, _)));
+        let mut changes = step.changes.clone();
+        if let Some((before, after)) = values.views {
+            changes.retain(|line| !is_of_state(line));
+            changes.splice(..0, view_changes(before, after, step.kind, width));
+        }
+        let events = self.events(scenario, values.events);
+
+        // A step must not seem to have no effect because the description leaves all of it out.
+        if changes.iter().any(is_of_state) || !events.is_empty() || !step.sends.is_empty() {
+            (step.changes, step.events) = (changes, events);
+        }
+    }
+
+    fn rewrite_subject(self, scenario: &AnyScenario, step: &mut RenderedStep, act: &AnyAct) {
+        let (old, new) = match act {
+            AnyAct::Deliver { message, .. }
+            | AnyAct::Drop { message, .. }
+            | AnyAct::Duplicate { message, .. } => (message, self.message(scenario, message)),
+            AnyAct::Input { client, input } => match self.input(scenario, input) {
+                (text, Some(source)) => {
+                    let with_client = format!("{} of {client}", step.subject);
+                    step.subject = format!("{} from {source}", abbreviate(&text));
+                    step.label = step.label.replacen(&with_client, &step.subject, 1);
+                    step.client = None;
+                    return;
+                }
+                (text, None) => (input, text),
+            },
+            AnyAct::Timeout(_) | AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped => {
+                return;
+            }
+        };
+        // The subject may also name a connection, and the label starts with a verb.
+        let subject = step.subject.replacen(&simplified_debug(old), &new, 1);
+        step.label = step.label.replacen(&format!(" {}", step.subject), &format!(" {subject}"), 1);
+        step.subject = subject;
+    }
+}
+
+/// Returns a view as a struct with the name of its role. `convert` is applied to each value.
+pub(super) fn view_shape(view: &StateView, convert: &dyn Fn(&Shape) -> Shape) -> Shape {
+    let shown = view.values().into_iter().filter(|field| field.is_shown);
+    let fields = Vec::from_iter(shown.map(|field| (field.name, convert(&field.value))));
+    match view.role_name() {
+        role if fields.is_empty() => Shape::Atom(role.unwrap_or("empty").to_string()),
+        role => Shape::Struct { name: role.unwrap_or(NO_ROLE).to_string(), fields },
+    }
+}
+
+/// Returns the differences between two views of a node, one per line.
+fn view_changes(
+    before: &StateView,
+    after: &StateView,
+    kind: StepKind,
+    width: usize,
+) -> Vec<String> {
+    let mut lines = Vec::new();
+    let has_new_role = before.role_name() != after.role_name();
+    if has_new_role {
+        let [old, new] = [before, after].map(|view| view.role_name().unwrap_or("None"));
+        lines.push(format!("{ROLE}: {old}{ARROW}{new}"));
+    }
+
+    let mut old_values = before.values();
+    for ViewValue { name, value, is_shown } in after.values() {
+        match old_values.iter().position(|old| old.name == name) {
+            Some(at) => {
+                lines.extend(field_changes(&name, &old_values.remove(at).value, &value, width))
+            }
+            None if is_shown => lines.push(format!("{name}: {}", value.folded(width))),
+            None => {}
+        }
+    }
+
+    // The fields of a former role go without saying, unless a restart loses them.
+    if !has_new_role || matches!(kind, StepKind::Restart | StepKind::Wiped) {
+        for old in old_values.iter().filter(|old| old.is_shown) {
+            lines.extend(field_changes(&old.name, &old.value, &Shape::parse("None"), width));
+        }
+    }
+    lines
+}
