@@ -233,6 +233,22 @@ const IS_VIOLATED: &str = "view.steps.at(-1)?.broken[0]?.[0] === 'election-safet
 
 #[test]
 #[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+fn a_holder_is_marked_only_until_its_lease_ends() {
+    let mut browser = Browser::start();
+    for (bug, holders) in [("no-fencing", 1), ("clock-skew", 2)] {
+        let server = Server::start(&format!("counterexamples/lock-{bug}.json"));
+        browser.open(&format!("{}#end", server.1));
+        browser.wait_until("at > 0 && at === run.length");
+        let most = "Math.max(...frames.map(nodes => nodes.filter(it => it.leads).length))";
+        assert_eq!(browser.eval(most), holders, "{bug}");
+        assert_eq!(browser.eval("$('cards').innerText.match(/★/g).length"), holders, "{bug}");
+        assert_eq!(browser.eval("$('cards').innerText.match(/clock/g).length"), 3, "{bug}");
+    }
+    browser.assert_no_errors();
+}
+
+#[test]
+#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
 fn keyboard_navigation_works() {
     let mut browser = Browser::start();
     let server = Server::start("raft --scenario election");

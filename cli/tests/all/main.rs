@@ -37,6 +37,7 @@ mod toy;
 mod toy_variant;
 mod turns;
 mod units;
+mod views;
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};

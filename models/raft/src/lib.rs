@@ -66,10 +66,11 @@ mod replication;
 mod scenarios;
 mod state;
 mod terms;
+mod view;
 
 use std::ops::Range;
 
-use splitbrain::play::StateView;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Span, Summary, Terms, data};
 
 use self::extensions::ignores_extension;
@@ -428,19 +429,25 @@ impl<S: StateMachine> Protocol for Raft<S> {
         state
     }
 
+    fn describe_state(&self, state: &State<S>, view: &mut StateView) {
+        self.describe_log(state, view);
+        self.describe_details(state, view);
+    }
+
+    fn describe_message(&self, message: &Message<S>) -> Option<Label> {
+        view::message(message)
+    }
+
+    fn describe_input(&self, input: &Self::Input) -> Option<Label> {
+        Some(view::input(input))
+    }
+
+    fn describe_event(&self, event: &Event<S>) -> Option<Label> {
+        view::event(event)
+    }
+
     fn visualize(&self, state: &State<S>, view: &mut StateView) {
-        view.field("voted_for", state.voted_for);
-        if self.options.members.is_some() || state.log.last_change().is_some() {
-            view.field("voters", &state.members.voters);
-            if let Some(next) = &state.members.next {
-                view.field("next", next);
-            }
-        }
-        let base = u64::from(state.log.base().index.0);
-        let log = view.log("log").snapshot(base).commit(state.commit.0.into());
-        for (index, entry) in (base + 1..).zip(state.log.entries().iter()) {
-            log.entry(index, entry.term, &entry.payload);
-        }
+        self.describe_durable(state, view);
     }
 }
 

@@ -60,7 +60,9 @@ mod invariants;
 mod repair;
 mod scenarios;
 mod state;
+mod view;
 
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
@@ -219,6 +221,22 @@ impl Protocol for Chain {
         server.standing = Standing::Outside;
         out.send(MASTER, Message::Join(server.life));
         State::Server(server)
+    }
+
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(state, view);
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        view::message(message)
+    }
+
+    fn describe_input(&self, input: &Input) -> Option<Label> {
+        Some(view::input(input))
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        Some(view::event(event))
     }
 }
 

@@ -24,7 +24,7 @@ model! {
              2009)",
     prose: include_str!("mod.rs"),
     picture: Some(("crash", "middle-bridged")),
-    highlights: Highlights { epochs: &["layout"], roles: &["standing"], ..Highlights::USUAL },
+    highlights: Highlights { epochs: &["epoch", "layout"], roles: &["standing"], ..Highlights::USUAL },
 }
 
 parameters! {

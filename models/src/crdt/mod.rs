@@ -83,10 +83,12 @@ mod invariants;
 mod lists;
 pub(crate) mod scenarios;
 mod state;
+mod view;
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 
 use crate::parts::crdt::{Change, Due, Kind};
@@ -273,6 +275,18 @@ impl Protocol for Replication {
                 state
             }
         }
+    }
+
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(state, view);
+    }
+
+    fn describe_event(&self, Event::Learned(_): &Event) -> Option<Label> {
+        Some(Label::hidden())
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        view::message(message)
     }
 }
 

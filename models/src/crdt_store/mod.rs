@@ -59,11 +59,13 @@ mod check_cache;
 mod invariants;
 mod scenarios;
 mod state;
+mod view;
 
 use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 
 use crate::parts::crdt::{AnyCrdt, Change, Kind, LwwRegister};
@@ -249,6 +251,18 @@ impl Protocol for Replica {
             store.seen.clone_from(&crashed.seen);
         }
         store
+    }
+
+    fn describe_state(&self, state: &Store, view: &mut StateView) {
+        view::state(self, state, view);
+    }
+
+    fn describe_event(&self, Event::Learned(_): &Event) -> Option<Label> {
+        Some(Label::hidden())
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        Some(view::message(message))
     }
 }
 

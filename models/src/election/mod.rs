@@ -73,6 +73,7 @@ mod scenarios;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use splitbrain::play::Label;
 use splitbrain::{Node, NodeId, Outbox, Protocol, data};
 
 use crate::parts::detector::Suspect;
@@ -292,6 +293,10 @@ impl Protocol for Election {
             State::Ring(member) => State::Ring(member.restart(out)),
             State::Randomized(_) => unreachable!("anonymous nodes never crash"),
         }
+    }
+
+    fn describe_input(&self, input: &Input) -> Option<Label> {
+        if let Input::Report(suspect) = input { Some(suspect.label()) } else { None }
     }
 }
 

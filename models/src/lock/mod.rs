@@ -51,7 +51,9 @@ pub(crate) mod scenarios;
 mod state;
 pub(crate) mod store;
 pub(crate) mod store_invariants;
+pub(crate) mod view;
 
+use splitbrain::play::{Label, StateView};
 use splitbrain::{ClientId, NodeId, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
@@ -233,6 +235,18 @@ impl Protocol for Lock {
             }
             State::Store(store) => State::Store(*store),
         }
+    }
+
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(state, view);
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        view::message(message)
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        view::event(event)
     }
 }
 

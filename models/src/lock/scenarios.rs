@@ -24,7 +24,7 @@ model! {
     highlights: Highlights {
         epochs: &["token", "issued"],
         roles: &["stance"],
-        leading: &["Holding"],
+        leading: &[],
     },
 }
 

@@ -53,7 +53,9 @@ mod bugs;
 mod invariants;
 mod scenarios;
 mod state;
+mod view;
 
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 
 use crate::parts::dots::Dot;
@@ -171,6 +173,18 @@ impl Protocol for MultiLeader {
     fn restart(&self, crashed: &Leader, out: &mut Out) -> Leader {
         out.set_timer(Timer::Exchange, 200.ms()..400.ms());
         Leader { drafts: Vec::new(), ..crashed.clone() }
+    }
+
+    fn describe_state(&self, state: &Leader, view: &mut StateView) {
+        view::state(self, state, view);
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        Some(view::message(self, message))
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        view::event(event)
     }
 }
 

@@ -5,11 +5,15 @@
 
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::invariants::Durability;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{
     ClientId, Goal, Invariant, InvariantResult, NodeId, Observed, Protocol, To, data, violated,
 };
 
+use super::in_order::InOrder;
 use super::machine::{Add, Replies, Serial, Total};
+use super::table::Table;
+use crate::formatting::Text;
 
 /// The identity of a client's request, which stays the same across retries. Every update adds one
 /// and returns the total.
@@ -26,6 +30,29 @@ impl std::fmt::Display for Request {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "request {} of {}", self.serial.0, self.client)
     }
+}
+
+impl Request {
+    /// Returns the name that diagrams show: `c0#1`.
+    pub(crate) fn brief(&self) -> Text {
+        Text(format!("{}#{}", self.client, self.serial.0))
+    }
+
+    /// Returns the label of an input, a message or an answer that is about this request.
+    pub(crate) fn label(&self, name: &str) -> Label {
+        Label::new(name).value(self.brief())
+    }
+}
+
+/// Returns the names that diagrams show for `requests`.
+pub(crate) fn briefs(requests: &[Request]) -> Vec<Text> {
+    requests.iter().map(Request::brief).collect()
+}
+
+/// Shows the updates that wait for earlier ones, by their numbers.
+pub(crate) fn describe_buffered(history: &InOrder<Request>, view: &mut StateView) {
+    let early = history.early().iter().map(|(number, update)| (number.0, update.brief()));
+    view.optional("buffered", Table::from_iter(early));
 }
 
 /// Checks that the history of `node` has every acknowledged update.

@@ -36,11 +36,19 @@
 //! again. A delayed message from before its crash may be mistaken for that announcement; the node
 //! is then reported again, because it is still down.
 
+use splitbrain::play::Label;
 use splitbrain::{NodeId, data};
 
 /// A report that a node is down.
 #[data(Copy, Saved)]
 pub struct Suspect(pub NodeId);
+
+impl Suspect {
+    /// Returns the label of the input that carries this report.
+    pub fn label(self) -> Label {
+        Label::new("Suspect").value(self.0).source("the failure detector")
+    }
+}
 
 /// The nodes that a node suspects.
 #[data(Default)]

@@ -42,6 +42,11 @@ impl<T> InOrder<T> {
         &self.taken
     }
 
+    /// Returns the buffered items with their numbers.
+    pub(crate) fn early(&self) -> &[(Sequence, T)] {
+        &self.early
+    }
+
     /// Returns the number of the last accepted item.
     pub fn last(&self) -> Sequence {
         Sequence(u32::try_from(self.taken.len()).expect("fewer than 2^32 items"))

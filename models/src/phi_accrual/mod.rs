@@ -59,7 +59,9 @@
 mod bugs;
 mod invariants;
 mod scenarios;
+mod view;
 
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Span, data};
 
 use crate::parts::phi_accrual::{History, Phi, Settings};
@@ -224,6 +226,18 @@ impl Protocol for Detection {
             State::Watcher(_) => unreachable!("the watcher never crashes"),
         }
     }
+
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(self, state, view);
+    }
+
+    fn describe_input(&self, input: &Input) -> Option<Label> {
+        Some(view::input(input))
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        Some(view::event(event))
+    }
 }
 
 impl Detection {
@@ -275,40 +289,47 @@ impl Detection {
         }
     }
 
-    /// Returns the watcher's time: the latest that its wall clock has shown.
+    /// Reads the watcher's time.
     fn time(&self, watcher: &mut Watcher, out: &mut Outbox<Self>) -> u64 {
-        let wall = out.now().saturating_sub(watcher.set_back);
-        watcher.latest =
-            if self.bug == Some(Bug::ClockBack) { wall } else { watcher.latest.max(wall) };
+        watcher.latest = self.time_at(watcher, out.now());
         watcher.latest
     }
 
-    /// Returns a node's suspicion level. Most of the bugs are injected here.
+    /// Returns the watcher's time at a tick: the latest that its wall clock has shown.
+    fn time_at(&self, watcher: &Watcher, tick: u64) -> u64 {
+        let wall = tick.saturating_sub(watcher.set_back);
+        if self.bug == Some(Bug::ClockBack) { wall } else { watcher.latest.max(wall) }
+    }
+
+    /// Evaluates a node's suspicion level.
     fn phi(&self, history: &mut History, now: u64, out: &mut Outbox<Self>) -> Phi {
+        let (phi, triggered) = self.level(history, now);
+        if let Some(bug) = triggered {
+            out.mark(bug.name());
+        }
+        if out.triggers(self.bug, Bug::SilenceSampled, Bug::name) {
+            history.sample(&self.effective_settings(), now - history.last.unwrap_or(now));
+        }
+        phi
+    }
+
+    /// Returns a node's suspicion level, and the bug if that has affected it.
+    fn level(&self, history: &History, now: u64) -> (Phi, Option<Bug>) {
         let settings = self.effective_settings();
         let phi = history.phi(&settings, now);
         let last = history.last.unwrap_or(now);
-        let mut mark = |bug: Bug, applies: bool| {
-            let triggered = applies && self.bug == Some(bug);
-            if triggered {
-                out.mark(bug.name());
-            }
-            triggered
-        };
-        mark(Bug::ZeroDeviation, history.is_uniform());
-        mark(Bug::FirstHeartbeatIgnored, history.intervals.is_empty());
-        if mark(Bug::ClockBack, now < last) {
+        let wrong = match self.bug {
+            Some(Bug::ZeroDeviation) if history.is_uniform() => phi,
+            Some(Bug::FirstHeartbeatIgnored) if history.intervals.is_empty() => phi,
             // A negative difference wraps to a huge unsigned value.
-            return history.phi_after(&settings, now.wrapping_sub(last));
-        }
-        if mark(Bug::Underflow, phi > Phi::whole(6)) {
+            Some(Bug::ClockBack) if now < last => {
+                history.phi_after(&settings, now.wrapping_sub(last))
+            }
             // With six digits, 1 − F has rounded to 0.
-            return Phi::INFINITE;
-        }
-        if mark(Bug::SilenceSampled, true) {
-            history.sample(&settings, now - last);
-        }
-        phi
+            Some(Bug::Underflow) if phi > Phi::whole(6) => Phi::INFINITE,
+            Some(_) | None => return (phi, None),
+        };
+        (wrong, self.bug)
     }
 
     /// Returns the settings with the enabled bug applied.

@@ -48,7 +48,9 @@ mod invariants;
 mod scenarios;
 mod server;
 mod state;
+mod view;
 
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
@@ -217,6 +219,22 @@ impl Protocol for PrimaryBackup {
         self.retransmit(&mut server, out);
         set_resend_timer(out);
         State::Server(server)
+    }
+
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(state, view);
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        Some(view::message(message))
+    }
+
+    fn describe_input(&self, input: &Input) -> Option<Label> {
+        Some(view::input(input))
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        Some(view::event(event))
     }
 }
 

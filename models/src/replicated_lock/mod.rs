@@ -69,9 +69,10 @@ mod scenarios;
 mod server;
 mod state;
 mod store;
+mod view;
 
 use splitbrain::engine::Embeds;
-use splitbrain::play::StateView;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{ClientId, NodeId, Outbox, Protocol, data};
 
 use crate::lock::{self, Input, Request, Store};
@@ -268,6 +269,18 @@ impl Protocol for ReplicatedLock {
         if let State::Server(server) = state {
             self.raft.visualize(&server.raft, view);
         }
+    }
+
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(self, state, view);
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        view::message(self, message)
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        view::event(event)
     }
 }
 

@@ -70,7 +70,7 @@ mod leader;
 mod scenarios;
 mod state;
 
-use splitbrain::play::StateView;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 use splitbrain_models::parts::detector::Suspect;
 
@@ -242,6 +242,10 @@ impl Protocol for Kafka {
         for (offset, epoch) in (0..).zip(&broker.log.0) {
             log.entry(offset, epoch, epoch);
         }
+    }
+
+    fn describe_input(&self, input: &Input) -> Option<Label> {
+        if let Input::Report(suspect) = input { Some(suspect.label()) } else { None }
     }
 }
 

@@ -11,6 +11,8 @@ use splitbrain::explain::abbreviate;
 use splitbrain::invariants::{Linearizable, Specification};
 use splitbrain::{ClientId, InvariantResult, data, violated};
 
+use super::Text;
+
 /// A sequential object with serializable commands, for a protocol to replicate. It is also the
 /// specification that responses are checked against.
 pub trait StateMachine:
@@ -49,6 +51,14 @@ impl<C: fmt::Debug> fmt::Display for Request<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let command = abbreviate(&format!("{:?}", self.command));
         write!(f, "request {} of {} ({command})", self.serial.0, self.client)
+    }
+}
+
+impl<C: fmt::Debug> Request<C> {
+    /// Returns what diagrams show of the request: `c0#1 Add(2)`.
+    pub fn brief(&self) -> impl fmt::Debug + use<C> {
+        let command = abbreviate(&format!("{:?}", self.command));
+        Text(format!("{}#{} {command}", self.client, self.serial.0))
     }
 }
 

@@ -2,7 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, data};
+
+use crate::formatting::Text;
+use crate::parts::table::Table;
 
 /// A replica's deltas, in order, kept until every peer has acknowledged them.
 ///
@@ -52,6 +56,13 @@ impl<D> Default for DeltaBuffer<D> {
 }
 
 impl<D> DeltaBuffer<D> {
+    /// Shows the buffered deltas by their numbers from 1, and the last that each peer has acknowledged.
+    pub(crate) fn describe(&self, name: fn(&D) -> Text, view: &mut StateView) {
+        let deltas = self.deltas.iter().map(|(number, delta)| (number + 1, name(delta)));
+        view.optional("deltas", Table::from_iter(deltas));
+        view.optional("acked", &self.acknowledged);
+    }
+
     /// Creates an empty buffer.
     pub const fn new() -> DeltaBuffer<D> {
         DeltaBuffer { next: 0, deltas: Vec::new(), acknowledged: BTreeMap::new() }

@@ -38,6 +38,7 @@ mod orset;
 mod past;
 mod pncounter;
 mod sequence;
+mod view;
 
 pub use any::{AnyCrdt, Change, Kind, Reading};
 pub use deltas::{DeltaBuffer, Due};

@@ -1,0 +1,41 @@
+//! What diagrams show of the watcher: each node's suspicion level φ, and the history that gives it.
+
+use splitbrain::NodeId;
+use splitbrain::play::{Label, StateView};
+
+use super::{Detection, Event, Input, State};
+
+pub(super) fn state(protocol: &Detection, state: &State, view: &mut StateView) {
+    let State::Watcher(watcher) = state else { return view.role("Watched") };
+    view.role("Watcher");
+    let now = protocol.time_at(watcher, view.now());
+    let peers = || watcher.peers.iter().zip((1..).map(NodeId));
+    for (peer, node) in peers() {
+        let (phi, _) = protocol.level(&peer.history, now);
+        view.field(&format!("φ({node})"), format_args!("{phi}"));
+    }
+    view.field("threshold", format_args!("{}", protocol.settings.threshold));
+    let suspected = peers().filter(|(peer, _)| peer.suspected).map(|(_, node)| node);
+    view.field("suspects", Vec::from_iter(suspected));
+    for (peer, node) in peers() {
+        view.field(&format!("heard({node})"), peer.history.last);
+        view.field(&format!("intervals({node})"), &peer.history.intervals);
+    }
+    if watcher.set_back > 0 {
+        view.field("set_back", watcher.set_back);
+        view.field("time", now);
+    }
+}
+
+pub(super) fn input(Input::SetBack(ticks): &Input) -> Label {
+    Label::new("SetBack").value(ticks).source("an operator")
+}
+
+pub(super) fn event(event: &Event) -> Label {
+    match event {
+        Event::Looked { of, phi, .. } => {
+            Label::new("Level").value(of).field("φ", format_args!("{phi}"))
+        }
+        Event::Heard { .. } | Event::Suspects(_) | Event::Trusts(_) => Label::hidden(),
+    }
+}
