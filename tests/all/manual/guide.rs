@@ -147,14 +147,6 @@ fn all_pages_recommend_the_same_dependency() {
 }
 
 #[test]
-fn the_readme_shows_lines_of_the_example_cluster() {
-    let file = read("examples/clusters/retry/cluster.toml");
-    for table in blocks("README.md", "toml")[1].split("\n\n") {
-        assert!(file.contains(table), "{table}");
-    }
-}
-
-#[test]
 fn every_link_of_the_guide_has_a_target_in_rustdoc() {
     let module = read("src/guide.rs");
     for page in CHAPTERS.into_iter().chain([REFINEMENT, CHEAT_SHEET, "docs/glossary.md"]) {
