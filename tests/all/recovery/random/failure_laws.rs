@@ -58,6 +58,10 @@ fn assert_descriptions_keep_the_steps<P: Saved>(checked: &Checked<P>) {
     let (scenario, file) = checked.counterexample.as_ref().expect("a failure");
     assert!(checked.diagram().is_some_and(|diagram| !diagram.to_text().is_empty()));
     assert!(checked.to_svg().is_some_and(|svg| svg.starts_with("<svg")));
+    // A stalled run has a plan in place of steps, and its page would show the scenario's prefix.
+    if file.steps.is_empty() {
+        return;
+    }
 
     let outline = |step: &RenderedStep| {
         let receivers = Vec::from_iter(step.sends.iter().map(|sent| sent.to));
