@@ -73,7 +73,7 @@ mod scenarios;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use splitbrain::play::Label;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{Node, NodeId, Outbox, Protocol, data};
 
 use crate::parts::detector::Suspect;
@@ -297,6 +297,25 @@ impl Protocol for Election {
 
     fn describe_input(&self, input: &Input) -> Option<Label> {
         if let Input::Report(suspect) = input { Some(suspect.label()) } else { None }
+    }
+
+    /// Only the bully algorithm has no field that says who leads.
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        let State::Bully(member) = state else { return };
+        match *member {
+            bully::Member::Normal { coordinator } if coordinator == view.me() => {
+                view.leading_role("Coordinator");
+            }
+            bully::Member::Normal { coordinator } => {
+                view.role("Normal");
+                view.field("coordinator", coordinator);
+            }
+            bully::Member::Electing => view.role("Electing"),
+            bully::Member::Waiting { stopped_by } => {
+                view.role("Waiting");
+                view.optional("stopped_by", stopped_by);
+            }
+        }
     }
 }
 

@@ -312,6 +312,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
     }
 
     fn visualize(&self, state: &State<S>, view: &mut StateView) {
+        view.field("chosen", Vec::from_iter(state.chosen.iter().map(|(slot, _)| slot.0)));
         view.field("executed", state.executed.0);
         let log = view.log("accepted");
         for (slot, proposal) in state.accepted.iter() {

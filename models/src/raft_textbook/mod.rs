@@ -39,7 +39,7 @@ mod scenarios;
 use std::collections::BTreeSet;
 
 use splitbrain::engine::RuntimeHooks;
-use splitbrain::play::StateView;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Summary, Units, data};
 
 use crate::parts::segments::Segments;
@@ -310,6 +310,15 @@ impl Protocol for RaftTextbook {
         for (index, entry) in (1..).zip(server.log.iter()) {
             log.entry(index, entry.term, &entry.command);
         }
+    }
+
+    fn describe_input(&self, input: &Input) -> Option<Label> {
+        let Input::Replicate(part) = input else { return None };
+        let label = match part {
+            Part { prev_index: None, entries: None, commit: None } => Label::new("Replicate"),
+            specified => Label::new("Replicate").value(specified),
+        };
+        Some(label.source("the leader itself"))
     }
 }
 

@@ -82,6 +82,7 @@ mod invariants;
 mod scenarios;
 mod state;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Outbox, Protocol, Span, Units, data};
 
 use crate::parts::membership::{Incarnation, Record, Status};
@@ -238,6 +239,13 @@ impl Protocol for Swim {
             self.join(&mut state, out);
         }
         state
+    }
+
+    fn visualize(&self, state: &State, view: &mut StateView) {
+        for (node, member) in (0..).map(NodeId).zip(&state.members) {
+            view.optional(&node.to_string(), member.as_ref().map(|member| member.record));
+        }
+        view.field("probe", (state.probe.target, state.probe.phase));
     }
 }
 

@@ -47,6 +47,7 @@ mod scenarios;
 
 use std::collections::BTreeSet;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
@@ -225,6 +226,11 @@ impl Protocol for TwoPhaseCommit {
             (Phase::Committed | Phase::Aborted, _) => {}
         }
         process
+    }
+
+    fn describe_state(&self, process: &Process, view: &mut StateView) {
+        view.role(&format!("{:?}", process.phase));
+        view.optional("yes", &process.yes);
     }
 }
 

@@ -402,6 +402,8 @@ impl<'a> Describer<'a> {
                 None => format!("−{}", format(rest)),
             },
             (_, Some(added)) => format!("+{}", format(added)),
+            // The field was not part of the node's view before.
+            (None, None) if self.is_described(step) => format!("= {}", format(diff)),
             (None, None) => format(diff),
         }
     }

@@ -77,10 +77,11 @@ function cards() {
   const first = frames[now].some(node => node.custom.logs.some(log => log.entries[0]?.index === 0)) ? 0 : 1;
   $('cards').innerHTML = visibleNodes().map(i => {
     const node = frames[now][i], before = frames[Math.max(0, now - 1)][i];
-    const clock = ({ clock }) => clock === null || view.runs_programs ? [] : [['clock', String(clock)]];
+    const own = customFields(node) ?? recentFields(i), clockName = own.some(([key]) => /^clock\b/.test(key)) ? 'physical clock' : 'clock';
+    const clock = ({ clock }) => clock === null || view.runs_programs ? [] : [[clockName, String(clock)]];
     const was = Object.fromEntries([...customFields(before) ?? before.fields, ...clock(before)]);
     const marked = (isNew, html) => `<span${isNew ? ' class="new"' : ''}>${html}</span>`;
-    const fields = [...customFields(node) ?? recentFields(i), ...clock(node)].map(([key, value]) =>
+    const fields = [...own, ...clock(node)].map(([key, value]) =>
       marked(was[key] !== value, `<i>${esc(key)}:</i> ${esc(short(value, 90).replace(/(?<=^.{90}).+/s, '…'))}`));
     const kind = node.role || (hasKinds && !node.custom.is_description ? node.name : '');
     return card(i, node, marked(before.is !== node.is, node.leads ? `<b>★ ${esc(kind)}</b>` : esc(kind)),
