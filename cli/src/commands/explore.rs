@@ -32,7 +32,8 @@ pub(super) fn explore(
     };
     let request = invocation.request(scenario, explore.bug.as_deref());
     let request = Request { depth: explore.depth, ..request };
-    validate_invariant(model, &request, explore.only.as_deref(), Engine::Explore)?;
+    let only = explore.only.as_deref().map(|name| as_declared(model, &request, name));
+    validate_invariant(model, &request, only.as_deref(), Engine::Explore)?;
     if let Some(address) = explore.web {
         return serve(session, model, &request, address);
     }
@@ -51,7 +52,7 @@ pub(super) fn explore(
     let limits = Limits {
         states: explore.states,
         all_invariants: explore.all_invariants,
-        only: explore.only.clone(),
+        only,
         ways: explore.distinct.unwrap_or(1),
         full: explore.keep_obsolete,
         plain: explore.reference,
@@ -239,4 +240,11 @@ fn serve(
     session.eprintln(&format!("the Explorer is at http://{address}; press Ctrl-C to stop"));
     model.serve(request, address)?;
     Ok(exit::HOLDS)
+}
+
+/// Returns the name of an invariant in its model's spelling.
+pub(super) fn as_declared(model: &dyn AnyModel, request: &Request, name: &str) -> String {
+    let british = name.replace("judgment", "judgement");
+    let mut declared = model.describe(request).into_iter().flat_map(|system| system.invariants);
+    if declared.any(|(name, ..)| name == british) { british } else { name.to_string() }
 }

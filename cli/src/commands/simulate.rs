@@ -58,8 +58,8 @@ pub(super) fn simulate_scenario(
     simulate: &SimulationFlags,
 ) -> Result<u8, CliError> {
     session.details = simulate.details;
-    let only = simulate.only.as_deref();
-    super::explore::validate_invariant(model, &request, only, Engine::Simulate)?;
+    let only = simulate.only.as_deref().map(|it| super::explore::as_declared(model, &request, it));
+    super::explore::validate_invariant(model, &request, only.as_deref(), Engine::Simulate)?;
     if simulate.first_run.checked_add(simulate.runs).is_none() {
         return Err(CliError(format!(
             "{} runs from run {} on are too many: run numbers end at {}",
@@ -79,7 +79,7 @@ pub(super) fn simulate_scenario(
         threads: simulate.threads.map_or_else(cores, usize::from),
         keep_going: simulate.keep_going,
         twice: simulate.check_determinism,
-        only: simulate.only.clone(),
+        only,
         guided: corpus::guidance(model, &request, simulate)?,
         ..Campaign::new(simulate.runs, simulate.seed)
     });

@@ -36,6 +36,7 @@ mod summaries;
 mod toy;
 mod toy_variant;
 mod turns;
+mod typed_input;
 mod units;
 mod views;
 

@@ -25,7 +25,7 @@ impl Network {
         let bursty = |begins, ends, within, between| Loss::Bursty { begins, ends, within, between };
         let (topology, link) = match name {
             "local" => (Topology::Mesh, log_normal(100.us(), 250)),
-            "datacentre" => {
+            "datacentre" | "datacenter" => {
                 let datacentre = Box::new(log_normal(400.us(), 400));
                 let loss = Loss::Independent(10);
                 let between = Box::new(Link { loss, ..log_normal(1_500.us(), 300) });

@@ -52,6 +52,7 @@ pub enum Topology {
         /// Racks per datacentre, at least 1.
         racks: u8,
         /// The links between the racks of a datacentre.
+        #[serde(alias = "datacenter")]
         datacentre: Box<Link>,
         /// The links between datacentres.
         between: Box<Link>,

@@ -1,0 +1,32 @@
+//! What the user typed is obeyed, or else the report says that it was not.
+
+use serde_json::{Value, json};
+use test_support::files::read_text;
+use test_support::golden::pin;
+
+use super::{CommandOutput, REPOSITORY, parse_json, splitbrain, splitbrain_in};
+
+/// Runs a command in which `FILE` has this text.
+fn with_file(command: &str, text: &str) -> CommandOutput {
+    let dir = tempfile::tempdir().expect("a folder");
+    std::fs::write(dir.path().join("file"), text).expect("a file");
+    splitbrain_in(dir.path(), &command.replace("FILE", "DIR/file"))
+}
+
+#[test]
+fn american_spellings_mean_the_same() {
+    let link = "{ latency = { constant = '1ms' } }";
+    let racks = format!("{{ nodes = 1, racks = 2, datacenter = {link}, between = {link} }}");
+    for network in ["'datacenter'", &format!("{{ link = {link}, topology.racks = {racks} }}")] {
+        let plan = format!("duration = '2s'\nnetwork = {network}");
+        let run = |plan: &str| with_file("simulate raft --plan FILE --runs 5 --no-progress", plan);
+        let american = run(&plan);
+        assert_eq!(american.0, 0, "{american:?}");
+        assert_eq!(american, run(&plan.replace("center", "centre")));
+    }
+    for command in ["explore", "simulate"] {
+        let flags = "--bug missing-entry --only judgments-are-right --no-save --json";
+        let (_, out, _) = splitbrain(&format!("{command} clocks {flags}"));
+        assert_eq!(parse_json(&out)["invariant"], "judgements-are-right");
+    }
+}
