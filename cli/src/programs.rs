@@ -18,7 +18,18 @@ pub(crate) fn open<'a>(
     source: &str,
 ) -> Result<&'a dyn AnyModel, CliError> {
     match &flags.cluster {
-        None => Ok(find_model(session.catalog, text, source)?),
+        None => {
+            let model = find_model(session.catalog, text, source)?;
+            if let Some(bugs) = model.conflicting_bugs(text) {
+                let [named, enabled] = bugs.map(|bug| bug.unwrap_or("no bug".to_string()));
+                session.eprintln(&format!(
+                    "warning: {source} contradicts itself: `bug` names {named}, but `protocol` \
+                     enables {enabled}. `protocol` decides; to turn a bug off, use `replay \
+                     --without-bug`"
+                ));
+            }
+            Ok(model)
+        }
         #[cfg(feature = "programs")]
         Some(path) => crate::commands::run::open(session, path, text, source),
         #[cfg(not(feature = "programs"))]

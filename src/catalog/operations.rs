@@ -149,6 +149,18 @@ impl dyn AnyModel + '_ {
         Ok(play.beside(&build_system(self, &scenario.name, None, &scenario.parameters)?))
     }
 
+    /// Returns the bug that a file names and the one that its protocol enables, if they differ.
+    #[doc(hidden)]
+    #[inline]
+    pub fn conflicting_bugs(&self, text: &str) -> Option<[Option<String>; 2]> {
+        if self.bugs().is_empty() {
+            return None;
+        }
+        let named = parse(text, "", &*self.codec()).ok()?.bug;
+        let enabled = restore(self, text, "").ok()?.0.bug;
+        (named != enabled).then_some([named, enabled])
+    }
+
     /// If a saved counterexample fails for `reason`, and that is a panic, returns its location.
     #[doc(hidden)]
     #[inline]
@@ -422,6 +434,18 @@ fn without_bug(
     Ok(AnyScenario { links: file.links, ..nodes })
 }
 
+/// Returns the bug that a file's `protocol` enables. If the model has no such configuration, that is
+/// taken to be the file's `bug`.
+///
+/// A file whose fields disagree is valid: a test that configures its protocol directly saves one.
+fn configured_bug(model: &dyn AnyModel, file: &Counterexample) -> Option<String> {
+    let bugs = model.bugs().iter().map(|bug| Some(bug.name));
+    let found = [None].into_iter().chain(bugs).find(|bug| {
+        rebuild(model, file, "", *bug).is_ok_and(|built| built.protocol == file.protocol)
+    });
+    found.unwrap_or(file.bug.as_deref()).map(String::from)
+}
+
 /// Parses a file and builds the scenario that it replays in.
 #[inline]
 pub(super) fn restore(
@@ -429,12 +453,15 @@ pub(super) fn restore(
     text: &str,
     file_name: &str,
 ) -> Result<(Counterexample, AnyScenario), FileError> {
-    let file = parse(text, file_name, &*model.codec())?;
+    let mut file = parse(text, file_name, &*model.codec())?;
     let built = rebuild(model, &file, file_name, file.bug.as_deref())?;
     if !file.breaks_nothing() {
         built
             .require_property(&file.invariant)
             .map_err(|reason| FileError::Unknown { place: file_name.to_string(), why: reason })?;
+    }
+    if !model.bugs().is_empty() && built.protocol != file.protocol {
+        file.bug = configured_bug(model, &file);
     }
     let scenario = file.restore(built);
     file.validate(&scenario, file_name)?;

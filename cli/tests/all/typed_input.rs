@@ -30,3 +30,25 @@ fn american_spellings_mean_the_same() {
         assert_eq!(parse_json(&out)["invariant"], "judgements-are-right");
     }
 }
+
+#[test]
+fn a_file_with_two_different_bugs_is_reported_with_the_one_that_runs() {
+    let text = read_text(format!("{REPOSITORY}/counterexamples/raft-forgot-vote.json"));
+    assert_eq!(with_file("replay FILE", &text).2, "");
+
+    for (field, value, enabled, exit) in [
+        ("/bug", Value::Null, json!("forgot-vote"), 1),
+        ("/bug", json!("double-vote"), json!("forgot-vote"), 1),
+        ("/protocol/bug", Value::Null, Value::Null, 0),
+    ] {
+        let mut file = parse_json(&text);
+        *file.pointer_mut(field).expect("a field") = value;
+        let file = file.to_string();
+        let (code, out, warning) = with_file("replay FILE --json --no-progress", &file);
+        assert_eq!((code, &parse_json(&out)["replays"][0]["bug"]), (exit, &enabled), "{out}");
+        pin(&warning);
+        for command in ["explain FILE", "shrink FILE --tries 1 --states 1 --out DIR/shrunk.json"] {
+            assert!(with_file(command, &file).2.starts_with(&warning), "{command}");
+        }
+    }
+}
