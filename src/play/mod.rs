@@ -10,10 +10,12 @@
 
 // `path` decodes a path, `position` takes its steps, and `menu` lists those that can follow. `view`
 // has the resulting data, `long_run` limits it to the last steps, and `export` saves it.
+// `no_path` explains a search that found nothing.
 
 mod export;
 mod long_run;
 mod menu;
+mod no_path;
 mod path;
 mod position;
 mod view;
@@ -308,7 +310,8 @@ impl Play {
         let mut from = Scenario { prefix, waypoints: Vec::new(), ..self.scenario.clone() };
 
         if self.scenario.goals.iter().any(|goal| goal.name == target) {
-            let steps = reach(&from, target, limits, observer)?;
+            let steps = reach(&from, target, limits, observer)
+                .map_err(|reason| self.with_bounds(&reason))?;
             return Ok(FoundPath { way: encode(&steps), file: None });
         }
 
@@ -316,9 +319,9 @@ impl Play {
         // Other invariants may already be violated, and a search cannot start in such a state.
         from.retain_invariants(|invariant| invariant.name == target);
         let limits = Limits { only: Some(target.to_string()), ..limits.clone() };
-        let explored = explore(&from, &limits, observer)?;
-        let found = explored.found.into_iter().find(|found| found.invariant == target);
-        let found = found.ok_or_else(|| explored.verdict.to_string())?;
+        let mut explored = explore(&from, &limits, observer)?;
+        let found = explored.found.drain(..).find(|found| found.invariant == target);
+        let found = found.ok_or_else(|| self.why_not_violated(&explored))?;
 
         // A path cannot show a violation of liveness, so that comes with a file.
         let property = self.scenario.find_invariant(target);

@@ -1,6 +1,9 @@
 //! What the user typed is obeyed, or else the report says that it was not.
 
 use serde_json::{Value, json};
+use splitbrain::catalog::{Engine, Request};
+use splitbrain::engine::NoObserver;
+use splitbrain::explore::Limits;
 use test_support::files::read_text;
 use test_support::golden::pin;
 
@@ -50,5 +53,21 @@ fn a_file_with_two_different_bugs_is_reported_with_the_one_that_runs() {
         for command in ["explain FILE", "shrink FILE --tries 1 --states 1 --out DIR/shrunk.json"] {
             assert!(with_file(command, &file).2.starts_with(&warning), "{command}");
         }
+    }
+}
+
+#[test]
+fn a_search_of_the_page_that_finds_nothing_states_its_bounds() {
+    let catalog = splitbrain_cli::inside::catalog();
+    let raft = catalog.model("raft").expect("a model");
+    for bug in [None, Some("no-prev-check".to_string())] {
+        let request = Request { scenario: "election".to_string(), bug, ..Request::default() };
+        let play = raft.play(&request).expect("a scenario");
+        let found = play.find("", "log-matching", &Limits::default(), &mut NoObserver);
+        let reason = found.expect_err("no log has an entry");
+        for bound in raft.bounds(&request, Engine::Explore).expect("a scenario") {
+            assert!(reason.contains(&format!("{bound:#}")), "{reason}");
+        }
+        pin(&reason);
     }
 }

@@ -101,7 +101,7 @@ function paint() {
 
 // Shows a note until the next action.
 function note(text, more = '') {
-  $('note').innerHTML = esc(text) + more;
+  $('note').innerHTML = esc(text).replaceAll('\n', '<br>') + more;
 }
 async function find(sought) {
   const from = at, mine = asked, { signal } = search = new AbortController();
