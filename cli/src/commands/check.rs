@@ -11,7 +11,7 @@ use splitbrain::testing::memory::cores;
 use splitbrain_summary::{Overview, Summary};
 
 use super::simulate::CampaignRequest;
-use super::{CheckOutput, explore, simulate, title};
+use super::{CheckOutput, explore, simulate, title, warnings};
 use crate::arguments::{Check, Invocation};
 use crate::print::{Page, Tone, undecided_runs};
 use crate::progress::{Stopwatch, Watcher, interrupted};
@@ -79,7 +79,7 @@ fn check_model(
         printer.add_time(index, stopwatch.seconds());
         let Some(report) = report else { continue };
 
-        let summary = Summary::of(&report).filter(|_| flags.bug.is_none() && !session.details);
+        let mut summary = Summary::of(&report).filter(|_| flags.bug.is_none() && !session.details);
         // Dropping the watcher clears its progress line, which must precede any output.
         let output = match report {
             ModelReport::Explored(report) => {
@@ -88,6 +88,9 @@ fn check_model(
                 explore::save_and_format(session, model, &selection, &report, &flags.saving)?
             }
             ModelReport::Simulated(result) => {
+                if let Some(summary) = &mut summary {
+                    summary.warn(&warnings::ignored_parameters(model, &selection));
+                }
                 let campaign = request.campaign().expect("a simulated scenario has a campaign");
                 let asked = CampaignRequest { model, request: &selection, campaign: &campaign };
                 simulate::save_and_format(session, asked, result, watcher, None, &flags.saving)?

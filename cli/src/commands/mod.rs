@@ -29,6 +29,7 @@ mod shards;
 mod show;
 mod shrink;
 mod simulate;
+mod warnings;
 
 use serde_json::Value;
 use splitbrain::catalog::{AnyModel, Request};

@@ -4,17 +4,16 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::json;
+use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request};
 use splitbrain::counterexample::write_whole;
-use splitbrain::report::{Assumption, Facts, FailureReport, SimulateReport};
-use splitbrain::settings::TimerBound;
+use splitbrain::report::{Facts, FailureReport, SimulateReport};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, PacedRuns, Plans, RunId, Sampler, Until};
 use splitbrain::testing::memory::cores;
-use splitbrain::{Faults, Verdict};
 use splitbrain_summary::RunCounts;
 
-use super::{CheckOutput, corpus, file_name, shards};
+use super::{CheckOutput, corpus, file_name, shards, warnings};
 use crate::announced::AnnouncedPlan;
 use crate::arguments::{CampaignFlags, Invocation, SaveFlags, Simulate, SimulationFlags};
 use crate::campaign_file::{CampaignFile, SavedCampaign};
@@ -84,6 +83,9 @@ pub(super) fn simulate_scenario(
         ..Campaign::new(simulate.runs, simulate.seed)
     });
     if let (Some(shard), Some(path)) = (simulate.long.shard, &simulate.long.campaign) {
+        for warning in warnings::ignored_parameters(model, &request) {
+            session.eprintln(&format!("warning: {warning}"));
+        }
         return shards::run(session, model, &request, &campaign, shard, path, simulate);
     }
     shards::merge(session, model, &request, &mut campaign, &simulate.long)?;
@@ -351,7 +353,7 @@ pub(super) fn save_and_format(
     let first_command = commands.first().cloned().unwrap_or_default();
     let instead = suggestions(program, model, request, &report.verdict);
     let unserved = report.unserved.map_or(String::new(), |run| rerun(report.seed, run, None));
-    let ignored = ignored_bounds(model, request);
+    let warnings = warnings::ignored_parameters(model, request);
     let context = Context {
         runs,
         facts: &facts,
@@ -364,7 +366,7 @@ pub(super) fn save_and_format(
         saved: first,
         unserved: &unserved,
         suggestions: &instead,
-        ignored: &ignored,
+        warnings: &warnings,
     };
     print::simulate::print(&mut page, &report, &context, &session.style(model));
     let others = saved.get(1..).unwrap_or_default();
@@ -401,6 +403,9 @@ pub(super) fn save_and_format(
     }
     value["exit_code"] = json!(code);
     value["saved"] = json!(first);
+    if !warnings.is_empty() {
+        value["warnings"] = json!(warnings);
+    }
     if !instead.is_empty() {
         value["instead"] = json!(instead);
     }
@@ -418,42 +423,6 @@ fn save_plans_for_retry(report: &SimulateReport, saved: &[Option<String>]) -> Re
         }
     }
     Ok(())
-}
-
-/// Warns of each given parameter that changes a budget which limits only an exploration.
-fn ignored_bounds(model: &dyn AnyModel, request: &Request) -> Vec<String> {
-    // In other scenarios, the simulation's settings may be derived from the budgets.
-    if !is_simulated(model, &request.scenario) {
-        return Vec::new();
-    }
-    let warning = |(name, value): (&String, &u64)| {
-        let mut without = request.clone();
-        without.parameters.remove(name);
-        let simulated = model.bounds(request, Engine::Simulate).ok()?;
-        let default = model.bounds(&without, Engine::Explore).ok()?;
-        let mut changed = model.bounds(request, Engine::Explore).ok()?;
-        changed.retain(|bound| !default.contains(bound));
-        let is_budget = |bound: &Assumption| match bound {
-            Assumption::Faults { budget, .. } => {
-                let Faults { crashes, restarts, wipes, drops, duplicates } = *budget;
-                *budget != Faults::NONE
-                    && ![crashes, restarts, wipes, drops, duplicates].contains(&Faults::ANY)
-            }
-            Assumption::Timer { bound, .. } => *bound != TimerBound::Any,
-            // A simulation without clients of its own sends the inputs of the exploration.
-            Assumption::Inputs { inputs: 1.., .. } => {
-                simulated.iter().any(|assumption| matches!(assumption, Assumption::Clients(_)))
-            }
-            _ => false,
-        };
-        let is_ignored = changed.iter().any(is_budget)
-            && simulated == model.bounds(&without, Engine::Simulate).ok()?;
-        is_ignored.then(|| {
-            let value = format_value(model, name, *value);
-            format!("--{name} {value} is a bound for exploration; it does not limit simulated runs")
-        })
-    };
-    request.parameters.iter().filter_map(warning).collect()
 }
 
 /// Returns the commands to suggest if a scenario that is meant for exploration does not hold.

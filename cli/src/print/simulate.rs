@@ -33,8 +33,8 @@ pub(crate) struct Context<'a> {
     pub(crate) unserved: &'a str,
     /// The commands to suggest if a scenario that is meant for exploration does not hold.
     pub(crate) suggestions: &'a [String],
-    /// A warning for each given parameter that sets a bound which simulation ignores.
-    pub(crate) ignored: &'a [String],
+    /// What the user has asked for, and the runs did not do.
+    pub(crate) warnings: &'a [String],
 }
 
 /// Prints a simulation, with any counterexample first.
@@ -60,6 +60,9 @@ pub(crate) fn print(
         }
         (verdict, _) => reasons(page, verdict),
     }
+    for warning in context.warnings {
+        page.row("warning", warning);
+    }
     print_suggestions(page, context.suggestions);
     super::undecided_runs(page, context.facts);
     if let Some(failure) = &report.failure {
@@ -68,7 +71,6 @@ pub(crate) fn print(
     }
     page.row("covered", &describe_extent(report, context.runs, context.facts.tail));
     system(page, Engine::Simulate, &report.system, style, is_brief);
-    page.list("warning", context.ignored, " · ");
     if !is_brief {
         page.row("progress", &progress(report, context));
     }

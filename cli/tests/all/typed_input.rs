@@ -71,3 +71,24 @@ fn a_search_of_the_page_that_finds_nothing_states_its_bounds() {
         pin(&reason);
     }
 }
+
+#[test]
+fn a_parameter_that_does_not_limit_runs_gets_a_warning_even_at_its_default() {
+    for (flags, count) in [
+        ("raft --crashes 0 --drops 0", 2),
+        ("raft --elections 2 --commands 0 --retries 0", 3),
+        ("raft --scenario election --crashes 0", 1),
+        ("lock --ticks 2", 1),
+        ("raft --nodes 3 --check-quorum 0 --set-links 1", 0),
+        ("lock --lease 8 --skew 2 --clients 3", 0),
+    ] {
+        let command = format!("simulate {flags} --runs 1 --sampler timed --no-save --json");
+        let report = parse_json(&splitbrain(&command).1);
+        assert_eq!(report["warnings"].as_array().map_or(0, Vec::len), count, "{flags}");
+        pin(&report["warnings"]);
+    }
+    for command in ["simulate", "check"] {
+        let (code, out, _) = super::toy(&format!("{command} toy --crashes 1 --runs 20"));
+        assert!(code == 0 && out.contains("--crashes 1"), "{out}");
+    }
+}

@@ -83,6 +83,11 @@ impl Summary {
         Summary { system: report.system.clone(), simulated: true, bounds, size, notes, gaps }
     }
 
+    /// Adds warnings, which every form of the overview prints.
+    pub fn warn(&mut self, warnings: &[String]) {
+        self.notes.extend(labelled("warning", warnings));
+    }
+
     /// Returns whether this is an exploration in which the monitor of an invariant recorded something.
     fn exercises(&self, invariant: &str) -> bool {
         let is_idle =
@@ -181,12 +186,12 @@ impl Overview {
 
     /// Returns the shared bounds and the notes, each with the checks that it applies to.
     pub fn finish(self) -> String {
-        self.format(&["bounds", "faults", "after faults", "note"])
+        self.format(&["bounds", "faults", "after faults", "note", "warning"])
     }
 
     /// Like [`finish`](Overview::finish), but returns only the shared bounds.
     pub fn finish_without_notes(self) -> String {
-        self.format(&["bounds"])
+        self.format(&["bounds", "warning"])
     }
 
     fn format(self, labels: &[&str]) -> String {

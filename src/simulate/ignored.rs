@@ -1,0 +1,55 @@
+//! Finds the settings of a scenario that do not limit simulated runs.
+
+use crate::scenario::capturing::Capture;
+use crate::system::untyped::AnyScenario;
+
+/// A kind of bound that limits only exploration.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum IgnoredBound {
+    /// The fault budget.
+    Faults,
+    /// The bounds on timers and on ticks.
+    Time,
+    /// The client scripts.
+    Inputs,
+    /// Any other setting, or one without effect in this scenario.
+    Other,
+}
+
+impl IgnoredBound {
+    /// Returns the bound in which two scenarios differ, or `None` if their runs differ too.
+    #[inline]
+    pub fn between(one: &AnyScenario, other: &AnyScenario) -> Option<IgnoredBound> {
+        let scripts = |it: &AnyScenario| format!("{:?}", it.lanes);
+        let runs = |it: &AnyScenario| {
+            let faults = (it.simulated_faults(), it.permanent_crashes());
+            let scripts = (!it.storm.generates_requests()).then(|| scripts(it));
+            let clocks = (it.clocks.of.clone(), it.clocks.apart, it.clocks.tick);
+            let config = &it.storm;
+            let phases = (config.stormy, config.healed, config.steps, config.keeps);
+            (it.simulation_bounds(), faults, scripts, clocks, phases)
+        };
+        if one.protocol != other.protocol || runs(one) != runs(other) {
+            return None;
+        }
+
+        let time = |it: &AnyScenario| {
+            (it.clocks.until, Vec::from_iter(it.timers.iter().map(|rule| rule.firing.clone())))
+        };
+        let clients = |it: &AnyScenario| format!("{:?}", (&it.storm, &it.offered, &it.may_crash));
+        let checks = |it: &AnyScenario| format!("{:?}", (&it.invariants, &it.goals));
+        if one.faults != other.faults {
+            Some(IgnoredBound::Faults)
+        } else if time(one) != time(other) {
+            Some(IgnoredBound::Time)
+        } else if clients(one) != clients(other) {
+            None
+        } else if scripts(one) != scripts(other) {
+            Some(IgnoredBound::Inputs)
+        } else {
+            let may_capture = Capture::find(&one.invariants, &one.goals).is_some();
+            (!may_capture && checks(one) == checks(other)).then_some(IgnoredBound::Other)
+        }
+    }
+}
