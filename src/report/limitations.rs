@@ -9,6 +9,7 @@ use crate::scenario::verdict::Verdict;
 use crate::scenario::{Faults, InputGuard, InvariantKind};
 use crate::simulate::plan::idle::long_pause;
 use crate::simulate::plan::injectable::fault_notes;
+use crate::simulate::run::clock::clamped_clocks;
 use crate::simulate::{Campaign, Plans, Simulation, TimedFault};
 use crate::system::untested::caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
@@ -70,6 +71,13 @@ pub(crate) fn simulated_facts(
         omitted: simulated.evidence.omitted.clone(),
         ..Facts::default()
     };
+
+    // A violation needs no greater fault.
+    if let Plans::Given(plan) = &campaign.plans
+        && !matches!(simulated.verdict, Verdict::Violated { .. })
+    {
+        facts.notes.splice(..0, clamped_clocks(scenario, plan).into_iter().map(Note::ClampedClock));
+    }
 
     let mut notes = Vec::new();
     if simulated.verdict.holds() {

@@ -89,6 +89,45 @@ pub struct UndecidedRun {
     pub diagram: String,
 }
 
+/// The greatest error that a plan gives a clock, if the bound on clock skew does not allow it. Errors
+/// are relative to true time, and positive if the clock is ahead.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct ClampedClock {
+    /// The name of the node.
+    pub node: String,
+    /// The sum of the plan's offset, drift and faults, in microseconds.
+    pub requested_micros: i64,
+    /// The error at which the clock's readings were capped, in microseconds.
+    pub injected_micros: i64,
+    /// The scenario's bound on skew, in ticks.
+    pub skew: u64,
+    /// A bound that allows the errors of all clocks in the plan's fault phase.
+    pub needed_skew: u64,
+}
+
+impl ClampedClock {
+    /// Says how to change the scenario, so that the whole error is injected.
+    pub fn advice(&self) -> String {
+        format!("to lift that assumption, raise Clocks::apart to {}", self.needed_skew)
+    }
+}
+
+impl fmt::Display for ClampedClock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [requested, injected] =
+            [self.requested_micros, self.injected_micros].map(|it| Span::micros(it.unsigned_abs()));
+        write!(
+            f,
+            "the plan puts the clock of {} {requested} {}, but only {injected} was injected, because \
+             clocks are assumed to stay at most {} apart",
+            self.node,
+            if self.requested_micros > 0 { "ahead" } else { "behind" },
+            pluralize(self.skew, "tick")
+        )
+    }
+}
+
 /// What a simulation of programs counts besides its [`Tally`](crate::simulate::Tally).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize)]
 #[non_exhaustive]
@@ -280,6 +319,8 @@ pub enum Note {
     UnendedSleeps(Vec<&'static str>),
     /// No simulated run of a check reached these goals.
     UnsampledGoals(Vec<&'static str>),
+    /// The bound on clock skew has reduced what a written plan does to a clock.
+    ClampedClock(ClampedClock),
     /// What may make an unfinished check conclusive.
     Advice(String),
     /// A default check has fewer complete runs with every property than its minimum. Those that follow
@@ -324,6 +365,7 @@ impl fmt::Display for Note {
                 let inputs = inputs[..inputs.len().min(MAX_INPUTS)].join(", ");
                 write!(f, "no run accepted {numbers} of {client}: {inputs}{more}")
             }
+            Note::ClampedClock(clock) => write!(f, "{clock}; {}", clock.advice()),
             Note::NodesRestart => f.write_str("liveness assumes that every node restarts"),
             Note::DriftingTimers(name) => write!(
                 f,

@@ -266,6 +266,8 @@ pub(super) fn from_simulation(
     }
 
     let mut caveats = safety_only(scenario, CheckedBy::Simulation);
+    let clamped = facts.notes.iter().filter(|note| matches!(note, Note::ClampedClock(_)));
+    caveats.extend(clamped.map(ToString::to_string));
     for known in known {
         let name = known.name();
         let runs = Vec::from_iter(simulated.known.iter().filter(|run| run.name == name));

@@ -353,7 +353,9 @@ pub(super) fn save_and_format(
     let first_command = commands.first().cloned().unwrap_or_default();
     let instead = suggestions(program, model, request, &report.verdict);
     let unserved = report.unserved.map_or(String::new(), |run| rerun(report.seed, run, None));
-    let warnings = warnings::ignored_parameters(model, request);
+    let clocks = warnings::take_clamped_clocks(&mut facts);
+    let clamped = clocks.iter().map(|clock| warnings::clamped_clock(model, request, clock));
+    let warnings = Vec::from_iter(clamped.chain(warnings::ignored_parameters(model, request)));
     let context = Context {
         runs,
         facts: &facts,
@@ -403,6 +405,9 @@ pub(super) fn save_and_format(
     }
     value["exit_code"] = json!(code);
     value["saved"] = json!(first);
+    if !clocks.is_empty() {
+        value["clamped_clocks"] = json!(clocks);
+    }
     if !warnings.is_empty() {
         value["warnings"] = json!(warnings);
     }

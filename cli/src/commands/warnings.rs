@@ -1,7 +1,8 @@
 //! Warns of what the user has asked for, and a simulation does not do.
 
 use splitbrain::catalog::{AnyModel, Parameter, Request};
-use splitbrain::simulate::IgnoredBound;
+use splitbrain::report::{Facts, Note};
+use splitbrain::simulate::{ClampedClock, IgnoredBound};
 
 use crate::parameters::format_value;
 
@@ -43,6 +44,41 @@ fn ignored_bound(
         }
     }
     found
+}
+
+/// Removes the clamped clocks from the notes, and returns them.
+pub(super) fn take_clamped_clocks(facts: &mut Facts) -> Vec<ClampedClock> {
+    let mut clocks = Vec::new();
+    for note in std::mem::take(&mut facts.notes) {
+        match note {
+            Note::ClampedClock(clock) => clocks.push(clock),
+            other => facts.notes.push(other),
+        }
+    }
+    clocks
+}
+
+/// Warns of a clamped clock, and names the flag that lifts the bound if the model has one.
+pub(super) fn clamped_clock(
+    model: &dyn AnyModel,
+    request: &Request,
+    clock: &ClampedClock,
+) -> String {
+    let advice = |&Parameter { name, .. }: &Parameter| {
+        let (given, _) = model.erased(request)?;
+        let current = given.parameters.get(name)?;
+        // A parameter that also widens the protocol's margin lifts no assumption.
+        let allows = |value: &u64| {
+            model.erased(&with_parameter(request, name, *value)).is_some_and(|(wider, _)| {
+                wider.clocks.apart >= clock.needed_skew && wider.protocol == given.protocol
+            })
+        };
+        let values = [current.saturating_add(clock.needed_skew - clock.skew), clock.needed_skew];
+        let value = values.into_iter().find(allows)?;
+        Some(format!("to lift that assumption, pass --{name} {value}"))
+    };
+    let advice = model.parameters().iter().find_map(advice);
+    format!("{clock}; {}", advice.unwrap_or_else(|| clock.advice()))
 }
 
 fn with_parameter(request: &Request, name: &str, value: u64) -> Request {

@@ -92,3 +92,46 @@ fn a_parameter_that_does_not_limit_runs_gets_a_warning_even_at_its_default() {
         assert!(code == 0 && out.contains("--crashes 1"), "{out}");
     }
 }
+
+/// Returns a fault of a plan, which lasts from 5 s to 15 s.
+fn fault(fault: &str) -> String {
+    format!("[[faults]]\nat = '5s'\nlasts = '10s'\nfault = {{ {fault} }}\n")
+}
+
+#[test]
+fn a_clock_jump_that_is_cut_short_is_reported_under_the_verdict() {
+    let plan = "duration = '20s'\nlatency = { spiky = { usual = '5ms', slow = '1s' } }\n";
+    let plan = plan.to_string() + &fault("jump = { node = 'service', by = '1h' }");
+    let (code, out, _) = with_file("simulate lock --plan FILE --runs 200 --no-save", &plan);
+    assert_eq!(code, 0, "{out}");
+    assert!(out.lines().nth(1).is_some_and(|line| line.contains("3600s")), "{out}");
+    pin(out.split_once("  covered").expect("a report").0);
+}
+
+#[test]
+fn every_error_of_a_clock_counts_and_the_suggested_flag_allows_it() {
+    let jump = |by| fault(&format!("jump = {{ node = 'n0', by = '{by}' }}"));
+    for (faults, millis) in [
+        (jump("1ms"), None),
+        (jump("20s") + &jump("-20s"), None),
+        (jump("-4s"), Some(-4_000)),
+        (jump("2s") + &jump("3s"), Some(5_000)),
+        (fault("stuck = 'n0'"), Some(-10_000)),
+        (fault("smear = { node = 'n0', by = '4s' }"), Some(4_000)),
+        ("[[clocks]]\nnode = 'n0'\noffset = '3s'\ndrift = 100000".to_string(), Some(5_000)),
+    ] {
+        let run = |flag: &str| {
+            let command = "simulate clocks --scenario storm-hybrid --plan FILE --runs 1 --json";
+            let plan = format!("duration = '20s'\n{faults}");
+            parse_json(&with_file(&format!("{command} --no-save {flag}"), &plan).1)
+        };
+        let report = run("");
+        let clock = &report["clamped_clocks"][0];
+        assert_eq!(clock["requested_micros"].as_i64(), millis.map(|it| it * 1_000), "{faults}");
+        if millis.is_some() {
+            let flag = format!("--apart {}", clock["needed_skew"]);
+            assert!(report["warnings"][0].to_string().contains(&flag), "{}", report["warnings"]);
+            assert_eq!(run(&flag)["clamped_clocks"], Value::Null);
+        }
+    }
+}

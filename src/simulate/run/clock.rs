@@ -1,8 +1,12 @@
 //! A node's local clock: virtual time with offset, drift, jumps, corrections and freezes.
 
+use std::collections::BTreeMap;
+
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
-use crate::simulate::plan::Plan;
+use crate::scenario::facts::ClampedClock;
+use crate::simulate::plan::{Fault, Plan, TimedFault};
+use crate::system::untyped::AnyScenario;
 
 /// A simulated clock. Its reading is in ticks, never decreases, and differs from true time by at
 /// most half the scenario's maximum skew.
@@ -64,11 +68,15 @@ impl Clock {
 
     /// Returns the reading in ticks at virtual time `now`, and at least `before`.
     pub(crate) fn read(&self, now: u64, before: u64) -> u64 {
-        let local = if self.stuck.0 > 0 { self.stuck.1 } else { self.local(now) };
-        let local = u64::try_from(local).unwrap_or(0) / self.tick;
+        let local = u64::try_from(self.unbounded(now)).unwrap_or(0) / self.tick;
         let exact = now / self.tick;
         let (behind, ahead) = self.bounds;
         local.clamp(exact.saturating_sub(behind), exact + ahead).max(before)
+    }
+
+    /// Returns the time that the clock would show without a bound on skew, in microseconds.
+    fn unbounded(&self, now: u64) -> i64 {
+        if self.stuck.0 > 0 { self.stuck.1 } else { self.local(now) }
     }
 
     /// Moves the clock by `by` microseconds.
@@ -112,4 +120,63 @@ impl Clock {
     fn drift_at(&self, now: u64) -> i64 {
         (i128::from(now) * i128::from(self.drift) / 1_000_000) as i64
     }
+}
+
+/// Returns the clocks to which `plan` gives a greater error than the bound on skew allows.
+pub(crate) fn clamped_clocks(scenario: &AnyScenario, plan: &Plan) -> Vec<ClampedClock> {
+    let mut clamped = Vec::new();
+    let mut needed_skew = 0;
+    for &node in &scenario.clocks.of {
+        let clock = Clock::new(scenario, plan, node);
+        let Clock { tick, bounds: (behind, ahead), .. } = clock;
+        let micros = |ticks: u64| i64::try_from(ticks.saturating_mul(tick)).unwrap_or(i64::MAX);
+        let clamp = |error: i64| error.clamp(-micros(behind), micros(ahead));
+
+        let errors = extreme_errors(clock, plan, node).into_iter();
+        let excessive = errors.filter(|error| clamp(*error) != *error);
+        let Some(error) = excessive.max_by_key(|error| error.unsigned_abs()) else { continue };
+        needed_skew = needed_skew.max(2 * error.unsigned_abs().div_ceil(tick));
+        clamped.push(ClampedClock {
+            node: scenario.node_name(node),
+            requested_micros: error,
+            injected_micros: clamp(error),
+            skew: scenario.clocks.apart,
+            needed_skew,
+        });
+    }
+    clamped.into_iter().map(|clock| ClampedClock { needed_skew, ..clock }).collect()
+}
+
+/// Returns the error of a node's clock just before and after each change in the fault phase. Between
+/// those, it is linear.
+fn extreme_errors(mut clock: Clock, plan: &Plan, me: NodeId) -> Vec<i64> {
+    let end = plan.stormy.as_micros();
+    let mut changes = BTreeMap::from([(0, Vec::new()), (end, Vec::new())]);
+    for TimedFault { at, lasts, fault } in plan.faults.iter().filter(|it| it.at < plan.stormy) {
+        if let Fault::Jump { node, .. } | Fault::Stuck(node) | Fault::Smear { node, .. } = fault
+            && *node == me
+        {
+            let until = at.as_micros().saturating_add(lasts.as_micros()).min(end);
+            changes.entry(at.as_micros()).or_default().push((fault, Some(until)));
+            changes.entry(until).or_default().push((fault, None));
+        }
+    }
+
+    let mut errors = Vec::new();
+    for (now, changes) in changes {
+        errors.push(clock.unbounded(now) - now as i64);
+        for change in changes {
+            match change {
+                (Fault::Jump { by, .. }, Some(_)) => clock.jump(*by),
+                (Fault::Jump { by, .. }, None) => clock.jump(-by),
+                (Fault::Stuck(_), Some(_)) => clock.freeze(now),
+                (Fault::Stuck(_), None) => clock.unfreeze(),
+                (Fault::Smear { by, .. }, Some(until)) => clock.smear(*by, now, until),
+                // A correction stays.
+                _ => {}
+            }
+        }
+        errors.push(clock.unbounded(now) - now as i64);
+    }
+    errors
 }
