@@ -512,6 +512,7 @@ fn report<'a, S: Search<'a>>(
         let down = if scenario.faults.wipes == 0 { replay::down_after(&path) } else { Vec::new() };
         evidence.omitted.extend(scenario.impossible_cuts(only, &down));
         facts.notes.extend(recovered.notes.iter().map(|note| Note::Other(note.to_string())));
+        facts.notes.extend(recovered.has_longer_runs.then_some(Note::SlowerRecovery));
     }
     let begun_at = path.len();
     let with_prefix = |(violation, trace): (Violation, Vec<AnyStep>)| Found {

@@ -37,6 +37,8 @@ pub(super) struct RecoveryResults {
     pub(super) stop: Option<StopReason>,
     /// What qualifies those results.
     pub(super) notes: BTreeSet<&'static str>,
+    /// Whether some runs take more timeouts than the reported number.
+    pub(super) has_longer_runs: bool,
     /// The monitors of `responds` that open no obligation within the state constraint.
     pub(super) never_opened: Vec<usize>,
     /// Why the remaining invariants are undecided.
@@ -152,6 +154,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
         match result {
             RecoveryResult::Within(timeouts) => {
                 self.results.notes.extend(notes(scenario, &mut recovery));
+                self.results.has_longer_runs |= recovery.has_longer_runs;
                 if let Some(monitor) = scenario.monitor_index(name)
                     && scenario.boundary.is_some()
                     && cuts.is_empty()
@@ -232,10 +235,6 @@ fn notes(scenario: &AnyScenario, recovery: &mut Recovery<'_>) -> Vec<&'static st
     let notes = [
         (has_samples, "in a search, Outbox::sample returns only 0"),
         (recovery.shifts_terms, "recovery assumes that no distant term is special"),
-        (
-            recovery.has_longer_runs,
-            "runs beyond RecoveryConfig::overtaken recover too, but may take more timeouts",
-        ),
     ];
     notes.into_iter().filter_map(|(applies, note)| applies.then_some(note)).collect()
 }

@@ -321,6 +321,8 @@ pub enum Note {
     UnsampledGoals(Vec<&'static str>),
     /// The bound on clock skew has reduced what a written plan does to a clock.
     ClampedClock(ClampedClock),
+    /// Some runs recover only after more timeouts than their [`RecoveryBound`].
+    SlowerRecovery,
     /// What may make an unfinished check conclusive.
     Advice(String),
     /// A default check has fewer complete runs with every property than its minimum. Those that follow
@@ -366,6 +368,9 @@ impl fmt::Display for Note {
                 write!(f, "no run accepted {numbers} of {client}: {inputs}{more}")
             }
             Note::ClampedClock(clock) => write!(f, "{clock}; {}", clock.advice()),
+            Note::SlowerRecovery => f.write_str(
+                "runs beyond RecoveryConfig::overtaken recover too, but may take more timeouts",
+            ),
             Note::NodesRestart => f.write_str("liveness assumes that every node restarts"),
             Note::DriftingTimers(name) => write!(
                 f,

@@ -157,7 +157,7 @@ struct ModelPrinter {
 impl ModelPrinter {
     fn new(check: &ModelCheck<'_>) -> ModelPrinter {
         ModelPrinter {
-            overview: Overview::new(&check.systems),
+            overview: Overview::brief(&check.systems),
             seconds: vec![0.0; check.scenarios.len()],
             outputs: BTreeMap::new(),
             has_failed: false,

@@ -11,12 +11,12 @@ fn unwrapped(text: &str) -> String {
 
 #[test]
 #[ignore = "slow"]
-fn check_raft_takes_at_most_40_lines_and_has_every_bound_and_note() {
+fn check_raft_takes_at_most_35_lines_and_has_every_bound_and_note() {
     let (code, summary, err) = splitbrain("check raft --runs 20 --no-progress");
     assert_eq!(code, 0, "{summary}{err}");
     // The program `check-raft` must print the same.
     golden("cli/tests/goldens/check-raft.txt", &summary);
-    assert!(summary.lines().count() <= 40, "{summary}");
+    assert!(summary.lines().count() <= 35, "{summary}");
     // Five servers take seconds, and have the same kinds of bounds and notes.
     let report = parse_json(&splitbrain("check raft --nodes 3 --runs 20 --json").1);
     for check in report["checks"].as_array().expect("checks") {
@@ -24,6 +24,18 @@ fn check_raft_takes_at_most_40_lines_and_has_every_bound_and_note() {
         assert!(check["system"][bounds].is_array(), "{check}");
         let lists = [&check["system"][bounds], &check["untested"], &check["recovery"]];
         pin_lines(&Vec::from_iter(lists.into_iter().filter_map(Value::as_array).flatten()));
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_pass_of_the_lock_the_crdts_or_the_chain_takes_at_most_35_lines() {
+    for model in ["lock", "crdt", "chain"] {
+        let (code, out, err) = splitbrain(&format!("check {model} --runs 30 --no-progress"));
+        assert_eq!(code, 0, "{out}{err}");
+        let fits = |line: &str| line.chars().count() <= 100;
+        assert!(out.lines().count() <= 35 && out.lines().all(fits), "{out}");
+        pin(&out);
     }
 }
 

@@ -1,5 +1,6 @@
 //! Formats the results of checks for a terminal. Shared by the command line and `check-raft`.
 
+mod brief;
 mod counts;
 mod overview;
 mod page;

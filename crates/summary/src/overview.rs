@@ -5,10 +5,14 @@ use splitbrain::catalog::Engine;
 use splitbrain::check::ModelReport;
 use splitbrain::report::{Assumption, ExploreReport, Facts, Note, SimulateReport, SystemReport};
 
+use crate::brief::UsualBounds;
 use crate::{
     Page, RunCounts, Tone, describe_bounds, describe_notes, describe_recovery, exploration_notes,
     fault_kinds, quantity,
 };
+
+/// The most checks whose overview is short enough without abbreviations.
+const MAX_UNABRIDGED: usize = 6;
 
 /// A labelled piece of a report.
 type Row = (&'static str, String);
@@ -20,6 +24,8 @@ pub struct Summary {
     bounds: Vec<Assumption>,
     /// How much was covered.
     size: String,
+    /// The same for a brief overview.
+    brief_size: String,
     /// Qualifications of the verdict that are known only after the check.
     notes: Vec<Row>,
     /// What the check may not have tested. `notes` includes it.
@@ -46,15 +52,26 @@ impl Summary {
     pub fn from_exploration(report: &ExploreReport) -> Summary {
         let mut notes = labelled("after faults", &describe_recovery(report.facts()));
         notes.extend(labelled("note", &exploration_notes(report)));
-        let mut size =
-            format!("{}, depth {}", quantity(report.states as u64, "state"), report.depth);
+        let mut brief_size = quantity(report.states as u64, "state");
+        let mut size = format!("{brief_size}, depth {}", report.depth);
         match &report.facts().reduction {
-            Some(_) if report.facts().is_reduced() => size += " (reduced)",
+            Some(_) if report.facts().is_reduced() => {
+                size += " (reduced)";
+                brief_size += " (reduced)";
+            }
             other => notes.extend(other.iter().map(|reason| ("note", reason.to_string()))),
         }
         let bounds = report.facts().bounds.clone();
         let gaps = report.facts().notes.clone();
-        Summary { system: report.system.clone(), simulated: false, bounds, size, notes, gaps }
+        Summary {
+            system: report.system.clone(),
+            simulated: false,
+            bounds,
+            size,
+            brief_size,
+            notes,
+            gaps,
+        }
     }
 
     /// Summarizes a simulation.
@@ -80,7 +97,15 @@ impl Summary {
         };
         let bounds = facts.bounds.clone();
         let gaps = facts.notes.clone();
-        Summary { system: report.system.clone(), simulated: true, bounds, size, notes, gaps }
+        Summary {
+            system: report.system.clone(),
+            simulated: true,
+            bounds,
+            brief_size: size.clone(),
+            size,
+            notes,
+            gaps,
+        }
     }
 
     /// Adds warnings, which every form of the overview prints.
@@ -123,10 +148,16 @@ fn title(system: &SystemReport, simulated: bool) -> String {
     format!("✓ {} {}, {mode}: holds", system.model, system.scenario)
 }
 
+fn brief_title(system: &SystemReport) -> String {
+    format!("✓ {} {}", system.model, system.scenario)
+}
+
 /// Prints the checks of one model as they finish.
 pub struct Overview {
     /// The bounds of most checks, or of all checks by one engine.
     shared: Vec<String>,
+    /// The usual bounds of exploration and of simulation, if the overview is brief.
+    usual: Option<[UsualBounds; 2]>,
     /// The width of the widest headline.
     width: usize,
     /// The checks that were printed as summaries.
@@ -160,17 +191,48 @@ impl Overview {
                 }
             }
         }
-        Overview { shared, width, passed: Vec::new(), has_reports: false, needs_gap: false }
+        Overview {
+            shared,
+            usual: None,
+            width,
+            passed: Vec::new(),
+            has_reports: false,
+            needs_gap: false,
+        }
+    }
+
+    /// Like [`new`](Overview::new), but if there are many checks, abbreviates their bounds, and leaves
+    /// out the simulated faults and the times of recovery.
+    pub fn brief(checks: &[(SystemReport, Engine, Vec<Assumption>)]) -> Overview {
+        let mut overview = Overview::new(checks);
+        if checks.len() > MAX_UNABRIDGED {
+            let widths = checks.iter().map(|(system, ..)| brief_title(system).chars().count());
+            overview.width = widths.max().unwrap_or_default();
+            overview.usual =
+                Some([false, true].map(|simulated| UsualBounds::new(checks, simulated)));
+            overview.shared.clear();
+        }
+        overview
     }
 
     /// Prints a check that holds, with its duration if `seconds` is given.
     pub fn add(&mut self, page: &mut Page, check: Summary, seconds: Option<f64>) {
-        let (nodes, mut own) = bounds(&check.bounds);
-        own.retain(|bound| !self.shared.contains(bound));
-        let title = format!("{:1$}", title(&check.system, check.simulated), self.width);
         let time = seconds.map_or(String::new(), |seconds| format!(", {seconds:.1} s"));
-        page.line(&format!("{}  {nodes}{}{time}", page.paint(Tone::Good, &title), check.size));
-        page.list_with_width(2, "", &own, " · ");
+        if let Some(usual) = &self.usual {
+            let mut items = vec![format!("{}{time}", check.brief_size)];
+            items.extend(usual[usize::from(check.simulated)].differences(&check.bounds));
+            let mut rows = Page::new(false);
+            rows.list_with_width(self.width, "", &items, " · ");
+            // The title takes the place of the first margin.
+            let title = format!("{:1$}", brief_title(&check.system), self.width);
+            page.block(&(page.paint(Tone::Good, &title) + &rows.text()[self.width..]));
+        } else {
+            let (nodes, mut own) = bounds(&check.bounds);
+            own.retain(|bound| !self.shared.contains(bound));
+            let title = format!("{:1$}", title(&check.system, check.simulated), self.width);
+            page.line(&format!("{}  {nodes}{}{time}", page.paint(Tone::Good, &title), check.size));
+            page.list_with_width(2, "", &own, " · ");
+        }
         self.passed.push(check);
         self.needs_gap = true;
     }
@@ -186,6 +248,9 @@ impl Overview {
 
     /// Returns the shared bounds and the notes, each with the checks that it applies to.
     pub fn finish(self) -> String {
+        if self.usual.is_some() {
+            return self.format(&["note", "warning"]);
+        }
         self.format(&["bounds", "faults", "after faults", "note", "warning"])
     }
 
@@ -212,9 +277,11 @@ impl Overview {
             }
         }
         let mut page = Page::new(false);
-        if self.needs_gap && !facts.is_empty() {
+        let has_rows = !facts.is_empty() || self.usual.is_some() && !self.passed.is_empty();
+        if self.needs_gap && has_rows {
             page.line("");
         }
+        self.add_usual_bounds(&mut page);
         for &label in labels {
             let mut rows: Vec<(&[usize], Vec<String>)> = Vec::new();
             for ((_, text), checks) in
@@ -229,15 +296,38 @@ impl Overview {
                 page.list(if number == 0 { label } else { "" }, texts, " · ");
             }
         }
-        if self.needs_gap || !facts.is_empty() {
+        if self.needs_gap || has_rows {
             page.line("");
         }
         page.finish()
     }
 
-    /// Returns whether other checks of the model have tested what a note says that one has not.
+    /// Prints the bounds that the lines of a brief overview leave out.
+    fn add_usual_bounds(&self, page: &mut Page) {
+        let Some(usual) = &self.usual else { return };
+        let [mut explored, mut simulated] = [false, true].map(|simulated| {
+            let has_line = self.passed.iter().any(|check| check.simulated == simulated);
+            if has_line { usual[usize::from(simulated)].describe() } else { Vec::new() }
+        });
+        let both = Vec::from_iter(explored.extract_if(.., |bound| simulated.contains(bound)));
+        simulated.retain(|bound| !both.contains(bound));
+
+        let mut label = "unless stated";
+        for (scope, mut bounds) in
+            [("all checks", both), ("exploration", explored), ("simulation", simulated)]
+        {
+            if let Some(first) = bounds.first_mut() {
+                *first = format!("in {scope}: {first}");
+                page.list(std::mem::take(&mut label), &bounds, " · ");
+            }
+        }
+    }
+
+    /// Returns whether a note is needless, such as one on what other checks of the model have tested.
     fn covers(&self, gap: &Note) -> bool {
         match gap {
+            // It qualifies a time of recovery, which a brief overview leaves out.
+            Note::SlowerRecovery => self.usual.is_some(),
             // Exploration calls each handler twice.
             Note::DeterminismUnchecked => self.passed.iter().any(|check| !check.simulated),
             Note::IdleMonitors(names) => {
@@ -259,12 +349,19 @@ impl Overview {
         let names = |checks: &[usize]| {
             checks.iter().map(|&index| self.name(index)).collect::<Vec<_>>().join(", ")
         };
+        let (sampled, explored): (Vec<_>, Vec<_>) =
+            checks.iter().partition(|&&index| self.passed[index].simulated);
+        let has_all_simulations =
+            sampled.len() > 1 && others.iter().all(|&index| !self.passed[index].simulated);
         match others.len() {
             // The shorter scopes would seem to include the checks that did not pass.
             _ if self.has_reports => names(checks),
             0 if checks.len() > 1 => "all checks".to_string(),
             _ if by_engine(false) => "exploration".to_string(),
             _ if by_engine(true) => "simulation".to_string(),
+            more if has_all_simulations && explored.len() < more => {
+                format!("{} and simulation", names(&explored))
+            }
             fewer if (1..checks.len()).contains(&fewer) => {
                 format!("every scenario but {}", names(&others))
             }

@@ -21,7 +21,7 @@ const MODEL: &dyn AnyModel = &RaftModel;
 /// The number of runs of each simulation.
 const RUNS: u64 = 50;
 
-const DETAILS: &str = "--details adds the simulated faults and the assumptions of liveness.";
+const DETAILS: &str = "--details adds the full bounds, the faults and the times of recovery.";
 
 /// The exit codes by increasing severity: holds, vacuous, inconclusive and violated.
 const SEVERITY: [u8; 4] = [0, 4, 3, 1];
@@ -68,7 +68,8 @@ fn check(runs: u64, bug: Option<&str>, details: bool, out: &mut dyn Write) -> Re
     (request.simulates, request.runs) = (bug.is_none(), Some(runs));
     let selection = Request { bug: bug.map(String::from), ..Request::default() };
     let mut check = ModelCheck::new(MODEL, &selection, &request)?;
-    let mut overview = Overview::new(&check.systems);
+    let mut overview =
+        if details { Overview::new(&check.systems) } else { Overview::brief(&check.systems) };
     let mut codes = Vec::new();
     while let Some(index) = check.next_turn(false) {
         let Some(report) = check.take_turn(&mut NoObserver)? else { continue };
@@ -95,7 +96,7 @@ fn check(runs: u64, bug: Option<&str>, details: bool, out: &mut dyn Write) -> Re
     if details {
         writeln!(out, "{}{total}", overview.finish())?;
     } else {
-        writeln!(out, "{}{total}. {DETAILS}", overview.finish_without_notes())?;
+        writeln!(out, "{}{total}. {DETAILS}", overview.finish())?;
     }
     writeln!(out, "To see a counterexample: cargo run --bin check-raft forgot-vote")?;
     Ok(SEVERITY.into_iter().rfind(|code| codes.contains(code)).ok_or("nothing to check")?)

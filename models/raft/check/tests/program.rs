@@ -18,16 +18,12 @@ fn run(arguments: &[&str]) -> (i32, String, String) {
 /// The output of `splitbrain check raft --runs 20`.
 const COMMAND_LINE: &str = include_str!("../../../../cli/tests/goldens/check-raft.txt");
 
-/// Removes the hint with which each program ends.
-fn without_hint(text: &str) -> &str {
-    text.trim_end().rsplit_once('\n').unwrap().0
-}
-
 #[test]
 #[ignore = "slow"]
-fn the_details_are_the_report_of_the_command_line() {
+fn the_details_have_the_full_bounds_and_the_faults() {
     let (code, out, _) = run(&["--details", "--runs", "20"]);
-    assert_eq!((code, without_hint(&out)), (0, without_hint(COMMAND_LINE)));
+    assert_eq!(code, 0, "{out}");
+    pin(&out);
 }
 
 /// `.ci/run` runs the program with its default number of runs.
@@ -37,10 +33,10 @@ fn the_report_has_every_verdict_and_bound_and_fits_on_a_screen() {
     assert_eq!(code, 0, "{out}");
     let fits = |line: &str| line.chars().count() <= 100;
     assert!(out.lines().count() <= 30 && out.lines().all(fits), "{out}");
-    let (bounds, _) = COMMAND_LINE.split_once("  faults  ").unwrap();
+    let (bounds, _) = COMMAND_LINE.rsplit_once("\n\n").unwrap();
     assert!(out.starts_with(bounds) && out.contains("--details"), "{out}");
     for info in RaftModel.scenarios() {
-        let passed = out.matches(&format!("✓ raft {}, ", info.name)).count();
+        let passed = out.matches(&format!("✓ raft {} ", info.name)).count();
         assert_eq!(passed, usize::from(info.engine != Engine::ExploreDeep), "{}: {out}", info.name);
     }
 }
