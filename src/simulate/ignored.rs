@@ -1,5 +1,6 @@
 //! Finds the settings of a scenario that do not limit simulated runs.
 
+use crate::protocol::Links;
 use crate::scenario::capturing::Capture;
 use crate::system::untyped::AnyScenario;
 
@@ -30,7 +31,17 @@ impl IgnoredBound {
             let phases = (config.stormy, config.healed, config.steps, config.keeps);
             (it.simulation_bounds(), faults, scripts, clocks, phases)
         };
-        if one.protocol != other.protocol || runs(one) != runs(other) {
+        if one.protocol != other.protocol {
+            return None;
+        }
+        // Only a search delivers each message of unordered links at most once.
+        if (one.links, other.links) == (Links::Unordered, Links::Set)
+            && one.simulated_faults().duplication
+            && one.simulated_faults() == other.simulated_faults()
+        {
+            return Some(IgnoredBound::Faults);
+        }
+        if runs(one) != runs(other) {
             return None;
         }
 

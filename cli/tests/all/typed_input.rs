@@ -78,6 +78,7 @@ fn a_parameter_that_does_not_limit_runs_gets_a_warning_even_at_its_default() {
         ("raft --crashes 0 --drops 0", 2),
         ("raft --elections 2 --commands 0 --retries 0", 3),
         ("raft --scenario election --crashes 0", 1),
+        ("raft --set-links 0", 1),
         ("lock --ticks 2", 1),
         ("raft --nodes 3 --check-quorum 0 --set-links 1", 0),
         ("lock --lease 8 --skew 2 --clients 3", 0),
