@@ -41,6 +41,11 @@ impl UsualBounds {
 }
 
 fn abbreviate(bounds: &[Assumption]) -> Vec<Bound> {
+    let may_crash = applicable(bounds).find_map(|bound| match bound {
+        Assumption::MayCrash(nodes) => Some(nodes),
+        _ => None,
+    });
+
     let mut all = Vec::new();
     let mut add = |kind: &str, text: String| all.push((kind.to_string(), text));
     for bound in applicable(bounds) {
@@ -74,7 +79,17 @@ fn abbreviate(bounds: &[Assumption]) -> Vec<Bound> {
             Assumption::Prefix { steps, .. } => {
                 add("prefix", format!("after {}", quantity(*steps as u64, "scripted step")));
             }
-            Assumption::Faults { .. } => add("faults", long),
+            Assumption::Faults { budget, .. } => {
+                let only_crashes = budget.drops == 0 && budget.duplicates == 0;
+                let text = match may_crash {
+                    None => long,
+                    Some(nodes) if only_crashes => format!("{long} at {}", nodes.join("/")),
+                    Some(nodes) => format!("{long} (crashes at {})", nodes.join("/")),
+                };
+                add("faults", text);
+            }
+            // The faults name these nodes.
+            Assumption::MayCrash(_) => {}
             Assumption::Clients(_) => add("clients", long),
             _ => add(&long, long.clone()),
         }

@@ -312,7 +312,7 @@ impl Overview {
         let both = Vec::from_iter(explored.extract_if(.., |bound| simulated.contains(bound)));
         simulated.retain(|bound| !both.contains(bound));
 
-        let mut label = "unless stated";
+        let mut label = "usual bounds";
         for (scope, mut bounds) in
             [("all checks", both), ("exploration", explored), ("simulation", simulated)]
         {
