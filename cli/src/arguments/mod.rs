@@ -446,9 +446,9 @@ pub(crate) struct Reach {
     /// The scenario [default: the first one that is meant for exploration and has the goal]
     #[arg(long)]
     pub(crate) scenario: Option<String>,
-    /// The output format
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(crate) format: Format,
+    /// The output format [default: compact, or text with --out or --json]
+    #[arg(long, value_enum)]
+    pub(crate) format: Option<Format>,
     /// Write to PATH instead of standard output
     #[arg(long, value_name = "PATH")]
     pub(crate) out: Option<PathBuf>,

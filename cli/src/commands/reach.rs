@@ -32,7 +32,9 @@ pub(super) fn reach(
     let file = model.run_to(&request, &reach.goal, &limits, &mut watcher)?;
     drop(watcher);
     let trace = model.render(&file, &title)?;
-    let output = render(model, reach.format, &file, &title, session.width())?;
+    let is_exported = session.json || reach.out.is_some();
+    let format = reach.format.unwrap_or(if is_exported { Format::Text } else { Format::Compact });
+    let output = render(model, format, &file, &title, session.width())?;
     let out = reach.out.as_deref().filter(|path| !is_stdio(path));
     if let Some(path) = out {
         write_whole(path, &output)?;
@@ -42,12 +44,12 @@ pub(super) fn reach(
         let written = out.map(|path| path.display().to_string());
         session.print_json(&json!({
             "goal": reach.goal, "sentence": description, "scenario": scenario,
-            "steps": trace.steps.len(), "story": trace, "format": reach.format.name(), "told": output,
+            "steps": trace.steps.len(), "story": trace, "format": format.name(), "told": output,
             "written": written, "steps_in_words": trace.steps_in_words(),
         }))?;
     } else if let Some(path) = out {
         session.print(&format!("wrote {}\n", path.display()))?;
-    } else if reach.format != Format::Text {
+    } else if reach.format.is_some_and(|chosen| chosen != Format::Text) {
         session.print(&output)?;
     } else {
         let mut page = Page::new(session.colour);
