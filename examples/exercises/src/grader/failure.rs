@@ -79,7 +79,7 @@ fn save(
     write_whole(&path, &found.file)?;
     // A stalled run is too long to step through, so its page is a diagram of its end.
     let (page, text) = if found.plan.is_some() {
-        (path.with_extension("svg"), found.story.to_svg())
+        (path.with_extension("svg"), model.to_svg(&found.file, name)?)
     } else {
         let play = model.play_file(&found.file, name)?;
         (path.with_extension("html"), play.page(&play.look("").recorded.join(".")))
