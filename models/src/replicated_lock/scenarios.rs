@@ -186,11 +186,16 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
         let allows_start = candidates.contains(&LEADER)
             && (from < 4 || candidates.contains(&NodeId(1)))
             && (from < 5 || request.get("crashes") > 0);
+        // A search for an impossible start would visit every state.
+        if !allows_start {
+            return Err(format!(
+                "`turns` or `crashes` rules out the starting state ({name}): set `from` lower"
+            ));
+        }
         scenario = match path_to_waypoint(&scenario, from) {
             Ok(steps) => scenario.after(name, steps),
             // The handlers may be at fault. The search reports what it misses, and other checks run.
-            Err(_) if allows_start => with_waypoints(scenario, from),
-            Err(error) => return Err(error),
+            Err(_) => with_waypoints(scenario, from),
         };
     }
     scenario = scenario.with_invariants(invariants_of(request));
@@ -238,7 +243,6 @@ fn path_to_waypoint(
         rule.firing = TimerBound::Times(0);
     });
     path_to(&with_waypoints(search, waypoints), &Limits::default(), &mut NoObserver)
-        .map_err(|error| format!("the starting state of the exploration is unreachable: {error}"))
 }
 
 fn with_waypoints(scenario: Scenario<ReplicatedLock>, count: usize) -> Scenario<ReplicatedLock> {
