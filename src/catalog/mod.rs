@@ -6,7 +6,7 @@
 
 // `any` erases the type of a model, and `operations` implements its commands. `listed` and
 // `scenarios` define models; the bundled ones use `tables` and `building`. `digits` and
-// `list_parameter` encode lists as parameters.
+// `list_parameter` encode lists as parameters. `overrides` finds what parameters rule out.
 
 mod any;
 mod building;
@@ -15,6 +15,7 @@ pub mod digits;
 mod list_parameter;
 mod listed;
 pub(crate) mod operations;
+mod overrides;
 mod scenarios;
 #[doc(hidden)]
 pub mod tables;

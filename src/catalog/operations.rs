@@ -24,7 +24,7 @@ use crate::report::{
     SimulateReport,
 };
 use crate::scenario::Violation;
-use crate::scenario::facts::Facts;
+use crate::scenario::facts::{Facts, Note};
 use crate::shrink::{Effort, Minimality};
 use crate::simulate::campaign::{Extras, Preview, shards};
 use crate::simulate::{Campaign, CampaignState, PacedRuns, Sampler};
@@ -300,7 +300,10 @@ pub(super) fn explore(
 ) -> Result<ExploreReport, Error> {
     let scenario = build_requested(model, request)?;
     let limits = options.limits();
-    let mut explored = options.explore(&scenario, observer).map_err(Error::Scenario)?;
+    let mut explored = options.explore(&scenario, observer).map_err(|reason| {
+        model.prefix_needs(request).map_or(Error::Scenario(reason), |it| RequestError(it).into())
+    })?;
+    explored.searched.facts.notes.extend(model.parameter_notes(request, &explored.verdict));
     if limits.ways > 1 {
         explore::add_counterexamples(&scenario, &mut explored, limits, observer)
             .map_err(Error::Scenario)?;
@@ -328,6 +331,7 @@ pub(super) fn simulate(
     let mut simulated =
         simulate::campaign::simulate(&scenario, campaign, sampler, extras, observer)
             .map_err(Error::Scenario)?;
+    simulated.notes.extend(model.parameter_notes(request, &simulated.verdict));
     let report =
         SimulateReport::new(Given::new(&scenario), campaign, &mut simulated, effort, observer);
     Ok((report, simulated.paced, simulated_facts(&scenario, campaign, &simulated)))
@@ -385,6 +389,13 @@ pub(super) fn trace_to_goal(
 ) -> Result<(AnyScenario, Vec<AnyStep>), Error> {
     let scenario = build_requested(model, request)?;
     let run = explore::reach(&scenario, goal, limits, observer).map_err(|reason| {
+        if let Some(needs) = model.prefix_needs(request) {
+            return RequestError(needs);
+        }
+        let has_goal =
+            |note: &Note| matches!(note, Note::RuledOut { goals, .. } if goals.contains(&goal));
+        let ruled_out = model.ruled_out(request).into_iter().find(has_goal);
+        let reason = ruled_out.map_or(reason, |note| note.to_string());
         let model = &scenario.model;
         let scenario = &scenario.name;
         RequestError(format!("`{model} {scenario}` does not reach `{goal}`: {reason}"))

@@ -11,7 +11,7 @@ use crate::counterexample::finish::Given;
 use crate::observer::Observer;
 use crate::report::limitations::simulated_facts;
 use crate::report::{Assumption, ExploreReport, SimulateReport, SystemReport};
-use crate::scenario::facts::Facts;
+use crate::scenario::facts::{Facts, Note};
 use crate::scenario::failure::SimulationSetting;
 use crate::shrink::Effort;
 use crate::simulate::{PacedRuns, Sampler};
@@ -118,15 +118,21 @@ impl<'a> ModelCheck<'a> {
             return Ok(None);
         };
 
+        let mut requests = self.scenarios.iter().map(|(request, _)| request);
+        let request = requests.find(|it| it.scenario == declared.name).expect("it was scheduled");
         let given = |simulation| Given { simulation, ..Given::new(&declared) };
         Ok(Some(match finding {
             Finding::Explored(mut explored) => {
+                let notes = &mut explored.searched.facts.notes;
+                notes.extend(self.model.prefix_needs(request).map(Note::Advice));
+                notes.extend(self.model.parameter_notes(request, &explored.verdict));
                 let report =
                     ExploreReport::new(&scenario, &mut explored, given(self.simulation), observer);
                 let system = report.system.clone().only(only.as_deref());
                 ModelReport::Explored(ExploreReport { system, ..report })
             }
             Finding::Simulated(campaign, mut simulated) => {
+                simulated.notes.extend(self.model.parameter_notes(request, &simulated.verdict));
                 let (given, effort) = (given(simulation), Some(Effort::default()));
                 let report =
                     SimulateReport::new(given, &campaign, &mut simulated, effort, observer);

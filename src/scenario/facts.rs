@@ -329,6 +329,14 @@ pub enum Note {
     /// a timed run count only after the proof of a model.
     #[non_exhaustive]
     FewRuns { runs: u64, minimum: u64 },
+    /// The scenario has these goals and invariants with its own settings, but not with the given
+    /// parameters. `raise` is a parameter and its least value that restores them, if one was found.
+    #[non_exhaustive]
+    RuledOut {
+        goals: Vec<&'static str>,
+        invariants: Vec<&'static str>,
+        raise: Option<(&'static str, u64)>,
+    },
 }
 
 /// The most inputs whose values a note shows.
@@ -401,6 +409,19 @@ impl fmt::Display for Note {
                 "the simulation made only {runs} of its minimum of {}",
                 pluralize(minimum, "run")
             ),
+            Note::RuledOut { goals, invariants, raise } => {
+                let mut lists = Vec::new();
+                for (noun, names) in [("goal", goals), ("invariant", invariants)] {
+                    let quoted = quote_all(names.iter().copied());
+                    match names.len() {
+                        0 => {}
+                        1 => lists.push(format!("the {noun} {quoted}")),
+                        _ => lists.push(format!("the {noun}s {quoted}")),
+                    }
+                }
+                write!(f, "these parameters rule out {}", lists.join(" and "))?;
+                raise.map_or(Ok(()), |(name, value)| write!(f, "; raise --{name} to {value}"))
+            }
             Note::Advice(text) | Note::Other(text) => f.write_str(text),
         }
     }

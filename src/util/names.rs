@@ -3,6 +3,9 @@
 /// Returns advice for the unknown name `unknown`: "perhaps you mean `storm`; choose one of: election,
 /// storm". The suggestion is omitted if no name is similar.
 pub fn choose_among(names: &[&str], unknown: &str) -> String {
+    if names.is_empty() {
+        return "there are none".to_string();
+    }
     format!("{}choose one of: {}", suggestion(names, unknown), names.join(", "))
 }
 

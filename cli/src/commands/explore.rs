@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request, choose_among};
 use splitbrain::explore::{ExploreOptions, Limits, Peers, has_checkpoint};
-use splitbrain::report::{ExploreReport, StopReason};
+use splitbrain::report::{ExploreReport, Note, StopReason};
 use splitbrain::testing::memory::{cores, resident};
 use splitbrain::{Omission, Verdict};
 
@@ -204,15 +204,19 @@ pub(super) fn validate_invariant(
     let progress = system.progress.iter().map(|(name, ..)| name.as_str());
     let progress = progress.filter(|_| engine == Engine::Simulate);
     let names: Vec<&str> = own.chain(progress).chain(built_in).collect();
-    match only {
-        Some(only) if !names.contains(&only) => Err(CliError(format!(
-            "`{} {}` has no invariant `{only}`; {}",
-            model.name(),
-            request.scenario,
-            choose_among(&names, only)
-        ))),
-        Some(_) | None => Ok(()),
-    }
+    let Some(only) = only.filter(|only| !names.contains(only)) else { return Ok(()) };
+
+    let has_invariant = |note: &Note| match note {
+        Note::RuledOut { invariants, .. } => invariants.contains(&only),
+        _ => false,
+    };
+    let ruled_out = model.ruled_out(request).into_iter().find(has_invariant);
+    let hint = ruled_out.map_or_else(|| choose_among(&names, only), |note| note.to_string());
+    Err(CliError(format!(
+        "`{} {}` has no invariant `{only}`; {hint}",
+        model.name(),
+        request.scenario
+    )))
 }
 
 #[cfg(not(feature = "stateright"))]

@@ -29,6 +29,7 @@ mod play;
 mod process;
 mod recorded;
 mod released;
+mod ruled_out;
 mod saved;
 mod scenarios;
 mod shards;
