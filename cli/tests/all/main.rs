@@ -1,6 +1,7 @@
 //! The tests of the command line, in one program so that the models are linked once.
 
 mod agreement;
+mod assumptions;
 mod browser;
 mod campaigns;
 mod charts;

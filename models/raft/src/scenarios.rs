@@ -48,6 +48,8 @@ parameters! {
     retries = 0 in 0..=5,
     /// Crashes, and as many restarts.
     crashes = 0 in 0..=5,
+    /// Crashes that also wipe the disk, which breaks Raft's assumption of stable storage.
+    wipes = 0 in 0..=5,
     /// Lost messages.
     drops = 0 in 0..=5,
     /// Duplicated messages.
@@ -167,7 +169,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = request.get("nodes") as usize;
     // Without heartbeats, only a later command carries the commit index.
     let followers_commit = Setup::new(request).followers_commit && request.get("commands") > 1;
-    Ok(cluster(request, options)?
+    let scenario = cluster(request, options)?
         .shrinks_to(nodes.min(3))
         .simulation((Setup::new(request).simulation)())
         .with_clients(scripts(request)?)
@@ -178,7 +180,18 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .with_prefix(Setup::new(request).prefix.map(prefix))
         .goal(leader_elected())
         .with_goals(followers_commit.then(invariants::committed_everywhere))
-        .with_goals(Setup::new(request).goals.iter().map(|goal| goal())))
+        .with_goals(Setup::new(request).goals.iter().map(|goal| goal()));
+    Ok(with_wipes(scenario, request.count("wipes")))
+}
+
+/// Lets crashed servers restart with an empty disk. Every invariant may then fail.
+fn with_wipes(mut scenario: Scenario<Counter>, wipes: u16) -> Scenario<Counter> {
+    scenario.faults.wipes = wipes;
+    scenario.faults.crashes = scenario.faults.crashes.max(wipes);
+    scenario.faults.restarts = scenario.faults.crashes;
+    scenario.storm.kinds.wipes = wipes > 0;
+    let all = scenario.property_names();
+    scenario.assuming(wipes == 0, &all, "a server's disk survives its crash")
 }
 
 /// Returns the steps that precede a scenario, with their description.

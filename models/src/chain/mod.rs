@@ -45,8 +45,8 @@
 //! - The content of updates: each adds one and returns the total, so a lost, duplicated or
 //!   reordered update shows in the responses.
 //! - A master that fails: the paper has it replicated by consensus.
-//! - Mistaken suspicion: servers are fail-stop (§3), so the master's detector is perfect. It
-//!   reports a server only while that is down.
+//! - Tolerating mistaken suspicion: servers are fail-stop (§3), so the master's detector reports a
+//!   server only while that is down. `--suspect-tail 1` breaks this assumption.
 //! - Serving queries during a join: in the paper the last member stays the tail while it sends its
 //!   history. Here it stops first, which saves a step.
 //! - Lost replies: a client receives a reply as soon as it is sent.

@@ -4,10 +4,10 @@ use splitbrain::catalog::ScenarioRequest;
 use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Goal, Invariant, NodeId, Scenario, To, Units};
+use splitbrain::{Goal, Invariant, Node, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
-use super::{Bug, Chain, Event, Input, MASTER, Request, Timer, invariants};
+use super::{Bug, Chain, Event, Input, MASTER, Request, State, Timer, invariants};
 use crate::parts::counted;
 use crate::parts::detector::Suspect;
 use crate::parts::machine::Serial;
@@ -46,6 +46,8 @@ parameters! {
     duplicates = 0 in 0..=5,
     /// Retransmissions of messages that may be lost.
     repeats = 0 in 0..=8,
+    /// 1: the failure detector may report a running tail, which breaks the fail-stop assumption.
+    suspect-tail = 0 in 0..=1,
 }
 
 scenarios! {
@@ -122,19 +124,36 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Chain>, String> {
     let protocol = Chain { members, apportioned: request.get("apportioned") == 1, bug };
     let servers = members + spares;
     let nodes = usize::from(servers) + 1;
+    let is_accurate = request.get("suspect-tail") == 0;
     Ok(Scenario::new("chain", protocol, nodes)
         .names(&NAMES[..nodes])
         .faults(request.faults())
         .may_crash((1..=servers).map(NodeId))
         .timer("repeats", |timer| *timer == Timer::Repeat, request.times("repeats"))
-        .input_guard_about(subject, |input, node| match input {
-            Input::Report(_) => !node.up,
-            Input::Update(_) | Input::Query(_) => true,
-        })
+        .input_guard_about(subject, if is_accurate { accurate_detector } else { suspects_tail })
         .simulation(simulation(request))
         .with_clients(scripts(request, servers))
         .with_invariants(invariants_of(request))
+        .assuming(
+            is_accurate,
+            &["linearizability", "recovers", "whole-in-the-end", "repaired-in-the-end"],
+            "only crashed servers are suspected",
+        )
         .with_goals(goals(request)))
+}
+
+/// Admits a report only while its server is down.
+fn accurate_detector(input: &Input, node: &Node<Chain>) -> bool {
+    match input {
+        Input::Report(_) => !node.up,
+        Input::Update(_) | Input::Query(_) => true,
+    }
+}
+
+/// Also admits a report on a running tail.
+fn suspects_tail(input: &Input, node: &Node<Chain>) -> bool {
+    accurate_detector(input, node)
+        || matches!(&node.state, State::Server(server) if server.is_tail(subject(input)))
 }
 
 /// Returns the node that an input concerns. For a report, that is the suspected server.
@@ -146,13 +165,14 @@ fn subject(input: &Input) -> NodeId {
 }
 
 /// Returns the client scripts. The failure detector is one more client for each server, which
-/// reports it once per possible crash.
+/// reports it once per possible crash or mistake.
 fn scripts(request: &ScenarioRequest<'_>, servers: u8) -> Vec<Vec<(To, Input)>> {
     let mut scripts = counted::scripts(request, Input::Update, Input::Query);
-    if request.get("crashes") > 0 {
+    let reports = request.count("crashes") + request.count("suspect-tail");
+    if reports > 0 {
         for server in (1..=servers).map(NodeId) {
             let report = (To::Node(MASTER), Input::Report(Suspect(server)));
-            scripts.push(vec![report; usize::from(request.count("crashes"))]);
+            scripts.push(vec![report; usize::from(reports)]);
         }
     }
     scripts

@@ -39,7 +39,8 @@
 //! - A replicated service, because this is the state machine one would replicate.
 //! - Chubby's lock-delay: it is for stores that check no tokens, and makes the race rarer but not
 //!   impossible.
-//! - Unbounded clock skew, under which no lease is safe and only fencing is.
+//! - Unbounded clock skew, under which no lease is safe and only fencing is. `--excess-skew 1` shows
+//!   what happens beyond the margin.
 //!
 //! Sources: C. Gray, D. Cheriton, *Leases: An Efficient Fault-Tolerant Mechanism for Distributed
 //! File Cache Consistency*, SOSP 1989. M. Burrows, *The Chubby Lock Service for Loosely-Coupled

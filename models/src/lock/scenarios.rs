@@ -35,6 +35,8 @@ parameters! {
     lease = 2 in 1..=1_000,
     /// The maximum clock skew, and the clients' safety margin, in ticks.
     skew = 1 in 1..=1_000,
+    /// The ticks by which clocks may differ beyond `skew`, which breaks the lease's assumption.
+    excess-skew = 0 in 0..=1_000_000,
     /// The number of ticks that clocks advance in exploration.
     ticks = 2 in 0..=100,
     /// Lock requests per client.
@@ -138,7 +140,14 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
         MayCrash::Clients => scenario.may_crash((1..=clients).map(NodeId)),
         MayCrash::Any => scenario,
     };
-    Ok(scenario.with_invariants(invariants_of(request)).with_goals(goals(request)))
+    Ok(scenario
+        .with_invariants(invariants_of(request))
+        .assuming(
+            request.get("excess-skew") == 0,
+            &["mutual-exclusion", "served-in-the-end"],
+            "clocks differ by no more than the clients' margin",
+        )
+        .with_goals(goals(request)))
 }
 
 /// Returns the nodes' names: the service, the clients, the store.
@@ -154,7 +163,7 @@ fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
     Clocks {
         of: (0..nodes - 1).map(NodeId::at).collect(),
         until: request.get("ticks"),
-        apart: request.get("skew"),
+        apart: request.get("skew") + request.get("excess-skew"),
         tick: 250.ms(),
     }
 }
@@ -228,7 +237,10 @@ fn simulation(clients: u8) -> SimulationConfig<Lock> {
 /// Returns the progress goal. A client loses `skew` to its margin, and as much if its clock is ahead.
 fn progress(request: &ScenarioRequest<'_>) -> Goal<Lock> {
     let mut goal = store_invariants::acquired();
-    if is_simulation(request) && request.get("lease") <= 2 * request.get("skew") {
+    if request.get("excess-skew") > 0 {
+        goal.sentence = "A client takes up the lock. These parameters break the assumption that \
+                         clocks differ by no more than the clients' margin.";
+    } else if is_simulation(request) && request.get("lease") <= 2 * request.get("skew") {
         goal.sentence = "A client takes up the lock. These parameters break the assumption that a \
                          lease is longer than twice the skew.";
     }

@@ -12,7 +12,7 @@
 use crate::explore::ObsoleteMessages;
 use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::values::Values;
-use crate::protocol::{Chooser, Envelope, Links, NodeId, Protocol, Shared};
+use crate::protocol::{Act, Chooser, Envelope, Links, NodeId, Protocol, Shared};
 use crate::scenario::{InvariantKind, RefinementKind};
 use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, Value};
 
@@ -117,6 +117,10 @@ fn prove_node(values: &Values<'_>, index: usize, claims: &mut Vec<Claims>) -> Re
                 let lost = |(old, new): (&u64, &u64)| old & !new != 0;
                 if !result.panicked() && claimed.bits.iter().zip(kept).any(lost) {
                     let step = values.step_for(me, cause);
+                    // The two states would add nothing.
+                    if step.act == Act::Wiped {
+                        return Err("it does not allow for a wiped disk".to_string());
+                    }
                     let old = node_data.local(before as u32);
                     let new = node_data.local(result.local);
                     return Err(format!(
