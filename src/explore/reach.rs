@@ -11,8 +11,9 @@ use crate::invariants::{InvariantResult, violated};
 use crate::scenario::Scope;
 use crate::scenario::invariant::{Goal, GoalCondition, Monitor, Observed, ObservedFn};
 use crate::system::Replay;
-use crate::system::replay::replay;
-use crate::system::untyped::{AnyInvariant, AnyProtocol, AnyScenario, AnyStep};
+use crate::system::replay::{is_within_bounds, replay};
+use crate::system::starts::initial_step_count;
+use crate::system::untyped::{AnyAct, AnyInvariant, AnyProtocol, AnyScenario, AnyStep};
 use crate::util::names::choose_among;
 
 /// Returns the run to a goal that `search` finds; see [`reach`](fn@super::reach).
@@ -36,11 +37,38 @@ pub(super) fn reach(
     {
         return Ok(prefix[..steps].to_vec());
     }
-    let explored = search(derived)?;
+    let explored = search(derived.clone())?;
     let run = explored.found.into_iter().find(|found| found.invariant == goal.name);
     run.filter(|found| found.reason == goal.sentence)
-        .map(|found| found.trace)
+        .map(|found| with_early_crash(&derived, goal, found.trace))
         .ok_or_else(|| format!("it was not reached ({})", explored.verdict))
+}
+
+/// Moves a final crash as far back as possible. A goal such as "a node is down and suspected" holds
+/// in either order, but a reader expects the cause first.
+fn with_early_crash(
+    scenario: &AnyScenario,
+    goal: &Goal<AnyProtocol>,
+    run: Vec<AnyStep>,
+) -> Vec<AnyStep> {
+    // Another order might miss a waypoint.
+    if run.last().is_none_or(|last| last.act != AnyAct::Crash) || !scenario.waypoints.is_empty() {
+        return run;
+    }
+
+    let scripted = scenario.prefix.as_ref().map_or(0, |(_, steps)| steps.len());
+    for position in scripted.max(initial_step_count(&run))..run.len() - 1 {
+        let mut moved = run.clone();
+        moved[position..].rotate_right(1);
+        if let Replay::Breaks { steps, violation } = replay(scenario, &moved, Some(goal.name))
+            && steps == moved.len()
+            && violation.reason == goal.sentence
+            && is_within_bounds(scenario, &moved)
+        {
+            return moved;
+        }
+    }
+    run
 }
 
 /// Returns the invariant that a goal is not reached.

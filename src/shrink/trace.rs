@@ -257,7 +257,10 @@ impl TraceShrinker<'_> {
     /// Reorders the steps for readability, keeping the same failure and budget.
     fn reorder(&mut self) {
         let bounded = search::within_budget_of(&self.scenario, &self.failing);
-        let fixed = initial_step_count(&self.failing);
+        // The author of a prefix has already chosen its order.
+        let prefix = self.scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
+        let scripted = if self.failing.starts_with(prefix) { prefix.len() } else { 0 };
+        let fixed = scripted.max(initial_step_count(&self.failing));
         if let Some((trace, _)) = minimize_switches(&bounded, &self.failing, fixed, &self.violation)
             && let Some(violation) = self.violation_of(&trace)
         {

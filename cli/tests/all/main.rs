@@ -26,6 +26,7 @@ mod paced;
 mod packages;
 mod pages;
 mod parameters;
+mod pictures;
 mod play;
 mod process;
 mod recorded;

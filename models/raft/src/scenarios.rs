@@ -15,6 +15,7 @@ use super::state::{Event, Input, Message, Term, Timer};
 use super::{Bug, Options, Raft, invariants};
 use crate::parts::machine::{Add, Request, Serial, Total};
 use crate::parts::named;
+use crate::parts::segments::Segments;
 
 model! {
     /// Raft, replicating a counter.
@@ -26,7 +27,7 @@ model! {
     source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (Extended \
              Version), 2014; sessions: Ongaro, Consensus: Bridging Theory and Practice, 2014, §6.3",
     prose: include_str!("lib.rs"),
-    picture: Some(("rivals", "suffix-replaced")),
+    picture: Some(("replication", "command-committed")),
 }
 
 parameters! {
@@ -144,7 +145,7 @@ scenarios! {
     /// n0 leads again, as in `figure-8`. After faults stop, some leader replaces the conflicting
     /// entry of a follower.
     deep "wide-repair" { turns: [1, 2, 1], commands: 2, at: [1, 2] }
-        => { stability: true, prefix: Some(Prefix::Figure8), goals: &[suffix_replaced] },
+        => { stability: true, prefix: Some(Prefix::ThirdTerm), goals: &[suffix_replaced] },
     /// Three servers and up to three clients under every kind of fault.
     simulate "storm" => { recovery: true },
     /// Five servers and up to three clients under every kind of fault.
@@ -158,6 +159,7 @@ scenarios! {
 #[derive(Clone, Copy, PartialEq)]
 enum Prefix {
     Rivals,
+    ThirdTerm,
     Figure8,
 }
 
@@ -195,20 +197,34 @@ fn with_wipes(mut scenario: Scenario<Counter>, wipes: u16) -> Scenario<Counter> 
 }
 
 /// Returns the steps that precede a scenario, with their description.
-fn prefix(prefix: Prefix) -> (&'static str, Vec<Step<Counter>>) {
+fn prefix(kind: Prefix) -> (&'static str, Vec<Step<Counter>>) {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
     let first = election_steps(n0, n1, Term(1), Index(0), Term(0));
     let second = election_steps(n1, n2, Term(2), Index(0), Term(0));
     let rivals = [first, vec![command_step(0, n0)], second, vec![command_step(1, n1)]].concat();
-    match prefix {
+    match kind {
         Prefix::Rivals => ("n0 leads term 1, n1 term 2, each with an entry of its own", rivals),
-        Prefix::Figure8 => {
+        Prefix::ThirdTerm => {
             let message =
                 Message::RequestVote { term: Term(2), last_index: Index(0), last_term: Term(0) };
             let term_update = Step::new(n0, Act::Deliver { from: n1, message });
             let third = election_steps(n0, n2, Term(3), Index(1), Term(1));
             let name = "n0 leads term 1, n1 term 2, each with an entry of its own, and n0 term 3";
             (name, [rivals, vec![term_update], third].concat())
+        }
+        // n2 rejects the new leader's heartbeat. A stale one of term 1 has the same effect, and a
+        // search would try it first, but it has no part in the paper's figure.
+        Prefix::Figure8 => {
+            let (name, mut steps) = prefix(Prefix::ThirdTerm);
+            let message = Message::Append {
+                term: Term(3),
+                prev_index: Index(1),
+                prev_term: Term(1),
+                entries: Segments::new(),
+                commit: Index(0),
+            };
+            steps.push(Step::new(n2, Act::Deliver { from: n0, message }));
+            (name, steps)
         }
     }
 }

@@ -23,7 +23,7 @@ model! {
              Availability (OSDI 2004); Terrace & Freedman, Object Storage on CRAQ (USENIX ATC \
              2009)",
     prose: include_str!("mod.rs"),
-    picture: Some(("crash", "middle-bridged")),
+    picture: Some(("small", "queried")),
     highlights: Highlights { epochs: &["epoch", "layout"], roles: &["standing"], ..Highlights::USUAL },
 }
 

@@ -28,7 +28,7 @@ model! {
     source: "Lamport, Paxos Made Simple, 2001, §3; van Renesse and Altinbuken, Paxos Made \
              Moderately Complex, 2015; Chandra, Griesemer and Redstone, Paxos Made Live, 2007",
     prose: include_str!("mod.rs"),
-    picture: Some(("takeover", "taken-over")),
+    picture: Some(("slots", "chosen-out-of-order")),
     highlights: Highlights { epochs: &["promised", "ballot"], ..Highlights::USUAL },
 }
 

@@ -20,7 +20,7 @@ model! {
     source: "Budhiraja, Marzullo, Schneider & Toueg, The Primary-Backup Approach (1993); MIT \
              6.824, Lab 2: Primary/Backup Key/Value Service (2013 to 2015)",
     prose: include_str!("mod.rs"),
-    picture: Some(("failover", "failed-over")),
+    picture: Some(("small", "updated")),
 }
 
 parameters! {

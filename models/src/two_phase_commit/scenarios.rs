@@ -19,7 +19,7 @@ model! {
              Systems, chapter 7 (1987); Gray & Lamport, Consensus on Transaction Commit, §3 (TODS \
              2006)",
     prose: include_str!("mod.rs"),
-    picture: Some(("blocking", "blocked")),
+    picture: Some(("votes", "committed")),
 }
 
 parameters! {
