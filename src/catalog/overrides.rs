@@ -140,14 +140,14 @@ fn own_settings(request: &Request) -> Request {
     Request { parameters: Default::default(), ..request.clone() }
 }
 
-/// Returns the numeric parameters that the user has lowered, and then the unchanged ones, each with
-/// its given value.
+/// Returns the numeric parameters that the user has lowered, and then the others, each with its
+/// given value.
 fn raisable(
     model: &dyn AnyModel,
     own: &AnyScenario,
     given: &AnyScenario,
 ) -> Vec<(&'static Parameter, u64)> {
-    let (mut lowered, mut unchanged) = (Vec::new(), Vec::new());
+    let (mut lowered, mut others) = (Vec::new(), Vec::new());
     for parameter in model.parameters() {
         if model.list_parameters().iter().any(|list| list.name == parameter.name) {
             continue;
@@ -155,9 +155,9 @@ fn raisable(
         let [own, given] = [own, given].map(|scenario| scenario.parameters[parameter.name]);
         if given < own {
             lowered.push((parameter, given));
-        } else if given == own {
-            unchanged.push((parameter, given));
+        } else {
+            others.push((parameter, given));
         }
     }
-    [lowered, unchanged].concat()
+    [lowered, others].concat()
 }

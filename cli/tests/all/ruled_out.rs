@@ -61,11 +61,15 @@ fn every_property_that_is_lost_at_either_end_of_a_range_is_named() {
 fn a_pass_names_a_lost_goal_in_text_and_in_json() {
     for (command, goal) in [
         ("explore lock --lease 3", "lease-expired"),
+        ("explore lock --lease 4 --ticks 3", "--ticks to 4"),
         ("explore phi_accrual --threshold 8", "crash-suspected"),
         ("simulate lock --clients 1 --runs 5", "waiter-served"),
     ] {
         let (code, out, _) = splitbrain(&format!("{command} --no-save"));
-        assert!(code == 0 && out.contains(goal), "{out}");
+        assert!(
+            code == 0 && Vec::from_iter(out.split_whitespace()).join(" ").contains(goal),
+            "{out}"
+        );
         let report = parse_json(&splitbrain(&format!("{command} --no-save --json")).1);
         let notes = report["untested"].as_array().expect("notes").iter();
         pin(notes.filter_map(|note| note.as_str()).find(|note| note.contains(goal)).expect(goal));
