@@ -8,6 +8,8 @@ use crate::system::untyped::AnyScenario;
 
 /// How far a parameter is raised in search of a remedy. Each value builds the scenario once.
 const MAX_RAISE: u64 = 100;
+/// The same if building the scenario may search for its prefix.
+const MAX_SCRIPTED_RAISE: u64 = 10;
 
 /// The names of some goals and invariants.
 struct Properties {
@@ -69,8 +71,10 @@ impl dyn AnyModel + '_ {
 
         let mut lost = Properties::lost(&own, &given);
         let mut notes = Vec::new();
+        let is_scripted = given.prefix.is_some() || !given.waypoints.is_empty();
+        let raise = if is_scripted { MAX_SCRIPTED_RAISE } else { MAX_RAISE };
         for (parameter, current) in raisable(self, &own, &given) {
-            let max = current.saturating_add(MAX_RAISE).min(*parameter.range.end());
+            let max = current.saturating_add(raise).min(*parameter.range.end());
             for value in (current..=max).skip(1) {
                 if lost.is_empty() {
                     return notes;
@@ -79,13 +83,18 @@ impl dyn AnyModel + '_ {
                 raised.parameters.insert(parameter.name.to_string(), value);
                 let Some((raised, _)) = self.erased(&raised) else { break };
                 // Only a bound may exceed the scenario's own setting.
-                if value > own.parameters[parameter.name] && !is_same_system(&given, &raised) {
+                let exceeds = value > own.parameters[parameter.name];
+                if exceeds && !is_same_system(&given, &raised) {
                     break;
                 }
                 // A value that trades one property for another is no remedy.
                 if Properties::lost(&given, &raised).is_empty() {
                     let restored = lost.take_those_of(&raised);
                     notes.extend(restored.into_note(Some((parameter.name, value))));
+                }
+                // That search grows exponentially with inputs, timeouts and faults.
+                if exceeds && is_scripted && raised.clocks.until == given.clocks.until {
+                    break;
                 }
             }
         }

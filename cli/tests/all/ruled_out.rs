@@ -100,3 +100,11 @@ fn a_refusal_names_the_parameter_to_change() {
         pin(&err);
     }
 }
+
+/// The replicated lock searches for its prefix, which does not end for ten times the requests.
+#[test]
+fn the_search_for_a_remedy_ends_if_building_the_scenario_is_costly() {
+    let command = "explore replicated_lock --states 1 --from 4 --turns 21 --no-save";
+    let (code, out, _) = splitbrain(command);
+    assert!(code == 3 && out.contains("`acquired`"), "{out}");
+}
