@@ -35,8 +35,9 @@ fn a_node_crashes_before_it_is_suspected() {
 fn figure_8_keeps_its_scripted_order_and_has_no_stale_heartbeat() {
     let catalog = catalog();
     let raft = catalog.model("raft").expect("it is listed");
-    let report =
-        explore_model(raft, &request("figure-8", Some("commit-old-term")), &Limits::default());
+    let mut request = request("figure-8", Some("commit-old-term"));
+    request.parameters.insert("scripted-heartbeat".to_string(), 1);
+    let report = explore_model(raft, &request, &Limits::default());
     let steps = steps(&report.counterexamples[0].file);
     let terms = steps.iter().filter_map(|step| step.pointer("/act/deliver/message/append/term"));
     assert_eq!(Vec::from_iter(terms), [3, 3]);

@@ -36,7 +36,8 @@ splitbrain::catalog::tables::bugs! {
         explore "rivals" { turns: [1, 2, 1] }, simulate "storm",
         source "§5.4.1";
     /// A leader commits entries of earlier terms by counting replicas.
-    CommitOldTerm violates "leader-completeness", explore "figure-8", simulate "storm",
+    CommitOldTerm violates "leader-completeness",
+        explore "figure-8" { scripted-heartbeat: 1 }, simulate "storm",
         source "Figure 8; canonical/raft#336";
     /// A follower does not check the term of the entry that precedes the new ones.
     NoPrevCheck violates "log-matching",

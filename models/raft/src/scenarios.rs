@@ -51,6 +51,8 @@ parameters! {
     crashes = 0 in 0..=5,
     /// Crashes that also wipe the disk, which breaks Raft's assumption of stable storage.
     wipes = 0 in 0..=5,
+    /// 1: the script of `figure-8` also delivers the heartbeat of term 3, as in the paper.
+    scripted-heartbeat = 0 in 0..=1,
     /// Lost messages.
     drops = 0 in 0..=5,
     /// Duplicated messages.
@@ -179,7 +181,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         .invariant_if(Setup::new(request).recovery, invariants::leader_after_recovery())
         .invariant_if(Setup::new(request).stability, invariants::stable_leader())
         .invariant_if(request.get("check-quorum") == 1, no_unheard_leader())
-        .with_prefix(Setup::new(request).prefix.map(prefix))
+        .with_prefix(Setup::new(request).prefix.map(|kind| prefix(kind, request)))
         .goal(leader_elected())
         .with_goals(followers_commit.then(invariants::committed_everywhere))
         .with_goals(Setup::new(request).goals.iter().map(|goal| goal()));
@@ -197,7 +199,7 @@ fn with_wipes(mut scenario: Scenario<Counter>, wipes: u16) -> Scenario<Counter> 
 }
 
 /// Returns the steps that precede a scenario, with their description.
-fn prefix(kind: Prefix) -> (&'static str, Vec<Step<Counter>>) {
+fn prefix(kind: Prefix, request: &ScenarioRequest<'_>) -> (&'static str, Vec<Step<Counter>>) {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
     let first = election_steps(n0, n1, Term(1), Index(0), Term(0));
     let second = election_steps(n1, n2, Term(2), Index(0), Term(0));
@@ -215,7 +217,7 @@ fn prefix(kind: Prefix) -> (&'static str, Vec<Step<Counter>>) {
         // n2 rejects the new leader's heartbeat. A stale one of term 1 has the same effect, and a
         // search would try it first, but it has no part in the paper's figure.
         Prefix::Figure8 => {
-            let (name, mut steps) = prefix(Prefix::ThirdTerm);
+            let (name, mut steps) = prefix(Prefix::ThirdTerm, request);
             let message = Message::Append {
                 term: Term(3),
                 prev_index: Index(1),
@@ -223,7 +225,9 @@ fn prefix(kind: Prefix) -> (&'static str, Vec<Step<Counter>>) {
                 entries: Segments::new(),
                 commit: Index(0),
             };
-            steps.push(Step::new(n2, Act::Deliver { from: n0, message }));
+            if request.get("scripted-heartbeat") == 1 {
+                steps.push(Step::new(n2, Act::Deliver { from: n0, message }));
+            }
             (name, steps)
         }
     }
