@@ -50,11 +50,15 @@ impl IgnoredBound {
         };
         let clients = |it: &AnyScenario| format!("{:?}", (&it.storm, &it.offered, &it.may_crash));
         let checks = |it: &AnyScenario| format!("{:?}", (&it.invariants, &it.goals));
+        // Erased guards cannot be compared, but an invariant says if its assumption is broken.
+        let has_other_assumptions = one.invariants.iter().any(|own| {
+            other.find_invariant(own.name).is_some_and(|twin| twin.sentence != own.sentence)
+        });
         if one.faults != other.faults {
             Some(IgnoredBound::Faults)
         } else if time(one) != time(other) {
             Some(IgnoredBound::Time)
-        } else if clients(one) != clients(other) {
+        } else if clients(one) != clients(other) || has_other_assumptions {
             None
         } else if scripts(one) != scripts(other) {
             Some(IgnoredBound::Inputs)

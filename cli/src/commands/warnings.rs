@@ -1,5 +1,6 @@
 //! Warns of what the user has asked for, and a simulation does not do.
 
+use splitbrain::Faults;
 use splitbrain::catalog::{AnyModel, Parameter, Request};
 use splitbrain::report::{Facts, Note};
 use splitbrain::simulate::{ClampedClock, IgnoredBound};
@@ -16,10 +17,31 @@ pub(super) fn ignored_parameters(model: &dyn AnyModel, request: &Request) -> Vec
             IgnoredBound::Inputs => "set their `workload` with `simulate --plan`",
             _ => "shape them with `simulate --plan`, or choose another scenario",
         };
+        let effect = other_effect(model, request, name, value).map(|it| format!("{it}, but "));
+        let effect = effect.unwrap_or_default();
         let value = format_value(model, name, value);
-        Some(format!("--{name} {value} does not limit simulated runs; {instead}"))
+        Some(format!("--{name} {value} {effect}does not limit simulated runs; {instead}"))
     };
     model.parameters().iter().filter_map(warning).collect()
+}
+
+/// Says what a budget of faults means to a simulation, although it is no limit there.
+fn other_effect(
+    model: &dyn AnyModel,
+    request: &Request,
+    name: &str,
+    value: u64,
+) -> Option<&'static str> {
+    let (given, _) = model.erased(request)?;
+    let (other, _) = model.erased(&with_parameter(request, name, u64::from(value == 0)))?;
+    let stay_down = |faults: Faults| if faults.restarts == 0 { faults.crashes } else { 0 };
+    if stay_down(given.faults) != stay_down(other.faults) {
+        Some("decides whether nodes may stay down after faults stop")
+    } else if given.faults != other.faults && IgnoredBound::between(&given, &other).is_none() {
+        Some("enables a fault")
+    } else {
+        None
+    }
 }
 
 /// Finds out what a parameter sets, by building the scenario with other values.
