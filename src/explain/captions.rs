@@ -245,6 +245,7 @@ impl Captioner<'_> {
         let describe = |text: &str| match step.kind {
             StepKind::Deliver | StepKind::Action => text.to_string(),
             StepKind::Timeout if text.is_empty() => "timeout".to_string(),
+            StepKind::Timeout if self.view_after(step).is_some() => format!("{text} timeout"),
             StepKind::Timeout => text.to_string(),
             StepKind::Input => match &step.client {
                 Some(client) => format!("{client} sends {text}"),

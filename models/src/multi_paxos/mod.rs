@@ -55,7 +55,7 @@ mod leader;
 pub(crate) mod scenarios;
 mod state;
 
-use splitbrain::play::StateView;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Span, Terms, data};
 
 use crate::parts::ballot::Ballot;
@@ -309,6 +309,15 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
     fn restart(&self, crashed: &State<S>, out: &mut Out<S>) -> State<S> {
         reset_election_timer(out);
         State { role: Role::Follower, ..crashed.clone() }
+    }
+
+    fn describe_input(&self, request: &Self::Input) -> Option<Label> {
+        Some(Label::new("Command").value(request.brief()))
+    }
+
+    /// The field `accepted` shows what a node accepts. A picture then has room for what it executes.
+    fn describe_event(&self, event: &Event<S>) -> Option<Label> {
+        matches!(event, Event::Accepted { .. }).then(Label::hidden)
     }
 
     fn visualize(&self, state: &State<S>, view: &mut StateView) {

@@ -47,7 +47,7 @@ mod scenarios;
 
 use std::collections::BTreeSet;
 
-use splitbrain::play::StateView;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
@@ -230,7 +230,13 @@ impl Protocol for TwoPhaseCommit {
 
     fn describe_state(&self, process: &Process, view: &mut StateView) {
         view.role(&format!("{:?}", process.phase));
-        view.optional("yes", &process.yes);
+        if process.phase == Phase::Collecting {
+            view.field("votes", &process.yes);
+        }
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        matches!(event, Event::Decided(_)).then(Label::hidden)
     }
 }
 
