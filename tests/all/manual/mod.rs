@@ -23,6 +23,7 @@ const SOURCES: &[&str] = &[
     "examples/adapters/tests/your_crate.rs",
     "examples/caspaxos.rs",
     "examples/programs/axum/tests/shop.rs",
+    "src/protocol/label.rs",
     "src/protocol/state_view.rs",
     "tests/all/protocol/byzantine.rs",
     "tests/thorough/protocol/connections/sessions.rs",

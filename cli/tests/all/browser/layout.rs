@@ -49,7 +49,7 @@ fn saved_traces_show_their_logs_messages_and_loops() {
     browser.press("e");
     browser.wait_until(
         r"document.querySelector('.expansion').innerText.replace(/\s/g, '')
-            .includes(view.steps[16].subject.replace(/\s/g, ''))",
+            .includes(view.steps_in_full[16].subject.replace(/\s/g, ''))",
     );
     assert_eq!(browser.eval(HIDDEN), json!([]));
     browser.press_to_step("End", 20);
