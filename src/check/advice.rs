@@ -4,9 +4,9 @@
 use crate::check::climb::{Climb, Probe};
 use crate::check::jobs::Basis;
 use crate::check::state::CheckState;
+use crate::explore::proof::Proof;
 use crate::observer::Observer;
 use crate::report::Assumption;
-use crate::scenario::InvariantKind;
 use crate::scenario::facts::{Facts, Note, PropertyStatus};
 use crate::system::growth::keep_growing;
 use crate::system::untyped::AnyInvariant;
@@ -93,12 +93,9 @@ impl CheckState {
             && self.properties().iter().all(|(_, status)| *status == PropertyStatus::Proved)
     }
 
-    /// Returns whether a search of the climb has proved an invariant. Bounds on timeouts remove the
-    /// cycles that could violate a temporal property.
+    /// Returns whether a search of the climb has proved an invariant.
     pub(super) fn proves_within(&self, probe: &Probe, invariant: &AnyInvariant) -> bool {
-        invariant.kind() != InvariantKind::Temporal
-            && !self.lacks_scripts()
-            && probe.search.proves(invariant)
+        !self.lacks_scripts() && probe.search.proof_of(invariant) == Some(Proof::AllStates)
     }
 
     /// Lists the chosen bounds within which any invariant is proved.

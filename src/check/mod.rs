@@ -9,6 +9,7 @@
 //! - `state` holds the engines and their results. Only `engines` changes it.
 //! - `report` says what was found, proved and sampled, `gaps` what was not, and `advice` what to
 //!   try next. `summary` is the short form for a pass, and `error` says why there is no report.
+//!   `notes` joins the notes of the engines.
 //! - `after_fix` runs the check before a regression test accepts a sample.
 
 mod advice;
@@ -22,6 +23,7 @@ mod error;
 mod gaps;
 mod jobs;
 mod model;
+mod notes;
 pub(crate) mod report;
 mod request;
 mod sampling;

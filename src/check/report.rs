@@ -11,10 +11,10 @@ use crate::check::summary::Summary;
 use crate::check::turn::OUT_OF_BUDGET;
 use crate::explore::Exploration;
 use crate::observer::Observer;
-use crate::scenario::InvariantKind;
 use crate::scenario::facts::{Facts, Note, PropertyStatus, UndecidedRun};
 use crate::scenario::failure::SimulationSetting;
 use crate::scenario::verdict::{Evidence, Omission};
+use crate::simulate::campaign::sampled_properties;
 use crate::simulate::{Campaign, Simulation};
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 use crate::util::words::pluralize;
@@ -304,11 +304,13 @@ impl CheckState {
         if is_incomplete {
             facts.notes.extend(self.property_notes());
         }
+        self.join_notes(&mut facts.notes);
         facts.notes.extend(self.limit_note(observer));
         facts.notes.extend(self.wider.iter().filter(|_| !self.lacks_scripts()).map(|it| it.note()));
         if let Some(sampling) = &self.sampling {
             facts.notes.extend(sampling.shortfall(self.is_proved()));
-            facts.notes.extend(sampling.notes());
+            facts.notes.extend(sampling.budget_notes());
+            facts.notes.extend(sampling.unsampled_goals());
         } else if self.request.simulates {
             facts.notes.push(Note::Other("a scenario with a prefix is not simulated".to_string()));
         }
@@ -329,7 +331,7 @@ impl CheckState {
     /// Returns how well each invariant and the progress goal are covered.
     pub(super) fn properties(&self) -> Vec<(&'static str, PropertyStatus)> {
         let sampled = |name| {
-            if self.is_sampled_elsewhere
+            if self.is_sampled_elsewhere && sampled_properties(&self.scenario).contains(&name)
                 || self.sampling.as_ref().is_some_and(|it| it.has_sampled(name))
             {
                 PropertyStatus::Sampled
@@ -340,8 +342,6 @@ impl CheckState {
         let status = |invariant: &AnyInvariant| {
             if !self.lacks_scripts() && self.searches().any(|search| search.proves(invariant)) {
                 PropertyStatus::Proved
-            } else if invariant.kind() == InvariantKind::Temporal {
-                PropertyStatus::Unproved
             } else {
                 sampled(invariant.name)
             }

@@ -6,17 +6,18 @@ use std::time::Duration;
 
 use crate::check::batch::{Batch, RoundEnd, Share};
 use crate::check::jobs::{Budget, Quota};
+use crate::check::notes::EngineNotes;
 use crate::check::report::CheckSize;
 use crate::check::turn::{Ending, Turn};
 use crate::check::{CheckError, CheckRequest};
 use crate::explain::liveness::render_undecided;
 use crate::observer::{LimitReached, Observer, grace_for};
+use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::InvariantKind;
 use crate::scenario::facts::{Note, UndecidedRun};
 use crate::scenario::verdict::Omission;
-use crate::simulate::campaign::fitted::Fitted;
 use crate::simulate::campaign::open::{OpenCampaign, ROUNDS_PER_SEED, RoundSource};
-use crate::simulate::campaign::{Extras, left_to_search, simulate};
+use crate::simulate::campaign::{Extras, left_to_search, sampled_properties, simulate};
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::{Campaign, FaultKinds, Plans, Sampler, Simulation, Tally};
 use crate::system::untyped::AnyScenario;
@@ -343,7 +344,7 @@ impl Sampling {
 
     /// Returns whether a run that checks this property has ended.
     pub(super) fn has_sampled(&self, property: &str) -> bool {
-        let checks = |series: &Series| series.scenario.property_names().contains(&property);
+        let checks = |series: &Series| sampled_properties(&series.scenario).contains(&property);
         self.series.iter().any(|series| series.has_runs() && checks(series))
     }
 
@@ -433,8 +434,29 @@ impl Sampling {
         (missing > 0).then_some(Note::FewRuns { runs: minimum - missing, minimum })
     }
 
-    /// Returns what the runs have not covered.
-    pub(super) fn notes(&self) -> Vec<Note> {
+    /// Returns the notes of each series that has runs.
+    pub(super) fn engine_notes(&self) -> Vec<EngineNotes<'_>> {
+        let mut engines = Vec::new();
+        for Series { scenario, result, .. } in self.series.iter().filter(|it| it.has_runs()) {
+            let (campaign, simulated) = result.as_ref().expect("a series with runs");
+            let mut notes = match self.results().nth(1) {
+                Some(second) if engines.is_empty() && self.has_sampled_all() => {
+                    simulated.notes_beside(second, scenario)
+                }
+                Some(_) | None => simulated.notes.clone(),
+            };
+            let assumed = simulated_pass_notes(scenario, campaign, simulated);
+            notes.extend(assumed.into_iter().map(Note::Other));
+
+            // The second series would repeat the remarks of the first, with other counts.
+            notes.retain(|note| engines.is_empty() || note.is_about_unexercised());
+            engines.push(EngineNotes { scenario, notes });
+        }
+        engines
+    }
+
+    /// Says which runs the budget has ended.
+    pub(super) fn budget_notes(&self) -> Vec<Note> {
         let mut notes = Vec::new();
         let (runs, steps) = (self.truncated_runs(), MAX_STEPS.min(self.scenario().storm.steps));
         if runs > 0 && (self.limits_steps() || self.excuses_truncation) {
@@ -445,17 +467,14 @@ impl Sampling {
             let runs = pluralize(self.abandoned, "simulated run");
             notes.push(Note::Other(format!("the budget was too small to finish {runs}")));
         }
+        notes
+    }
 
-        let mut fitted = Fitted::default();
-        self.results().for_each(|simulated| fitted.merge(&simulated.fitted));
-        notes.extend(fitted.notes(self.scenario()));
-
+    /// Returns the note on the goals that no series has reached.
+    pub(super) fn unsampled_goals(&self) -> Option<Note> {
         let goals = self.scenario().goals.iter().map(|goal| goal.name);
         let unreached = Vec::from_iter(goals.filter(|goal| !self.has_reached(goal)));
-        if self.has_sampled_all() && !unreached.is_empty() {
-            notes.push(Note::UnsampledGoals(unreached));
-        }
-        notes
+        (self.has_sampled_all() && !unreached.is_empty()).then_some(Note::UnsampledGoals(unreached))
     }
 }
 

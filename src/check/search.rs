@@ -4,9 +4,9 @@ use crate::check::jobs::Basis;
 use crate::check::turn::{Ending, Turn};
 use crate::check::{CheckError, CheckRequest};
 use crate::explore::paused::PausedSearch;
+use crate::explore::proof::Proof;
 use crate::explore::{Exploration, ExploreOptions, reducible_part};
 use crate::observer::Observer;
-use crate::scenario::InvariantKind;
 use crate::scenario::facts::{Facts, StopReason};
 use crate::scenario::verdict::Omission;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
@@ -183,22 +183,13 @@ impl Search {
         self.result.as_ref().is_some_and(|explored| explored.evidence.omitted.is_empty())
     }
 
+    pub(super) fn proof_of(&self, invariant: &AnyInvariant) -> Option<Proof> {
+        self.result.as_ref()?.proof_of(&self.scenario, invariant.name)
+    }
+
     /// Returns whether the search has checked this invariant to the end.
     pub(super) fn proves(&self, invariant: &AnyInvariant) -> bool {
-        let Some(Exploration { evidence, searched, .. }) = &self.result else { return false };
-        // Recovery is checked after everything else, and for each invariant separately.
-        let is_unrelated = |omission: &Omission| match omission {
-            Omission::FaultNotInjected(_) => {
-                !invariant.recovery_rules().is_some_and(|rules| rules.despite_loss)
-                    && invariant.max_cuts() == 0
-            }
-            omission => matches!(omission, Omission::Recovery { .. }),
-        };
-        let recovers = searched.facts.recovery.iter().any(|(name, _)| *name == invariant.name);
-        self.scenario.find_invariant(invariant.name).is_some()
-            && evidence.unreached.is_empty()
-            && evidence.omitted.iter().all(is_unrelated)
-            && (recovers || invariant.kind() != InvariantKind::Recovers)
+        matches!(self.proof_of(invariant), Some(Proof::AllStates | Proof::AllBehaviours))
     }
 }
 

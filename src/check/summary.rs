@@ -2,8 +2,8 @@
 
 use crate::check::search::Search;
 use crate::check::state::CheckState;
+use crate::explore::proof::Proof;
 use crate::report::limitations::scenario_notes;
-use crate::scenario::InvariantKind;
 use crate::scenario::facts::{Note, PropertyStatus, quote_all};
 use crate::system::CheckedBy;
 use crate::system::untested::caveats;
@@ -81,19 +81,15 @@ impl CheckState {
 
     /// Says how deep the unfinished searches have checked these invariants.
     fn depth_lines(&self, invariants: &[&AnyInvariant]) -> Vec<String> {
-        if self.lacks_scripts() || !self.scenario.waypoints.is_empty() {
+        if self.lacks_scripts() {
             return Vec::new();
         }
 
         let mut by_depth: Vec<(u32, Vec<&str>)> = Vec::new();
         for invariant in invariants {
-            // Liveness is checked only once a search has ended.
-            if matches!(invariant.kind(), InvariantKind::Recovers | InvariantKind::Temporal) {
-                continue;
-            }
-            let depth = |search: &Search| {
-                search.scenario.find_invariant(invariant.name)?;
-                search.result.as_ref()?.completed.filter(|depth| *depth > 0)
+            let depth = |search: &Search| match search.proof_of(invariant)? {
+                Proof::UpToDepth(depth) => Some(depth),
+                Proof::AllStates | Proof::AllBehaviours => None,
             };
             let Some(depth) = self.searches().filter_map(depth).max() else { continue };
             match by_depth.iter_mut().find(|(other, _)| *other == depth) {

@@ -109,6 +109,9 @@ pub(super) const POLL_INTERVAL: usize = 1_024;
 /// The [work](Observer::worked) of a transition in a search by value.
 const TRANSITION_WORK: u64 = 20;
 
+/// The note on a search in which a handler has taken a sample.
+pub(super) const ONE_SAMPLE: &str = "in a search, Outbox::sample returns only 0";
+
 /// Why a search ended.
 pub(super) enum SearchEnd {
     /// Every state was expanded.
@@ -136,6 +139,8 @@ pub(super) struct Findings<S> {
     pub(super) quiescent: u64,
     /// Whether a step ever made the system quiescent.
     pub(super) became_quiescent: bool,
+    /// Whether a handler has called [`Outbox::sample`](crate::Outbox::sample).
+    pub(super) has_sampled: bool,
     /// The monitors that never changed, by index among the history invariants.
     pub(super) unchanged_monitors: Vec<usize>,
     /// With symmetry reduction: the unreduced number of states at each depth.
@@ -159,6 +164,7 @@ impl<S> Findings<S> {
             marks: BTreeMap::new(),
             quiescent: 0,
             became_quiescent: false,
+            has_sampled: false,
             unchanged_monitors: Vec::new(),
             unreduced: Vec::new(),
             coverage: None,
@@ -179,6 +185,7 @@ impl<S> Findings<S> {
             marks: self.marks,
             quiescent: self.quiescent,
             became_quiescent: self.became_quiescent,
+            has_sampled: self.has_sampled,
             unchanged_monitors: self.unchanged_monitors,
             unreduced: self.unreduced,
             coverage: self.coverage,
@@ -201,6 +208,7 @@ impl<S> Findings<S> {
 
     /// Records the goals that an observation reached, and the marks that were hit.
     pub(super) fn record(&mut self, depth: u32, shown: &Observations) {
+        self.has_sampled |= shown.has_sampled;
         for &goal in &shown.goals {
             self.goals[goal].1.get_or_insert(depth);
         }
@@ -513,6 +521,14 @@ fn report<'a, S: Search<'a>>(
         evidence.omitted.extend(scenario.impossible_cuts(only, &down));
         facts.notes.extend(recovered.notes.iter().map(|note| Note::Other(note.to_string())));
         facts.notes.extend(recovered.has_longer_runs.then_some(Note::SlowerRecovery));
+    }
+    if findings.has_sampled
+        && findings.found.is_empty()
+        && scenario.protocol.leaves_out().is_none()
+        && let note = Note::Other(ONE_SAMPLE.to_string())
+        && !facts.notes.contains(&note)
+    {
+        facts.notes.push(note);
     }
     let begun_at = path.len();
     let with_prefix = |(violation, trace): (Violation, Vec<AnyStep>)| Found {

@@ -27,6 +27,7 @@ pub(crate) mod order;
 mod packed;
 pub(crate) mod paused;
 mod peers;
+pub(crate) mod proof;
 mod reach;
 mod recovery;
 mod reduction;

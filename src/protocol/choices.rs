@@ -39,6 +39,8 @@ pub struct Choices {
     pub(crate) recorded: Vec<Choice>,
     pub(crate) clock: Option<u64>,
     pub(crate) read_clock: bool,
+    /// Whether any call so far has had several results of [`Outbox::sample`](crate::Outbox::sample).
+    pub(crate) has_sampled: bool,
     /// The virtual time of a simulated run, in microseconds.
     pub(crate) now: Option<u64>,
     /// A number that is the same for all nodes of a simulated run.
@@ -68,6 +70,7 @@ impl Choices {
             recorded: Vec::new(),
             clock: None,
             read_clock: false,
+            has_sampled: false,
             now: None,
             common: 0,
             descriptions: None,

@@ -182,6 +182,7 @@ impl<P: Protocol> Outbox<P> {
     /// # Panics
     /// If `n` is 0.
     pub fn sample(&mut self, n: u32) -> u32 {
+        self.choices.has_sampled |= n > 1;
         self.choices.sample(n)
     }
 

@@ -82,7 +82,8 @@ pub(crate) fn simulated_facts(
     let mut notes = Vec::new();
     if simulated.verdict.holds() {
         facts.caveats = caveats(scenario, CheckedBy::Simulation);
-        notes = simulated_pass_notes(scenario, campaign, simulated);
+        notes = scenario_notes(scenario);
+        notes.extend(simulated_pass_notes(scenario, campaign, simulated));
     }
     notes.extend(audit_note(scenario, &simulated.verdict));
     notes.extend(stall_note(scenario, simulated));
@@ -100,12 +101,12 @@ pub(crate) fn simulated_facts(
 }
 
 /// Returns what a simulation that holds has assumed or left out.
-fn simulated_pass_notes(
+pub(crate) fn simulated_pass_notes(
     scenario: &AnyScenario,
     campaign: &Campaign,
     simulated: &Simulation,
 ) -> Vec<String> {
-    let mut notes = scenario_notes(scenario);
+    let mut notes = Vec::new();
     for invariant in &scenario.invariants {
         let name = invariant.name;
         let is_checked = campaign.only.as_ref().is_none_or(|only| only == name);

@@ -14,6 +14,8 @@ pub(crate) struct Observations {
     pub(crate) marks: Vec<&'static str>,
     /// The indices of the monitors whose refinement mapping changed its value.
     pub(crate) changed: Vec<usize>,
+    /// Whether a handler has called [`Outbox::sample`], in this step or an earlier one.
+    pub(crate) has_sampled: bool,
     /// The first panic of a goal.
     pub(crate) panicked: Option<Panicked>,
     /// The index of the monitor or goal that is running. Goals are numbered after the monitors.

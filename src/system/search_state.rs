@@ -175,6 +175,7 @@ impl<P: Protocol> SearchState<P> {
             self.panicked = Some((step.node, panicked));
             return observations;
         }
+        observations.has_sampled = out.choices.has_sampled;
         if let Ok(Some(usage)) = self.ledger.after(scenario, step) {
             self.ledger = Arc::new(usage);
         }

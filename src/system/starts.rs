@@ -185,6 +185,7 @@ impl<P: Protocol> Start<P> {
         };
         let panicked =
             panicked.or(observations.panicked.take().map(|panicked| (NodeId(0), panicked)));
+        observations.has_sampled = out.choices.has_sampled;
         let usage = BudgetUsage::new(scenario).into();
         let state = SearchState { world, ledger: usage, watches: monitors.into(), panicked };
         (Start { steps, state, observations, in_constraint: true }, next)

@@ -154,6 +154,7 @@ impl Values<'_> {
             }
             let panicked = panicked.or(observations.panicked.take());
             observations.marks.extend_from_slice(&out.marks);
+            observations.has_sampled = out.choices.has_sampled;
 
             let mut sends = Vec::new();
             if panicked.is_none() {
@@ -209,6 +210,7 @@ impl Values<'_> {
         output: CallOutput,
     ) -> HandlerResult {
         let CallOutput { choices, node, sends, events, observations, panicked, .. } = output;
+        self.has_sampled |= observations.has_sampled;
         let me = step.node;
         let (local, _) = self.nodes[me.index()].locals.resolve(node);
         if let Some(panicked) = panicked {

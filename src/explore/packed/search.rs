@@ -251,6 +251,7 @@ impl<'a> Search<'a> for Packed<'a> {
         unchanged.remove(&values.with_actions);
         unchanged.remove(self.core.step_check.as_ref().map_or(&[], |check| &check.changed));
         self.core.findings.unchanged_monitors = unchanged.indices;
+        self.core.findings.has_sampled |= values.has_sampled;
         self.core.findings.became_quiescent = self.core.checked_parts.became_quiescent;
         if wants_coverage && !self.core.tables.rules.any() {
             let goals = &self.core.findings.goals;

@@ -47,6 +47,8 @@ pub(super) struct Values<'a> {
     pub(super) inputs: Vec<(ClientId, To, Value)>,
     /// The number of cached handler calls. Each was made twice to check for determinism.
     pub(super) handler_calls: u64,
+    /// Whether any of them has called [`Outbox::sample`](crate::Outbox::sample).
+    pub(super) has_sampled: bool,
     /// The nondeterministic handler calls: the local state, the step, and the difference.
     pub(super) impure: Vec<(u32, AnyStep, String)>,
     /// The images of values under renamings, if symmetry reduction is in use.
@@ -158,6 +160,7 @@ impl<'a> Values<'a> {
             extras: Interned::default(),
             inputs: inputs.collect(),
             handler_calls: 0,
+            has_sampled: false,
             impure: Vec::new(),
             images: None,
             miss_log: None,

@@ -356,6 +356,14 @@ impl Simulation {
         }
     }
 
+    /// Returns the notes, in which the lengths and timers of runs also cover an `other` campaign.
+    pub(crate) fn notes_beside(&self, other: &Simulation, scenario: &AnyScenario) -> Vec<Note> {
+        let (mut fitted, replaced) = (self.fitted.clone(), self.fitted.notes(scenario));
+        fitted.merge(&other.fitted);
+        let kept = self.notes.iter().filter(|note| !replaced.contains(note));
+        kept.cloned().chain(fitted.notes(scenario)).collect()
+    }
+
     /// Adds the first run that left recovery undecided, and its advice.
     fn set_undecided(&mut self, sample: Option<UndecidedSample>) {
         for omission in &mut self.evidence.omitted {
@@ -581,6 +589,14 @@ impl CampaignTotals {
         qualify(scenario, CheckedBy::Simulation, &idle, &mut evidence);
         evidence
     }
+}
+
+/// Returns the properties that a run checks in full. Of a refinement with fairness, it checks only
+/// the safety part.
+pub(crate) fn sampled_properties(scenario: &AnyScenario) -> Vec<&'static str> {
+    let (mut names, temporal) = (scenario.property_names(), scenario.temporal_names(None));
+    names.retain(|name| !temporal.contains(name));
+    names
 }
 
 /// Returns the omissions of the temporal property `only`, or of all.

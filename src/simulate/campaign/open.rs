@@ -164,7 +164,13 @@ impl OpenCampaign {
             self.lone_tail.steps += round.outcome.tally.steps;
         }
 
+        let unserved = self.totals.results.unserved;
         self.totals.add(&round);
+        if first.is_paced() || first.is_tail() {
+            // Under constant faults, no protocol serves its clients.
+            self.totals.results.unserved = unserved;
+        }
+
         self.totals.timers.merge(&timers);
         self.undecided = self.undecided.take().or(round.undecided);
         self.failure = round.outcome.violation.map(|violation| (round.entry, violation));

@@ -1,5 +1,7 @@
 //! The default check.
 
 mod budgets;
+mod coverage;
 mod drafts;
 mod false_passes;
+mod segments;

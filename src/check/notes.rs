@@ -1,0 +1,90 @@
+//! Joins the notes of the engines. One that says what was never exercised is kept only as far as
+//! the other engines agree.
+
+use crate::check::climb::Climb;
+use crate::check::sampling::Sampling;
+use crate::check::search::Search;
+use crate::check::state::CheckState;
+use crate::scenario::facts::Note;
+use crate::system::untyped::AnyScenario;
+
+/// The notes of a simulation or a finished search, with its copy of the scenario.
+pub(super) struct EngineNotes<'a> {
+    pub(super) scenario: &'a AnyScenario,
+    pub(super) notes: Vec<Note>,
+}
+
+impl CheckState {
+    /// Adds the notes of the other engines to those of the main search.
+    pub(super) fn join_notes(&self, notes: &mut Vec<Note>) {
+        let narrower = self.climb.iter().flat_map(Climb::chosen).map(|probe| &probe.search);
+        let mut engines = Vec::from_iter(self.sampling.iter().flat_map(Sampling::engine_notes));
+        engines.extend(self.reducible.iter().chain(narrower).filter_map(Search::engine_notes));
+        let is_exhaustive = self.main.engine_notes().is_some();
+
+        for note in engines.iter().flat_map(|engine| &engine.notes).cloned() {
+            let joined = if !note.is_about_unexercised() {
+                Some(note)
+            } else if is_exhaustive {
+                // The main search has said what its proof has not exercised.
+                None
+            } else {
+                engines.iter().try_fold(note, |note, engine| engine.agreed_part(note))
+            };
+            if let Some(note) = joined.filter(|note| !notes.contains(note)) {
+                notes.push(note);
+            }
+        }
+    }
+}
+
+impl Search {
+    /// Returns `None` unless the search has visited every state.
+    fn engine_notes(&self) -> Option<EngineNotes<'_>> {
+        let result = self.result.as_ref()?;
+        let notes = result.searched.facts.notes.clone();
+        (result.completed.is_none() && !result.levels.is_empty())
+            .then_some(EngineNotes { scenario: &self.scenario, notes })
+    }
+}
+
+impl Note {
+    /// Returns whether another engine may have exercised what this note names.
+    pub(super) fn is_about_unexercised(&self) -> bool {
+        matches!(
+            self,
+            Note::NoInvariant
+                | Note::NoGoal
+                | Note::IdleMonitors(_)
+                | Note::NeverQuiescent(_)
+                | Note::NeverAccepted { .. }
+        )
+    }
+}
+
+impl EngineNotes<'_> {
+    /// Returns the part of `note` that this engine has not exercised either.
+    fn agreed_part(&self, note: Note) -> Option<Note> {
+        let lacks = |name| self.scenario.find_invariant(name).is_none();
+        match note {
+            Note::IdleMonitors(mut names) => {
+                names.retain(|name| lacks(name) || self.has_idle_monitor(name));
+                (!names.is_empty()).then_some(Note::IdleMonitors(names))
+            }
+            Note::NeverQuiescent(name) if lacks(name) => Some(note),
+            // Only the note of the engine that got furthest in the script remains.
+            Note::NeverAccepted { client, first, .. } => {
+                let includes = |own: &Note| {
+                    matches!(own, Note::NeverAccepted { client: of, first: from, .. }
+                        if *of == client && *from <= first)
+                };
+                self.notes.iter().any(includes).then_some(note)
+            }
+            note => self.notes.contains(&note).then_some(note),
+        }
+    }
+
+    fn has_idle_monitor(&self, name: &str) -> bool {
+        self.notes.iter().any(|it| matches!(it, Note::IdleMonitors(idle) if idle.contains(&name)))
+    }
+}
