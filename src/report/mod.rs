@@ -3,6 +3,7 @@
 // `limitations` collects the notes on a verdict. `replayed_file` reports the replay of a saved
 // counterexample, and `recheck` whether its violation is gone.
 
+pub(crate) mod early_timeout;
 pub(crate) mod limitations;
 pub(crate) mod recheck;
 mod replayed_file;

@@ -261,7 +261,7 @@ fn add_notes(finding: &mut FinishedFinding, options: &CheckOptions, request: &Ch
     let Details { facts, caveats, .. } = &mut finding.details;
     if let Some((shrunk, file)) = &finding.counterexample {
         explain_why_other_engine_missed(shrunk, file, facts);
-        facts.notes.extend(seed_note(request, file));
+        facts.notes.extend(seed_note(options, request, file));
     }
     facts.notes.extend(options.environment_note(request));
 
@@ -270,11 +270,18 @@ fn add_notes(finding: &mut FinishedFinding, options: &CheckOptions, request: &Ch
 }
 
 /// Returns a note if the seed in a counterexample is not the one that repeats its check.
-fn seed_note(request: &CheckRequest, file: &Counterexample) -> Option<Note> {
-    let seed = request.seed;
-    let is_derived = seed != CheckRequest::default().seed && request.runs.is_none();
-    let note = format!("the check has the seed {seed}, and derives that of each run");
-    (is_derived && matches!(file.found_by, FoundBy::Simulate { .. })).then_some(Note::Other(note))
+fn seed_note(
+    options: &CheckOptions,
+    request: &CheckRequest,
+    file: &Counterexample,
+) -> Option<Note> {
+    let FoundBy::Simulate { seed: derived, .. } = file.found_by else { return None };
+    let setting = match options.seed {
+        Some(seed) => format!("CheckOptions::seed({seed})"),
+        None => format!("{SEED_ENV_VAR}={}", request.seed),
+    };
+    let note = format!("{setting} repeats this check; the run's seed {derived} is derived from it");
+    (derived != request.seed).then_some(Note::Other(note))
 }
 
 /// Records why the other engine could not have found a counterexample, if that is so.

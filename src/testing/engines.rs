@@ -6,6 +6,7 @@ use crate::counterexample::findings::{finish_search, finish_simulation};
 use crate::counterexample::finish::Given;
 use crate::explore::{Exploration, ExploreOptions};
 use crate::protocol::{Protocol, Saved};
+use crate::report::early_timeout::early_timeout_note;
 use crate::report::limitations::{
     blocked_timers, drift_note, explored_facts, guard_note, pause_note, simulated_facts, stall_note,
 };
@@ -252,6 +253,9 @@ pub(super) fn from_simulation(
         facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
         let shrunk = &file.facts(shrunk).with_cuts(shrunk);
         facts.notes.extend(drift_note(shrunk, &file.invariant, &file.steps));
+        if simulated.failure.as_ref().is_some_and(|original| original.trace != file.steps) {
+            facts.notes.extend(early_timeout_note(shrunk, &file.steps));
+        }
     }
 
     let mut headline = scenario.describe_simulation(&campaign.plans, simulated);

@@ -7,7 +7,9 @@ use crate::explain::RenderedTrace;
 use crate::shrink::Minimality;
 use crate::simulate::RunId;
 use crate::system::untyped::AnyScenario;
-use crate::testing::files::{keep_command, kept_folder, save, save_timeline, save_views};
+use crate::testing::files::{
+    KeptFolder, keep_command, kept_folder, save, save_timeline, save_views,
+};
 use crate::util::words::pluralize;
 
 /// Whether the user has a file of a failure already.
@@ -54,7 +56,7 @@ pub(super) fn save_and_describe(
 
     let files = saved.and_then(|path| {
         let view = save_views(scenario, file, &rendered, &path)?;
-        Ok(describe_files(file, &path, &view, novelty))
+        Ok(describe_files(scenario, file, &path, &view, novelty))
     });
     let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
     format!("{heading}\n\n{}\n\n{files}\n", trace.trim_end())
@@ -99,14 +101,26 @@ fn heading(scenario: &AnyScenario, file: &Counterexample, rendered: &RenderedTra
 
 /// Says what to do with the counterexample at `path`, and with its `view`.
 #[inline]
-fn describe_files(file: &Counterexample, path: &Path, view: &Path, novelty: Novelty) -> String {
+fn describe_files(
+    scenario: &AnyScenario,
+    file: &Counterexample,
+    path: &Path,
+    view: &Path,
+    novelty: Novelty,
+) -> String {
     let open = format!("open it:  {}", view.display());
     let saved = format!("saved as {}, and as .txt and .svg", path.display());
     match novelty {
         Novelty::Regression => format!("{open}\n{saved}"),
         Novelty::New => {
-            let folder = kept_folder(file);
-            let keep = keep_command(file, path, &folder);
+            let KeptFolder { path: folder, needs_test } = kept_folder(scenario, file);
+            let mut keep = keep_command(file, path, &folder);
+            if needs_test {
+                keep += &format!(
+                    "\ntest it:  testing::assert_fixed({folder:?}, &[scenario]), because the parent \
+                     folder has files of another protocol"
+                );
+            }
             let replay = format!("testing::assert_reproduces({folder:?}, &[scenario])");
             format!("{open}\nkeep it:  {keep}\n{saved}; `{replay}` replays kept files")
         }

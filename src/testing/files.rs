@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::counterexample::{Counterexample, FileError, Header, write_to_first_free, write_whole};
+use crate::counterexample::{
+    Counterexample, FileError, Header, parse, write_to_first_free, write_whole,
+};
 use crate::explain::{Highlights, RenderedTrace, Timeline};
 use crate::play::Play;
 use crate::scenario::reason_format::stable_hash;
@@ -72,21 +74,42 @@ pub(super) fn save_timeline(
     Ok(path)
 }
 
-/// Returns the subfolder of [`KEPT`] that already has a file of the scenario, or else [`KEPT`] itself. A
-/// regression test reads only one folder.
-pub(super) fn kept_folder(file: &Counterexample) -> String {
+/// Where to keep a counterexample. A regression test reads one folder, with files of one protocol.
+pub(super) struct KeptFolder {
+    /// The path within the package.
+    pub(super) path: String,
+    /// Whether it is a new subfolder, which no existing test reads.
+    pub(super) needs_test: bool,
+}
+
+/// Returns the subfolder of [`KEPT`] that already has a file of the scenario. Otherwise returns
+/// [`KEPT`] itself or, if that has a file of another protocol, a new subfolder.
+#[inline]
+pub(super) fn kept_folder(scenario: &AnyScenario, file: &Counterexample) -> KeptFolder {
     let entries = |folder: &Path| {
         let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
         BTreeSet::from_iter(entries.map(|entry| entry.path()))
     };
-    let is_of_scenario = |path: &PathBuf| {
-        let text = std::fs::read_to_string(path).unwrap_or_default();
-        Header::parse(&text, "").is_ok_and(|header| header.scenario == file.scenario)
+    let text = |path: &PathBuf| std::fs::read_to_string(path).unwrap_or_default();
+    let scenario_of = |path: &PathBuf| Header::parse(&text(path), "").map(|it| it.scenario);
+    let kept = entries(&package_folder().join(KEPT));
+
+    let is_of_scenario = |path: &PathBuf| scenario_of(path).is_ok_and(|it| it == file.scenario);
+    let used = kept.iter().find(|folder| entries(folder).iter().any(is_of_scenario));
+    if let Some(name) = used.and_then(|folder| folder.file_name()) {
+        return KeptFolder { path: format!("{KEPT}/{}", name.display()), needs_test: false };
+    }
+
+    // A file does not name the type of its protocol, so only its values can show another one.
+    let is_foreign = |path: &PathBuf| {
+        scenario_of(path).is_ok_and(|name| name != file.scenario)
+            && parse(&text(path), "", scenario.protocol.codec()).is_err()
     };
-    let subfolders = entries(&package_folder().join(KEPT));
-    let used = subfolders.iter().find(|folder| entries(folder).iter().any(is_of_scenario));
-    let name = used.and_then(|folder| folder.file_name());
-    name.map_or(KEPT.to_string(), |name| format!("{KEPT}/{}", name.display()))
+    if kept.iter().any(is_foreign) {
+        let name = portable(&file.scenario).replace('.', "_");
+        return KeptFolder { path: format!("{KEPT}/{name}"), needs_test: true };
+    }
+    KeptFolder { path: KEPT.to_string(), needs_test: false }
 }
 
 /// Returns a command that copies a saved counterexample to the package, from any directory.
@@ -104,10 +127,15 @@ pub(super) fn keep_command(file: &Counterexample, saved: &Path, folder: &str) ->
     format!("mkdir -p {folder} && cp {saved} {copy}")
 }
 
-/// Names the files of a counterexample. Characters that some file systems reserve become `_`.
+/// Names the files of a counterexample.
 fn file_stem(scenario: &str, invariant: &str) -> String {
+    portable(&format!("{scenario}-{invariant}"))
+}
+
+/// Replaces the characters that some file systems reserve with `_`.
+fn portable(name: &str) -> String {
     let is_reserved = |ch: char| ch.is_control() || r#"/\<>:"|?*"#.contains(ch);
-    format!("{scenario}-{invariant}").replace(is_reserved, "_")
+    name.replace(is_reserved, "_")
 }
 
 /// Returns a page that steps through the counterexample, unless it is a stalled run or too long.

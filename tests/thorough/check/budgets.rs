@@ -230,6 +230,16 @@ fn consecutive_seeds_find_a_rare_bug_in_different_runs() {
 }
 
 #[test]
+fn a_failure_with_a_derived_seed_names_the_seed_of_its_check() {
+    let rare = draft(Counter { odds: 20_000, ..ENDLESS });
+    assert!(has_note(&rare.check_using(&budget(0.2)), "SPLITBRAIN_SEED=1 "));
+
+    let common = draft(Counter { odds: 3, ..ENDLESS });
+    assert!(has_note(&common.check_using(&budget(0.2).seed(2)), "CheckOptions::seed(2)"));
+    assert!(!has_note(&common.check_using(&budget(0.2)), "SPLITBRAIN_SEED"));
+}
+
+#[test]
 fn the_environment_sets_the_defaults_and_a_failure_prints_them() {
     let variables = [("SPLITBRAIN_SEED", "7"), ("SPLITBRAIN_BUDGET", "0.002")];
     let Some((code, printed)) = in_child(&variables, || {

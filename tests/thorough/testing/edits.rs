@@ -260,6 +260,34 @@ fn a_failure_is_kept_beside_the_earlier_ones_of_its_scenario() {
     line_with(&printed, r#"assert_reproduces("counterexamples/fixed""#);
 }
 
+#[test]
+fn a_failure_is_not_kept_among_the_files_of_another_protocol() {
+    let text = std::fs::read_to_string(reordered().path().join("bug.json")).unwrap();
+    let mut same_protocol: serde_json::Value = serde_json::from_str(&text).unwrap();
+    same_protocol["scenario"] = "other".into();
+    let mut other_protocol = same_protocol.clone();
+    other_protocol["protocol"] = 7.into();
+
+    let scenario = updates(Code::AppliesAll, 2);
+    for (file, needs_subfolder) in [(same_protocol, false), (other_protocol, true)] {
+        let package = tempfile::tempdir().unwrap();
+        let [kept, found] = ["counterexamples", "found"].map(|name| package.path().join(name));
+        std::fs::create_dir(&kept).unwrap();
+        std::fs::write(kept.join("other.json"), file.to_string()).unwrap();
+
+        let variables = [
+            ("CARGO_MANIFEST_DIR", package.path().to_str().unwrap()),
+            ("SPLITBRAIN_FOUND", found.to_str().unwrap()),
+        ];
+        let work = || scenario.check().assert_holds();
+        let Some((_, printed)) = in_child(&variables, work) else { return };
+        let subfolder = format!("counterexamples/{}", scenario.name);
+        let command = line_with(&printed, "keep it:");
+        assert_eq!(command.contains(&format!("{subfolder}/")), needs_subfolder, "{printed}");
+        assert_eq!(printed.contains(&format!("assert_fixed({subfolder:?}")), needs_subfolder);
+    }
+}
+
 #[cfg(unix)]
 #[test]
 fn keeping_a_failure_never_replaces_another() {

@@ -1,6 +1,7 @@
 //! The assertions for `cargo test`.
 
 mod assertions;
+mod early_timeouts;
 mod edits;
 mod regressions;
 pub mod ring;
