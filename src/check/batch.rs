@@ -18,10 +18,21 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::check::jobs::Quota;
 use crate::check::turn::{EVALUATION_WORK, counting};
 use crate::simulate::campaign::open::{OpenRound, RoundSource};
+use crate::simulate::run::allowance::Allowance;
 use crate::util::parallel::STACK_BYTES;
 
 /// The least work of a run, because even one without steps samples a plan and starts its nodes.
 const MIN_RUN_WORK: u64 = 300;
+
+/// The most steps in a fault phase, so that one storm of messages does not take a whole turn.
+pub(super) const MAX_STEPS: u64 = 200_000;
+/// The most messages in flight in a fault phase, for each pair of nodes.
+const MAX_MESSAGES: usize = 500;
+/// The work that a fault phase may take with any budget.
+const MIN_ALLOWANCE: u64 = 5_000;
+
+/// Executes the round with a given index.
+type Executor<'a> = dyn Fn(u64, Allowance) -> OpenRound + 'a;
 
 /// The rounds that one series may add.
 pub(super) struct Share {
@@ -36,8 +47,6 @@ pub(super) struct Share {
 /// How a round has ended.
 pub(super) enum RoundEnd {
     Finished(Box<OpenRound>),
-    /// It needs more than [`Quota::per_run`].
-    TooCostly,
     /// A limit of the observer or of the simulator has ended it, for this reason.
     Stopped(String),
 }
@@ -86,9 +95,9 @@ impl Queue {
     }
 
     /// Executes the next round. Returns `false` if no other round can count.
-    fn execute_next(&self, execute: &dyn Fn(u64) -> OpenRound) -> bool {
+    fn execute_next(&self, execute: &Executor<'_>) -> bool {
         let Some(index) = self.state().unclaimed.next() else { return false };
-        let result = catch_unwind(AssertUnwindSafe(|| self.measure(&|| execute(index))));
+        let result = catch_unwind(AssertUnwindSafe(|| self.measure(index, execute)));
 
         let mut state = self.state();
         state.work += result.as_ref().map_or(0, |round| round.work);
@@ -101,10 +110,14 @@ impl Queue {
         true
     }
 
-    /// Executes a round within [`Quota::per_run`].
-    fn measure(&self, execute: &dyn Fn() -> OpenRound) -> MeasuredRound {
-        let (done, max) = (Arc::<AtomicU64>::default(), self.share.quota.per_run);
-        let result = counting(self.interrupt.clone(), Arc::clone(&done), max).run(execute);
+    /// Executes a round to its end, whatever that costs: failing runs are often the costly ones.
+    fn measure(&self, index: u64, execute: &Executor<'_>) -> MeasuredRound {
+        let done = Arc::<AtomicU64>::default();
+        let work = self.share.quota.per_run.max(MIN_ALLOWANCE);
+        let allowance =
+            Allowance { steps: MAX_STEPS, messages: MAX_MESSAGES, work, spent: Arc::clone(&done) };
+        let interrupt = counting(self.interrupt.clone(), Arc::clone(&done), u64::MAX);
+        let result = interrupt.run(|| execute(index, allowance));
         let polled = done.load(Relaxed);
 
         match result {
@@ -114,16 +127,12 @@ impl Queue {
                 let work = work.max(round.runs() * MIN_RUN_WORK);
                 MeasuredRound { end: RoundEnd::Finished(Box::new(round)), work }
             }
-            // The evaluation that finds the limit reached is counted too.
-            Err(_) if polled >= max + EVALUATION_WORK => {
-                MeasuredRound { end: RoundEnd::TooCostly, work: polled }
-            }
             Err(reason) => MeasuredRound { end: RoundEnd::Stopped(reason), work: polled },
         }
     }
 
     /// Returns a round that counts. Until it has ended, this thread executes rounds too.
-    fn receive(&self, index: u64, execute: &dyn Fn(u64) -> OpenRound) -> MeasuredRound {
+    fn receive(&self, index: u64, execute: &Executor<'_>) -> MeasuredRound {
         let is_missing = |state: &mut QueueState| !state.results.contains_key(&index);
         loop {
             let must_wait = is_missing(&mut self.state());
@@ -143,7 +152,6 @@ impl RoundEnd {
     fn is_last(&self) -> bool {
         match self {
             RoundEnd::Finished(round) => round.has_failed(),
-            RoundEnd::TooCostly => false,
             RoundEnd::Stopped(_) => true,
         }
     }

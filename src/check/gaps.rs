@@ -73,11 +73,8 @@ impl CheckState {
         }
 
         let sampling = self.sampling.as_ref();
-        let is_progress_goal = invariant.is_none();
         if !is_sampled {
             Some("try a smaller scenario")
-        } else if is_progress_goal && sampling.is_some_and(Sampling::may_stall) {
-            Some("a run was cut short, and may have stalled")
         } else if sampling.is_some_and(Sampling::is_exercised) {
             None
         } else {

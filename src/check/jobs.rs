@@ -94,7 +94,7 @@ pub(super) enum Properties {
 #[derive(Clone, Copy)]
 pub(super) struct Quota {
     pub(super) work: u64,
-    /// The work at which a timed run, with those that follow it, is abandoned.
+    /// The work at which the fault phase of a run ends early.
     pub(super) per_run: u64,
     pub(super) sampler: Sampler,
 }
@@ -202,10 +202,11 @@ impl Budget {
 
     /// Returns the quota of a lap that ends at `work`.
     ///
-    /// A run may take a whole lap. One run of programs needs more than their first laps have.
+    /// A run may take a whole lap. The work of programs depends on their speed, so only the number
+    /// of steps limits their runs.
     fn quota(self, work: u64) -> Quota {
         let per_run = match self.has_costly_steps {
-            true => self.work * PROGRAM_COST as u64 / 4,
+            true => UNLIMITED,
             false => (work.min(self.work) / 2).max(self.first_lap),
         };
         Quota { work, per_run, sampler: Sampler::Both }

@@ -309,7 +309,7 @@ impl CheckState {
         facts.notes.extend(self.wider.iter().filter(|_| !self.lacks_scripts()).map(|it| it.note()));
         if let Some(sampling) = &self.sampling {
             facts.notes.extend(sampling.shortfall(self.is_proved()));
-            facts.notes.extend(sampling.budget_notes());
+            facts.notes.extend(sampling.excused_truncation());
             facts.notes.extend(sampling.unsampled_goals());
         } else if self.request.simulates {
             facts.notes.push(Note::Other("a scenario with a prefix is not simulated".to_string()));

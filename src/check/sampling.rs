@@ -4,7 +4,7 @@ use std::mem::discriminant;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::check::batch::{Batch, RoundEnd, Share};
+use crate::check::batch::{Batch, MAX_STEPS, RoundEnd, Share};
 use crate::check::jobs::{Budget, Quota};
 use crate::check::notes::EngineNotes;
 use crate::check::report::CheckSize;
@@ -19,13 +19,11 @@ use crate::scenario::verdict::Omission;
 use crate::simulate::campaign::open::{OpenCampaign, ROUNDS_PER_SEED, RoundSource};
 use crate::simulate::campaign::{Extras, left_to_search, sampled_properties, simulate};
 use crate::simulate::plan::injectable::not_injected;
+use crate::simulate::run::recovery_check::checks_liveness;
 use crate::simulate::{Campaign, FaultKinds, Plans, Sampler, Simulation, Tally};
 use crate::system::untyped::AnyScenario;
 use crate::util::parallel::max_threads;
-use crate::util::words::pluralize;
 
-/// The most steps of a sampled run, so that one storm of messages does not take a whole turn.
-const MAX_STEPS: u64 = 200_000;
 /// A series counts up from its first seed. These are the distances between the first seeds of two
 /// series, and of two checks with consecutive seeds. The latter is odd, so no two checks start alike.
 const SERIES_SEEDS: u64 = 1_000_000;
@@ -69,11 +67,9 @@ pub(super) struct Sampling {
     ahead: Option<Batch>,
     /// Why a run was first stopped, if that rules out a pass.
     stopped: Option<String>,
-    /// The number of runs that were too costly, even for a late lap.
-    abandoned: u64,
     /// Whether a pass needs the runs that are being made.
     is_required: bool,
-    /// Whether the required work has ended without a run that reached a limit on steps.
+    /// Whether only added runs can have reached the limit on steps, and with nothing left to judge.
     excuses_truncation: bool,
 }
 
@@ -96,7 +92,6 @@ impl Sampling {
             budget,
             ahead: None,
             stopped: None,
-            abandoned: 0,
             is_required: true,
             excuses_truncation: false,
         }
@@ -195,7 +190,7 @@ impl Sampling {
 
     pub(super) fn end_required_work(&mut self) {
         self.is_required = false;
-        self.excuses_truncation = self.truncated_runs() == 0;
+        self.excuses_truncation = self.truncated_runs() == 0 && !checks_liveness(self.scenario());
     }
 
     fn equal_shares(&self, quota: Quota, rounds: u64) -> Vec<Share> {
@@ -255,10 +250,6 @@ impl Sampling {
                     return false;
                 }
                 observer.look(&open.progress())
-            }
-            RoundEnd::TooCostly => {
-                self.abandoned += u64::from(work >= self.budget.work / 4);
-                None
             }
             RoundEnd::Stopped(reason) => Some(reason),
         };
@@ -376,16 +367,6 @@ impl Sampling {
         self.results().map(|simulated| simulated.cut_short).sum()
     }
 
-    /// Returns whether a run that the pass needs was cut short, which may hide a stall.
-    pub(super) fn may_stall(&self) -> bool {
-        self.truncated_runs() > 0 && self.limits_steps() && !self.excuses_truncation
-    }
-
-    /// Returns whether the limit on steps is that of the check, and not of the scenario.
-    fn limits_steps(&self) -> bool {
-        self.requested.is_none() && self.scenario().storm.steps > MAX_STEPS
-    }
-
     /// Returns the first omission of each kind. They rule out a pass.
     pub(super) fn omitted(&self) -> Vec<Omission> {
         let temporal = left_to_search(self.scenario(), None);
@@ -394,8 +375,8 @@ impl Sampling {
             omitted.extend(not_injected(self.scenario(), &Plans::Drawn));
         }
         for omission in self.results().flat_map(|simulated| &simulated.evidence.omitted) {
-            let is_note = matches!(omission, Omission::TruncatedRuns { .. })
-                && (self.limits_steps() || self.excuses_truncation);
+            let is_note =
+                matches!(omission, Omission::TruncatedRuns { .. }) && self.excuses_truncation;
             let is_new = omitted.iter().all(|known| discriminant(known) != discriminant(omission));
             if is_new && !is_note && !temporal.contains(omission) {
                 omitted.push(omission.clone());
@@ -455,19 +436,12 @@ impl Sampling {
         engines
     }
 
-    /// Says which runs the budget has ended.
-    pub(super) fn budget_notes(&self) -> Vec<Note> {
-        let mut notes = Vec::new();
-        let (runs, steps) = (self.truncated_runs(), MAX_STEPS.min(self.scenario().storm.steps));
-        if runs > 0 && (self.limits_steps() || self.excuses_truncation) {
-            let truncated = Omission::TruncatedRuns { runs, steps };
-            notes.push(Note::Other(format!("in simulation, {truncated}")));
-        }
-        if self.abandoned > 0 {
-            let runs = pluralize(self.abandoned, "simulated run");
-            notes.push(Note::Other(format!("the budget was too small to finish {runs}")));
-        }
-        notes
+    /// Returns the note on added runs that have reached the scenario's limit on steps.
+    pub(super) fn excused_truncation(&self) -> Option<Note> {
+        let runs = self.truncated_runs();
+        let truncated = Omission::TruncatedRuns { runs, steps: self.scenario().storm.steps };
+        (runs > 0 && self.excuses_truncation)
+            .then(|| Note::Other(format!("in simulation, {truncated}")))
     }
 
     /// Returns the note on the goals that no series has reached.

@@ -337,6 +337,10 @@ pub enum Note {
         invariants: Vec<&'static str>,
         raise: Option<(&'static str, u64)>,
     },
+    /// The budget of a default check has ended the fault phase of this many simulated runs early.
+    /// Recovery and progress were still checked.
+    #[non_exhaustive]
+    ShortenedRuns { runs: u64 },
 }
 
 /// The most inputs whose values a note shows.
@@ -422,6 +426,11 @@ impl fmt::Display for Note {
                 write!(f, "these parameters rule out {}", lists.join(" and "))?;
                 raise.map_or(Ok(()), |(name, value)| write!(f, "; raise --{name} to {value}"))
             }
+            Note::ShortenedRuns { runs } => write!(
+                f,
+                "the budget was too small to finish the fault phase of {}, so faults stopped early",
+                pluralize(runs, "simulated run")
+            ),
             Note::Advice(text) | Note::Other(text) => f.write_str(text),
         }
     }

@@ -18,6 +18,8 @@ pub(super) enum Counter {
     CutOffFailovers,
     /// Runs of full length whose faults had to stop early.
     ShortenedFaultPhases,
+    /// Runs of a check whose faults have stopped early for its budget.
+    SpentAllowances,
     /// These four are maxima, in microseconds.
     LongestFaultPhase,
     LongestOutage,

@@ -55,7 +55,7 @@ const UNFIRED: &str = "(unfired timer) ";
 
 impl Counter {
     /// Returns every counter. Those that have a name get `name`.
-    fn all(name: &'static str) -> [Counter; 13] {
+    fn all(name: &'static str) -> [Counter; 14] {
         use Counter::*;
         [
             Holds,
@@ -64,6 +64,7 @@ impl Counter {
             ShortenedRuns,
             CutOffFailovers,
             ShortenedFaultPhases,
+            SpentAllowances,
             LongestFaultPhase,
             LongestOutage,
             LongestPartition,
@@ -82,6 +83,7 @@ impl Counter {
             Counter::ShortenedRuns => "(shortened runs)".into(),
             Counter::CutOffFailovers => "(cut-off failover runs)".into(),
             Counter::ShortenedFaultPhases => "(shortened fault phases)".into(),
+            Counter::SpentAllowances => "(spent allowances)".into(),
             Counter::LongestFaultPhase => "(longest fault phase)".into(),
             Counter::LongestOutage => "(longest outage)".into(),
             Counter::LongestPartition => "(longest partition)".into(),

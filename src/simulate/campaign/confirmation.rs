@@ -38,7 +38,7 @@ impl Simulation {
         self.evidence.violation = self.failure.as_ref().map(|failure| failure.violation.clone());
         // Goals say more precisely what an audited run has not tested.
         if prepared.scenario.goals.iter().any(|goal| goal.required.is_some()) {
-            self.notes.retain(|note| matches!(note, Note::Other(_)));
+            self.notes.retain(|note| matches!(note, Note::Other(_) | Note::ShortenedRuns { .. }));
             self.untested = to_strings(&self.notes);
         }
         self.verdict = self.evidence.verdict();

@@ -16,6 +16,8 @@ pub(crate) struct Fitted {
     pub(super) is_scaled: bool,
     /// Whether the faults of a run of full length had to stop early.
     is_shortened: bool,
+    /// The number of runs whose faults have stopped early for the budget of a check.
+    spent_allowances: u64,
     timers: TimerUse,
 }
 
@@ -29,6 +31,7 @@ impl Fitted {
             recovery_phase: longest(Counter::LongestRecovery).filter(|_| !scenario.runs_programs()),
             is_scaled: false,
             is_shortened: counts.get(Counter::ShortenedFaultPhases).total > 0,
+            spent_allowances: counts.get(Counter::SpentAllowances).total,
             timers,
         }
     }
@@ -39,6 +42,7 @@ impl Fitted {
         self.recovery_phase = self.recovery_phase.max(other.recovery_phase);
         self.is_scaled |= other.is_scaled;
         self.is_shortened |= other.is_shortened;
+        self.spent_allowances += other.spent_allowances;
         self.timers.merge(&other.timers);
     }
 
@@ -56,7 +60,9 @@ impl Fitted {
             false => "simulated runs are fitted to the timers",
         };
         let fitted = (!phases.is_empty()).then(|| Note::Other(format!("{cause}: {phases}")));
-        fitted.into_iter().chain(self.untested(scenario)).collect()
+        let runs = self.spent_allowances;
+        let shortened = (runs > 0).then_some(Note::ShortenedRuns { runs });
+        fitted.into_iter().chain(shortened).chain(self.untested(scenario)).collect()
     }
 
     /// Returns those notes that say what the runs have not reached.

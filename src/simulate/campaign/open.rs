@@ -18,6 +18,7 @@ use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{Campaign, Simulation, Until};
 use crate::simulate::plan::fitted::FittedStrategies;
 use crate::simulate::plan::time_scale::Fit;
+use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::recovery_check::UndecidedSample;
 use crate::simulate::{PacedRuns, PlanStrategy, RunId, RunKey, Sampler};
 use crate::system::untyped::{AnyScenario, TimerUse};
@@ -34,11 +35,10 @@ pub(crate) struct RoundSource {
     scenario: AnyScenario,
     campaign: Campaign,
     fitted: Arc<FittedStrategies>,
-    max_steps: u64,
 }
 
 impl RoundSource {
-    /// Makes the pilot runs of a valid scenario, whose runs will end after `max_steps`.
+    /// Makes the pilot runs of a valid scenario, whose fault phases will have at most `max_steps`.
     pub(crate) fn new(scenario: &AnyScenario, seed: u64, max_steps: u64) -> RoundSource {
         // The scales decide only which runs are tried, so they may depend on that limit.
         let mut limited = scenario.clone();
@@ -54,7 +54,6 @@ impl RoundSource {
             scenario: scenario.clone(),
             campaign: Campaign { until: Until::Enough, ..Campaign::new(0, seed) },
             fitted: Arc::new(fitted),
-            max_steps: limited.storm.steps,
         }
     }
 
@@ -64,17 +63,17 @@ impl RoundSource {
             scenario: scenario.clone(),
             campaign: Campaign { seed, ..self.campaign.clone() },
             fitted: Arc::clone(&self.fitted),
-            max_steps: self.max_steps,
         }
     }
 
     /// Returns a function that executes the round with a given index. Call it in increasing order,
     /// because each result includes the timers of the earlier calls.
-    pub(crate) fn executor(&self, sampler: Sampler) -> impl Fn(u64) -> OpenRound {
+    pub(crate) fn executor(&self, sampler: Sampler) -> impl Fn(u64, Allowance) -> OpenRound {
         let idle = Cell::new(None);
-        move |index| {
+        move |index, allowance| {
             // An interrupted round does not put it back, so its timers count for no other.
-            let runner = idle.take().unwrap_or_else(|| self.runner());
+            let mut runner = idle.take().unwrap_or_else(|| self.runner());
+            runner.prepared.allowance = Some(allowance);
             let key = self.key(&runner, sampler, index);
             let mut round = runner.sampled_round(key);
             if key.id.is_paced() {
@@ -104,7 +103,6 @@ impl RoundSource {
     fn runner(&self) -> Runner<'_> {
         let runner = Runner::new(&self.scenario, &self.campaign, Sampler::Both);
         let mut runner = runner.expect("the scenario is valid");
-        runner.prepared.max_steps = self.max_steps;
         runner.fitted = Arc::clone(&self.fitted).into();
         runner
     }

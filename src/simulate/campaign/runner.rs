@@ -22,8 +22,9 @@ use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::time_scale::Fit;
 use crate::simulate::plan::{Plan, failover};
 use crate::simulate::run::PreparedScenario;
+use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::outcome::{Outcome, RunResult};
-use crate::simulate::run::recovery_check::UndecidedSample;
+use crate::simulate::run::recovery_check::{UndecidedSample, checks_liveness};
 use crate::system::Unaccepted;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
@@ -208,7 +209,12 @@ impl<'a> Runner<'a> {
     }
 
     /// Completes the result of a run with what depends on its time scale.
-    fn conclude(&self, key: RunKey, plan: Plan, mut result: RunResult) -> (Entry, RunResult) {
+    fn conclude(&self, key: RunKey, mut plan: Plan, mut result: RunResult) -> (Entry, RunResult) {
+        let is_stopped = result.stopped_at.is_some();
+        if is_stopped {
+            result = self.with_shorter_fault_phase(key, &mut plan, result);
+        }
+
         if self.varies {
             result = self.with_more_time(key, &plan, &result.outcome).unwrap_or(result);
             let RunResult { outcome, counts, .. } = &mut result;
@@ -216,9 +222,36 @@ impl<'a> Runner<'a> {
             let length = if is_partial { plan.stormy.min(outcome.lasted) } else { plan.stormy };
             counts.add(Counter::LongestFaultPhase, length.as_micros().max(1));
             let is_short = self.fitted().of(key.id).full_length() > Some(plan.stormy);
-            counts.add(Counter::ShortenedFaultPhases, is_short.into());
+            counts.add(Counter::ShortenedFaultPhases, (is_short && !is_stopped).into());
         }
+        result.counts.add(Counter::SpentAllowances, is_stopped.into());
         (Entry::new(key, plan), result)
+    }
+
+    /// Ends the faults of `plan` where its allowance has stopped a run, and returns the result of that
+    /// plan. It needs no allowance to be repeated.
+    fn with_shorter_fault_phase(
+        &self,
+        key: RunKey,
+        plan: &mut Plan,
+        mut result: RunResult,
+    ) -> RunResult {
+        let (scenario, only) = (self.prepared.scenario, self.campaign.only.as_deref());
+        let mut prepared = PreparedScenario::new(scenario);
+        prepared.allowance.clone_from(&self.prepared.allowance);
+
+        // A run also depends on the length of its plan, so the shorter one may cost more.
+        while let Some(end) = result.stopped_at.take() {
+            plan.stop_faults_at(end);
+            if scenario.storm.progress.is_some() {
+                plan.drop_slow_links_near(end);
+            }
+            if checks_liveness(scenario) {
+                prepared.allowance = prepared.allowance.map(Allowance::doubled);
+                (result, _) = prepared.execute(plan, key, only, RecordLevel::Nothing, None);
+            }
+        }
+        result
     }
 
     /// Repeats a run that has stalled, if its scale or a counted timeout may need more time. Returns the
@@ -273,7 +306,7 @@ impl<'a> Runner<'a> {
 
     fn begin_round(&self, entry: Entry, mut result: RunResult, is_paced: bool) -> Round {
         let known = Vec::from_iter(self.take_known(&entry, &mut result));
-        let RunResult { outcome, counts, unaccepted } = result;
+        let RunResult { outcome, counts, unaccepted, .. } = result;
         let paced = is_paced.then_some(PacedRuns { runs: 1, steps: outcome.tally.steps });
         Round {
             undecided: outcome.recovery_undecided.then(|| entry.clone()),
@@ -364,7 +397,7 @@ impl<'a> Runner<'a> {
     /// Adds what a paced run or a tail run has found to its round.
     fn add_findings(&self, round: &mut Round, entry: Entry, mut result: RunResult) {
         round.known.extend(self.take_known(&entry, &mut result));
-        let RunResult { outcome, counts, unaccepted } = result;
+        let RunResult { outcome, counts, unaccepted, .. } = result;
         if outcome.recovery_undecided {
             round.undecided.get_or_insert_with(|| entry.clone());
         }

@@ -127,13 +127,24 @@ impl FittedStrategies {
         let Some(steps) = added.and_then(|added| added.max_steps) else { return (plan, None) };
         let (end, result) = prepared.affordable_fault_phase(&plan, key, only, steps);
         if end < plan.stormy {
-            plan.stormy = end;
-            plan.faults.retain(|timed| match timed.fault {
-                // Late messages must still arrive before faults stop.
-                Fault::SlowLink { .. } => timed.at + timed.lasts + MAX_SLOWED_DELAY <= end,
-                _ => timed.at < end,
-            });
+            plan.drop_slow_links_near(end);
+            plan.stop_faults_at(end);
         }
         (plan, result)
+    }
+}
+
+impl Plan {
+    pub(in crate::simulate) fn stop_faults_at(&mut self, end: Span) {
+        self.stormy = end;
+        self.faults.retain(|timed| timed.at < end);
+    }
+
+    /// Removes the slow links whose messages could still be in flight at `end`.
+    pub(in crate::simulate) fn drop_slow_links_near(&mut self, end: Span) {
+        self.faults.retain(|timed| {
+            !matches!(timed.fault, Fault::SlowLink { .. })
+                || timed.at + timed.lasts + MAX_SLOWED_DELAY <= end
+        });
     }
 }

@@ -24,7 +24,7 @@ const THINK_TIMES: [u64; 8] = [2, 10, 50, 200, 500, 1_000, 2_000, 4_000];
 /// A fault phase ends after about this many requests of each client, unless that is very soon.
 const REQUESTS: u64 = 200;
 /// The time that the slowest clients take for them.
-pub(super) const LONGEST_BUSY_PHASE: Span = Span::millis(THINK_TIMES[7] * REQUESTS);
+pub(in crate::simulate) const LONGEST_BUSY_PHASE: Span = Span::millis(THINK_TIMES[7] * REQUESTS);
 
 /// A proptest strategy for the plans of a scenario. Unlike a campaign, it does not fit them to the
 /// timers, so set [`lasts`](crate::simulate::SimulationConfig::lasts) if those are slow.

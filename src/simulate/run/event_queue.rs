@@ -57,6 +57,11 @@ impl EventQueue {
         }
     }
 
+    #[inline]
+    pub(in crate::simulate) fn len(&self) -> usize {
+        self.soon.len() + self.later.len()
+    }
+
     /// Returns the next sequence number.
     #[inline]
     pub(in crate::simulate) fn next_seq(&mut self) -> u64 {

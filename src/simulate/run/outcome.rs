@@ -73,6 +73,8 @@ pub(in crate::simulate) struct RunResult {
     pub(in crate::simulate) outcome: Outcome,
     pub(in crate::simulate) counts: Counts,
     pub(in crate::simulate) unaccepted: Unaccepted,
+    /// The time at which its allowance has stopped the run, before recovery was checked.
+    pub(in crate::simulate) stopped_at: Option<Span>,
 }
 
 /// Counts of steps, messages and faults.

@@ -59,7 +59,7 @@ impl PreparedScenario<'_> {
         let only = Some(NO_PANIC);
         let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
         let mut run = Run::new(self, &mut *cluster, plan, key, only);
-        (run.step_limit, run.recovery_phase) = (steps, Span::ZERO);
+        (run.step_limit, run.recovery_phase, run.allowance) = (steps, Span::ZERO, None);
         run.execute();
         whole_millis(run.now)
     }

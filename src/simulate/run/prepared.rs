@@ -2,6 +2,7 @@
 
 use crate::protocol::Span;
 use crate::simulate::run::Run;
+use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::simulate::{Plan, RunKey};
@@ -16,6 +17,8 @@ pub(crate) struct PreparedScenario<'a> {
     pub(in crate::simulate) max_steps: u64,
     /// The length to which a recovery phase without progress grows, even if the timers need less.
     pub(in crate::simulate) extended_recovery: Option<Span>,
+    /// Set for the sampled runs of a check.
+    pub(in crate::simulate) allowance: Option<Allowance>,
 }
 
 impl<'a> PreparedScenario<'a> {
@@ -26,6 +29,7 @@ impl<'a> PreparedScenario<'a> {
             clusters,
             max_steps: scenario.storm.steps,
             extended_recovery: None,
+            allowance: None,
         }
     }
 
@@ -88,7 +92,7 @@ impl<'a> PreparedScenario<'a> {
         };
         let mut repeated = self.clusters.create(key.streams(), only, level, None);
         let mut run = Run::new(self, &mut *repeated, plan, key, only);
-        run.step_limit = steps;
+        (run.step_limit, run.allowance) = (steps, None);
         run.recovery = RecoveryCheck::AtStepLimit;
         run.execute();
         let shorter = run.finish().0.outcome;

@@ -54,7 +54,7 @@ impl Run<'_> {
             && !self.cluster.reaches(scenario.goals.len());
         if extends {
             self.recovery_phase = needed.min(self.recovery_phase * 2);
-            // This run seems to stall, which is worth more steps than a check gives to the others.
+            // This run seems to stall, which is worth more steps than the others get.
             self.step_limit = scenario.storm.steps;
         }
         extends

@@ -50,8 +50,13 @@ impl RecoveryCheck {
 
 /// Returns how many states run number `run` may search for a short counterexample, once a sampled
 /// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
-pub(super) fn state_limit(run: RunId) -> usize {
-    if matches!(run, RunId::Timed(_)) { SHORTENING_STATES } else { 2_000 }
+pub(super) fn state_limit(prepared: &PreparedScenario<'_>, run: RunId) -> usize {
+    // A check keeps a failure at once. Its replay finds the short run.
+    if matches!(run, RunId::Timed(_)) && prepared.allowance.is_none() {
+        SHORTENING_STATES
+    } else {
+        2_000
+    }
 }
 
 /// A simulated run that left an invariant undecided.
@@ -301,6 +306,11 @@ impl Run<'_> {
         }
         in_flight
     }
+}
+
+/// Returns whether a run checks anything once faults have stopped.
+pub(crate) fn checks_liveness(scenario: &AnyScenario) -> bool {
+    scenario.storm.progress.is_some() || RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
 }
 
 /// Returns the omission if `converges` was neither confirmed nor refuted in `runs` runs.

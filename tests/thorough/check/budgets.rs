@@ -188,14 +188,19 @@ fn a_huge_budget_does_not_delay_a_proof() {
 #[test]
 fn a_pass_with_too_few_runs_says_so() {
     let Some((code, printed)) = in_child(&[], || {
-        let long = SimulationConfig::default().lasts(100_000.s(), 1.s());
-        let checked = proved(ENDLESS).simulation(long).check_using(&budget(0.0002));
+        let long = SimulationConfig::default()
+            .lasts(100_000.s(), 1.s())
+            .fault_kinds(simulate::FaultKinds::NONE);
+        // A few runs of this many nodes take all the work, and without faults no short ones follow.
+        let mut scenario = proved(ENDLESS).simulation(long).depth(1);
+        scenario.nodes = 20;
+        let checked = scenario.check_using(&budget(0.2));
         checked.assert_holds();
         assert!(checked.facts().notes.iter().any(|note| matches!(note, Note::FewRuns { .. })));
     }) else {
         return;
     };
-    assert!(code == Some(0) && printed.contains("only 0 of its minimum of 1 run"), "{printed}");
+    assert!(code == Some(0) && printed.contains("of its minimum of 20 runs"), "{printed}");
 }
 
 #[test]

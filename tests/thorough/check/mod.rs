@@ -1,6 +1,7 @@
 //! The default check.
 
 mod budgets;
+mod costly_runs;
 mod coverage;
 mod drafts;
 mod false_passes;

@@ -3,6 +3,7 @@
 //! For other cases, run `FIRST_CASE=1000 PROPTEST_CASES=500 cargo test failure_laws`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use splitbrain::catalog::{AnyModel, Scenarios};
@@ -10,6 +11,7 @@ use splitbrain::engine::NoObserver;
 use splitbrain::explain::{RenderedStep, StepKind, render};
 use splitbrain::explore::Limits;
 use splitbrain::play::Play;
+use splitbrain::report::Note;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::testing::{
@@ -44,11 +46,17 @@ fn the_result_of_a_check_does_not_depend_on_the_threads() {
     check_cases(Law::IgnoresThreads);
 }
 
+#[test]
+fn a_check_does_not_pass_if_one_of_its_runs_fails_alone() {
+    check_cases(Law::JudgesRuns);
+}
+
 #[derive(Clone, Copy)]
 enum Law {
     IgnoresThreads,
     Reproduces,
     JudgesFixes,
+    JudgesRuns,
     SavesTheSame,
 }
 
@@ -97,6 +105,7 @@ impl<P: Saved> Case<P> {
             Law::IgnoresThreads => self.assert_ignores_threads(),
             Law::Reproduces => self.assert_reproduces(),
             Law::JudgesFixes => self.assert_judges_fixes(),
+            Law::JudgesRuns => self.assert_judges_runs(),
             Law::SavesTheSame => self.assert_saves_the_same(),
         }
     }
@@ -158,6 +167,28 @@ impl<P: Saved> Case<P> {
         {
             assert!(!objection.contains("violates"), "the repair is accused");
         }
+        Some(())
+    }
+
+    fn assert_judges_runs(&self) -> Option<()> {
+        // The search ends at once, and leaves the bug to the simulation.
+        let mut scenario = self.buggy.clone().depth(1);
+        scenario.goals.clear();
+        scenario.prefix = None;
+        scenario.storm.repeats = Some(false);
+
+        // With seed 1, a check begins with the first run of `simulate`.
+        let alone = scenario.simulate_using(&SimulationOptions::new(1, 1).shrink_tries(0));
+        alone.counterexample?;
+
+        // The time limit only shortens shrinking.
+        let options = CheckOptions::new().budget(0.001).seed(1).time(Duration::from_secs(2));
+        let checked = scenario.check_using(&options);
+        let passes = checked.counterexample.is_none()
+            && catch_unwind(AssertUnwindSafe(|| checked.assert_no_violation())).is_ok();
+        let has_other_plan =
+            checked.facts().notes.iter().any(|note| matches!(note, Note::ShortenedRuns { .. }));
+        assert!(!passes || has_other_plan, "{}", checked.verdict);
         Some(())
     }
 
