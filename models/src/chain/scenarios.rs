@@ -136,7 +136,13 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Chain>, String> {
         .with_invariants(invariants_of(request))
         .assuming(
             is_accurate,
-            &["linearizability", "recovers", "whole-in-the-end", "repaired-in-the-end"],
+            &[
+                "durability",
+                "linearizability",
+                "recovers",
+                "whole-in-the-end",
+                "repaired-in-the-end",
+            ],
             "only crashed servers are suspected",
         )
         .with_goals(goals(request)))
