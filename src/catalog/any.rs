@@ -280,10 +280,7 @@ pub trait AnyModel: Send + Sync {
         file_name: &str,
         without_bug: bool,
     ) -> Result<ReplayReport, Error> {
-        let model = self.itself();
-        Ok(model
-            .replay_saved(text, file_name, without_bug, &Recheck::QUICK, &mut NoObserver)?
-            .report)
+        self.itself().recheck(text, file_name, without_bug, &Recheck::QUICK, &mut NoObserver)
     }
 
     /// Shrinks a saved counterexample.

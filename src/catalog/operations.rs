@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use crate::catalog::any::{AnyModel, Error, Request};
-use crate::catalog::{RequestError, Tables, build_with, resolve};
+use crate::catalog::{Engine, RequestError, Tables, build_with, resolve};
+use crate::check::fix::{Engines, FixRequest, KeptFile};
 use crate::conformance::{
     GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
     untyped_log_of,
@@ -20,8 +21,8 @@ use crate::observer::Observer;
 use crate::play::Play;
 use crate::report::limitations::simulated_facts;
 use crate::report::{
-    CounterexampleReport, ExploreReport, FailureReport, Recheck, ReplayReport, ShrinkReport,
-    SimulateReport,
+    CounterexampleReport, ExploreReport, FailureReport, Recheck, ReplayDetails, ReplayReport,
+    ShrinkReport, SimulateReport,
 };
 use crate::scenario::Violation;
 use crate::scenario::facts::{Facts, Note};
@@ -50,14 +51,6 @@ fn build_system(
         Tables { scenarios: model.scenarios(), bugs: model.bugs(), parameters: model.parameters() };
     let request = resolve(model.name(), tables, scenario, bug, overrides)?;
     build_with(model.name(), request, |request| model.system(request))
-}
-
-/// The result of replaying a file of a model.
-pub(crate) struct ReplayedFile {
-    pub(crate) report: ReplayReport,
-    pub(crate) file: Counterexample,
-    /// The scenario as the model declares it, with the protocol of the replay.
-    pub(crate) declared: AnyScenario,
 }
 
 impl dyn AnyModel + '_ {
@@ -113,27 +106,56 @@ impl dyn AnyModel + '_ {
             .map_err(Error::Scenario)
     }
 
-    /// Replays a file, and looks for its violation again if the replay does not show it.
+    /// Like [`AnyModel::replay`], which uses [`Recheck::QUICK`], but with a chosen effort.
+    ///
+    /// # Errors
+    /// The file is not a valid counterexample of this model.
     #[inline]
-    pub(crate) fn replay_saved(
+    pub fn recheck(
         &self,
         text: &str,
         file_name: &str,
         without_bug: bool,
         effort: &Recheck,
         observer: &mut dyn Observer,
-    ) -> Result<ReplayedFile, Error> {
-        let (file, mut scenario) = restore(self, text, file_name)?;
-        if without_bug {
-            scenario = self::without_bug(self, &file, file_name)?;
-            if file.run.is_some() {
-                file.validate(&scenario, file_name)?;
-            }
-        }
-        let declared = rebuild(self, &file, file_name, scenario.bug.as_deref())?;
-        let declared = AnyScenario { protocol: scenario.protocol.clone(), ..declared };
-        let report = ReplayReport::new(&file, &scenario, &declared, effort, observer);
-        Ok(ReplayedFile { report, file, declared })
+    ) -> Result<ReplayReport, Error> {
+        Ok(self.recheck_in_detail(text, file_name, without_bug, effort, observer)?.0)
+    }
+
+    /// Like `recheck`, with what the command line prints beside the report.
+    #[doc(hidden)]
+    #[inline]
+    pub fn recheck_in_detail(
+        &self,
+        text: &str,
+        file_name: &str,
+        without_bug: bool,
+        effort: &Recheck,
+        observer: &mut dyn Observer,
+    ) -> Result<(ReplayReport, ReplayDetails), Error> {
+        let (file, restored) = restore(self, text, file_name)?;
+        let (kept, declared) = if without_bug {
+            let declared = rebuild(self, &file, file_name, None)?;
+            (KeptFile::after_fix(&file, &declared, file_name)?, declared)
+        } else {
+            let declared = rebuild(self, &file, file_name, restored.bug.as_deref())?;
+            let declared = AnyScenario { protocol: restored.protocol.clone(), ..declared };
+            (KeptFile { file, restored }, declared)
+        };
+
+        // As in `splitbrain check`, the model's table says which engines suit the scenario.
+        let entries = || self.scenarios().iter().filter(|info| info.name == declared.name);
+        let engines = if entries().all(|info| info.engine == Engine::Simulate) {
+            Engines::Simulation
+        } else if entries().any(|info| info.engine == Engine::Simulate) {
+            Engines::Both
+        } else {
+            Engines::Search
+        };
+        let selection = Request { scenario: declared.name.clone(), ..Request::default() };
+        let timer_type = self.erased(&selection).map_or("", |(_, timer_type)| timer_type);
+        let fix = FixRequest { declared: &declared, timer_type, effort: *effort, engines };
+        Ok(ReplayReport::new(&kept, &fix, observer))
     }
 
     /// Returns a scenario for stepping through by hand.

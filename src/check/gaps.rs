@@ -2,36 +2,78 @@
 
 use crate::check::climb::{Climb, Probe};
 use crate::check::sampling::Sampling;
-use crate::check::search::Search;
 use crate::check::state::CheckState;
 use crate::check::turn::OUT_OF_BUDGET;
 use crate::explore::Exploration;
 use crate::observer::Observer;
 use crate::scenario::facts::PropertyStatus;
 use crate::scenario::verdict::Omission;
+use crate::util::lists::distinct;
+
+/// What a result lacks, apart from a search of the whole scenario.
+#[derive(Default)]
+pub(crate) struct Gaps {
+    /// The work that was cut off or left undecided.
+    pub(super) omitted: Vec<Omission>,
+    /// What a search has ended without reaching.
+    pub(super) unreachable: Vec<String>,
+    /// The goals that no engine has reached.
+    pub(super) missed_goals: Vec<String>,
+    /// Sentences on what else no engine has covered.
+    pub(super) uncovered: Vec<String>,
+    /// Whether that search is known to be endless.
+    pub(super) grows_forever: bool,
+}
+
+impl Gaps {
+    pub(crate) fn is_empty(&self) -> bool {
+        let Gaps { omitted, unreachable, missed_goals, uncovered, .. } = self;
+        omitted.len() + unreachable.len() + missed_goals.len() + uncovered.len() == 0
+    }
+}
 
 impl CheckState {
-    /// Returns whether nothing but a search of the whole scenario is missing from a result.
-    pub(super) fn lacks_only_proof(&self, explored: &Exploration, observer: &dyn Observer) -> bool {
+    pub(super) fn gaps_of(&self, explored: &Exploration, observer: &dyn Observer) -> Gaps {
         let mut expected = self.unsearchable();
         expected.push(Omission::Stopped(OUT_OF_BUDGET.into()));
-        let is_vacuous = |search: &Search| {
-            search.result.as_ref().is_some_and(|result| !result.evidence.unreached.is_empty())
-        };
-        explored.found.is_empty()
-            && self.required_limit(observer).is_none()
-            && explored.evidence.omitted.iter().all(|omission| expected.contains(omission))
-            && explored.evidence.unreached.is_empty()
-            && !self.searches().any(is_vacuous)
-            && self.gaps().is_empty()
+        let mut omitted = Vec::from_iter(self.required_stop(observer).map(Omission::Stopped));
+        omitted
+            .extend(explored.evidence.omitted.iter().filter(|it| !expected.contains(it)).cloned());
+
+        let results = self.searches().filter_map(|search| search.result.as_ref());
+        let unreachable = results.chain([explored]).flat_map(|result| &result.evidence.unreached);
+        let unreachable = unreachable.filter(|what| !self.is_left_to_runs(what));
+        Gaps {
+            omitted,
+            unreachable: distinct(unreachable.cloned()),
+            missed_goals: self.missed_goals().map(str::to_string).collect(),
+            uncovered: self.uncovered(),
+            grows_forever: self.grows_forever(),
+        }
     }
 
     /// Says what no engine has covered, even in part.
-    pub(super) fn gaps(&self) -> Vec<String> {
+    pub(super) fn gaps(&self) -> impl Iterator<Item = String> {
+        let describe = |goal| format!("no search or simulated run reached `{goal}`");
+        self.missed_goals().map(describe).chain(self.uncovered())
+    }
+
+    /// Returns whether the simulation has reached what a search may have missed for lack of requests.
+    fn is_left_to_runs(&self, what: &str) -> bool {
+        let goal = self.scenario.goals.iter().find(|goal| goal.name == what);
+        let has_reached = |sampling: &Sampling| match goal {
+            Some(goal) => sampling.has_reached(goal.name),
+            None => sampling.is_exercised(),
+        };
+        self.lacks_scripts() && self.request.runs.is_none() && self.sampling.iter().any(has_reached)
+    }
+
+    fn missed_goals(&self) -> impl Iterator<Item = &'static str> {
+        self.scenario.goals.iter().map(|goal| goal.name).filter(|goal| !self.has_reached(goal))
+    }
+
+    fn uncovered(&self) -> Vec<String> {
         let mut gaps = Vec::new();
-        for goal in self.scenario.goals.iter().filter(|goal| !self.has_reached(goal.name)) {
-            gaps.push(format!("no search or simulated run reached `{}`", goal.name));
-        }
 
         // Panics are checked even if there is no property.
         let has_ended = self.searches().any(|search| search.has_ended)

@@ -309,7 +309,8 @@ fn declared_search(request: &CheckRequest, budget: Budget) -> Rounds {
         let laps = budget.laps(last).into_iter();
         laps.map(move |lap| search(Properties::All, last.min(lap * LEAD)))
     };
-    let to_the_end = vec![search(Properties::All, UNLIMITED)];
+    let mut to_the_end = vec![search(Properties::All, UNLIMITED)];
+    to_the_end.extend(request.suggests_bounds.then_some(Job::ChooseBounds));
 
     // The other scenarios of the model may need its memory.
     let mut first_look = vec![Job::SearchBriefly { work: budget.first_lap / 2, may_reduce: true }];

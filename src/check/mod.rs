@@ -10,16 +10,17 @@
 //! - `report` says what was found, proved and sampled, `gaps` what was not, and `advice` what to
 //!   try next. `summary` is the short form for a pass, and `error` says why there is no report.
 //!   `notes` joins the notes of the engines.
-//! - `after_fix` runs the check before a regression test accepts a sample.
+//! - `fix` turns saved counterexamples into requests, and judges their `confirmed` reports.
 
 mod advice;
-pub(crate) mod after_fix;
 mod batch;
 mod bounds;
 mod climb;
+mod confirmed;
 mod drivers;
 mod engines;
 mod error;
+pub(crate) mod fix;
 mod gaps;
 mod jobs;
 mod model;

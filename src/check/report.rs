@@ -4,6 +4,7 @@
 //! decides whether a result without a proof may pass.
 
 use crate::check::advice::search_within;
+use crate::check::gaps::Gaps;
 use crate::check::sampling::Sampling;
 use crate::check::search::{Search, is_stop};
 use crate::check::state::CheckState;
@@ -78,10 +79,10 @@ pub(crate) struct Report {
     pub(crate) finding: Finding,
     /// The counts of all simulated runs.
     pub(crate) sampled: CheckSize,
-    /// Whether the result is inconclusive only because no search of the whole scenario has ended.
-    pub(crate) lacks_only_proof: bool,
-    /// Why work that a pass needs was cut off before the end of its budget.
-    pub(crate) required_stop: Option<String>,
+    /// What a result without a violation lacks, apart from a proof.
+    pub(crate) gaps: Gaps,
+    /// See [`Given::effort_to_find`](crate::counterexample::finish::Given::effort_to_find).
+    pub(crate) effort_to_find: Option<u64>,
     /// What to print if the result passes.
     pub(crate) summary: Summary,
 }
@@ -110,6 +111,11 @@ enum Completeness {
 }
 
 impl Report {
+    /// Returns whether the result is inconclusive only because no search of the whole scenario has ended.
+    pub(crate) fn lacks_only_proof(&self) -> bool {
+        matches!(self.finding, Finding::Explored(_)) && !self.is_violated() && self.gaps.is_empty()
+    }
+
     pub(super) fn is_violated(&self) -> bool {
         match &self.finding {
             Finding::Explored(explored) => !explored.found.is_empty(),
@@ -124,9 +130,11 @@ impl CheckState {
     pub(super) fn report(&self, conclusion: Conclusion, observer: &dyn Observer) -> Report {
         let Conclusion { scenario, finding } = conclusion;
         let sampled = self.sampling.as_ref().map(Sampling::covered).unwrap_or_default();
-        let lacks_only_proof = match &finding {
-            Finding::Explored(explored) => self.lacks_only_proof(explored, observer),
-            Finding::Simulated(..) | Finding::Unfinished(_) => false,
+        let (gaps, effort_to_find) = match &finding {
+            Finding::Explored(explored) => (self.gaps_of(explored, observer), None),
+            Finding::Simulated(..) | Finding::Unfinished(_) => {
+                (Gaps::default(), self.sampling.as_ref().and_then(Sampling::effort_to_find))
+            }
         };
         let simulation = match &finding {
             Finding::Simulated(..) => {
@@ -148,8 +156,8 @@ impl CheckState {
             only,
             finding,
             sampled,
-            lacks_only_proof,
-            required_stop: self.required_stop(observer),
+            gaps,
+            effort_to_find,
             summary: self.summary(),
         }
     }
@@ -176,7 +184,7 @@ impl CheckState {
         unchecked.extend(self.impossible_runs());
         let mut result = self.joined_result(unchecked, observer);
         if !result.evidence.omitted.is_empty() {
-            result.searched.facts.notes.extend(self.gaps().into_iter().map(Note::Other));
+            result.searched.facts.notes.extend(self.gaps().map(Note::Other));
         }
         explored(&self.scenario, result)
     }
@@ -186,8 +194,14 @@ impl CheckState {
     pub(super) fn final_search_finding(&self) -> Option<Conclusion> {
         let is_final =
             self.main.violation().is_some() || (self.main.has_ended && !self.is_violated());
-        let result = self.main.result.as_ref().filter(|_| is_final)?;
-        Some(explored(&self.scenario, result.clone()))
+        let mut result = self.main.result.as_ref().filter(|_| is_final)?.clone();
+        if let Some(climb) = &self.climb
+            && let Some(probe) = climb.chosen().next()
+            && self.request.suggests_bounds
+        {
+            result.searched.facts.suggested_bounds = climb.added(probe).calls;
+        }
+        Some(explored(&self.scenario, result))
     }
 
     /// Returns the findings and the advice for a declared search that continues.

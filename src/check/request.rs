@@ -2,6 +2,7 @@
 
 use crate::catalog::Engine;
 use crate::explore::Limits;
+use crate::scenario::DETERMINISTIC;
 use crate::scenario::failure::SimulationSetting;
 use crate::simulate::Campaign;
 use crate::system::untyped::AnyScenario;
@@ -15,6 +16,10 @@ pub struct CheckRequest {
     pub(super) engine: Option<Engine>,
     /// The invariant that an enabled bug violates. No other one ends the check.
     pub(super) only: Option<String>,
+    /// The number of states at which a declared search gives up, whatever the budget.
+    pub(super) states: Option<usize>,
+    /// Whether to look for narrower bounds if it does.
+    pub(super) suggests_bounds: bool,
     /// The budget, as a multiple of the default.
     pub budget: f64,
     /// The number of threads. A test replaces 0 with all cores.
@@ -46,6 +51,8 @@ impl Default for CheckRequest {
         CheckRequest {
             engine: None,
             only: None,
+            states: None,
+            suggests_bounds: false,
             budget: 1.0,
             threads: 0,
             memory: None,
@@ -63,8 +70,8 @@ impl Default for CheckRequest {
 
 impl CheckRequest {
     pub(super) fn limits(&self) -> Limits {
-        let CheckRequest { threads, memory: bytes, .. } = *self;
-        Limits { threads, bytes, only: self.only.clone(), ..Limits::default() }
+        let CheckRequest { threads, memory: bytes, states, .. } = *self;
+        Limits { threads, bytes, states, only: self.only.clone(), ..Limits::default() }
     }
 
     /// Returns the value of `SimulationConfig::repeats` with which a scenario is simulated.
@@ -91,6 +98,7 @@ impl CheckRequest {
     /// Returns the simulation that must hold by itself, if there is one.
     pub fn campaign(&self) -> Option<Campaign> {
         let campaign = Campaign::new(self.runs.filter(|_| self.simulates)?, self.seed);
-        Some(Campaign { threads: self.threads, only: self.only.clone(), ..campaign })
+        let twice = self.only.as_deref() == Some(DETERMINISTIC);
+        Some(Campaign { threads: self.threads, twice, only: self.only.clone(), ..campaign })
     }
 }

@@ -36,13 +36,15 @@ struct Series {
     open: Option<OpenCampaign>,
     next_round: u64,
     work: u64,
+    /// The number of rounds that begin with a timed run, and their work.
+    timed: (u64, u64),
     /// The result of the sampled runs so far, or of the requested ones.
     result: Option<(Campaign, Simulation)>,
 }
 
 impl Series {
     fn new(scenario: AnyScenario) -> Series {
-        Series { scenario, open: None, next_round: 0, work: 0, result: None }
+        Series { scenario, open: None, next_round: 0, work: 0, timed: (0, 0), result: None }
     }
 
     fn simulated(&self) -> Option<&Simulation> {
@@ -242,6 +244,9 @@ impl Sampling {
         let open = series.open.as_mut().expect("a series with a share");
         series.next_round += 1;
         series.work += work;
+        if share.quota.sampler == Sampler::Both {
+            series.timed = (series.timed.0 + 1, series.timed.1 + work);
+        }
 
         let stop = match end {
             RoundEnd::Finished(round) => {
@@ -282,6 +287,15 @@ impl Sampling {
 
     pub(super) fn has_failed(&self) -> bool {
         self.results().any(|simulated| simulated.failure.is_some())
+    }
+
+    /// Returns the number of timed rounds that would cost as much as it took to find the failure,
+    /// unless the number of its run says that.
+    pub(super) fn effort_to_find(&self) -> Option<u64> {
+        let has_failed = |series: &&Series| series.open.iter().any(OpenCampaign::has_failed);
+        let Series { next_round, work, timed: (rounds, their_work), .. } =
+            *self.series.iter().find(has_failed)?;
+        (next_round > ROUNDS_PER_SEED).then(|| work / (their_work / rounds.max(1)).max(1))
     }
 
     /// Returns the result with a failure, or else that of the requested runs.

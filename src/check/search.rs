@@ -195,7 +195,12 @@ impl Search {
 
 fn size_limit(explored: &Exploration) -> Option<&StopReason> {
     let stop = explored.searched.facts.stop.as_ref();
-    stop.filter(|stop| matches!(stop, StopReason::MemoryLimit(_) | StopReason::TooManyStates))
+    stop.filter(|stop| {
+        matches!(
+            stop,
+            StopReason::MemoryLimit(_) | StopReason::StateLimit(_) | StopReason::TooManyStates
+        )
+    })
 }
 
 /// Returns whether an omission says only that the search with these facts was stopped.

@@ -81,12 +81,21 @@ impl CheckState {
 
     /// Returns whether the main search is unfinished and unbounded, in a check that simulates.
     pub(super) fn may_be_endless(&self) -> bool {
+        !self.has_bounds() && self.sampling.is_some() && !self.main.has_ended
+    }
+
+    /// Returns whether the diagnosis shows that no search of the scenario can end.
+    pub(super) fn grows_forever(&self) -> bool {
+        let grows = |it: &Diagnosis| it.has_endless_history || !it.growing.is_empty();
+        self.scenario.depth.is_none() && self.diagnosis.iter().any(grows)
+    }
+
+    /// The walks of the diagnosis are too short to meet a wide bound.
+    fn has_bounds(&self) -> bool {
         let AnyScenario { depth, boundary: constraint, timers, .. } = &self.scenario;
-        // The walks of the diagnosis are too short to meet a wide bound.
-        let has_bounds = depth.is_some()
+        depth.is_some()
             || constraint.is_some()
-            || timers.iter().any(|rule| self.scenario.reset_budget(rule).is_none());
-        !has_bounds && self.sampling.is_some() && !self.main.has_ended
+            || timers.iter().any(|rule| self.scenario.reset_budget(rule).is_none())
     }
 
     /// Returns whether a service without bounds is already known to take steps forever.
@@ -129,9 +138,8 @@ impl CheckState {
         progress.chain(requests).map(Omission::Unchecked).collect()
     }
 
-    /// Returns whether all requests are generated, so that a search sends none.
     pub(super) fn lacks_scripts(&self) -> bool {
-        self.scenario.storm.generates_requests() && self.scenario.lanes.is_empty()
+        self.scenario.lacks_scripts()
     }
 
     /// Returns the search of the climb that has left something open, unless the main one has decided it.

@@ -133,6 +133,23 @@ pub(super) fn later_faults(
     }
 }
 
+/// Returns whether a violation of `converges` needs the loss of the messages in flight after `steps`.
+pub(super) fn needs_implicit_loss(
+    facts: &FailureFacts,
+    steps: &[AnyStep],
+    scenario: &AnyScenario,
+    observer: &dyn Observer,
+) -> bool {
+    let kind = scenario.find_invariant(facts.invariant()).map(Invariant::kind);
+    let needs_loss = || {
+        let lossless = AnyScenario { lost_only_when_down: true, ..scenario.clone() };
+        !matches!(replay(&lossless, steps, Some(facts.invariant())), Replay::Breaks { .. })
+    };
+    kind == Some(InvariantKind::Converges)
+        && scenario.allows_implicit_loss()
+        && observer.interrupt(GRACE).run(needs_loss).unwrap_or(true)
+}
+
 /// Returns whether liveness is checked from a state in which a node is down. The steps then do not
 /// say whether it restarts.
 pub(crate) fn leaves_a_node_down(

@@ -233,6 +233,7 @@ pub(crate) fn finish_file(
         }
         _ => None,
     };
+    let effort_to_find = file.markers().effort_to_find;
     let own = ExtraFaults::default().with_steps(scenario, &file.steps);
     let candidate = Candidate {
         facts,
@@ -243,7 +244,20 @@ pub(crate) fn finish_file(
         extra_faults: origin.as_ref().map_or(own, |it| own.with_simulated(scenario, &it.plan)),
         origin,
     };
-    finish(candidate, Given { scenario, ..given }, effort, observer)
+    finish(candidate, Given { scenario, effort_to_find, ..given }, effort, observer)
+}
+
+/// Finishes a new occurrence of the failure of `saved`, without shrinking it.
+#[inline]
+pub(crate) fn finish_again(
+    failure: Counterexample,
+    saved: &Counterexample,
+    scenario: &AnyScenario,
+    observer: &mut dyn Observer,
+) -> Result<Finished, Refusal> {
+    let scenario = &scenario.with_nodes(failure.nodes);
+    let given = Given { simulation: saved.markers().simulation, ..Given::new(scenario) };
+    finish_file(failure, given, None, observer)
 }
 
 /// Replaces a violation that was refused with the first that remains, and with an omission.

@@ -2,13 +2,13 @@
 //!
 //! Tests, the command line and the grader get every counterexample from [`finish`].
 
-use crate::counterexample::confirm::{Refusal, confirm, later_faults};
+use crate::counterexample::confirm::{Refusal, confirm, later_faults, needs_implicit_loss};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
-use crate::scenario::DETERMINISTIC;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::failure::{FailureFacts, SimulationSetting};
-use crate::scenario::reason_format::replace_cause;
+use crate::scenario::reason_format::{Markers, replace_cause};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::{
@@ -23,6 +23,8 @@ use crate::system::untyped::{AnyScenario, AnyStep};
 pub(crate) struct Given<'a> {
     pub(crate) scenario: &'a AnyScenario,
     pub(crate) simulation: SimulationSetting,
+    /// The number of runs that the failure took to find, if a check has tried several seeds.
+    pub(crate) effort_to_find: Option<u64>,
     /// The violations that the options list as known.
     pub(crate) known: &'a [KnownViolation],
 }
@@ -30,7 +32,12 @@ pub(crate) struct Given<'a> {
 impl<'a> Given<'a> {
     /// Returns a scenario without options.
     pub(crate) fn new(scenario: &'a AnyScenario) -> Given<'a> {
-        Given { scenario, simulation: SimulationSetting::AsDeclared, known: &[] }
+        Given {
+            scenario,
+            simulation: SimulationSetting::AsDeclared,
+            effort_to_find: None,
+            known: &[],
+        }
     }
 }
 
@@ -75,6 +82,12 @@ pub(crate) struct Finished {
     pub(crate) shrinking: Shrinking,
 }
 
+impl Finished {
+    pub(crate) fn violation(&self) -> Violation {
+        Violation { invariant: self.file.invariant.clone(), reason: self.file.reason.clone() }
+    }
+}
+
 /// The statistics of shrinking.
 #[derive(Default)]
 pub(crate) struct Shrinking {
@@ -110,7 +123,7 @@ pub(crate) fn finish(
         .unwrap_or_else(|| (with_outlook(original, given, observer), Shrinking::default()));
 
     let scenario = given.scenario.with_nodes(failure.nodes);
-    let file = record(failure, &scenario, given.simulation, observer);
+    let file = record(failure, &scenario, given, observer);
     Ok(Finished { scenario, file, before, shrinking })
 }
 
@@ -176,7 +189,7 @@ fn with_outlook(mut failure: Candidate, given: Given<'_>, observer: &dyn Observe
 fn record(
     failure: Candidate,
     scenario: &AnyScenario,
-    simulation: SimulationSetting,
+    given: Given<'_>,
     observer: &dyn Observer,
 ) -> Counterexample {
     let Candidate { facts, run, found_by, minimality, .. } = failure;
@@ -184,7 +197,12 @@ fn record(
         FailingRun::Trace(steps) => (steps, None),
         FailingRun::Stall(run) => (Vec::new(), Some(run)),
     };
-    let later = later_faults(&facts, &steps, scenario, observer);
-    let violation = facts.recorded(later, simulation).to_violation();
+    let markers = Markers {
+        loses_in_flight: needs_implicit_loss(&facts, &steps, scenario, observer),
+        later: later_faults(&facts, &steps, scenario, observer),
+        effort_to_find: given.effort_to_find,
+        simulation: given.simulation,
+    };
+    let violation = facts.recorded(markers).to_violation();
     Counterexample { run, ..Counterexample::new(scenario, steps, violation, found_by, minimality) }
 }

@@ -1,18 +1,22 @@
 //! The results of the engines as plain data, for printing and for JSON.
 
 // `limitations` collects the notes on a verdict. `replayed_file` reports the replay of a saved
-// counterexample, and `recheck` whether its violation is gone.
+// counterexample, and `recheck` says how hard to look for its violation again.
 
 pub(crate) mod early_timeout;
 pub(crate) mod limitations;
-pub(crate) mod recheck;
+mod recheck;
 mod replayed_file;
 
+#[doc(hidden)]
+pub use crate::check::fix::ProofAdvice;
 pub use crate::scenario::bounds::Assumption;
 pub use crate::scenario::facts::{
     Facts, InFlightLoss, Note, PropertyStatus, RecoveryBound, Reduction, StopReason, UndecidedRun,
 };
 pub use recheck::Recheck;
+#[doc(hidden)]
+pub use replayed_file::ReplayDetails;
 pub use replayed_file::{ReplayOutcome, ReplayReport};
 
 use std::collections::BTreeMap;
@@ -355,12 +359,18 @@ impl SimulateReport {
         let owned = |name: &&'static str| (*name).to_string();
         let scenario = &given.simulation.applied_to(given.scenario);
 
-        let mut failures = Vec::new();
+        let (mut failures, mut notes) = (Vec::new(), Vec::new());
         let sequel = simulated.sequel.clone();
         // Each is rendered at once, because shrinking the next may use up a time limit.
         retain_confirmed(simulated, |failure| {
             let finished =
                 finish_run(failure, &campaign.plans, sequel.as_deref(), given, effort, observer)?;
+            if let Some(found) = &finished
+                && failures.is_empty()
+                && found.file.steps != failure.trace
+            {
+                notes.extend(early_timeout::early_timeout_note(&found.scenario, &found.file.steps));
+            }
             let has_toml = campaign.guided.is_some() || scenario.runs_programs();
             let report = failure_report(scenario, failure, finished, observer);
             let toml = has_toml.then(|| failure.plan.to_toml());
@@ -368,6 +378,7 @@ impl SimulateReport {
             Ok(())
         });
 
+        simulated.notes.extend(notes);
         let mut failures = failures.into_iter();
         SimulateReport {
             system: SystemReport::of(scenario).only(campaign.only.as_deref()),

@@ -1,18 +1,22 @@
 //! The report of replaying a saved counterexample.
 
+use std::any::type_name;
+
 use serde::Serialize;
 
+use crate::check::CheckRequest;
+use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, Observers, ProofAdvice};
 use crate::counterexample::Counterexample;
+use crate::explain::CompactDiagram;
 use crate::explain::renderer::{describe_refusal, describe_step};
-use crate::observer::{NoObserver, Observer};
+use crate::observer::{NoObserver, Observer, StopRecorder};
 use crate::protocol::Saved;
-use crate::report::recheck::{Recheck, recheck};
+use crate::report::Recheck;
 use crate::scenario::Scenario;
-use crate::scenario::verdict::Verdict;
+use crate::scenario::verdict::{Omission, Verdict};
 use crate::shrink::FixStatus;
 use crate::system::Replay;
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::AnyScenario;
 
 /// The result of replaying a saved counterexample.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -39,6 +43,17 @@ pub struct ReplayReport {
     pub standing: Option<FixStatus>,
     /// The verdict on the file. It holds only if the violation was shown to be gone.
     pub result: Verdict,
+}
+
+/// What the command line prints beside a [`ReplayReport`].
+#[non_exhaustive]
+pub struct ReplayDetails {
+    /// Another run with the violation, or with one that may hide it.
+    pub diagram: Option<CompactDiagram>,
+    /// Present if only a proof is missing.
+    pub advice: Option<ProofAdvice>,
+    /// Remarks on the verdict.
+    pub notes: Vec<String>,
 }
 
 /// How the replay of a saved counterexample ended.
@@ -73,21 +88,31 @@ impl ReplayReport {
     /// Replays a file in a scenario. If that violates nothing, looks for the violation again with
     /// [`Recheck::QUICK`].
     pub fn of<P: Saved>(file: &Counterexample<P>, scenario: &Scenario<P>) -> ReplayReport {
-        let system = scenario.erased();
-        ReplayReport::new(&file.untyped(), &system, &system, &Recheck::QUICK, &mut NoObserver)
+        let (declared, timer_type) = (&*scenario.erased(), type_name::<P::Timer>());
+        let fix =
+            FixRequest { declared, timer_type, effort: Recheck::QUICK, engines: Engines::Both };
+        let kept = KeptFile { file: file.untyped(), restored: declared.clone() };
+        ReplayReport::new(&kept, &fix, &mut NoObserver).0
     }
 
-    /// `scenario` has the cluster and links of the file, and `declared` has its own.
+    #[inline]
     pub(crate) fn new(
-        file: &Counterexample,
-        scenario: &AnyScenario,
-        declared: &AnyScenario,
-        effort: &Recheck,
+        kept: &KeptFile,
+        fix: &FixRequest<'_>,
         observer: &mut dyn Observer,
-    ) -> ReplayReport {
-        let replay = file.replay(scenario);
-        let (status, evidence) =
-            recheck(file, &replay, scenario, declared, effort, observer, &mut None);
+    ) -> (ReplayReport, ReplayDetails) {
+        let mut observer = StopRecorder::new(observer);
+        let mut judgement = fix.check(std::slice::from_ref(kept), &mut observer).remove(0);
+        // The caller has chosen the limits, so they count even if they end only added work.
+        if let Some(FixStatus::Fixed { .. } | FixStatus::FixedAsDrawn { .. }) = judgement.status
+            && let limit = observer.reached_limit().map(|(_, reason)| reason)
+            && let Some(reason) = limit.or_else(|| observer.stop_reason())
+        {
+            judgement.omit(Omission::Stopped(reason));
+        }
+
+        let KeptFile { file, restored: scenario } = kept;
+        let Judgement { replay, status, evidence, counterexample, advice, notes } = judgement;
         let invariant = match &replay {
             Replay::Breaks { violation, .. } => &violation.invariant,
             Replay::RanToEnd | Replay::WentAnotherWay(_) => &file.invariant,
@@ -111,7 +136,7 @@ impl ReplayReport {
                 }
             }
         };
-        ReplayReport {
+        let report = ReplayReport {
             model: file.model.clone(),
             scenario: file.scenario.clone(),
             bug: scenario.bug.clone(),
@@ -120,7 +145,21 @@ impl ReplayReport {
             of_run: file.run.is_some(),
             outcome,
             standing: status,
-            result: evidence.verdict().with_node_names(scenario),
-        }
+            result: evidence.verdict().with_node_names(fix.declared),
+        };
+        let shown = counterexample.filter(|found| !found.scenario.runs_programs());
+        let diagram = shown.map(|found| found.file.diagram(&found.scenario));
+        (report, ReplayDetails { diagram, advice, notes })
+    }
+}
+
+impl Observers for StopRecorder<'_> {
+    fn for_file(&mut self, _: usize) -> &mut dyn Observer {
+        self
+    }
+
+    fn for_budget(&mut self, request: &mut CheckRequest) -> &mut dyn Observer {
+        request.threads = self.threads();
+        self
     }
 }

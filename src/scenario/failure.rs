@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Links, Protocol};
 use crate::scenario::cuts::CutRule;
-use crate::scenario::reason_format::{MarkedReason, ViolationKind};
+use crate::scenario::reason_format::{MarkedReason, Markers, ViolationKind};
 use crate::scenario::{Invariant, InvariantKind, RecoveryRules, Scenario, Violation};
 
 /// The faults that a failure needs after its last step, because a node is down there.
@@ -71,8 +71,7 @@ pub(crate) struct FailureFacts {
     kind: Option<ViolationKind>,
     /// Whether it is from a release that always assumed that loss, and so did not record it.
     assumes_loss: bool,
-    later: LaterFaults,
-    simulation: SimulationSetting,
+    markers: Markers,
     /// The reason as reports show it: the user's text, after the engine's account of a loop.
     text: String,
 }
@@ -91,8 +90,7 @@ impl FailureFacts {
             invariant: invariant.to_string(),
             kind,
             assumes_loss: kind.is_none() || marked.has_legacy_kind(),
-            later: marked.later,
-            simulation: marked.simulation,
+            markers: marked.markers,
             text: marked.text.to_string(),
         }
     }
@@ -104,8 +102,7 @@ impl FailureFacts {
 
     /// Returns the view of the released types.
     pub(crate) fn to_violation(&self) -> Violation {
-        let FailureFacts { ref text, later, simulation, .. } = *self;
-        let reason = MarkedReason { text, later, simulation }.to_string();
+        let reason = MarkedReason { text: &self.text, markers: self.markers }.to_string();
         Violation { invariant: self.invariant.clone(), reason }
     }
 
@@ -118,7 +115,7 @@ impl FailureFacts {
     }
 
     pub(crate) fn simulation(&self) -> SimulationSetting {
-        self.simulation
+        self.markers.simulation
     }
 
     pub(crate) fn text(&self) -> &str {
@@ -134,13 +131,13 @@ impl FailureFacts {
     }
 
     /// Adds what only the check that has found the failure knows.
-    pub(crate) fn recorded(self, later: LaterFaults, simulation: SimulationSetting) -> Self {
-        FailureFacts { later, simulation, ..self }
+    pub(crate) fn recorded(self, markers: Markers) -> Self {
+        FailureFacts { markers, ..self }
     }
 
     /// Adds what was [`recorded`](Self::recorded) of another occurrence of this failure.
     pub(crate) fn recorded_like(self, other: &FailureFacts) -> Self {
-        self.recorded(other.later, other.simulation)
+        self.recorded(other.markers)
     }
 
     /// Returns the scenario that checks the invariant under the failure's cuts, and under no others.
@@ -188,7 +185,12 @@ impl FailureFacts {
             self.change_rules(&mut wider, |rules| rules.despite_loss = true);
             wider.lost_only_when_down = false;
             // On FIFO links, or under a timing assumption, only a step loses a message.
-            wider.faults.drops = wider.faults.drops.max((!wider.allows_implicit_loss()).into());
+            if !wider.allows_implicit_loss() {
+                wider.faults.drops = wider.faults.drops.max(1);
+                if wider.links == Links::Set {
+                    wider.links = Links::Unordered;
+                }
+            }
         }
         Some(wider)
     }
@@ -218,24 +220,24 @@ impl FailureFacts {
     }
 
     fn lacks_loss_in_flight<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
-        // Set links and connections have their own rules for loss.
-        let rules = self.recovery(scenario).and_then(Invariant::recovery_rules);
-        self.loses_in_flight()
-            && rules.is_some_and(|rules| !rules.may_lose_all(scenario))
-            && scenario.links != Links::Set
-            && !scenario.has_connections()
+        let is_missing = match self.recovery(scenario).and_then(Invariant::recovery_rules) {
+            Some(rules) => self.loses_in_flight() && !rules.may_lose_all(scenario),
+            None => self.markers.loses_in_flight && !scenario.allows_implicit_loss(),
+        };
+        // Connections have their own rules for loss.
+        is_missing && !scenario.has_connections()
     }
 
     fn lacks_later_faults<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
-        self.later != LaterFaults::None && scenario.faults.restarts == 0
-            || self.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario)
+        self.markers.later != LaterFaults::None && scenario.faults.restarts == 0
+            || self.markers.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario)
     }
 
     fn add_later_faults<P: Protocol>(&self, scenario: &mut Scenario<P>) {
-        if self.later != LaterFaults::None {
+        if self.markers.later != LaterFaults::None {
             scenario.faults.restarts = scenario.faults.restarts.max(1);
         }
-        if self.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario) {
+        if self.markers.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario) {
             scenario.faults.drops = 1;
         }
     }

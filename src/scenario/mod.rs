@@ -355,6 +355,11 @@ impl<P: Protocol> Scenario<P> {
         self.invariants.retain(keep);
     }
 
+    /// Whether all requests are generated, so that a search sends none.
+    pub(crate) fn lacks_scripts(&self) -> bool {
+        self.storm.generates_requests() && self.lanes.is_empty()
+    }
+
     /// Whether the state constraint reads the global state.
     pub(crate) fn has_global_constraint(&self) -> bool {
         let constraint = self.boundary.as_ref();

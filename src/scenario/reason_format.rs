@@ -24,6 +24,9 @@ pub(crate) const NONDETERMINISM: &str = "the handler of `";
 const PANIC: &str = " panicked: ";
 const NOT_LINEARIZABLE: &str = " cannot be placed: ";
 const SIGNATURE: &str = " [signature ";
+/// It comes before the faults that follow it in time.
+const LOSS_IN_FLIGHT: [(bool, &str); 1] = [(true, " [with drops]")];
+const EFFORT: (&str, &str) = (" [simulation: found after ", " runs]");
 const LATER_FAULTS: [(LaterFaults, &str); 2] = [
     (LaterFaults::Restart, " [with restarts]"),
     (LaterFaults::LossAndRestart, " [with restarts] [with drops]"),
@@ -84,7 +87,17 @@ pub(crate) fn without_signature(reason: &str) -> &str {
 /// The reason of a counterexample, split from the markers that end it. Reports leave those out.
 pub(crate) struct MarkedReason<'a> {
     pub(crate) text: &'a str,
+    pub(crate) markers: Markers,
+}
+
+/// What only the check that has found a failure knows, in the order of the markers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Markers {
+    /// Whether a violation of `converges` needs the loss of the messages in flight.
+    pub(crate) loses_in_flight: bool,
     pub(crate) later: LaterFaults,
+    /// The number of runs that it took to find, if that exceeds the number of its own run.
+    pub(crate) effort_to_find: Option<u64>,
     pub(crate) simulation: SimulationSetting,
 }
 
@@ -95,8 +108,17 @@ impl MarkedReason<'_> {
             markers.iter().find_map(split).unwrap_or((text, T::default()))
         }
         let (rest, simulation) = strip(reason, &SIMULATION);
-        let (text, later) = strip(rest, &LATER_FAULTS);
-        MarkedReason { text, later, simulation }
+        let effort = || {
+            let (rest, runs) = rest.strip_suffix(EFFORT.1)?.rsplit_once(EFFORT.0)?;
+            Some((rest, Some(runs.parse().ok()?)))
+        };
+        let (rest, effort_to_find) = effort().unwrap_or((rest, None));
+        let (rest, later) = strip(rest, &LATER_FAULTS);
+        let (text, loses_in_flight) = strip(rest, &LOSS_IN_FLIGHT);
+        MarkedReason {
+            text,
+            markers: Markers { loses_in_flight, later, effort_to_find, simulation },
+        }
     }
 
     /// Returns the kind that the start of the text stands for.
@@ -115,8 +137,14 @@ impl fmt::Display for MarkedReason<'_> {
         fn marker<T: PartialEq>(value: T, markers: &[(T, &'static str)]) -> &'static str {
             markers.iter().find(|(marked, _)| *marked == value).map_or("", |(_, marker)| marker)
         }
-        let later = marker(self.later, &LATER_FAULTS);
-        write!(f, "{}{later}{}", self.text, marker(self.simulation, &SIMULATION))
+        let Markers { loses_in_flight, later, effort_to_find, simulation } = self.markers;
+        f.write_str(self.text)?;
+        f.write_str(marker(loses_in_flight, &LOSS_IN_FLIGHT))?;
+        f.write_str(marker(later, &LATER_FAULTS))?;
+        if let Some(runs) = effort_to_find {
+            write!(f, "{}{runs}{}", EFFORT.0, EFFORT.1)?;
+        }
+        f.write_str(marker(simulation, &SIMULATION))
     }
 }
 

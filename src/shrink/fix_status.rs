@@ -1,5 +1,7 @@
 //! The schedules in which to look for a violation that a saved trace no longer shows.
 
+use std::mem::discriminant;
+
 use serde::Serialize;
 
 use crate::protocol::{Chooser, Node, Protocol};
@@ -7,7 +9,9 @@ use crate::recovery::Undecided;
 use crate::scenario::{BudgetUsage, Faults, InvariantKind, Violation};
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, adapt_step};
 use crate::shrink::search::within_budget_of;
-use crate::system::replay::{replay_with, sample_step, step_in_place, without_monitors};
+use crate::system::replay::{
+    ReplayDivergence, replay_with, sample_step, step_in_place, without_monitors,
+};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{SearchState, Start};
@@ -122,10 +126,15 @@ fn stays_within_constraint(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     stays
 }
 
-/// Returns the scenario with the inputs, timeouts, faults and ticks that the trace spent, and no
-/// limit on depth: after a refactoring, the same bug may take more steps.
+/// Returns the scenario with the inputs, timeouts, faults and ticks that the trace spent. Deliveries
+/// have no limit: after a refactoring, the same bug may take more of them.
 pub(crate) fn bounded_by(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenario {
     let mut bounded = within_budget_of(scenario, trace);
+    // Each action of a transition system is a timeout, and bounds on those rule out its own search.
+    if scenario.protocol.as_transitions().is_some() {
+        bounded.timers.clear();
+        bounded.depth = Some((trace.len() - initial_step_count(trace)) as u32);
+    }
     // The scenario's own rules still apply, unless they would exclude the trace.
     for rule in &scenario.timers {
         bounded.timers.push(rule.clone());
@@ -153,15 +162,19 @@ pub(crate) fn bounded_by(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenar
     bounded
 }
 
-/// Returns whether the node that causes a step did anything before it, such as send the message.
-pub(crate) fn has_cause(steps: &[AnyStep], at: usize) -> bool {
-    let source = match &steps[at].act {
+/// Returns whether something could have led to the step at which a replay diverges: its source has
+/// acted before, or has caused a similar step by starting.
+pub(crate) fn has_cause(steps: &[AnyStep], divergence: &ReplayDivergence) -> bool {
+    let source = |step: &AnyStep| match &step.act {
         AnyAct::Deliver { from, .. }
         | AnyAct::Drop { from, .. }
         | AnyAct::Duplicate { from, .. } => *from,
-        _ => steps[at].node,
+        _ => step.node,
     };
-    steps[..at].iter().any(|step| step.node == source)
+    let outline = |step: &AnyStep| (source(step), step.node, discriminant(&step.act));
+    let ReplayDivergence { at, step, enabled, .. } = divergence;
+    steps[..*at].iter().any(|earlier| earlier.node == source(step))
+        || enabled.iter().any(|other| outline(other) == outline(step))
 }
 
 /// Whether the budget allows a step of the trace. A random step may have spent its fault or sent

@@ -4,7 +4,7 @@ use std::any::type_name;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::check::report::Finding;
+use crate::check::report::{Finding, Report};
 use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::finish::Given;
 use crate::counterexample::{Counterexample, FoundBy};
@@ -172,7 +172,7 @@ impl CheckOptions {
     }
 
     /// Returns the request for this machine, and the observer that enforces its limits.
-    pub(super) fn prepare(&self, name: &str) -> Result<(CheckRequest, TestObserver), TestError> {
+    fn prepare(&self, name: &str) -> Result<(CheckRequest, TestObserver), TestError> {
         let mut request = self.request.clone();
         let seed =
             explicit_or_env(self.seed, SEED_ENV_VAR, "an integer from 0 to 2^64 - 1", |_| true)?;
@@ -184,13 +184,18 @@ impl CheckOptions {
         )?;
         request.seed = seed.unwrap_or(request.seed);
         request.budget = budget.unwrap_or(request.budget);
-        use_this_machine(&mut request.threads, &mut request.memory);
+        let observer = self.observer(name, &mut request);
+        Ok((request, observer))
+    }
 
+    /// Adapts a request to this machine, and returns the observer that enforces its limits.
+    pub(super) fn observer(&self, name: &str, request: &mut CheckRequest) -> TestObserver {
+        use_this_machine(&mut request.threads, &mut request.memory);
         let time = self.time.unwrap_or(DEFAULT_TIME.saturating_mul(request.budget.ceil() as u32));
         let mut observer = TestObserver::with_time_limit(name, time);
         observer.is_default_check = true;
         observer.limits.limit_states(request.memory);
-        Ok((request, observer))
+        observer
     }
 
     /// Returns a note with the environment variables that have changed the request.
@@ -232,7 +237,9 @@ fn run_check(
     let report = check_scenario(scenario.clone(), timer_type, request.clone(), observer);
     let report = report.map_err(|error| TestError::of_check(&scenario.name, error))?;
 
-    let given = Given { simulation: report.simulation, ..Given::new(&report.declared) };
+    let lacks_only_proof = report.lacks_only_proof();
+    let Report { simulation, effort_to_find, .. } = report;
+    let given = Given { simulation, effort_to_find, ..Given::new(&report.declared) };
     let (mut finding, covered) = match report.finding {
         Finding::Explored(mut explored) => {
             let finding = from_exploration(&report.scenario, &mut explored, given, None, observer);
@@ -252,7 +259,7 @@ fn run_check(
         _ => options.advice_after_pass(&request),
     };
     let pass = PassReport { summary: report.summary, bounds: scenario.in_words(), further };
-    let source = Source::Check { lacks_only_proof: report.lacks_only_proof, pass };
+    let source = Source::Check { lacks_only_proof, pass };
     Ok(Outcome { finding, covered, source })
 }
 

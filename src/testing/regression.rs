@@ -1,28 +1,29 @@
 //! Regression tests over a folder of saved counterexamples.
 
 use std::any::type_name;
-use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::check::after_fix::{AfterFix, check_after_fix};
-use crate::counterexample::confirm::leaves_a_node_down;
+use crate::check::CheckRequest;
+use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, Observers, ProofAdvice};
+use crate::counterexample::findings::finish_again;
 use crate::counterexample::finish::Finished;
 use crate::counterexample::{Counterexample, Header, parse, parse_for, read, write_whole};
 use crate::explain::renderer::{describe_refusal, describe_step};
+use crate::observer::Observer;
 use crate::protocol::Saved;
-use crate::report::recheck::{Recheck, Witness, is_beyond_search, recheck};
+use crate::report::Recheck;
+use crate::scenario::Scenario;
 use crate::scenario::failure::FailureFacts;
 use crate::scenario::reason_format::is_panic;
 use crate::scenario::verdict::Verdict;
-use crate::scenario::{Scenario, Violation};
 use crate::shrink::FixStatus;
 use crate::system::Replay;
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 use crate::testing::CheckOptions;
 use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::progress::{TestObserver, print_uncaptured};
-use crate::util::lists::{SharedSort, distinct};
+use crate::util::lists::SharedSort;
 use crate::util::words::pluralize;
 
 /// The environment variable that lets [`assert_reproduces`] record new reasons.
@@ -41,13 +42,18 @@ const REFRESH_ENV_VAR: &str = "SPLITBRAIN_REFRESH";
 /// has no `*.json` files.
 #[track_caller]
 pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>]) {
-    for_each_file(folder.as_ref(), &systems(scenarios), &TypedCodec::<P>::new(), &mut reproduces);
+    for saved in load_folder(folder.as_ref(), &systems(scenarios), &TypedCodec::<P>::new()) {
+        if let Err(why) = reproduces(&saved) {
+            panic!("{why}");
+        }
+    }
 }
 
 #[inline]
 fn reproduces(saved: &SavedFile<'_>) -> Result<(), String> {
     let SavedFile { path, name, file, .. } = saved;
-    let scenario = &saved.restore(file)?;
+    let scenario = &file.restore(saved.declared.clone());
+    file.validate(scenario, name).map_err(|error| error.to_string())?;
     let why = match file.replay(scenario) {
         Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {
             if let Some(site) = file.panic_site(scenario, &violation.reason) {
@@ -81,7 +87,7 @@ fn reproduces(saved: &SavedFile<'_>) -> Result<(), String> {
                 file.step_number(steps),
                 file.steps_taken(),
                 scenario.with_node_names(&file.reason),
-                saved.show(Witness::replayed(file, scenario, steps, &violation))
+                paragraphs(saved.finish(file.ending_at(steps, violation.clone()), scenario))
             )
         }
         Replay::RanToEnd if file.breaks_nothing() => return Ok(()),
@@ -128,7 +134,7 @@ pub fn assert_fixed<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>
 }
 
 /// Like [`assert_fixed`], with a chosen effort. `Recheck::default().accept_sample()` lets it pass
-/// when the violation recurs neither in sampled runs nor in the [default check](Scenario::check).
+/// when no sampled run has the violation, and the [default check](Scenario::check) lacks only a proof.
 ///
 /// # Panics
 /// As [`assert_fixed`].
@@ -138,139 +144,106 @@ pub fn assert_fixed_with<P: Saved>(
     scenarios: &[Scenario<P>],
     effort: Recheck,
 ) {
-    let (folder, scenarios) = (folder.as_ref(), systems(scenarios));
-    // By scenario: the files that only a sample says are fixed.
-    let mut sampled: BTreeMap<String, Vec<Counterexample>> = BTreeMap::new();
-    for_each_file(folder, &scenarios, &TypedCodec::<P>::new(), &mut |saved| {
-        if let Some(FixStatus::FixedAsDrawn { .. }) = check_file(saved, &effort)? {
-            sampled.entry(saved.file.scenario.clone()).or_default().push(saved.file.clone());
-        }
-        Ok(())
-    });
-
-    for scenario in &scenarios {
-        if let Some(files) = sampled.remove(&scenario.name)
-            && let Err(why) = check_scenario(scenario, type_name::<P::Timer>(), &files, &effort)
-        {
-            panic!("{}: {why}", folder.display());
+    let scenarios = systems(scenarios);
+    let files = load_folder(folder.as_ref(), &scenarios, &TypedCodec::<P>::new());
+    for declared in &scenarios {
+        let timer_type = type_name::<P::Timer>();
+        let fix = FixRequest { declared, timer_type, effort, engines: Engines::Both };
+        if let Err(why) = check_fix(&fix, &files) {
+            panic!("{why}");
         }
     }
 }
 
-/// Runs the default check for the invariants of `files`, and describes why it fails.
+/// Checks the files of one scenario. Prints what was covered, or describes the first that fails.
 #[inline]
-fn check_scenario(
-    scenario: &AnyScenario,
-    timer_type: &'static str,
-    files: &[Counterexample],
-    effort: &Recheck,
-) -> Result<(), String> {
-    let (name, budget) = (&scenario.name, effort.budget(scenario));
-    let options = CheckOptions::new().budget(budget).seed(1);
-    let (request, mut observer) = options.prepare(name).map_err(|error| error.to_string())?;
-    let checked = check_after_fix(scenario, timer_type, files, &request, &mut observer);
-    match checked.map_err(|error| format!("the default check of `{name}` cannot run: {error}"))? {
-        AfterFix::Violated { violation, counterexample } => {
-            return Err(format!(
-                "the saved traces no longer fail, but in the default check, `{name}` still \
-                 violates `{}`: {}{}",
-                violation.invariant,
-                scenario.with_node_names(&violation.reason),
-                paragraphs(counterexample)
-            ));
+fn check_fix(fix: &FixRequest<'_>, files: &[SavedFile<'_>]) -> Result<(), String> {
+    let files = Vec::from_iter(files.iter().filter(|it| std::ptr::eq(it.declared, fix.declared)));
+    let kept = files.iter().map(|it| KeptFile::after_fix(&it.file, it.declared, &it.name));
+    let kept = kept.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
+    let judgements = fix.check(&kept, &mut TestObservers { files: &files, current: None });
+
+    let mut results = Vec::from_iter(files.iter().zip(&kept).zip(judgements));
+    if let Some(index) = results.iter().position(|(_, judgement)| !judgement.passes()) {
+        let ((saved, kept), judgement) = results.swap_remove(index);
+        return Err(describe_objection(saved, kept, judgement));
+    }
+    for ((SavedFile { name, file, .. }, kept), judgement) in results {
+        let is_sample = matches!(judgement.status, Some(FixStatus::FixedAsDrawn { .. }));
+        let caveat = if is_sample { "; this is a sample, not a proof" } else { "" };
+        eprintln!("{name}: no violation, checked {}{caveat}", judgement.evidence.covered);
+        if kept.file.links != file.links {
+            eprintln!("note: the links differ from the file's, and may be the only fix");
         }
-        AfterFix::Stopped(reason) => {
-            // A smaller budget would merely hide a step that is not modelled.
-            let advice = if observer.limits.reached().is_some() {
-                "\nTo give it a smaller budget, lower `Recheck::states` or `Recheck::runs`."
-            } else {
-                ""
-            };
-            return Err(format!(
-                "inconclusive: the default check of `{name}` did not finish: {reason}{advice}"
-            ));
-        }
-        AfterFix::NoViolation => {
-            let checked = distinct(files.iter().map(|file| &*file.invariant)).join("` or `");
-            eprintln!("{name}: no violation of `{checked}` in the default check (budget {budget})");
-            if let Some((_, reason)) = observer.limits.reached_with_reason() {
-                print_uncaptured(&format!("{name}: a part of the budget was not used: {reason}\n"));
-            }
-        }
+        judgement.notes.iter().for_each(|note| print_uncaptured(&format!("{name}: {note}\n")));
     }
     Ok(())
 }
 
-/// Returns how the violation of a file was shown to be fixed, or `None` if it records none.
 #[inline]
-fn check_file(saved: &SavedFile<'_>, effort: &Recheck) -> Result<Option<FixStatus>, String> {
-    let SavedFile { name, declared, .. } = saved;
-    let file = &saved.file.moved_to(declared);
-    let (protocol, bug) = (declared.protocol.clone(), declared.bug.clone());
-    let fixed = &Scenario { protocol, bug, ..saved.restore(file)? };
-    let replay = file.replay(fixed);
-    let mut witness = None;
-    let why = if let Replay::Breaks { steps, violation } = &replay {
-        witness = Some(Witness::replayed(file, fixed, *steps, violation));
-        let Violation { invariant, reason } = violation;
-        let (step, reason) = (file.step_number(*steps), fixed.with_node_names(reason));
-        format!("still violates `{invariant}` after step {step}: {reason}")
-    } else {
-        let observer = &mut TestObserver::new(name);
-        let (status, evidence) =
-            recheck(file, &replay, fixed, declared, effort, observer, &mut witness);
-        let is_sample = matches!(status, Some(FixStatus::FixedAsDrawn { .. }));
-        let may_have_restarted = declared.faults.crashes == 0
-            && !declared.simulated_faults().crashes
-            && fixed.faults.restarts == 0
-            && leaves_a_node_down(fixed, &file.invariant, &file.steps);
-        match evidence.verdict() {
-            Verdict::Holds { .. } if may_have_restarted => {
-                "the file ends with a node down, and does not say whether it restarts: keep the \
-                 scenario's crashes and restarts, or remove the file"
-                    .to_string()
-            }
-            Verdict::Holds { .. } => {
-                let caveat = if is_sample { "; this is a sample, not a proof" } else { "" };
-                eprintln!("{name}: no violation, checked {}{caveat}", evidence.covered);
-                if file.links != saved.file.links {
-                    eprintln!("note: the links differ from the file's, and may be the only fix");
-                }
-                return Ok(status);
-            }
-            Verdict::Violated { reason, .. } => {
-                format!("no longer replays, but {}: {reason}", evidence.covered)
-            }
-            verdict @ Verdict::Inconclusive { .. } if is_sample => {
-                let search = match file.run {
-                    Some(_) => "",
-                    None if is_beyond_search(file, fixed) => "",
-                    None => {
-                        " To get a proof, allow more with `Recheck::states`, or pass a smaller scenario."
-                    }
-                };
-                format!(
-                    "{verdict}\nTo accept a sample, call `assert_fixed_with(folder, scenarios, \
-                     Recheck::default().accept_sample())` from `splitbrain::testing`.{search}"
-                )
-            }
-            verdict => verdict.to_string(),
+fn describe_objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> String {
+    let (KeptFile { file, restored }, declared) = (kept, saved.declared);
+    let Judgement { replay, evidence, mut counterexample, advice, mut notes, .. } = judgement;
+    let why = match (evidence.verdict().with_node_names(declared), replay) {
+        (Verdict::Violated { invariant, reason }, Replay::Breaks { steps, violation }) => {
+            counterexample = saved.finish(file.ending_at(steps, violation), restored);
+            format!("still violates `{invariant}` after step {}: {reason}", file.step_number(steps))
         }
+        (Verdict::Violated { invariant, reason }, _) => {
+            format!("no longer replays, but another run still violates `{invariant}`: {reason}")
+        }
+        (verdict @ Verdict::Vacuous { .. }, _) => {
+            format!("{verdict}; checked {}", evidence.covered)
+        }
+        (verdict, _) => verdict.to_string(),
     };
-    let mut text = format!("{name}: {why}");
-    if witness.is_some() && file.nodes > declared.nodes {
-        text += &format!(
-            "\nnote: the file has {}, and a scenario with {} is no fix; if that cluster is no longer \
+
+    if counterexample.is_some() && file.nodes > declared.nodes {
+        notes.push(format!(
+            "the file has {}, and a scenario with {} is no fix; if that cluster is no longer \
              supported, remove the file",
             pluralize(file.nodes, "node"),
             declared.nodes
-        );
+        ));
     }
-    if witness.is_some() && file.links != declared.links {
-        text += "\nnote: the file keeps its own links, because fewer lost or duplicated messages are \
-                 no fix; if those faults can no longer happen, remove the file";
+    if counterexample.is_some() && file.links != declared.links {
+        let note = "the file keeps its own links, because fewer lost or duplicated messages are no \
+                    fix; if those faults can no longer happen, remove the file";
+        notes.push(note.to_string());
     }
-    Err(text + &witness.map(|witness| saved.show(witness)).unwrap_or_default())
+
+    let mut text = format!("{}: {why}", saved.name);
+    text.extend(notes.iter().map(|note| format!("\nnote: {note}")));
+    if let Some(ProofAdvice { more_states, bounds }) = advice {
+        text += "\nTo accept a sample, call `assert_fixed_with(folder, scenarios, \
+                 Recheck::default().accept_sample())` from `splitbrain::testing`.";
+        if more_states {
+            text += "\nA higher limit (`Recheck::states`) may give a proof.";
+        }
+        if !bounds.is_empty() {
+            text += "\nFor a proof within narrower bounds, pass a copy of the scenario with:\n    ";
+            text += &bounds.join("\n    ");
+        }
+    }
+    text + &paragraphs(counterexample)
+}
+
+/// Only a check with a budget has a time limit, which starts with it.
+struct TestObservers<'a> {
+    files: &'a [&'a SavedFile<'a>],
+    current: Option<TestObserver>,
+}
+
+impl Observers for TestObservers<'_> {
+    fn for_file(&mut self, index: usize) -> &mut dyn Observer {
+        let observer = self.current.insert(TestObserver::new(&self.files[index].name));
+        observer.is_default_check = true;
+        observer
+    }
+
+    fn for_budget(&mut self, request: &mut CheckRequest) -> &mut dyn Observer {
+        self.current.insert(CheckOptions::new().observer(&self.files[0].declared.name, request))
+    }
 }
 
 /// Returns the trace of a failure as further paragraphs, and saves its files.
@@ -286,7 +259,7 @@ fn systems<P: Saved>(scenarios: &[Scenario<P>]) -> Vec<AnyScenario> {
 
 /// A regression file with its scenario.
 struct SavedFile<'a> {
-    path: &'a Path,
+    path: PathBuf,
     name: String,
     file: Counterexample,
     declared: &'a AnyScenario,
@@ -297,12 +270,12 @@ struct SavedFile<'a> {
 impl<'a> SavedFile<'a> {
     #[inline]
     fn load(
-        path: &'a Path,
+        path: PathBuf,
         scenarios: &'a [AnyScenario],
         codec: &dyn Codec,
     ) -> Result<SavedFile<'a>, String> {
         let name = path.display().to_string();
-        let text = read(path).map_err(|error| error.to_string())?;
+        let text = read(&path).map_err(|error| error.to_string())?;
         let wanted = Header::parse(&text, &name).map_err(|error| error.to_string())?.scenario;
         let renamed = |field| format!("if it was renamed, edit the field `{field}` of the file");
         let declared =
@@ -329,41 +302,31 @@ impl<'a> SavedFile<'a> {
         self.file.facts(self.declared)
     }
 
-    /// Returns the [`paragraphs`] of a run that still fails.
+    /// Returns the counterexample of a replay that still fails.
     #[inline]
-    fn show(&self, witness: Witness) -> String {
-        paragraphs(witness.finish(self.facts().simulation(), &mut TestObserver::new(&self.name)))
-    }
-
-    /// Returns the scenario with the configuration, nodes and links of `file`.
-    #[inline]
-    fn restore(&self, file: &Counterexample) -> Result<AnyScenario, String> {
-        let scenario = file.restore(self.declared.clone());
-        file.validate(&scenario, &self.name).map_err(|error| error.to_string())?;
-        Ok(scenario)
+    fn finish(&self, failure: Counterexample, scenario: &AnyScenario) -> Option<Finished> {
+        finish_again(failure, &self.file, scenario, &mut TestObserver::new(&self.name)).ok()
     }
 }
 
-/// Panics at the first file that fails `check`. A panic in a closure would not have the location
+/// Panics at the first file that does not load. A panic in a closure would not have the location
 /// of the test.
 #[track_caller]
 #[inline]
-fn for_each_file(
+fn load_folder<'a>(
     folder: &Path,
-    scenarios: &[AnyScenario],
+    scenarios: &'a [AnyScenario],
     codec: &dyn Codec,
-    check: &mut dyn FnMut(&SavedFile<'_>) -> Result<(), String>,
-) {
+) -> Vec<SavedFile<'a>> {
     let entries = std::fs::read_dir(folder);
     let paths = match entries.and_then(|all| json_files(all.map(|entry| Ok(entry?.path())))) {
         Ok(paths) => paths,
         Err(error) => panic!("cannot read the folder {}: {error}", folder.display()),
     };
     assert!(!paths.is_empty(), "no counterexamples (*.json) in {}", folder.display());
-    for path in paths {
-        if let Err(why) = SavedFile::load(&path, scenarios, codec).and_then(|saved| check(&saved)) {
-            panic!("{why}");
-        }
+    match paths.into_iter().map(|path| SavedFile::load(path, scenarios, codec)).collect() {
+        Ok(files) => files,
+        Err(why) => panic!("{why}"),
     }
 }
 

@@ -14,8 +14,8 @@ pub(crate) struct RecheckFlags {
     /// as it took to find the violation, at least 1000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: Option<u64>,
-    /// Count the violation as fixed if neither the exploration nor the random runs find it, even
-    /// though the exploration hit its limit
+    /// Count the violation as fixed without a proof, if no random run has it and the default check
+    /// finds nothing wrong
     #[arg(long)]
     pub(crate) accept_sample: bool,
     #[command(flatten)]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use splitbrain::engine::{Interrupt, Observer, Progress};
-use splitbrain::report::{Recheck, ReplayOutcome, ReplayReport};
+use splitbrain::report::{Recheck, ReplayDetails, ReplayOutcome, ReplayReport};
 
 use crate::arguments::{RecheckFlags, Replay};
 use crate::files::{input_name, is_stdio, read_input};
@@ -37,16 +37,22 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
                     session.print(&format!("{gap}{text}"))?;
                 }
             }
-            Ok(Ok(((report, panic_site), path))) => {
+            Ok(Ok(((report, mut details, panic_site), path))) => {
+                // No setting lets a file pass while its bug is enabled.
+                details.advice.take_if(|_| report.bug.is_some());
                 let file_code = exit_code(&report);
                 code = exit::most_severe(code, file_code);
                 let mut value = serde_json::to_value(&report)?;
                 value["file"] = json!(path);
                 value["exit_code"] = json!(file_code);
+                if !details.notes.is_empty() {
+                    value["notes"] = json!(details.notes);
+                }
                 values.push(value);
                 if !session.json {
                     let mut page = Page::new(session.colour);
                     print::replay::print(&mut page, &path, &report);
+                    print::replay::details(&mut page, details);
                     print::counterexample::advice(
                         &mut page,
                         "hint",
@@ -82,7 +88,7 @@ fn replay_file(
     replay: &Replay,
     text: &str,
     path: &str,
-) -> Result<(ReplayReport, Option<String>), CliError> {
+) -> Result<(ReplayReport, ReplayDetails, Option<String>), CliError> {
     let RecheckFlags { states, runs, accept_sample, resources } = &replay.again;
     let mut effort = states.map_or(Recheck::default(), |states| Recheck::default().states(states));
     if let Some(runs) = runs {
@@ -93,15 +99,18 @@ fn replay_file(
     }
     let model = crate::programs::open(session, &replay.programs, text, path)?;
     if session.runs_programs() && states.is_none() && runs.is_none() {
-        return Ok((model.recheck(text, path, replay.without_bug, &effort, &mut NoSearch)?, None));
+        let (report, details) =
+            model.recheck_in_detail(text, path, replay.without_bug, &effort, &mut NoSearch)?;
+        return Ok((report, details, None));
     }
     let mut watcher = Watcher::new(path, resources, session.progress)?;
-    let report = model.recheck(text, path, replay.without_bug, &effort, &mut watcher)?;
+    let (report, details) =
+        model.recheck_in_detail(text, path, replay.without_bug, &effort, &mut watcher)?;
     let panic_site = match &report.outcome {
         ReplayOutcome::Breaks { reason, .. } => model.panic_site(text, path, reason),
         _ => None,
     };
-    Ok((report, panic_site))
+    Ok((report, details, panic_site))
 }
 
 /// Stops the search for another violation before it starts. With executables it can take hours.

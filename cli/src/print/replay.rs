@@ -1,7 +1,7 @@
 //! The report of `replay`.
 
 use splitbrain::Verdict;
-use splitbrain::report::{ReplayOutcome, ReplayReport};
+use splitbrain::report::{ReplayDetails, ReplayOutcome, ReplayReport};
 use splitbrain::shrink::FixStatus;
 
 use super::{Page, Tone, quantity};
@@ -69,6 +69,22 @@ pub(crate) fn print(page: &mut Page, path: &str, report: &ReplayReport) {
     scenario_row(page, report);
 }
 
+/// Prints the notes, the advice and the other trace, if there are any.
+pub(crate) fn details(page: &mut Page, details: ReplayDetails) {
+    details.notes.iter().for_each(|note| page.row("note", note));
+    if let Some(advice) = details.advice {
+        let search = if advice.more_states { ", and --states searches further" } else { "" };
+        page.row("note", &format!("--accept-sample accepts a sample{search}"));
+        if !advice.bounds.is_empty() {
+            page.row("note", "a copy of the scenario with these bounds gives a proof:");
+            advice.bounds.iter().for_each(|call| page.unwrapped_row("", call));
+        }
+    }
+    if let Some(diagram) = details.diagram {
+        page.block(&if page.has_colour() { diagram.to_coloured_text() } else { diagram.to_text() });
+    }
+}
+
 /// Prints what looking for the violation again found.
 fn print_recheck(page: &mut Page, path: &str, report: &ReplayReport) {
     let invariant = &report.invariant;
@@ -106,10 +122,6 @@ fn print_recheck(page: &mut Page, path: &str, report: &ReplayReport) {
             inconclusive(page, "not shown to be fixed");
             page.row("why", message);
             page.row("covered", covered);
-            if matches!(report.standing, Some(FixStatus::FixedAsDrawn { .. })) {
-                let search = if report.of_run { "" } else { ", and --states searches further" };
-                page.row("note", &format!("--accept-sample accepts a sample{search}"));
-            }
         }
         (vacuous @ Verdict::Vacuous { .. }, None) => {
             inconclusive(page, "not shown to be fixed");

@@ -125,6 +125,28 @@ fn a_replay_names_the_command_for_its_trace_unless_it_passes() {
 }
 
 #[test]
+fn a_stale_file_of_a_remaining_bug_is_violated_with_another_trace() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("stale.json");
+    let mut file = parse_json(include_str!("../../../counterexamples/raft-double-vote.json"));
+    file["steps"].as_array_mut().unwrap().remove(0);
+    std::fs::write(&path, file.to_string()).unwrap();
+    let (code, out, _) = splitbrain(&format!("replay {}", path.display()));
+    assert!(code == 1 && out.contains("final state"), "{code}: {out}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_search_without_the_generated_requests_is_not_the_whole_scenario() {
+    let dir = tempfile::tempdir().unwrap();
+    let found = format!("simulate raft --bug duplicate-apply --save {}", dir.path().display());
+    let out = splitbrain(&found).1;
+    let replay = super::suggested(&out, "splitbrain", "replay")[0];
+    let out = splitbrain(&format!("{replay} --without-bug --runs 10")).1;
+    assert!(unwrapped(&out).contains("within the scenario with no inputs"), "{out}");
+}
+
+#[test]
 fn a_fault_that_cannot_be_injected_is_announced_on_standard_error() {
     let (code, _, err) = splitbrain("simulate raft --preset clocks --runs 1 --no-progress");
     assert_eq!(code, 3);

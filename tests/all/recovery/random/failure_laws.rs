@@ -17,7 +17,7 @@ use splitbrain::simulate::Campaign;
 use splitbrain::testing::{
     CheckOptions, Checked, Recheck, SimulationOptions, assert_fixed_with, assert_reproduces,
 };
-use splitbrain::{Act, Links, Omission, Saved, Scenario, WithConnections};
+use splitbrain::{Act, Goal, Links, Omission, Saved, Scenario, WithConnections};
 use tempfile::TempDir;
 use test_support::effort;
 use test_support::engine::{explore_model, request};
@@ -51,8 +51,14 @@ fn a_check_does_not_pass_if_one_of_its_runs_fails_alone() {
     check_cases(Law::JudgesRuns);
 }
 
+#[test]
+fn an_accepted_fix_passes_the_default_check() {
+    check_cases(Law::HasOneJudge);
+}
+
 #[derive(Clone, Copy)]
 enum Law {
+    HasOneJudge,
     IgnoresThreads,
     Reproduces,
     JudgesFixes,
@@ -102,6 +108,7 @@ impl<P: Saved> Case<P> {
     /// Asserts a law. Returns `None` if there was no failure to assert it of.
     fn assert(&self, law: Law) -> Option<()> {
         match law {
+            Law::HasOneJudge => self.assert_has_one_judge(),
             Law::IgnoresThreads => self.assert_ignores_threads(),
             Law::Reproduces => self.assert_reproduces(),
             Law::JudgesFixes => self.assert_judges_fixes(),
@@ -170,6 +177,37 @@ impl<P: Saved> Case<P> {
         Some(())
     }
 
+    fn assert_has_one_judge(&self) -> Option<()> {
+        let checked = self.check();
+        let (folder, (_, file)) = (saved(&checked)?, checked.counterexample?);
+        let check = |scenario: &Scenario<P>, budget| {
+            let mut scenario = scenario.clone();
+            let repeats =
+                scenario.storm.progress.as_ref().and(scenario.storm.repeats.or(Some(true)));
+            scenario.invariants.retain(|invariant| invariant.name == file.invariant);
+            scenario.storm.progress.take_if(|goal| goal.name != file.invariant);
+            let options = CheckOptions::new().budget(budget).seed(1).threads(1);
+            scenario.check_using(&repeats.into_iter().fold(options, CheckOptions::repeats))
+        };
+
+        let mut edits = vec![self.disguised.clone(), self.buggy.clone().depth(1)];
+        if let Some(correct) = &self.correct {
+            // Without a limit on depth, a missed goal would cost the whole default budget.
+            let never = Goal::nodes("never", "A fix has ruled it out.", |_, _| false);
+            edits.extend([correct.clone(), correct.clone().depth(4).goal(never)]);
+        }
+        let effort = Recheck::default().states([3, 300][self.seed as usize % 2]).runs(5);
+        for (index, edit) in edits.iter().enumerate() {
+            if passes(|| {
+                assert_fixed_with(&folder, std::slice::from_ref(edit), effort.accept_sample())
+            }) {
+                let is_enough = |budget| passes(|| check(edit, budget).assert_no_violation());
+                assert!([0.01, 0.1, 1.0].into_iter().any(is_enough), "edit {index} is accepted");
+            }
+        }
+        Some(())
+    }
+
     fn assert_judges_runs(&self) -> Option<()> {
         // The search ends at once, and leaves the bug to the simulation.
         let mut scenario = self.buggy.clone().depth(1);
@@ -177,18 +215,25 @@ impl<P: Saved> Case<P> {
         scenario.prefix = None;
         scenario.storm.repeats = Some(false);
 
-        // With seed 1, a check begins with the first run of `simulate`.
-        let alone = scenario.simulate_using(&SimulationOptions::new(1, 1).shrink_tries(0));
-        alone.counterexample?;
+        // With seed 1, the first 100 rounds of a check are those of `simulate`.
+        let alone = scenario.simulate_using(&SimulationOptions::new(100, 1).shrink_tries(0));
+        let (_, file) = alone.counterexample?;
+        // With several invariants, a check would also count the rounds of another seed.
+        scenario.invariants.retain(|invariant| invariant.name == file.invariant);
 
-        // The time limit only shortens shrinking.
-        let options = CheckOptions::new().budget(0.001).seed(1).time(Duration::from_secs(2));
-        let checked = scenario.check_using(&options);
-        let passes = checked.counterexample.is_none()
-            && catch_unwind(AssertUnwindSafe(|| checked.assert_no_violation())).is_ok();
-        let has_other_plan =
-            checked.facts().notes.iter().any(|note| matches!(note, Note::ShortenedRuns { .. }));
-        assert!(!passes || has_other_plan, "{}", checked.verdict);
+        for budget in [0.001, 0.03, 1.0] {
+            // The time limit only shortens shrinking.
+            let options = CheckOptions::new().budget(budget).seed(1).time(Duration::from_secs(2));
+            let checked = scenario.check_using(&options);
+            if checked.counterexample.is_some() || !passes(|| checked.assert_no_violation()) {
+                break;
+            }
+            let has_other_plans =
+                checked.facts().notes.iter().any(|note| matches!(note, Note::ShortenedRuns { .. }));
+            let counted = SimulationOptions::new(checked.covered.runs.clamp(1, 100), 1);
+            let failure = scenario.simulate_using(&counted.shrink_tries(0)).counterexample;
+            assert!(failure.is_none() || has_other_plans, "budget {budget}: {}", checked.verdict);
+        }
         Some(())
     }
 
@@ -211,6 +256,10 @@ impl<P: Saved> Case<P> {
         assert_eq!(of_test(self.buggy.simulate_using(&options)), simulated);
         explored.or(simulated).map(drop)
     }
+}
+
+fn passes(assertion: impl FnOnce()) -> bool {
+    catch_unwind(AssertUnwindSafe(assertion)).is_ok()
 }
 
 fn saved<P: Saved>(checked: &Checked<P>) -> Option<TempDir> {

@@ -113,7 +113,6 @@ fn a_replay_is_inconclusive_wherever_the_observer_stops_it() {
 
 #[test]
 fn a_replay_is_inconclusive_if_a_limit_stops_the_default_check() {
-    /// Only the default check asks for the limit, so the sample before it is complete.
     struct Cancelled;
 
     impl Observer for Cancelled {
@@ -132,9 +131,9 @@ fn a_replay_is_inconclusive_if_a_limit_stops_the_default_check() {
         model.recheck(&file, "bug.json", true, &effort, observer).unwrap().result
     };
 
-    let Verdict::Holds { covered } = replay(&mut NoObserver) else { panic!("it is fixed") };
-    let why = "the default check did not finish: cancelled".to_string();
-    assert_eq!(replay(&mut Cancelled), Verdict::Inconclusive { why, covered });
+    assert!(replay(&mut NoObserver).holds());
+    let Verdict::Inconclusive { why, .. } = replay(&mut Cancelled) else { panic!("it passes") };
+    line_with(&why, "did not finish: cancelled");
 }
 
 #[test]

@@ -1,0 +1,96 @@
+//! The verdict on one saved counterexample.
+
+use crate::check::confirmed::Confirmed;
+use crate::counterexample::Counterexample;
+use crate::counterexample::finish::Finished;
+use crate::scenario::Violation;
+use crate::scenario::verdict::{Evidence, Omission};
+use crate::shrink::FixStatus;
+use crate::system::Replay;
+
+/// What could turn a sample into a proof.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct ProofAdvice {
+    /// Whether a higher limit on states may let the searches end.
+    pub more_states: bool,
+    /// The builder calls that add bounds within which they end, as Rust source.
+    pub bounds: Vec<String>,
+}
+
+pub(crate) struct Judgement {
+    pub(crate) replay: Replay,
+    /// `None` if the replay decides, or if work is missing that no sample makes up for.
+    pub(crate) status: Option<FixStatus>,
+    pub(crate) evidence: Evidence,
+    /// Another run with the violation, or with one that may hide it.
+    pub(crate) counterexample: Option<Finished>,
+    /// Present if the file lacks only a proof, and no sample is accepted.
+    pub(crate) advice: Option<ProofAdvice>,
+    pub(crate) notes: Vec<String>,
+}
+
+impl Judgement {
+    pub(super) fn new(replay: Replay) -> Judgement {
+        let (evidence, notes) = Default::default();
+        Judgement { replay, status: None, evidence, counterexample: None, advice: None, notes }
+    }
+
+    pub(crate) fn passes(&self) -> bool {
+        self.evidence.verdict().holds()
+    }
+
+    /// Records work that is missing, and that no sample makes up for.
+    pub(crate) fn omit(&mut self, omission: Omission) {
+        (self.status, self.advice) = (None, None);
+        if !self.evidence.omitted.contains(&omission) {
+            self.evidence.omitted.push(omission);
+        }
+    }
+
+    pub(super) fn refuse(&mut self, why: String) {
+        self.omit(Omission::Unchecked(why));
+    }
+
+    /// Records a confirmed failure. It has no counterexample if a handler is nondeterministic.
+    #[inline]
+    pub(super) fn add_failure(
+        &mut self,
+        violation: Violation,
+        counterexample: Option<Finished>,
+        file: &Counterexample,
+    ) {
+        let Violation { invariant, reason } = &violation;
+        let (steps, reason) = match &counterexample {
+            Some(found) => (found.file.steps_taken(), found.scenario.with_node_names(reason)),
+            None => (0, reason.clone()),
+        };
+        if *invariant == file.invariant || file.breaks_nothing() {
+            self.status = Some(FixStatus::StillBreaks { steps, reason });
+            self.evidence.violation = Some(violation);
+        } else {
+            // A handler that panics, or is not deterministic, hides what would happen after it.
+            let why = format!("a violation of `{invariant}` may hide it: {reason}");
+            self.omit(Omission::Stopped(why));
+        }
+        self.counterexample = counterexample;
+    }
+
+    /// Records why a default check does not pass.
+    #[inline]
+    pub(super) fn add_objection(&mut self, report: Confirmed, file: &Counterexample) {
+        let Confirmed { evidence, counterexample, gaps, .. } = report;
+        let check = format!("the default check of `{}`", file.scenario);
+        if let Some(violation) = evidence.violation {
+            self.add_failure(violation, counterexample, file);
+        } else if let Some(reason) = gaps.omitted.first() {
+            self.omit(Omission::Stopped(format!("{check} did not finish: {reason}")));
+        } else if !gaps.unreachable.is_empty() {
+            self.evidence.unreached = gaps.unreachable;
+        } else if !gaps.missed_goals.is_empty() {
+            self.evidence.unreached = gaps.missed_goals;
+        } else {
+            self.refuse(format!("in {check}, {}", gaps.uncovered.join("; ")));
+        }
+    }
+}

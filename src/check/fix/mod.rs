@@ -1,0 +1,142 @@
+//! The check of a fix: whether the violations of saved counterexamples are gone.
+//!
+//! `jobs` derives the work from the files. The default check does every search and simulation, and
+//! confirms what it finds. `file_check` joins its reports into a `judgement`.
+
+mod file_check;
+mod jobs;
+mod judgement;
+
+use crate::check::{CheckError, CheckRequest, check_scenario};
+use crate::counterexample::{Counterexample, FileError};
+use crate::observer::Observer;
+use crate::report::Recheck;
+use crate::system::untyped::AnyScenario;
+
+use file_check::check_file;
+use jobs::{DefaultCheck, Scope};
+pub(crate) use judgement::Judgement;
+pub use judgement::ProofAdvice;
+
+/// The factor by which a budget below the default grows, if it has left something uncovered.
+const BUDGET_GROWTH: f64 = 10.0;
+
+/// A fixed scenario, and how hard to check it.
+#[derive(Clone, Copy)]
+pub(crate) struct FixRequest<'a> {
+    /// The scenario as the user declares it.
+    pub(crate) declared: &'a AnyScenario,
+    /// The full name of its protocol's type of timers.
+    pub(crate) timer_type: &'static str,
+    pub(crate) effort: Recheck,
+    pub(crate) engines: Engines,
+}
+
+/// The engines that suit a scenario. A model's table may list it for only one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Engines {
+    Both,
+    Search,
+    Simulation,
+}
+
+/// A saved counterexample, and the fixed scenario with its cluster and links.
+pub(crate) struct KeptFile {
+    pub(crate) file: Counterexample,
+    pub(crate) restored: AnyScenario,
+}
+
+impl KeptFile {
+    /// Adapts a file to the protocol, the links and the added nodes of a fixed scenario.
+    #[inline]
+    pub(crate) fn after_fix(
+        file: &Counterexample,
+        declared: &AnyScenario,
+        file_name: &str,
+    ) -> Result<KeptFile, FileError> {
+        let file = file.moved_to(declared);
+        let restored = file.restore(declared.clone());
+        file.validate(&restored, file_name)?;
+        let (protocol, bug) = (declared.protocol.clone(), declared.bug.clone());
+        Ok(KeptFile { file, restored: AnyScenario { protocol, bug, ..restored } })
+    }
+}
+
+/// Supplies the observers of a check, which enforce the caller's limits.
+pub(crate) trait Observers {
+    /// Returns the observer for the jobs of the file with this index.
+    fn for_file(&mut self, index: usize) -> &mut dyn Observer;
+
+    /// Returns the observer for a check with a budget, and adapts its request to the machine.
+    fn for_budget(&mut self, request: &mut CheckRequest) -> &mut dyn Observer;
+}
+
+impl FixRequest<'_> {
+    /// Judges the files in order. The work ends at the first that does not pass.
+    #[inline]
+    pub(crate) fn check(
+        &self,
+        files: &[KeptFile],
+        observers: &mut dyn Observers,
+    ) -> Vec<Judgement> {
+        let mut judgements = Vec::new();
+        for (index, kept) in files.iter().enumerate() {
+            judgements.push(check_file(self, kept, observers.for_file(index)));
+            if !judgements[index].passes() {
+                return judgements;
+            }
+        }
+
+        for check in self.default_checks(files) {
+            if let Err(error) = self.check_by_default(&check, files, &mut judgements, observers) {
+                judgements[check.files[0]].refuse(format!("the default check cannot run: {error}"));
+            }
+            if !judgements.iter().all(Judgement::passes) {
+                break;
+            }
+        }
+        judgements
+    }
+
+    /// Runs the check that `assert_no_violation` would judge, and adds its result to its files.
+    #[inline]
+    fn check_by_default(
+        &self,
+        check: &DefaultCheck,
+        files: &[KeptFile],
+        judgements: &mut [Judgement],
+        observers: &mut dyn Observers,
+    ) -> Result<(), CheckError> {
+        let mut request = check.request.clone();
+        let (report, limit) = loop {
+            let observer = observers.for_budget(&mut request);
+            let scenario = check.scenario.clone();
+            let report = check_scenario(scenario, self.timer_type, request.clone(), observer)?;
+            let report = report.confirm(observer);
+            let limit = observer.reached_limit().map(|(_, reason)| reason);
+            if !report.needs_more_work() || request.budget >= 1.0 || limit.is_some() {
+                break (report, limit);
+            }
+            request.budget = (request.budget * BUDGET_GROWTH).min(1.0);
+        };
+
+        if report.has_no_violation() {
+            for &index in &check.files {
+                let Judgement { evidence, notes, .. } = &mut judgements[index];
+                if check.scope == Scope::Declared {
+                    let budget = (request.budget * 1e4).round() / 1e4;
+                    evidence.covered += &format!(", and by the default check (budget {budget})");
+                }
+                notes.extend(
+                    limit.iter().map(|it| format!("a part of the budget was not used: {it}")),
+                );
+            }
+        } else {
+            let violated = report.evidence.violation.as_ref().map(|it| &it.invariant);
+            let is_violated = |index: &&usize| Some(&files[**index].file.invariant) == violated;
+            let index = *check.files.iter().find(is_violated).unwrap_or(&check.files[0]);
+            judgements[index].add_objection(report, &files[index].file);
+        }
+        Ok(())
+    }
+}
