@@ -185,12 +185,7 @@ impl FailureFacts {
             self.change_rules(&mut wider, |rules| rules.despite_loss = true);
             wider.lost_only_when_down = false;
             // On FIFO links, or under a timing assumption, only a step loses a message.
-            if !wider.allows_implicit_loss() {
-                wider.faults.drops = wider.faults.drops.max(1);
-                if wider.links == Links::Set {
-                    wider.links = Links::Unordered;
-                }
-            }
+            wider.faults.drops = wider.faults.drops.max((!wider.allows_implicit_loss()).into());
         }
         Some(wider)
     }

@@ -169,6 +169,10 @@ impl FileCheck<'_> {
 
     #[inline]
     fn search_near(&mut self, Near { bounded, restored }: Near) {
+        if let Err(why) = bounded.validate() {
+            let why = format!("the trace's own budget cannot be searched ({why})");
+            return self.lack_proof(why, ProofAdvice::default());
+        }
         let Some(report) = self.check(bounded, self.fix.search(self.file)) else { return };
         match report.counterexample {
             Some(found) => self.confirm(found.file, &restored),

@@ -155,7 +155,7 @@ fn the_first_answer_for_a_draft_names_a_missed_goal() {
 #[test]
 fn a_small_sample_continues_until_it_reaches_a_rare_goal() {
     let lucky = Goal::<Ticker>::nodes("rare", "It is rare.", |_, nodes| nodes[A].state == 1 << 30);
-    let mut rare = ticker(Some(1 << 30), 20_000).goal(lucky);
+    let mut rare = ticker(Some(1 << 30), 100_000).goal(lucky);
     rare.invariants[0] = Invariant::node("count", "It is fixed.", |_, _, _| Ok(()));
     line_with(&panic_message(|| rare.check_using(&budget(0.01)).assert_no_violation()), "`rare`");
 
@@ -175,14 +175,16 @@ fn a_fix_that_the_default_check_proves_is_proved_despite_other_properties() {
 #[test]
 fn assuming_that_no_message_is_lost_is_no_fix() {
     let waits = |it: Scenario<Worker>| it.timers_wait_for("nothing", |_| false, |_, _| false);
-    let edits: [fn(_) -> _; 2] = [Scenario::lost_only_when_down, waits];
+    let edits: [fn(_) -> _; 2] = [waits, Scenario::lost_only_when_down];
     let scenarios: [fn(Worker) -> _; 4] = [
         |worker| worker.recovers().links(Links::Set),
         |worker| worker.recovers().faults(DROP),
         |worker| worker.converges().faults(DROP),
         Worker::converges,
     ];
-    for (scenario, edit) in scenarios.into_iter().flat_map(|it| edits.map(|edit| (it, edit))) {
+    // On set links, timers cannot wait for messages.
+    let cases = scenarios.into_iter().flat_map(|it| edits.map(|edit| (it, edit))).skip(1);
+    for (scenario, edit) in cases {
         let folder = saved(&scenario(Worker::NeverRetries).explore(), "acked");
         assert_reproduces(&folder, &[scenario(Worker::NeverRetries)]);
         let unchanged = || assert_fixed(&folder, &[edit(scenario(Worker::NeverRetries))]);
@@ -258,8 +260,10 @@ fn a_system_that_grows_forever_gets_bounds_that_give_a_proof() {
 
 #[test]
 fn a_replay_adapts_a_file_as_an_assertion_does() {
-    let poll = |nodes| Scenario::new("poll", Poll { quorum: 1 }, nodes).invariant(Poll::decided());
-    let crashing = |nodes| poll(nodes).faults(CRASH).may_crash([B]);
+    let poll = |nodes| {
+        Scenario::new("poll", Poll { quorum: 1 }, nodes).may_crash([B]).invariant(Poll::decided())
+    };
+    let crashing = |nodes| poll(nodes).faults(CRASH);
     let file = crashing(2).explore().assert_violates("decided").to_json();
 
     // A third node is a fix, but not together with ruling out crashes.

@@ -169,7 +169,10 @@ fn an_assertion_fails_if_a_limit_stops_the_default_check() {
         let length = Invariant::<Doubling>::node("length", "Avoids a length.", |it, _, node| {
             require(node.state.len() != it.forbidden, "it has that length")
         });
-        Scenario::new("doubling", Doubling { forbidden }, 1).invariant(length)
+        // A reduced search would look far beyond its few states.
+        Scenario::new("doubling", Doubling { forbidden }, 1)
+            .links(splitbrain::Links::Fifo)
+            .invariant(length)
     };
     let recheck = || {
         let folder = saved(&scenario(2).explore(), "length");
