@@ -276,7 +276,7 @@ fn a_replay_adapts_a_file_as_an_assertion_does() {
 
 #[test]
 fn the_search_near_the_trace_of_a_transition_system_does_not_count_its_actions() {
-    /// Eight switches. The bug shows when all are on.
+    /// Eight switches, and one that turns them off. The bug shows when all are on.
     #[data(Saved)]
     struct Switches {
         is_buggy: bool,
@@ -291,6 +291,7 @@ fn the_search_near_the_trace_of_a_transition_system_does_not_count_its_actions()
         }
         fn next(&self, _: &u8, enabled: &mut Enabled<'_, Self>) {
             (0..8).for_each(|bit| enabled.add(bit, |next| *next ^= 1 << bit));
+            enabled.add(8, |next| *next = 0);
         }
     }
 
