@@ -2,8 +2,9 @@
 //! knows these encodings:
 //!
 //! - A [`ProgramFault`] is a slow link from a node to itself, which is otherwise invalid.
-//! - [`Counts`], [`Unaccepted`] requests, timers that never fired and the numbers of paced and tail
-//!   runs are reserved entries among the marks of an [`Outcome`] or a [`CampaignState`]. Saved campaigns have their names.
+//! - [`Counts`], [`Unaccepted`] requests, timers that never fired, the [`Revision`] and the numbers of
+//!   paced and tail runs are reserved entries among the marks of an [`Outcome`] or a [`CampaignState`].
+//!   Saved campaigns have their names.
 
 use std::num::NonZeroU8;
 
@@ -13,6 +14,7 @@ use crate::scenario::text::intern;
 use crate::simulate::campaign::sampler::PacedRuns;
 use crate::simulate::campaign::totals::CampaignState;
 use crate::simulate::counts::{Count, Counter, Counts};
+use crate::simulate::revision::Revision;
 use crate::simulate::{Fault, Outcome, ProgramFault};
 use crate::system::Unaccepted;
 use crate::system::untyped::TimerUse;
@@ -46,6 +48,7 @@ impl Fault {
     }
 }
 
+const REVISION: &str = "(revision)";
 const PACED_RUNS: &str = "(paced runs)";
 const TAIL_RUNS: &str = "(tail runs)";
 /// Followed by the number of a client.
@@ -132,10 +135,28 @@ impl CampaignState {
         *steps += tail.steps;
     }
 
-    /// Returns whether its runs had added time scales and shifting partitions. The releases without those
-    /// did not record fault phases either.
-    pub(super) fn has_varied_runs(&self) -> bool {
-        self.runs == 0 || self.marks.contains_key(&Counter::LongestFaultPhase.to_mark())
+    /// Returns the revision of its runs.
+    pub(super) fn revision(&self) -> Revision {
+        match self.marks.get(REVISION) {
+            _ if self.runs == 0 => Revision::CURRENT,
+            Some(&(_, number)) => Revision(number),
+            // The releases without added scales did not record fault phases either.
+            None if self.marks.contains_key(&Counter::LongestFaultPhase.to_mark()) => {
+                Revision::VARIED
+            }
+            None => Revision::FIRST,
+        }
+    }
+
+    pub(super) fn with_revision(mut self, Revision(number): Revision) -> CampaignState {
+        self.marks.insert(REVISION.to_string(), (0, number));
+        self
+    }
+
+    pub(super) fn take_revision(&mut self) -> Revision {
+        let revision = self.revision();
+        self.marks.remove(REVISION);
+        revision
     }
 
     pub(super) fn take_added_runs(&mut self) -> (PacedRuns, TailRuns) {

@@ -1,14 +1,19 @@
 //! The main loop of a campaign, and its result.
 
+use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, Progress};
-use crate::scenario::DETERMINISTIC;
 use crate::scenario::facts::{Note, TailRuns};
+use crate::scenario::{DETERMINISTIC, Violation};
+use crate::simulate::campaign::abandoned::{self, Unfinished};
 use crate::simulate::campaign::announcement::Announcement;
+use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::kinds::FailureKinds;
+use crate::simulate::campaign::pool::{Ended, Pool, worker};
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId};
 use crate::simulate::campaign::totals::CampaignTotals;
@@ -20,6 +25,61 @@ use crate::util::words;
 
 /// The number of requested runs distributed to the threads at a time.
 const BATCH: u64 = 32;
+
+impl Runner<'_> {
+    /// Executes the rounds `first..first + count` in parallel and returns them in order. Rounds
+    /// after an interrupted one, or after a failure that ends the campaign, may be omitted. Once
+    /// `last_start` has fired, only the first round starts. `on_failure` is called on this thread as
+    /// soon as a run fails.
+    fn batch(
+        &self,
+        first: u64,
+        count: u64,
+        limits: &Interrupt,
+        last_start: &Interrupt,
+        on_failure: &mut dyn FnMut(Entry, Violation),
+    ) -> Vec<Result<Round, Unfinished>> {
+        let Campaign { threads, keep_going, .. } = *self.campaign;
+        let pool = Pool::new(first..first + count, u64::MAX);
+        let cancels = threads > 1 && self.prepared.scenario.runs_programs();
+        let execute = |index, on_failure: &mut dyn FnMut(Entry, Violation)| {
+            let interrupt = if cancels { pool.interrupt(index, limits) } else { limits.clone() };
+            let round = abandoned::attempt(&interrupt, || self.round(index));
+            let mut is_last = round.is_err();
+            if let Ok(Round { entry, outcome, .. }) = &round
+                && let Some(violation) = &outcome.violation
+            {
+                on_failure(entry.clone(), violation.clone());
+                is_last = !keep_going;
+            }
+            Ended { round, is_last, work: 0 }
+        };
+        let may_start = || !pool.has_begun() || last_start.reason().is_none();
+        let work = |on_failure: &mut dyn FnMut(Entry, Violation)| {
+            while may_start() && pool.execute_next(|index| execute(index, on_failure)) {}
+        };
+
+        if threads > 1 {
+            thread::scope(|scope| {
+                let (sender, failures) = mpsc::channel();
+                let spawn = |sender: mpsc::Sender<_>| {
+                    let help = move || work(&mut |run, found| drop(sender.send((run, found))));
+                    worker().spawn_scoped(scope, help).ok()
+                };
+                let workers = Vec::from_iter(std::iter::repeat_n(sender, threads).map_while(spawn));
+                failures.into_iter().for_each(|(run, violation)| on_failure(run, violation));
+                // Unlike the end of the scope, this waits until their thread-local state is dropped.
+                workers
+                    .into_iter()
+                    .for_each(|worker| worker.join().expect("the pool has its panics"));
+            });
+        }
+        if !pool.has_begun() {
+            work(on_failure);
+        }
+        pool.into_rounds()
+    }
+}
 
 impl CampaignTotals {
     /// Executes runs until the campaign is over. Returns the reason if it stopped early.

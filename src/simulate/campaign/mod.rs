@@ -1,6 +1,7 @@
 //! A campaign: many runs in parallel, with the same result for any number of threads.
 //!
 //! - `batches` is the main loop, and `runner` executes the runs, which `sampler` numbers.
+//!   `pool` spreads them over threads.
 //! - `recording` records a failing run, and `confirmation` decides whether it counts.
 //!   `announcement` reports it before that. `abandoned` counts a run that is inconclusive.
 //! - `corpus` holds runs to repeat.
@@ -18,6 +19,7 @@ mod determinism;
 pub(crate) mod fitted;
 pub(crate) mod kinds;
 pub(crate) mod open;
+pub(crate) mod pool;
 mod recording;
 pub(crate) mod rerun;
 pub(crate) mod runner;
@@ -43,7 +45,7 @@ use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
 use crate::simulate::campaign::fitted::Fitted;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
-use crate::simulate::campaign::runner::{KnownRun, Round, Runner, sampled_plan};
+use crate::simulate::campaign::runner::{KnownRun, Round, RunCost, Runner, sampled_plan};
 use crate::simulate::campaign::sampler::{PacedRuns, RunKey, Sampler};
 use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, Resumed, chain_digest};
@@ -51,6 +53,7 @@ use crate::simulate::plan::Plan;
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::plan::preset::Plans;
 use crate::simulate::plan::strategy::PlanStrategy;
+use crate::simulate::revision::Revision;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
@@ -125,6 +128,11 @@ impl Campaign {
     /// Returns the campaign with the run numbers of `sampler`.
     pub(crate) fn numbered_for(&self, sampler: Sampler) -> Campaign {
         Campaign { first: sampler.run_number(self.first), ..self.clone() }
+    }
+
+    /// Returns the revision with which the campaign began.
+    fn revision(&self) -> Revision {
+        self.from.as_ref().map_or(Revision::CURRENT, |saved| saved.revision())
     }
 
     /// Returns one past the last run number, or `u64::MAX` if that is not known in advance.
@@ -429,13 +437,14 @@ pub(in crate::simulate) fn record(
 /// Returns the plan that run number `run` of a campaign with `seed` samples. A paced run is
 /// executed to record its faults.
 pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan {
-    sampled_plan(&scenario.erased(), &PlanStrategy::of(scenario), RunKey::decode(seed, run), true)
+    sampled_plan(&scenario.erased(), &PlanStrategy::of(scenario), RunKey::decode(seed, run))
 }
 
 impl CampaignTotals {
     /// Adds a round to the totals.
     fn add(&mut self, round: &Round) {
         let Round { outcome, counts, unaccepted, first_digest, paced, tail, .. } = round;
+        round.runs.iter().for_each(RunCost::log);
         if self.results.runs == 0 {
             self.first_digest = self.stamped(*first_digest);
         }

@@ -18,6 +18,7 @@ use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{Campaign, Simulation, Until};
 use crate::simulate::plan::fitted::FittedStrategies;
 use crate::simulate::plan::time_scale::Fit;
+use crate::simulate::revision::Revision;
 use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::recovery_check::UndecidedSample;
 use crate::simulate::{PacedRuns, PlanStrategy, RunId, RunKey, Sampler};
@@ -26,9 +27,6 @@ use crate::system::untyped::{AnyScenario, TimerUse};
 /// The first runs of a seed have the most tail runs, which find most bugs of a small protocol. So the
 /// seed changes after this many rounds.
 pub(crate) const ROUNDS_PER_SEED: u64 = 100;
-/// The runs that last for thousands of ticks take up to half of the steps of a seed. Only one seed in
-/// this many has them.
-const LONG_RUN_PERIOD: u64 = 8;
 
 /// What the rounds of an open campaign depend on.
 pub(crate) struct RoundSource {
@@ -43,8 +41,9 @@ impl RoundSource {
         // The scales decide only which runs are tried, so they may depend on that limit.
         let mut limited = scenario.clone();
         limited.storm.steps = max_steps.min(scenario.storm.steps);
-        let fit = Fit::of(&limited, &PlanStrategy::of(&limited));
-        let fitted = FittedStrategies::new(&PlanStrategy::of(scenario), &fit);
+        let fit = Fit::of(&limited, &PlanStrategy::of(&limited), Revision::CURRENT);
+        let fitted =
+            FittedStrategies::new(scenario, &PlanStrategy::of(scenario), &fit, Revision::CURRENT);
         if !scenario.runs_programs() {
             // Otherwise their work would count for whichever round needs them first.
             fitted.measure_profiles(scenario);
@@ -90,12 +89,11 @@ impl RoundSource {
     /// Returns the first run of a round. It is timed if the scenario has no runs of this `sampler`.
     fn key(&self, runner: &Runner<'_>, sampler: Sampler, index: u64) -> RunKey {
         let (seeds, run) = (index / ROUNDS_PER_SEED, index % ROUNDS_PER_SEED);
-        let is_replaced = !seeds.is_multiple_of(LONG_RUN_PERIOD) && self.fitted.has_many_ticks(run);
         let id = match sampler {
             Sampler::Paced if runner.adds_paced => RunId::Paced(run, 0),
             Sampler::Tail if runner.adds_tail => RunId::Tail(run, 0),
-            _ if is_replaced => RunId::Timed(run + ROUNDS_PER_SEED),
-            _ => RunId::Timed(run),
+            _ if self.fitted.is_in_check(run, seeds) => RunId::Timed(run),
+            _ => RunId::Timed(run + ROUNDS_PER_SEED),
         };
         RunKey { seed: self.campaign.seed.wrapping_add(seeds), id }
     }

@@ -1,26 +1,26 @@
 //! Executes the runs of a campaign. Each depends only on the seed and its number.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock, mpsc};
-use std::thread;
+use std::sync::{Arc, OnceLock};
 
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 use crate::protocol::Span;
+use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::TailRuns;
-use crate::scenario::{NO_PANIC, Violation};
 use crate::simulate::campaign::Campaign;
-use crate::simulate::campaign::abandoned::{self, AbandonedRound, Unfinished};
+use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, RunKey, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
 use crate::simulate::counts::{Counter, Counts};
+use crate::simulate::plan::Plan;
 use crate::simulate::plan::fitted::FittedStrategies;
+use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::time_scale::Fit;
-use crate::simulate::plan::{Plan, failover};
+use crate::simulate::revision::Revision;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::outcome::{Outcome, RunResult};
@@ -28,7 +28,6 @@ use crate::simulate::run::recovery_check::{UndecidedSample, checks_liveness};
 use crate::system::Unaccepted;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
-use crate::util::lists::SharedSort;
 
 /// A run that has ended at the known violation `name`.
 #[derive(Clone, Debug)]
@@ -38,13 +37,38 @@ pub(crate) struct KnownRun {
     pub(crate) violation: Violation,
 }
 
+/// What one sampled run has cost and found, by its rows in the table of runs.
+pub(super) struct RunCost {
+    kind: &'static str,
+    scale: &'static str,
+    steps: u64,
+    failed: bool,
+}
+
+impl RunCost {
+    fn of(run: SampledRun<'_>, outcome: &Outcome) -> RunCost {
+        RunCost {
+            kind: run.kind.name,
+            scale: run.scale.name(),
+            steps: outcome.tally.steps,
+            failed: outcome.violation.is_some(),
+        }
+    }
+
+    /// Logs a run that counts. The guard adds up these events.
+    pub(super) fn log(&self) {
+        let RunCost { kind, scale, steps, failed } = *self;
+        tracing::trace!(target: "splitbrain::runs", kind, scale, steps, failed);
+    }
+}
+
 /// A campaign with the state that its runs share.
 pub(super) struct Runner<'a> {
     pub(super) prepared: PreparedScenario<'a>,
     pub(super) campaign: &'a Campaign,
     /// The violations that end only their own run.
     pub(super) known: Vec<&'a KnownViolation>,
-    strategy: PlanStrategy,
+    pub(super) strategy: PlanStrategy,
     /// Whether paced runs follow each timed run.
     pub(super) adds_paced: bool,
     /// Whether tail runs follow some timed runs.
@@ -52,7 +76,7 @@ pub(super) struct Runner<'a> {
     /// Whether some runs have added time scales or shifting partitions.
     varies: bool,
     /// The kinds of run that would be made, had the campaign not begun without them.
-    pub(super) lacks: Vec<&'static str>,
+    pub(super) lacks: Vec<String>,
     /// The saved runs that are executed first.
     corpus: &'a [Entry],
     /// The number of the first sampled run.
@@ -77,6 +101,7 @@ pub(super) struct Round {
     pub(super) entry: Entry,
     /// The runs that ended at a known violation. They are not failures in `outcome`.
     pub(super) known: Vec<KnownRun>,
+    pub(super) runs: Vec<RunCost>,
 }
 
 impl<'a> Runner<'a> {
@@ -99,21 +124,25 @@ impl<'a> Runner<'a> {
                        written plan nor a preset";
             return Err(why.to_string());
         }
-        let began_paced = campaign.from.as_ref().is_none_or(|saved| saved.paced().is_some());
-        let wants_paced =
+
+        let mut adds_paced =
             sampler.adds_paced() && campaign.plans.allow_pacing() && strategy.has_paced_faults();
-        let adds_paced = wants_paced && began_paced;
-        let began_tail = campaign.from.as_ref().is_none_or(|saved| saved.tail().is_some());
-        let wants_tail = sampler == Sampler::Both && strategy.has_tail_runs();
-        let adds_tail = wants_tail && began_tail;
-        let mut lacks = Vec::from_iter((wants_paced && !began_paced).then_some("paced runs"));
-        lacks.extend((wants_tail && !began_tail).then_some("tail runs"));
-        let began_varied = campaign.from.as_ref().is_none_or(|saved| saved.has_varied_runs());
-        let can_vary = strategy.can_vary(scenario);
-        lacks.extend(
-            (can_vary && !began_varied)
-                .then_some("runs with added time scales or shifting partitions"),
-        );
+        let mut adds_tail = sampler == Sampler::Both && strategy.has_tail_runs();
+        let mut lacks = Vec::new();
+        // A campaign keeps its sampler, as it keeps its revision.
+        if let Some(saved) = &campaign.from {
+            if adds_paced && saved.paced().is_none() {
+                adds_paced = false;
+                lacks.push("paced runs".to_string());
+            }
+            if adds_tail && saved.tail().is_none() {
+                adds_tail = false;
+                lacks.push("tail runs".to_string());
+            }
+        }
+        lacks.extend(campaign.revision().missing_runs(scenario, &strategy));
+        let varies = campaign.revision() >= Revision::VARIED && strategy.can_vary(scenario);
+
         let corpus = campaign.guided.as_ref().map_or(&[][..], |guidance| &guidance.corpus);
         // Continue after the last run in the corpus.
         let own = corpus.iter().filter(|entry| entry.seed == campaign.seed);
@@ -128,7 +157,7 @@ impl<'a> Runner<'a> {
             strategy,
             adds_paced,
             adds_tail,
-            varies: can_vary && began_varied,
+            varies,
             lacks,
             corpus,
             first,
@@ -147,50 +176,35 @@ impl<'a> Runner<'a> {
     }
 
     pub(super) fn fitted(&self) -> &FittedStrategies {
-        let measure = if self.varies { Fit::of } else { Fit::of_delays };
-        let fit = || measure(self.prepared.scenario, &self.strategy);
-        self.fitted.get_or_init(|| Arc::new(FittedStrategies::new(&self.strategy, &fit())))
+        self.fitted.get_or_init(|| {
+            let (scenario, revision) = (self.prepared.scenario, self.campaign.revision());
+            let fit = Fit::of(scenario, &self.strategy, revision);
+            Arc::new(FittedStrategies::new(scenario, &self.strategy, &fit, revision))
+        })
     }
 
-    fn sample_run(&self, key: RunKey) -> (Plan, Option<RunResult>) {
-        self.fitted().sample_run(&self.prepared, key, self.campaign.only.as_deref())
-    }
-
-    /// Returns whether this run samples its faults while it executes.
-    fn is_paced(&self, key: RunKey) -> bool {
-        key.id.is_paced() && self.campaign.plans.allow_pacing()
+    /// Gives a run its kind and its scale.
+    pub(super) fn look_up(&self, key: RunKey) -> SampledRun<'_> {
+        self.fitted().run(&self.prepared, key)
     }
 
     /// Returns the inputs that reproduce a run. That may execute it or the pilot runs; if they are
     /// interrupted, the plan is empty.
     pub(super) fn entry_within(&self, key: RunKey, interrupt: &Interrupt) -> Entry {
         let unknown = |_| Entry::new(key, Plan::fault_free(Span::ZERO));
-        let entry = || match self.is_paced(key) {
-            true => self.execute(key).0,
-            false => Entry::new(key, self.sample_run(key).0),
-        };
+        let entry = || Entry::new(key, self.look_up(key).sample(self.campaign.only.as_deref()).0);
         interrupt.run(entry).unwrap_or_else(unknown)
     }
 
     /// Executes one run, and returns the inputs that reproduce it.
-    pub(super) fn execute(&self, key: RunKey) -> (Entry, RunResult) {
-        if self.is_paced(key) {
-            return self.execute_paced(key, false);
-        }
-        match self.sample_run(key) {
-            (plan, Some(result)) if !self.campaign.twice => self.conclude(key, plan, result),
-            (plan, _) => self.repeat(key, plan),
-        }
-    }
-
-    fn execute_paced(&self, key: RunKey, may_end_early: bool) -> (Entry, RunResult) {
-        let only = self.campaign.only.as_deref();
-        let scaled = self.fitted().of(key.id);
-        let (strategy, profile) = (&scaled.strategy, || scaled.profile(self.prepared.scenario));
-        let (plan, result) = self.prepared.paced(strategy, &profile, key, only, may_end_early);
-        if !self.campaign.twice || result.outcome.violation.is_some() {
+    pub(super) fn execute(&self, run: SampledRun<'_>) -> (Entry, RunResult) {
+        let key = run.key;
+        let (plan, result) = run.sample(self.campaign.only.as_deref());
+        let Some(result) = result else { return self.repeat(key, plan) };
+        if !self.campaign.twice || run.is_paced() && result.outcome.violation.is_some() {
             return self.conclude(key, plan, result);
         }
+
         let (entry, mut repeated) = self.repeat(key, plan);
         // The recorded plan does not show that its sampling was cut off.
         let cut_off = Counter::CutOffFailovers;
@@ -269,23 +283,26 @@ impl<'a> Runner<'a> {
     }
 
     /// Executes the campaign's requested run `index`, from 0, and the runs that follow it.
-    fn round(&self, index: u64) -> Round {
+    pub(super) fn round(&self, index: u64) -> Round {
         let nth = |offset| RunKey::decode(self.campaign.seed, self.first.wrapping_add(offset));
         match index.checked_sub(self.corpus.len() as u64) {
             Some(offset) => self.sampled_round(nth(offset)),
             None => {
                 let saved = &self.corpus[index as usize];
                 let (entry, result) = self.repeat(saved.key(), saved.plan.clone());
-                self.begin_round(entry, result, self.is_paced(nth(0)))
+                self.begin_round(entry, result, self.look_up(nth(0)).is_paced())
             }
         }
     }
 
     /// Executes a sampled run, and the runs that follow it.
-    pub(super) fn sampled_round(&self, run: RunKey) -> Round {
+    pub(super) fn sampled_round(&self, key: RunKey) -> Round {
+        let run = self.look_up(key);
         let (entry, result) = self.execute(run);
-        let mut round = self.begin_round(entry, result, self.is_paced(run));
-        if self.is_paced(run) || run.id.is_tail() {
+        let cost = RunCost::of(run, &result.outcome);
+        let mut round = self.begin_round(entry, result, run.is_paced());
+        round.runs.push(cost);
+        if run.is_paced() || key.id.is_tail() {
             return round;
         }
 
@@ -299,7 +316,7 @@ impl<'a> Runner<'a> {
         // Latency matters only to a protocol that sends messages.
         if self.adds_tail && round.outcome.violation.is_none() && round.outcome.tally.delivered > 0
         {
-            self.add_tail(&mut round, run);
+            self.add_tail(&mut round, key);
         }
         round
     }
@@ -318,6 +335,7 @@ impl<'a> Runner<'a> {
             unaccepted,
             entry,
             known,
+            runs: Vec::new(),
         }
     }
 
@@ -352,20 +370,18 @@ impl<'a> Runner<'a> {
 
     /// Adds paced runs, at least one, until they have about as many steps as the timed run, unless
     /// the runtime has a fixed number.
-    fn add_paced(&self, round: &mut Round, timed: RunKey) {
-        let has_failover =
-            self.strategy.has_failover_runs() && timed.id.timed().is_multiple_of(failover::PERIOD);
-        let (runs, budget) = match self.prepared.scenario.profile().paced_runs {
-            Some(runs) => (runs + u64::from(has_failover), u64::MAX),
-            // The paced runs would not have its length, so it is no reason to make more of them.
-            None if self.fitted().of(timed.id).full_length().is_some() => (1, u64::MAX),
+    fn add_paced(&self, round: &mut Round, timed: SampledRun<'_>) {
+        let (runs, budget) = match self.fitted().paced_runs(timed) {
+            Some(runs) => (runs, u64::MAX),
             None => (PACED_PER_TIMED, round.outcome.tally.steps),
         };
         let mut spent = 0;
         for index in 0..runs {
-            let (entry, result) =
-                self.execute_paced(timed.followed_by(RunId::Paced, index), index > 0);
+            let mut run = self.look_up(timed.key.followed_by(RunId::Paced, index));
+            run.may_end_early = index > 0;
+            let (entry, result) = self.execute(run);
             let outcome = &result.outcome;
+            round.runs.push(RunCost::of(run, outcome));
             round.paced.runs += 1;
             round.paced.steps += outcome.tally.steps;
             // Starting a node costs as much as a step.
@@ -387,7 +403,9 @@ impl<'a> Runner<'a> {
     fn add_tail(&self, round: &mut Round, timed: RunKey) {
         let budget = self.strategy.tail_budget(timed.id.timed(), round.outcome.tally.steps);
         while round.tail.need_more(budget) && round.outcome.violation.is_none() {
-            let (entry, result) = self.execute(timed.followed_by(RunId::Tail, round.tail.runs));
+            let run = self.look_up(timed.followed_by(RunId::Tail, round.tail.runs));
+            let (entry, result) = self.execute(run);
+            round.runs.push(RunCost::of(run, &result.outcome));
             round.tail.runs += 1;
             round.tail.steps += result.outcome.tally.steps;
             self.add_findings(round, entry, result);
@@ -408,75 +426,6 @@ impl<'a> Runner<'a> {
         round.counts.merge(&counts);
         round.unaccepted.intersect(&unaccepted);
     }
-
-    /// Executes the rounds `first..first + count` in parallel and returns them in order. Rounds
-    /// after an interrupted one, or after a failure that ends the campaign, may be omitted. Once
-    /// `last_start` has fired, only the first round starts. `on_failure` is called on this thread as
-    /// soon as a run fails.
-    pub(super) fn batch(
-        &self,
-        first: u64,
-        count: u64,
-        interrupt: &Interrupt,
-        last_start: &Interrupt,
-        on_failure: &mut dyn FnMut(Entry, Violation),
-    ) -> Vec<Result<Round, Unfinished>> {
-        let Campaign { threads, keep_going, .. } = *self.campaign;
-        let next = AtomicU64::new(first);
-        let end = Arc::new(AtomicU64::new(first + count));
-        let cancels = threads > 1 && self.prepared.scenario.runs_programs();
-        let work = |on_failure: &mut dyn FnMut(Entry, Violation)| {
-            let mut done = Vec::new();
-            loop {
-                if next.load(Ordering::Relaxed) > first && last_start.reason().is_some() {
-                    return done;
-                }
-                let index = next.fetch_add(1, Ordering::Relaxed);
-                if index >= end.load(Ordering::Relaxed) {
-                    return done;
-                }
-                let cancellable = cancels.then(|| cancel_past(&end, index, interrupt));
-                let interrupt = cancellable.as_ref().unwrap_or(interrupt);
-                let round = abandoned::attempt(interrupt, || self.round(index));
-                if let Ok(Round { entry, outcome, .. }) = &round
-                    && let Some(violation) = &outcome.violation
-                {
-                    on_failure(entry.clone(), violation.clone());
-                }
-                let ends = |round: &Round| round.outcome.violation.is_some() && !keep_going;
-                if round.as_ref().map_or(true, ends) {
-                    end.fetch_min(index + 1, Ordering::Relaxed);
-                }
-                done.push((index, round));
-            }
-        };
-        let mut rounds: Vec<(u64, Result<Round, Unfinished>)> = if threads <= 1 {
-            work(on_failure)
-        } else {
-            thread::scope(|scope| {
-                let (sender, failures) = mpsc::channel();
-                let spawn = |sender: mpsc::Sender<_>| {
-                    scope.spawn(move || work(&mut |run, found| drop(sender.send((run, found)))))
-                };
-                let threads: Vec<_> = std::iter::repeat_n(sender, threads).map(spawn).collect();
-                failures.into_iter().for_each(|(run, violation)| on_failure(run, violation));
-                threads.into_iter().flat_map(|thread| thread.join().expect("a run")).collect()
-            })
-        };
-        rounds.shared_sort_by_key(|(index, _)| *index);
-        rounds.into_iter().map(|(_, round)| round).collect()
-    }
-}
-
-/// Extends `interrupt` to fire once the round `index` is past the `end` of its batch.
-fn cancel_past(end: &Arc<AtomicU64>, index: u64, interrupt: &Interrupt) -> Interrupt {
-    let (end, interrupt) = (end.clone(), interrupt.clone());
-    Interrupt::when(move || {
-        let is_past = index >= end.load(Ordering::Relaxed);
-        interrupt
-            .reason()
-            .or_else(|| is_past.then(|| "an earlier run has ended the campaign".into()))
-    })
 }
 
 /// Returns the plan of a run. A paced run is executed for that, and no invariant ends it early.
@@ -484,15 +433,10 @@ pub(in crate::simulate) fn sampled_plan(
     scenario: &AnyScenario,
     strategy: &PlanStrategy,
     key: RunKey,
-    allows_pacing: bool,
 ) -> Plan {
-    let fitted = FittedStrategies::new(strategy, &Fit::of(scenario, strategy));
-    let prepared = PreparedScenario::new(scenario);
-    if !(key.id.is_paced() && allows_pacing) {
-        return fitted.sample_run(&prepared, key, None).0;
-    }
-    let scaled = fitted.of(key.id);
-    prepared.paced(&scaled.strategy, &|| scaled.profile(scenario), key, Some(NO_PANIC), false).0
+    let fit = Fit::of(scenario, strategy, Revision::CURRENT);
+    let fitted = FittedStrategies::new(scenario, strategy, &fit, Revision::CURRENT);
+    fitted.run(&PreparedScenario::new(scenario), key).whole_plan()
 }
 
 impl Outcome {

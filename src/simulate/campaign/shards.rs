@@ -80,9 +80,10 @@ pub(crate) fn append(
         merged.first_digest = part.first_digest;
         merged.results.goals = shard.goals.iter().map(|(name, _)| (name.clone(), 0)).collect();
     }
-    let is_mixed = campaign.from.as_ref().is_some_and(|earlier| {
-        earlier.runs.min(shard.runs) > 0 && earlier.has_varied_runs() != shard.has_varied_runs()
-    });
+    let missing =
+        |totals: &CampaignTotals| totals.revision.missing_runs(scenario, &runner.strategy);
+    let is_mixed = merged.results.runs.min(shard.runs) > 0 && missing(&merged) != missing(&part);
+    merged.revision = merged.revision.min(part.revision);
     if is_outdated || is_mixed {
         merged.first_digest = 0;
     }

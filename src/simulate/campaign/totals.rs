@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::protocol::{Links, Span};
+use crate::protocol::Span;
 use crate::scenario::capturing::Capture;
 use crate::scenario::facts::Note;
 use crate::scenario::verdict::Evidence;
@@ -18,10 +18,9 @@ use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::{RunId, RunKey};
 use crate::simulate::campaign::{Campaign, Simulation};
 use crate::simulate::counts::Counts;
-use crate::simulate::plan::preset::Plans;
+use crate::simulate::revision::{self, Revision};
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::Tally;
-use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::untyped::{AnyScenario, TimerUse};
 use crate::system::{Unaccepted, UnchangedMonitors};
 use crate::util::words::{pluralize, to_strings};
@@ -69,7 +68,7 @@ pub struct CampaignState {
     /// For each marked line, the number of runs that executed it and the total count. Reserved
     /// entries, whose names start with a parenthesis, hold [`CampaignState::paced`],
     /// [`CampaignState::tail`], the counts of programs, of known violations and of requests that
-    /// no run has accepted, and the timers that have never fired.
+    /// no run has accepted, the timers that have never fired, and the revision of the simulator.
     pub marks: BTreeMap<String, (u64, u64)>,
     /// Virtual time, in microseconds.
     pub virtual_micros: u64,
@@ -96,14 +95,8 @@ pub(super) fn chain_digest(totals: u64, run: u64) -> u64 {
     (totals ^ run).wrapping_mul(0x0100_0000_01b3)
 }
 
-/// Chained to the first run's fingerprint if earlier releases simulated the campaign differently.
-const CORRECTION_SALT: u64 = 1;
-
 /// Chained to the first run's fingerprint if a predicate captures a value.
 const CAPTURE_SALT: u64 = 2;
-
-/// Chained to that of a service with bursts, whose older campaigns may already have a correction.
-const UNEVEN_LOAD_SALT: u64 = 3;
 
 impl CampaignState {
     /// Checks that the state has the scenario's goals and counts.
@@ -141,12 +134,11 @@ pub(in crate::simulate) struct CampaignTotals {
     pub(super) timers: TimerUse,
     pub(in crate::simulate) digest: u64,
     pub(in crate::simulate) first_digest: u64,
-    /// How releases up to 0.1.1 simulated this campaign differently, if they did.
-    correction: Option<&'static str>,
-    has_uneven_load: bool,
+    pub(super) revision: Revision,
+    salts: &'static [u64],
     /// The predicate that prevents resuming, if any.
     capture: Option<Capture>,
-    /// Whether resuming failed because the saved state may be from such a release.
+    /// Whether resuming failed because the saved state may be from another release.
     pub(in crate::simulate) is_outdated: bool,
     /// A run that failed while an earlier one was interrupted. The totals end before it.
     pub(super) later_failure: Option<(Entry, Violation)>,
@@ -160,41 +152,6 @@ pub(super) enum Resumed {
     Verified,
     /// Repeating the runs was interrupted for this reason, so no run may be added.
     Interrupted(String),
-}
-
-/// Returns how releases up to 0.1.1 simulated a campaign differently, if they did.
-fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
-    if scenario.profile().servers.is_some() {
-        return Some("had another kernel, or sampled other faults and start seeds");
-    }
-    if scenario.profile().has_uneven_load {
-        return Some("had no bursts or idle gaps");
-    }
-    let kinds = scenario.simulated_faults();
-    let (crashes, loses, duplicates) = match plans {
-        Plans::Given(plan) => (
-            plan.faults.iter().any(|timed| timed.fault.is_crash()),
-            plan.has_loss(),
-            plan.has_duplication(),
-        ),
-        Plans::Drawn | Plans::Preset(_) if scenario.permanent_crashes() > Some(0) => {
-            return Some("injected no crashes without restarts");
-        }
-        Plans::Drawn | Plans::Preset(_) => {
-            (kinds.crashes || kinds.waves || kinds.wipes || kinds.power, false, kinds.duplication)
-        }
-    };
-    if crashes && !loses && !scenario.allows_loss() {
-        Some("left out crashes, or lost the messages to nodes that were down")
-    } else if duplicates && scenario.links == Links::Fifo {
-        Some("duplicated no messages on FIFO links")
-    } else if scenario.boundary.is_some()
-        && RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
-    {
-        Some("did not check recovery in runs that ended at the state constraint")
-    } else {
-        None
-    }
 }
 
 /// Returns the first predicate of a simulation that captures a value.
@@ -214,7 +171,6 @@ impl CampaignTotals {
             as_allowed: !scenario.has_explicit_kinds(),
             ..CampaignState::default()
         };
-        let correction = correction(scenario, &campaign.plans);
         CampaignTotals {
             results,
             counts: Counts::default(),
@@ -222,8 +178,8 @@ impl CampaignTotals {
             timers: TimerUse::default(),
             digest: 0,
             first_digest: 0,
-            correction,
-            has_uneven_load: scenario.profile().has_uneven_load,
+            revision: Revision::CURRENT,
+            salts: revision::salts(scenario, &campaign.plans),
             capture: capture_in(scenario),
             is_outdated: false,
             later_failure: None,
@@ -231,16 +187,11 @@ impl CampaignTotals {
         }
     }
 
-    /// Returns the saved form of the first run's fingerprint. A correction changes it, because that
-    /// run may be one that the correction does not affect. So does a captured value, so that the
+    /// Returns the saved form of the first run's fingerprint. A captured value changes it, so that the
     /// state is refused even by a scenario that no longer captures it.
     pub(in crate::simulate) fn stamped(&self, digest: u64) -> u64 {
-        let salts = [
-            self.capture.map(|_| CAPTURE_SALT),
-            self.correction.map(|_| CORRECTION_SALT),
-            self.has_uneven_load.then_some(UNEVEN_LOAD_SALT),
-        ];
-        salts.into_iter().flatten().fold(digest, chain_digest)
+        let capture = self.capture.map(|_| CAPTURE_SALT);
+        capture.iter().chain(self.salts).copied().fold(digest, chain_digest)
     }
 
     /// Returns the state to save.
@@ -250,7 +201,7 @@ impl CampaignTotals {
             digest: format!("{:016x}", self.digest),
             first_digest: format!("{:016x}", self.first_digest),
             kept: kinds.failures.clone(),
-            ..results.with_unaccepted(&self.unaccepted)
+            ..results.with_unaccepted(&self.unaccepted).with_revision(self.revision)
         }
     }
 
@@ -324,6 +275,12 @@ impl CampaignTotals {
             kinds.resume(&results.kept);
             return Err(why);
         }
+        if let Some(why) = self.revision.refusal(runner.prepared.scenario, &runner.campaign.plans) {
+            self.is_outdated = true;
+            kinds.resume(&results.kept);
+            return Err(why);
+        }
+
         let mut failures = results.kept.clone();
         let compared = interrupt.run(|| self.repeat_runs(runner, &mut failures));
         self.results.goals.clone_from(&results.goals);
@@ -358,7 +315,8 @@ impl CampaignTotals {
         failures: &mut [DistinctFailure],
     ) -> Result<(), String> {
         let campaign = runner.campaign;
-        let repeat = |run| runner.execute(RunKey::decode(campaign.seed, run)).1.outcome;
+        let repeat =
+            |run| runner.execute(runner.look_up(RunKey::decode(campaign.seed, run))).1.outcome;
         let fitted = || runner.fitted().is_scaled().then_some("did not fit runs to the timers");
         let changed = |run, correction: Option<&str>| {
             let run = RunId::of(run);
@@ -372,7 +330,8 @@ impl CampaignTotals {
         };
         if self.results.runs > 0 && self.stamped(repeat(campaign.first).digest) != self.first_digest
         {
-            let correction = self.correction.or_else(fitted);
+            let correction =
+                revision::before_first(runner.prepared.scenario, &campaign.plans).or_else(fitted);
             self.is_outdated = correction.is_some();
             return Err(changed(campaign.first, correction));
         }
@@ -425,6 +384,7 @@ impl CampaignTotals {
         self.first_digest = parse_hex(&results.first_digest)?;
         let CampaignState { goals, as_allowed, .. } = std::mem::take(&mut self.results);
         self.results = CampaignState { goals, as_allowed, ..results.clone() };
+        self.revision = self.results.take_revision();
         self.counts = self.results.take_counts();
         self.unaccepted = self.results.take_unaccepted();
         self.timers = self.results.take_timers();

@@ -11,12 +11,14 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::pacing::StepSummary;
 use crate::protocol::{NodeId, Span};
 use crate::simulate::RunKey;
+use crate::simulate::plan::row::PacedFaults;
+use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
-use crate::simulate::plan::{Fault, Plan, TimedFault};
+use crate::simulate::plan::table::FAILOVER;
+use crate::simulate::plan::{Fault, Plan, TimedFault, nemesis};
+use crate::system::untyped::AnyScenario;
 use crate::util::random::{Purpose, below, between};
 
-/// A failover run follows one in this many timed runs.
-pub(in crate::simulate) const PERIOD: u64 = 2;
 const MAX_OUTAGES: usize = 4;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -72,19 +74,23 @@ pub(in crate::simulate) struct Failover<'a> {
     state: State,
 }
 
-impl PlanStrategy {
-    /// Returns whether the scenario asks for failover runs, and allows one of their faults.
-    pub(in crate::simulate) fn has_failover_runs(&self) -> bool {
-        self.longest_fault.is_some()
-            && (self.kinds.partitions || self.kinds.pauses || !self.crash_choices().is_empty())
-    }
+/// Returns whether the scenario asks for failover runs, and allows one of their faults.
+pub(super) fn applies(scenario: &AnyScenario, strategy: &PlanStrategy) -> bool {
+    let kinds = strategy.kinds;
+    nemesis::applies(scenario, strategy)
+        && strategy.longest_fault.is_some()
+        && (kinds.partitions || kinds.pauses || !strategy.crash_choices().is_empty())
+}
 
+pub(super) fn sample(run: SampledRun<'_>) -> (Plan, PacedFaults<'_>) {
+    let servers = run.prepared.scenario.profile().servers.expect("the kind applies");
+    let (plan, failover) = run.strategy().sample_failover(servers, run.key);
+    (plan, PacedFaults::Failover(Box::new(failover)))
+}
+
+impl PlanStrategy {
     /// Samples a plan without faults, and the source of its faults.
-    pub(in crate::simulate) fn sample_failover(
-        &self,
-        servers: Vec<NodeId>,
-        key: RunKey,
-    ) -> (Plan, Failover<'_>) {
+    fn sample_failover(&self, servers: Vec<NodeId>, key: RunKey) -> (Plan, Failover<'_>) {
         let longest = self.longest_fault.expect("the scenario has failover runs");
         let mut stream = key.stream(Purpose::Plan);
         let (plan, _) = self.sample_conditions(&mut stream, None);
@@ -98,7 +104,7 @@ impl PlanStrategy {
             Kind::Crash => crashes,
         }));
         let mut kinds = Vec::from_iter((1..MAX_OUTAGES).map(|_| pick(&mut stream, &allowed)));
-        kinds.push(allowed[(key.id.timed() / PERIOD) as usize % allowed.len()]);
+        kinds.push(allowed[(key.id.timed() / FAILOVER.period) as usize % allowed.len()]);
         let failover = Failover {
             strategy: self,
             servers,

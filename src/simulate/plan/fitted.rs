@@ -1,28 +1,39 @@
-//! Gives each run of a campaign its time scale, and samples its plan at that scale.
+//! Fits the [table of runs](super::table) to a scenario, and gives each run its kind and its scale.
 
 use std::sync::OnceLock;
 
 use crate::protocol::Span;
-use crate::simulate::plan::added_scales::{AddedScale, LONG_RUN_TICKS, Reason};
+use crate::protocol::profile::RuntimeProfile;
+use crate::simulate::plan::added_scales::AddedScale;
 use crate::simulate::plan::pace::{Profile, Timeout};
+use crate::simulate::plan::row::{Kind, ScaleRow, Turns};
+use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::PlanStrategy;
+use crate::simulate::plan::table::{KINDS, TIMER_SCALE};
 use crate::simulate::plan::time_scale::{Fit, Scale, Scales};
+use crate::simulate::revision::Revision;
 use crate::simulate::run::PreparedScenario;
-use crate::simulate::run::outcome::RunResult;
-use crate::simulate::run::routing::MAX_SLOWED_DELAY;
-use crate::simulate::{Fault, Plan, RunId, RunKey};
+use crate::simulate::{RunId, RunKey};
 use crate::system::untyped::AnyScenario;
-use crate::util::random::Purpose;
 
 /// The strategy of the runs that have one scale.
 pub(in crate::simulate) struct ScaledStrategy {
     pub(in crate::simulate) strategy: PlanStrategy,
     /// Measured by the first run that needs it, so that a time limit can interrupt that.
     profile: OnceLock<Profile>,
-    added: Option<AddedScale>,
+    added: Option<(&'static ScaleRow, AddedScale)>,
 }
 
 impl ScaledStrategy {
+    pub(in crate::simulate) fn name(&self) -> &'static str {
+        self.added.map_or(TIMER_SCALE, |(row, _)| row.name)
+    }
+
+    /// Returns the number of steps that ends a fault phase of full length.
+    pub(super) fn max_steps(&self) -> Option<u64> {
+        self.added.and_then(|(_, added)| added.max_steps)
+    }
+
     pub(in crate::simulate) fn profile(&self, scenario: &AnyScenario) -> Profile {
         *self.profile.get_or_init(|| Profile::of(scenario, &self.strategy))
     }
@@ -33,24 +44,32 @@ impl ScaledStrategy {
     }
 }
 
-/// The strategies of a campaign, one for each scale.
+/// The kinds of run of a campaign, and a strategy for each of its scales.
 pub(in crate::simulate) struct FittedStrategies {
-    /// Those for the delays of the timers, in increasing order.
+    kinds: Vec<&'static Kind>,
+    runtime: RuntimeProfile,
+    /// The strategies for the delays of the timers, in increasing order.
     fitted: Vec<ScaledStrategy>,
     /// One run in this many has the last of them.
     period: u64,
     added: Vec<ScaledStrategy>,
-    allows_splits: bool,
     recovery_phase: Option<Span>,
 }
 
 impl FittedStrategies {
-    pub(in crate::simulate) fn new(strategy: &PlanStrategy, fit: &Fit) -> FittedStrategies {
-        let scaled = |scales: Scales, added: Option<AddedScale>| {
+    pub(in crate::simulate) fn new(
+        scenario: &AnyScenario,
+        strategy: &PlanStrategy,
+        fit: &Fit,
+        revision: Revision,
+    ) -> FittedStrategies {
+        let applies = |kind: &&Kind| kind.since <= revision && (kind.applies)(scenario, strategy);
+        let scaled = |scales: Scales, added: Option<(&'static ScaleRow, AddedScale)>| {
             let mut strategy = strategy.at_scale(scales);
-            strategy.has_full_length = added.is_some_and(|added| added.max_steps.is_some());
-            strategy.counted_timeouts = if added.is_some_and(|it| it.reason == Reason::ManyTicks) {
-                vec![Timeout { length: scales.time.of(Span::seconds(1)), ticks: LONG_RUN_TICKS }]
+            strategy.has_full_length = added.is_some_and(|(_, added)| added.max_steps.is_some());
+            let assumed = added.and_then(|(_, added)| added.assumed_timeout);
+            strategy.counted_timeouts = if let Some(timeout) = assumed {
+                vec![timeout]
             } else {
                 let fits = |timeout: &Timeout| timeout.length <= strategy.fault_phase / 2;
                 fit.counted_timeouts.iter().copied().filter(fits).collect()
@@ -58,10 +77,15 @@ impl FittedStrategies {
             ScaledStrategy { strategy, profile: OnceLock::new(), added }
         };
         FittedStrategies {
+            kinds: KINDS.iter().filter(applies).collect(),
+            runtime: scenario.profile(),
             fitted: fit.scales.iter().map(|scales| scaled(*scales, None)).collect(),
             period: fit.period,
-            added: fit.added.iter().map(|added| scaled(added.scales, Some(*added))).collect(),
-            allows_splits: fit.allows_splits,
+            added: fit
+                .added
+                .iter()
+                .map(|&(row, added)| scaled(added.scales, Some((row, added))))
+                .collect(),
             recovery_phase: fit.recovery_phase,
         }
     }
@@ -71,9 +95,33 @@ impl FittedStrategies {
         self.fitted.iter().chain(&self.added).for_each(|scaled| _ = scaled.profile(scenario));
     }
 
+    /// Looks up a run in the table.
+    pub(in crate::simulate) fn run<'a>(
+        &'a self,
+        prepared: &'a PreparedScenario<'a>,
+        key: RunKey,
+    ) -> SampledRun<'a> {
+        let kind = self.kinds.iter().find(|kind| kind.turns.include(key.id, &self.runtime));
+        let kind = kind.expect("the last row takes every run");
+        SampledRun { key, kind, scale: self.of(key.id), may_end_early: false, prepared }
+    }
+
+    /// Returns the number of paced runs after a timed run, unless its steps decide that.
+    pub(in crate::simulate) fn paced_runs(&self, timed: SampledRun<'_>) -> Option<u64> {
+        let Some(runs) = self.runtime.paced_runs else {
+            // The paced runs would not have its length, so it is no reason to make more of them.
+            return timed.scale.full_length().map(|_| 1);
+        };
+        let number = timed.key.id.timed();
+        let is_extra =
+            |kind: &&Kind| matches!(kind.turns, Turns::ExtraPaced(turns) if turns.includes(number));
+        Some(runs + u64::from(self.kinds.iter().any(is_extra)))
+    }
+
     /// Returns the strategy of a run. Run 0 has the largest scale that the timers suggest.
     pub(in crate::simulate) fn of(&self, run: RunId) -> &ScaledStrategy {
-        let applies = |scaled: &&ScaledStrategy| scaled.added.is_some_and(|it| it.applies_to(run));
+        let applies =
+            |scaled: &&ScaledStrategy| scaled.added.is_some_and(|(_, added)| added.applies_to(run));
         if let Some(added) = self.added.iter().find(applies) {
             return added;
         }
@@ -86,9 +134,9 @@ impl FittedStrategies {
         &others[(point >> 32) as usize % others.len()]
     }
 
-    /// Returns whether this timed run is long in case the model counts ticks.
-    pub(in crate::simulate) fn has_many_ticks(&self, run: u64) -> bool {
-        self.of(RunId::Timed(run)).added.is_some_and(|added| added.reason == Reason::ManyTicks)
+    /// Returns whether a default check makes this timed run with its `nth` seed.
+    pub(in crate::simulate) fn is_in_check(&self, run: u64, nth: u64) -> bool {
+        self.of(RunId::Timed(run)).added.is_none_or(|(row, _)| row.seeds.includes(nth))
     }
 
     /// Returns the time that a run may need for progress, if its timers do not show that.
@@ -101,50 +149,5 @@ impl FittedStrategies {
     /// Returns whether the delays of the timers have changed the length of any run.
     pub(in crate::simulate) fn is_scaled(&self) -> bool {
         self.fitted.iter().any(|scaled| scaled.strategy.scale != Scale::ONE)
-    }
-
-    /// Samples the plan of a timed run or a tail run. A run of full length is executed for that, with
-    /// the invariant `only` or with all. Its result is returned unless it has to be repeated.
-    pub(in crate::simulate) fn sample_run(
-        &self,
-        prepared: &PreparedScenario<'_>,
-        key: RunKey,
-        only: Option<&str>,
-    ) -> (Plan, Option<RunResult>) {
-        let scaled @ ScaledStrategy { strategy, added, .. } = self.of(key.id);
-        let stream = &mut key.stream(Purpose::Plan);
-        let mut plan = if let Some(Reason::IdleGaps(longest)) = added.map(|added| added.reason) {
-            strategy.sample_idle(stream, prepared, key, longest)
-        } else if self.allows_splits && strategy.has_splits(key.id) {
-            strategy.sample_splits(stream, scaled.profile(prepared.scenario))
-        } else {
-            strategy.sample(stream)
-        };
-        if key.id.is_tail() && strategy.has_tail_runs() {
-            strategy.add_tail(stream, &mut plan);
-        }
-
-        let Some(steps) = added.and_then(|added| added.max_steps) else { return (plan, None) };
-        let (end, result) = prepared.affordable_fault_phase(&plan, key, only, steps);
-        if end < plan.stormy {
-            plan.drop_slow_links_near(end);
-            plan.stop_faults_at(end);
-        }
-        (plan, result)
-    }
-}
-
-impl Plan {
-    pub(in crate::simulate) fn stop_faults_at(&mut self, end: Span) {
-        self.stormy = end;
-        self.faults.retain(|timed| timed.at < end);
-    }
-
-    /// Removes the slow links whose messages could still be in flight at `end`.
-    pub(in crate::simulate) fn drop_slow_links_near(&mut self, end: Span) {
-        self.faults.retain(|timed| {
-            !matches!(timed.fault, Fault::SlowLink { .. })
-                || timed.at + timed.lasts + MAX_SLOWED_DELAY <= end
-        });
     }
 }

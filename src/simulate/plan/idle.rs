@@ -4,29 +4,23 @@
 //! expire. A long fault could separate a request from its retry, so faults keep their usual lengths.
 //! The exception is one pause of all nodes, at a time when no retry can be due.
 
-use rand::rand_core::Rng;
+use rand_chacha::ChaCha8Rng;
 
-use crate::protocol::{Protocol, Span};
-use crate::scenario::Scenario;
+use crate::protocol::Span;
 use crate::scenario::simulation::DEFAULT_PHASE;
+use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::{PlanStrategy, whole_millis};
-use crate::simulate::run::PreparedScenario;
-use crate::simulate::{Fault, Plan, RunKey, TimedFault};
+use crate::simulate::{Fault, Plan, TimedFault};
 use crate::system::untyped::AnyScenario;
 use crate::util::random::chance;
 
-/// One timed run in this many has idle gaps.
-pub(super) const PERIOD: u64 = 10;
-/// The most steps in its fault phase. With a tick in each second, it still lasts over an hour.
+/// The most steps in a fault phase. With a tick in each second, it still lasts over an hour.
 pub(super) const MAX_STEPS: u64 = 5_000;
-/// The kinds that these runs take in turn.
-const KINDS: [Kind; 4] = [
-    Kind { mean_gap: LONGEST_GAP, has_long_pause: false },
-    Kind { mean_gap: Span::seconds(120), has_long_pause: false },
-    Kind { mean_gap: Span::seconds(1_200), has_long_pause: false },
-    Kind { mean_gap: Span::seconds(360), has_long_pause: true },
-];
-const LONGEST_GAP: Span = Span::seconds(3 * 3_600);
+/// The mean gaps. The last is that of a run with a long pause.
+pub(super) const SHORT_GAP: Span = Span::seconds(120);
+pub(super) const MEDIUM_GAP: Span = Span::seconds(1_200);
+pub(super) const LONG_GAP: Span = Span::seconds(3 * 3_600);
+const PAUSED_GAP: Span = Span::seconds(360);
 /// A long pause skips at most this many steps, because an `interval` makes up for all missed ticks.
 const PAUSED_STEPS: u64 = 256;
 /// The fault phase continues for this multiple of the pause. In that time, a service that is busy for
@@ -38,22 +32,24 @@ const FEWEST_GAPS: u64 = 3;
 /// A mean think time of at least this length counts as a gap.
 pub(in crate::simulate) const SHORTEST_GAP: Span = Span::seconds(10);
 
-struct Kind {
-    mean_gap: Span,
-    has_long_pause: bool,
-}
-
-/// Returns the longest fault phase of a run with idle gaps, if the scenario has such runs.
-pub(super) fn longest_phase<P: Protocol>(scenario: &Scenario<P>) -> Option<Span> {
-    let config = &scenario.storm;
-    let has_defaults = (config.stormy, config.healed) == (DEFAULT_PHASE, DEFAULT_PHASE);
-    let longest = if has_defaults { LONGEST_GAP * GAPS_PER_RUN } else { config.stormy };
-
+pub(super) fn applies(scenario: &AnyScenario, strategy: &PlanStrategy) -> bool {
     // After hours, a finite workload would have nothing left to show progress with.
+    let config = &scenario.storm;
     let is_endless =
         config.generates_requests() || scenario.repeats() && !scenario.lanes.is_empty();
-    let applies = scenario.profile().has_uneven_load && (is_endless || config.progress.is_none());
-    (applies && longest >= SHORTEST_GAP * FEWEST_GAPS).then_some(longest)
+
+    scenario.profile().has_uneven_load
+        && strategy.can_vary(scenario)
+        && !scenario.fits_runs()
+        && (is_endless || config.progress.is_none())
+        && longest_phase(scenario) >= SHORTEST_GAP * FEWEST_GAPS
+}
+
+/// Returns the longest fault phase of a run with idle gaps.
+fn longest_phase(scenario: &AnyScenario) -> Span {
+    let config = &scenario.storm;
+    let has_defaults = (config.stormy, config.healed) == (DEFAULT_PHASE, DEFAULT_PHASE);
+    if has_defaults { LONG_GAP * GAPS_PER_RUN } else { config.stormy }
 }
 
 /// Returns the long pause of a sampled plan, which is the same for all nodes.
@@ -69,55 +65,39 @@ fn pause_all(scenario: &AnyScenario, at: Span, lasts: Span) -> Vec<TimedFault> {
     scenario.node_ids().map(|node| TimedFault { at, lasts, fault: Fault::Pause(node) }).collect()
 }
 
-impl PlanStrategy {
-    /// Samples the plan of a timed run. Its ordinary faults all begin within a default fault phase.
-    pub(super) fn sample_idle(
-        &self,
-        stream: &mut impl Rng,
-        prepared: &PreparedScenario<'_>,
-        key: RunKey,
-        longest: Span,
-    ) -> Plan {
-        let kind = &KINDS[(key.id.timed() / PERIOD % KINDS.len() as u64) as usize];
-        let gap = kind.mean_gap.min(longest / FEWEST_GAPS);
-        let (mut plan, kinds) = self.sample_conditions(stream, None);
-        plan.workload.think = gap;
-        plan.stormy = longest.min(gap * GAPS_PER_RUN);
-        let faults = self.sample_faults(stream, kinds, DEFAULT_PHASE);
-        self.sample_workload(stream, &mut plan);
+/// Samples a plan whose faults all begin within a default fault phase.
+pub(super) fn sample(run: SampledRun<'_>, stream: &mut ChaCha8Rng, mean_gap: Span) -> Plan {
+    let (strategy, longest) = (run.strategy(), longest_phase(run.prepared.scenario));
+    let gap = mean_gap.min(longest / FEWEST_GAPS);
+    let (mut plan, kinds) = strategy.sample_conditions(stream, None);
+    plan.workload.think = gap;
+    plan.stormy = longest.min(gap * GAPS_PER_RUN);
+    plan.faults = strategy.sample_faults(stream, kinds, DEFAULT_PHASE);
+    strategy.sample_workload(stream, &mut plan);
+    strategy.with_admitted_faults(plan)
+}
 
-        if kind.has_long_pause
-            && self.kinds.pauses
-            && let Some(paused) = self.with_long_pause(stream, prepared, key, &plan, longest)
-        {
-            return paused;
-        }
-        self.with_admitted_faults(Plan { faults, ..plan })
+/// Samples a plan whose only fault is a pause of all nodes. It has ordinary faults instead if the
+/// service is too busy for a long pause, or the scenario forbids one.
+pub(super) fn sample_with_pause(run: SampledRun<'_>, stream: &mut ChaCha8Rng) -> Plan {
+    let (strategy, scenario) = (run.strategy(), run.prepared.scenario);
+    let ordinary = sample(run, stream, PAUSED_GAP);
+    if !strategy.kinds.pauses {
+        return ordinary;
     }
 
-    /// Adds a pause of all nodes to a plan without faults. Returns `None` if the service is too busy
-    /// for a long one, or the scenario keeps some nodes available.
-    fn with_long_pause(
-        &self,
-        stream: &mut impl Rng,
-        prepared: &PreparedScenario<'_>,
-        key: RunKey,
-        plan: &Plan,
-        longest: Span,
-    ) -> Option<Plan> {
-        let scenario = prepared.scenario;
-        let end = prepared.time_after(plan, key, PAUSED_STEPS);
-        let end = end.min(longest / (1 + CATCH_UP));
+    let plan = Plan { faults: Vec::new(), ..ordinary.clone() };
+    let end = run.prepared.time_after(&plan, run.key, PAUSED_STEPS);
+    let end = end.min(longest_phase(scenario) / (1 + CATCH_UP));
 
-        // At the start, no node has received a request that a peer or a client could retry.
-        let may_retry = self.nodes > 1 || scenario.storm.answered.is_some();
-        let is_late = !may_retry && chance(stream, 500_000);
-        let at = if is_late { whole_millis(end.as_micros() / 2) } else { Span::ZERO };
-        let lasts = end.saturating_sub(at);
+    // At the start, no node has received a request that a peer or a client could retry.
+    let may_retry = scenario.nodes > 1 || scenario.storm.answered.is_some();
+    let is_late = !may_retry && chance(stream, 500_000);
+    let at = if is_late { whole_millis(end.as_micros() / 2) } else { Span::ZERO };
+    let lasts = end.saturating_sub(at);
 
-        let faults = pause_all(scenario, at, lasts);
-        let plan = Plan { faults, stormy: end + lasts * CATCH_UP, ..plan.clone() };
-        Some(self.with_admitted_faults(plan))
-            .filter(|plan| lasts >= SHORTEST_GAP && plan.faults.len() == scenario.nodes)
-    }
+    let faults = pause_all(scenario, at, lasts);
+    let paused =
+        strategy.with_admitted_faults(Plan { faults, stormy: end + lasts * CATCH_UP, ..plan });
+    if lasts >= SHORTEST_GAP && paused.faults.len() == scenario.nodes { paused } else { ordinary }
 }

@@ -1,12 +1,14 @@
 //! The plan of a run: its network, clocks, workload and timed faults.
 //!
+//! - `table` lists the kinds of run, with the columns of `row`. `fitted` looks up the rows of a run, and
+//!   `sampled` is the result.
 //! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `availability` keeps enough
 //!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run,
 //!   and `nemesis` those of a paced run of programs, which can also have a `program_fault`.
 //!   `failover` samples the long faults of programs.
 //!   `tail` samples the plan of a tail run, and `splits` that of a run with shifting partitions.
-//! - `time_scale` fits runs to a model's timers, `added_scales` has the scales that those do not show, and
-//!   `fitted` gives each run its scale. `idle` samples the long runs of a service.
+//! - `time_scale` fits runs to a model's timers, and `added_scales` has the scales that those do not show.
+//!   `idle` samples the long runs of a service.
 //! - `compose` builds plans by hand, and `validate` checks them. `injectable` finds the requested
 //!   faults that cannot occur.
 //! - `script` reads and writes TOML, using `spans` for durations and `json` for line numbers.
@@ -33,10 +35,13 @@ pub(crate) mod pace;
 pub(crate) mod patterns;
 pub(crate) mod preset;
 pub(crate) mod program_fault;
+pub(crate) mod row;
+pub(crate) mod sampled;
 pub(crate) mod script;
 pub(crate) mod spans;
 mod splits;
 pub(crate) mod strategy;
+pub(crate) mod table;
 pub(crate) mod tail;
 pub(crate) mod time_scale;
 pub(crate) mod topology;

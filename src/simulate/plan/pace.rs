@@ -7,10 +7,12 @@
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{NodeId, Span, Units};
+use crate::simulate::plan::row::PacedFaults;
+use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::time_scale::Delays;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
-use crate::util::random::{below, exponential};
+use crate::util::random::{Purpose, below, exponential};
 
 /// The limits on the length of the fault phase, in steps.
 const MIN_STEPS: u64 = 50;
@@ -53,6 +55,11 @@ pub(in crate::simulate) struct Pace<'a> {
     choices: Vec<(FaultChoice, Span)>,
 }
 
+pub(super) fn sample(run: SampledRun<'_>) -> (Plan, PacedFaults<'_>) {
+    let (plan, pace) = run.strategy().sample_paced(run.key.stream(Purpose::Plan), run.profile());
+    (plan, PacedFaults::AfterSteps(Box::new(pace)))
+}
+
 impl PlanStrategy {
     /// Returns whether any fault can be paced. Loss and duplication are sampled for each message.
     pub(in crate::simulate) fn has_paced_faults(&self) -> bool {
@@ -81,11 +88,7 @@ impl PlanStrategy {
     }
 
     /// Samples a plan without faults, and the source of its faults.
-    pub(in crate::simulate) fn sample_paced(
-        &self,
-        mut stream: ChaCha8Rng,
-        profile: Profile,
-    ) -> (Plan, Pace<'_>) {
+    fn sample_paced(&self, mut stream: ChaCha8Rng, profile: Profile) -> (Plan, Pace<'_>) {
         let Timeout { length: scale, ticks } = self.sample_timeout(&mut stream, profile);
         let dilution = (ticks / USUAL_TICKS).max(1);
         let think = (scale * pick(&mut stream, &THINK_PERCENT) / 100).max(2.ms());

@@ -160,7 +160,7 @@ pub fn plan_under<P: Protocol>(
     run: u64,
 ) -> Result<Plan, String> {
     let strategy = PlanStrategy::of(scenario).under(plans, scenario)?;
-    Ok(sampled_plan(&scenario.erased(), &strategy, RunKey::decode(seed, run), plans.allow_pacing()))
+    Ok(sampled_plan(&scenario.erased(), &strategy, RunKey::decode(seed, run)))
 }
 
 #[cfg(test)]

@@ -8,9 +8,11 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::{NodeId, Span, Units};
 use crate::scenario::FaultKinds;
 use crate::simulate::plan::pace::Profile;
+use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
 use crate::simulate::run::routing::MAX_SLOWED_DELAY;
-use crate::simulate::{Fault, Latency, Plan, RunId, TimedFault};
+use crate::simulate::{Fault, Latency, Plan, TimedFault};
+use crate::system::untyped::AnyScenario;
 use crate::util::random::{below, between};
 
 /// The mean time between two partitions, and the mean think time, in percent of a timeout.
@@ -23,19 +25,19 @@ const LATE_TIMEOUTS: u64 = 4;
 /// The most partitions of a run, so that its plan can be shrunk in reasonable time.
 const MAX_TURNS: usize = 200;
 
-impl PlanStrategy {
-    /// Returns whether this run has shifting partitions. A quarter of the timed and tail runs do.
-    pub(super) fn has_splits(&self, run: RunId) -> bool {
-        let position = match run {
-            RunId::Timed(timed) => timed,
-            // Tail runs follow every fourth or eighth timed run, which must not decide this.
-            RunId::Tail(timed, index) => timed / 8 + index,
-            RunId::Paced(..) => return false,
-        };
-        position % 4 == 2 && self.kinds.partitions && self.nodes > 1 && self.plans.allow_pacing()
-    }
+pub(super) fn applies(scenario: &AnyScenario, strategy: &PlanStrategy) -> bool {
+    strategy.can_vary(scenario)
+        && strategy.plans.allow_pacing()
+        && strategy.kinds.partitions
+        && strategy.nodes > 1
+}
 
-    pub(super) fn sample_splits(&self, stream: &mut ChaCha8Rng, profile: Profile) -> Plan {
+pub(super) fn sample(run: SampledRun<'_>, stream: &mut ChaCha8Rng) -> Plan {
+    run.strategy().sample_splits(stream, run.profile())
+}
+
+impl PlanStrategy {
+    fn sample_splits(&self, stream: &mut ChaCha8Rng, profile: Profile) -> Plan {
         let timeout = self.sample_timeout(stream, profile).length;
         let mut share = |percent: &[u64]| timeout * pick(stream, percent) / 100;
         let turn = share(&TURN_PERCENT).as_micros();

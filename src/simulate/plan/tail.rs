@@ -9,7 +9,10 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::{Protocol, Span, Units};
 use crate::scenario::Scenario;
 use crate::scenario::facts::TailRuns;
+use crate::simulate::plan::sampled::SampledRun;
+use crate::simulate::plan::splits;
 use crate::simulate::plan::strategy::{PlanStrategy, pick};
+use crate::simulate::plan::table::{TAIL, TAIL_TOP_UP};
 use crate::simulate::{Latency, Plan, Plans, RunId};
 
 /// The median latencies in milliseconds. Each run samples one.
@@ -21,11 +24,6 @@ const SPREAD: u32 = 3_000;
 /// The latency after faults stop. Timed runs sample it too, so progress goals allow for it.
 pub(in crate::simulate) const HEALED_LATENCY: Latency =
     Latency::Uniform { least: Span::ZERO, most: Span::millis(10) };
-
-/// Tail runs follow one in this many timed runs, because one may cost as much as a timed run.
-const PERIOD: u64 = 8;
-/// The same for runs that are topped up.
-const TOP_UP_PERIOD: u64 = 4;
 
 /// The most tail runs after one timed run.
 const MAX_TAIL_RUNS: u64 = 128;
@@ -39,6 +37,21 @@ const MIN_STEPS: u64 = 2_000;
 /// Whether a run of `plan` has long delays that end with its fault phase.
 pub(in crate::simulate) fn has_tail(run: RunId, plan: &Plan) -> bool {
     run.is_tail() && matches!(plan.latency, Latency::LogNormal { .. })
+}
+
+pub(super) fn sample(run: SampledRun<'_>, stream: &mut ChaCha8Rng) -> Plan {
+    let mut plan = run.strategy().sample(stream);
+    run.strategy().add_tail(stream, &mut plan);
+    plan
+}
+
+pub(super) fn sample_with_splits(run: SampledRun<'_>, stream: &mut ChaCha8Rng) -> Plan {
+    let mut plan = splits::sample(run, stream);
+    // A user can request a tail run by its number, even if the scenario has none.
+    if run.strategy().has_tail_runs() {
+        run.strategy().add_tail(stream, &mut plan);
+    }
+    plan
 }
 
 impl<P: Protocol> Scenario<P> {
@@ -70,7 +83,7 @@ impl PlanStrategy {
     }
 
     /// Turns the plan of a timed run into that of a tail run.
-    pub(super) fn add_tail(&self, stream: &mut ChaCha8Rng, plan: &mut Plan) {
+    fn add_tail(&self, stream: &mut ChaCha8Rng, plan: &mut Plan) {
         let median = self.tail_scale().of(pick(stream, &MEDIANS).ms());
         plan.latency = Latency::LogNormal { median, spread: SPREAD };
         plan.network = None;
@@ -81,18 +94,15 @@ impl PlanStrategy {
     /// Returns the number of steps for the tail runs after run `timed`, which took `steps` together
     /// with its paced runs.
     pub(in crate::simulate) fn tail_budget(&self, timed: u64, steps: u64) -> u64 {
-        if timed % TOP_UP_PERIOD != TOP_UP_PERIOD - 1 {
-            return 0;
-        }
         // Steps that repeat a script are no substitute for runs that send it once.
         let has_other_workload = self.repeats && self.clients > 0 && !self.has_progress_goal;
         let missing = match timed {
             TOPPED_UP_RUNS.. => 0,
-            _ if self.generates_requests => 0,
+            _ if self.generates_requests || !TAIL_TOP_UP.includes(timed) => 0,
             _ if has_other_workload => MIN_STEPS,
             _ => MIN_STEPS.saturating_sub(steps),
         };
-        let share = if timed % PERIOD == PERIOD - 1 { steps / 2 } else { 0 };
-        share.max(missing * TOP_UP_PERIOD)
+        let share = if TAIL.includes(timed) { steps / 2 } else { 0 };
+        share.max(missing * TAIL_TOP_UP.period)
     }
 }

@@ -6,10 +6,14 @@
 use crate::protocol::{Protocol, Span};
 use crate::scenario::Scenario;
 use crate::scenario::simulation::DEFAULT_PHASE;
-use crate::simulate::plan::added_scales::{self, AddedScale, Ticks};
+use crate::simulate::plan::added_scales::{AddedScale, Pilots, Ticks};
 use crate::simulate::plan::pace::{Profile, Timeout};
 use crate::simulate::plan::preset::Plans;
+use crate::simulate::plan::row::ScaleRow;
 use crate::simulate::plan::strategy::PlanStrategy;
+use crate::simulate::plan::table::SCALES;
+use crate::simulate::revision::Revision;
+use crate::system::untyped::AnyScenario;
 
 /// The delays that the default runs suit.
 const SLOWEST_FITTING: Span = Span::seconds(5);
@@ -152,12 +156,10 @@ pub(crate) struct Fit {
     pub(super) scales: Vec<Scales>,
     /// One run in this many has the largest.
     pub(super) period: u64,
-    pub(super) added: Vec<AddedScale>,
+    pub(super) added: Vec<(&'static ScaleRow, AddedScale)>,
     pub(super) counted_timeouts: Vec<Timeout>,
     /// The time that those need for progress, if the default is too short.
     pub(super) recovery_phase: Option<Span>,
-    /// Whether some runs have shifting partitions.
-    pub(super) allows_splits: bool,
 }
 
 impl Fit {
@@ -168,31 +170,34 @@ impl Fit {
             added: Vec::new(),
             counted_timeouts: Vec::new(),
             recovery_phase: None,
-            allows_splits: false,
         }
     }
 
-    /// Adds the scales that the delays of the timers do not show, and shifting partitions.
-    pub(in crate::simulate) fn varied<P: Protocol>(
+    /// Adds the scales that the delays of the timers do not show.
+    pub(in crate::simulate) fn varied(
         self,
-        scenario: &Scenario<P>,
+        scenario: &AnyScenario,
         strategy: &PlanStrategy,
+        revision: Revision,
         ticks: Ticks,
         measure: &dyn Fn(&PlanStrategy, Delays) -> Profile,
     ) -> Fit {
-        let added = if scenario.fits_runs() {
-            let steps_at = |scales| measure(&strategy.at_scale(scales), Delays::default()).steps;
-            added_scales::for_default_length(scenario, &self.scales, &ticks, &steps_at)
-        } else {
-            let given = added_scales::for_given_length(scenario);
-            given.into_iter().chain(added_scales::for_idle_gaps(scenario)).collect()
-        };
+        let steps_at = &|scales| measure(&strategy.at_scale(scales), Delays::default()).steps;
+        let pilots = Pilots { scenario, fitted: &self.scales, ticks: &ticks, steps_at };
+        let mut added = Vec::new();
+        for row in SCALES {
+            if row.since <= revision && (row.applies)(scenario, strategy) {
+                let scales = (row.choose)(&pilots, row.turns);
+                added.extend(scales.into_iter().map(|scale| (row, scale)));
+            }
+        }
+
         let recovery_phase = ticks.timeouts.first().and_then(|longest| {
             let mut delays = Delays::default();
             delays.insert(longest.length.as_micros());
             scenario.recovery_for(delays)
         });
-        Fit { added, counted_timeouts: ticks.timeouts, recovery_phase, allows_splits: true, ..self }
+        Fit { added, counted_timeouts: ticks.timeouts, recovery_phase, ..self }
     }
 
     /// Chooses the scales for the delays of the timers. `measure` executes the start of a few runs.

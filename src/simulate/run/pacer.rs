@@ -4,18 +4,17 @@
 //! the queue that a planned fault would have. The recorded plan therefore gives exactly the same
 //! run, so saving, replay and shrinking need to know nothing about pacing.
 
-use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::{NodeId, Protocol, Span};
+use crate::simulate::RunKey;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::availability::FaultFilter;
-use crate::simulate::plan::pace::{Pace, Profile};
+use crate::simulate::plan::pace::Pace;
+use crate::simulate::plan::row::PacedFaults;
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::run::outcome::RunResult;
 use crate::simulate::run::programs::FaultSource;
 use crate::simulate::run::{PreparedScenario, Run};
-use crate::simulate::{RunId, RunKey};
 use crate::system::untyped::numbered_cluster::RecordLevel;
-use crate::util::random::Purpose;
 
 /// Samples faults, and rejects those that the scenario forbids.
 pub(super) struct Pacer<'a> {
@@ -29,32 +28,16 @@ impl PreparedScenario<'_> {
     pub(in crate::simulate) fn paced(
         &self,
         strategy: &PlanStrategy,
-        profile: &dyn Fn() -> Profile,
+        (mut plan, faults): (Plan, PacedFaults<'_>),
         key: RunKey,
         only: Option<&str>,
         may_end_early: bool,
     ) -> (Plan, RunResult) {
-        let RuntimeProfile { servers, paced_runs, dense_period, .. } = self.scenario.profile();
-        let id = key.id;
-        let is_failover = strategy.has_failover_runs()
-            && paced_runs.is_some_and(|index| id == RunId::Paced(id.timed(), index));
-        // Some runs of programs are paced like those of models, because only faults every few steps
-        // interrupt a start or a recovery again and again.
-        let is_dense = id.timed() % dense_period == dense_period - 1;
-        let (mut plan, pace, source) = match servers {
-            Some(servers) if is_failover => {
-                let (plan, failover) = strategy.sample_failover(servers, key);
-                (plan, None, Some(FaultSource::Failover(Box::new(failover))))
-            }
-            Some(servers) if !is_dense => {
-                let (plan, nemesis) = strategy.sample_nemesis(servers, key);
-                (plan, None, Some(FaultSource::Nemesis(Box::new(nemesis))))
-            }
-            Some(_) | None => {
-                let stream = key.stream(Purpose::Plan);
-                let (plan, pace) = strategy.sample_paced(stream, profile());
-                (plan, Some(pace), None)
-            }
+        let is_failover = matches!(faults, PacedFaults::Failover(_));
+        let (pace, source) = match faults {
+            PacedFaults::AfterSteps(pace) => (Some(*pace), None),
+            PacedFaults::Nemesis(nemesis) => (None, Some(FaultSource::Nemesis(nemesis))),
+            PacedFaults::Failover(failover) => (None, Some(FaultSource::Failover(failover))),
         };
         let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
         let mut run = Run::new(self, &mut *cluster, &plan, key, only);

@@ -11,6 +11,7 @@ use crate::simulate::plan::added_scales::Ticks;
 use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::{PlanStrategy, whole_millis};
 use crate::simulate::plan::time_scale::{Delays, Fit};
+use crate::simulate::revision::Revision;
 use crate::simulate::run::event_queue::SimEvent;
 use crate::simulate::run::outcome::RunResult;
 use crate::simulate::run::{PreparedScenario, Run};
@@ -32,9 +33,14 @@ impl Profile {
 }
 
 impl Fit {
-    pub(crate) fn of(scenario: &AnyScenario, strategy: &PlanStrategy) -> Fit {
-        let fit = Fit::of_delays(scenario, strategy);
-        if !strategy.can_vary(scenario) {
+    pub(in crate::simulate) fn of(
+        scenario: &AnyScenario,
+        strategy: &PlanStrategy,
+        revision: Revision,
+    ) -> Fit {
+        let measure = |scaled: &_, delays| measure(scenario, scaled, delays, FIT_STEPS);
+        let fit = Fit::measure(scenario, strategy, &measure);
+        if revision < Revision::VARIED || !strategy.can_vary(scenario) {
             return fit;
         }
         let ticks = if scenario.has_model_timers() {
@@ -42,14 +48,7 @@ impl Fit {
         } else {
             Ticks::default()
         };
-        let measure = |scaled: &_, delays| measure(scenario, scaled, delays, FIT_STEPS);
-        fit.varied(scenario, strategy, ticks, &measure)
-    }
-
-    /// Returns the fit before it is [varied](Fit::varied), which older campaigns have.
-    pub(in crate::simulate) fn of_delays(scenario: &AnyScenario, strategy: &PlanStrategy) -> Fit {
-        let measure = |scaled: &_, delays| measure(scenario, scaled, delays, FIT_STEPS);
-        Fit::measure(scenario, strategy, &measure)
+        fit.varied(scenario, strategy, revision, ticks, &measure)
     }
 }
 

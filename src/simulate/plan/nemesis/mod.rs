@@ -19,9 +19,12 @@ use crate::protocol::pacing::StepSummary;
 use crate::protocol::{NodeId, Span};
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::program_fault::ProgramFault;
+use crate::simulate::plan::row::PacedFaults;
+use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::simulate::{RunId, RunKey};
+use crate::system::untyped::AnyScenario;
 use crate::util::random::{Purpose, below, between};
 
 /// The number of places by which each timed run advances the rotation of tactics.
@@ -54,13 +57,19 @@ pub(in crate::simulate) struct Nemesis<'a> {
     waits_until: Span,
 }
 
+pub(super) fn applies(scenario: &AnyScenario, strategy: &PlanStrategy) -> bool {
+    scenario.profile().servers.is_some() && strategy.plans.allow_pacing()
+}
+
+pub(super) fn sample(run: SampledRun<'_>) -> (Plan, PacedFaults<'_>) {
+    let servers = run.prepared.scenario.profile().servers.expect("the kind applies");
+    let (plan, nemesis) = run.strategy().sample_nemesis(servers, run.key);
+    (plan, PacedFaults::Nemesis(Box::new(nemesis)))
+}
+
 impl PlanStrategy {
     /// Samples a plan without faults, and the source of its faults.
-    pub(in crate::simulate) fn sample_nemesis(
-        &self,
-        servers: Vec<NodeId>,
-        key: RunKey,
-    ) -> (Plan, Nemesis<'_>) {
+    fn sample_nemesis(&self, servers: Vec<NodeId>, key: RunKey) -> (Plan, Nemesis<'_>) {
         let mut stream = key.stream(Purpose::Plan);
         let (mut plan, _) = self.sample_conditions(&mut stream, None);
         if self.clients == 0 {
