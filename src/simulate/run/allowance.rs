@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use splitbrain_invariants::interrupt::abandon;
 
+use crate::protocol::Span;
 use crate::simulate::plan::strategy::{LONGEST_BUSY_PHASE, shortest_fault_phase};
-use crate::simulate::run::Run;
+use crate::simulate::run::{PreparedScenario, Run};
 
 /// With this many times the allowed messages in flight, a run cannot wait for its progress goal.
 const STORM_FACTOR: usize = 64;
@@ -24,7 +25,7 @@ pub(crate) struct Allowance {
 
 impl Allowance {
     /// Adds the work so far to the limit, for a run that begins now.
-    pub(super) fn starting_now(&self) -> Allowance {
+    fn starting_now(&self) -> Allowance {
         Allowance { work: self.work.saturating_add(self.spent.load(Relaxed)), ..self.clone() }
     }
 
@@ -38,12 +39,32 @@ impl Allowance {
     }
 }
 
+/// What ends a run for its cost.
+pub(super) struct RunLimits {
+    /// The number of steps after which the run is over.
+    pub(super) steps: u64,
+    pub(super) allowance: Option<Allowance>,
+    /// The time at which the allowance has stopped the run.
+    pub(super) stopped_at: Option<Span>,
+}
+
+impl RunLimits {
+    pub(super) fn new(prepared: &PreparedScenario<'_>) -> RunLimits {
+        let allowance = prepared.allowance.as_ref().map(Allowance::starting_now);
+        RunLimits { steps: prepared.max_steps, allowance, stopped_at: None }
+    }
+
+    pub(super) fn only_steps(steps: u64) -> RunLimits {
+        RunLimits { steps, allowance: None, stopped_at: None }
+    }
+}
+
 impl Run<'_> {
     /// Returns whether faults must stop now. If that cannot end a storm of messages, abandons the run,
     /// which rules out a pass.
     #[inline]
     pub(super) fn has_spent_allowance(&self) -> bool {
-        let Some(Allowance { steps, work, messages, spent }) = &self.allowance else {
+        let Some(Allowance { steps, work, messages, spent }) = &self.limits.allowance else {
             return false;
         };
         let messages = messages * self.nodes.len().pow(2);
@@ -75,7 +96,7 @@ impl Run<'_> {
     fn may_stop_faults(&self) -> bool {
         let config = &self.scenario.storm;
         let warm_up = shortest_fault_phase(config.stormy.min(LONGEST_BUSY_PHASE));
-        self.now < self.fault_phase.as_micros()
+        self.now < self.faults.end.as_micros()
             && (config.progress.is_none() || self.now >= warm_up.as_micros())
     }
 }

@@ -12,11 +12,11 @@ const FORGERY_RATES: [u32; 8] = [0, 2, 4, 8, 8, 12, 12, 15];
 impl Run<'_> {
     /// Samples the probability of forged messages. Without Byzantine nodes, it consumes no
     /// randomness.
-    pub(in crate::simulate) fn sample_forgery_rate(&mut self) {
+    pub(super) fn sample_forgery_rate(&mut self) {
         if self.scenario.protocol.byzantine_nodes().is_some() {
             let sixteenths =
                 FORGERY_RATES[below(&mut self.stream, FORGERY_RATES.len() as u64) as usize];
-            self.forgery_rate = Some(sixteenths * (1_000_000 / 16));
+            self.network.forgery_rate = Some(sixteenths * (1_000_000 / 16));
         }
     }
 
@@ -26,11 +26,11 @@ impl Run<'_> {
     /// time its bound is the length of the fault phase, and otherwise a half, a quarter, and so on
     /// down to a thousandth of it.
     #[cold]
-    pub(in crate::simulate) fn schedule_forgery(&mut self, me: NodeId, timer: u32) {
+    pub(super) fn schedule_forgery(&mut self, me: NodeId, timer: u32) {
         let fault_phase = self.plan.stormy.as_micros();
         let halvings = below(&mut self.stream, 15).saturating_sub(4);
         let at = self.now + self.stream.between(0, fault_phase >> halvings);
-        if chance(&mut self.stream, self.forgery_rate.unwrap_or(0)) && at < fault_phase {
+        if chance(&mut self.stream, self.network.forgery_rate.unwrap_or(0)) && at < fault_phase {
             self.schedule_timer(me, timer, at);
         }
     }

@@ -4,6 +4,10 @@ use crate::protocol::{ClientId, NodeId, Span};
 use crate::simulate::plan::idle::SHORTEST_GAP;
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::SimEvent;
+use crate::simulate::run::sessions::Sessions;
+use crate::simulate::{Plan, RunKey};
+use crate::system::Unaccepted;
+use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent};
 use crate::util::random::{below, chance, exponential};
 
@@ -12,6 +16,41 @@ pub(super) const HEALED_THINK: Span = Span::millis(200);
 
 /// The most generated requests in one burst.
 const MAX_GENERATED_BURST: u32 = 64;
+
+/// The clients of a run.
+pub(super) struct Clients {
+    pub(super) cursors: Vec<ClientCursor>,
+    /// Their sessions, unless the workload is plain.
+    pub(super) sessions: Option<Sessions>,
+    /// The nodes that would accept the current request.
+    pub(super) acceptors: Vec<NodeId>,
+    pub(super) unaccepted: Unaccepted,
+    /// Whether they may send bursts, and have idle gaps.
+    has_uneven_load: bool,
+}
+
+impl Clients {
+    pub(super) fn new(scenario: &AnyScenario, plan: &Plan, key: RunKey) -> Clients {
+        let config = &scenario.storm;
+        let sessions = Sessions::new(config, plan, key.streams());
+        let count = match (&sessions, config.request) {
+            (Some(sessions), _) => sessions.client_count(),
+            (None, Some(_)) => usize::from(plan.workload.clients),
+            (None, None) => scenario.lanes.len(),
+        };
+        Clients {
+            cursors: vec![ClientCursor::default(); count],
+            sessions,
+            acceptors: Vec::new(),
+            unaccepted: if config.generates_requests() {
+                Unaccepted::default()
+            } else {
+                Unaccepted::all(scenario)
+            },
+            has_uneven_load: scenario.profile().has_uneven_load,
+        }
+    }
+}
 
 /// The state of a client.
 #[derive(Clone, Copy, Default)]
@@ -30,11 +69,11 @@ pub(in crate::simulate) struct ClientCursor {
 
 impl Run<'_> {
     /// Schedules the client's next request after a random think time.
-    pub(in crate::simulate) fn think(&mut self, client: ClientId) {
-        if self.sessions.is_some() {
+    pub(super) fn think(&mut self, client: ClientId) {
+        if self.clients.sessions.is_some() {
             return self.think_in_session(client);
         }
-        let is_retry = self.clients[usize::from(client.0)].accepted_at.is_some()
+        let is_retry = self.clients.cursors[usize::from(client.0)].accepted_at.is_some()
             && self.scenario.storm.answered.is_some();
         let mean = if is_retry { self.retry_time() } else { self.plan.workload.think };
         let mean = self.cap_think_time(mean);
@@ -49,12 +88,12 @@ impl Run<'_> {
         if !self.has_idle_gaps() {
             return end;
         }
-        let last = self.fault_phase.saturating_sub(SHORTEST_GAP).as_micros();
+        let last = self.faults.end.saturating_sub(SHORTEST_GAP).as_micros();
         if self.now < last { end.min(last) } else { end }
     }
 
     fn has_idle_gaps(&self) -> bool {
-        self.has_uneven_load && self.plan.workload.think >= SHORTEST_GAP
+        self.clients.has_uneven_load && self.plan.workload.think >= SHORTEST_GAP
     }
 
     /// Returns the mean time until a retry. An idle gap comes only before a new request.
@@ -63,35 +102,35 @@ impl Run<'_> {
     }
 
     /// Returns `span`, capped after faults stop. The cap grows with an extended recovery phase.
-    pub(in crate::simulate) fn cap_think_time(&self, span: Span) -> Span {
+    pub(super) fn cap_think_time(&self, span: Span) -> Span {
         if self.in_fault_phase {
             return span;
         }
         let extension =
-            self.recovery_phase.as_micros() / self.scenario.storm.healed.as_micros().max(1);
+            self.deadline.length.as_micros() / self.scenario.storm.healed.as_micros().max(1);
         span.min(HEALED_THINK * extension.max(1))
     }
 
     /// Schedules the client's next action, replacing the previous one.
-    pub(in crate::simulate) fn schedule(&mut self, client: ClientId, at: u64) {
+    pub(super) fn schedule(&mut self, client: ClientId, at: u64) {
         let scheduled = self.queue.next_seq();
-        self.clients[usize::from(client.0)].scheduled = scheduled;
+        self.clients.cursors[usize::from(client.0)].scheduled = scheduled;
         self.queue.push_with_seq(at, scheduled, SimEvent::Request(client));
     }
 
     /// Sends the client's request if a node accepts it, and schedules the next attempt.
-    pub(in crate::simulate) fn send_request(&mut self, client: ClientId) {
-        if self.sessions.is_some() {
+    pub(super) fn send_request(&mut self, client: ClientId) {
+        if self.clients.sessions.is_some() {
             return self.on_session_event(client);
         }
-        if let Some(since) = self.clients[usize::from(client.0)].accepted_at
+        if let Some(since) = self.clients.cursors[usize::from(client.0)].accepted_at
             && self.scenario.waits_without_retries()
         {
             if !self.is_overdue(since) {
                 return self.think(client);
             }
             self.metrics.on_give_up(client, self.now);
-            self.clients[usize::from(client.0)].accepted_at = None;
+            self.clients.cursors[usize::from(client.0)].accepted_at = None;
             self.next_request(client);
         }
         let request = self.current_request(client);
@@ -101,7 +140,7 @@ impl Run<'_> {
         self.metrics.on_request(client, self.now);
         self.think(client);
         if let Some(node) = self.pick_acceptor() {
-            self.clients[usize::from(client.0)].accepted_at = Some(self.now);
+            self.clients.cursors[usize::from(client.0)].accepted_at = Some(self.now);
             if self.scenario.storm.answered.is_none() {
                 self.next_request(client);
             }
@@ -113,7 +152,11 @@ impl Run<'_> {
                 self.think(client);
             }
             if !self.output.outside_constraint {
-                self.unaccepted.accept(self.scenario, client.0.into(), request as usize + 1);
+                self.clients.unaccepted.accept(
+                    self.scenario,
+                    client.0.into(),
+                    request as usize + 1,
+                );
             }
         }
     }
@@ -121,8 +164,9 @@ impl Run<'_> {
     /// Returns whether the client sends its next request at once. It must not be waiting for an
     /// answer, and a burst ends with its script.
     fn continues_burst(&self, client: ClientId, node: NodeId) -> bool {
-        let (config, next) = (&self.scenario.storm, self.clients[usize::from(client.0)].request);
-        self.has_uneven_load
+        let (config, next) =
+            (&self.scenario.storm, self.clients.cursors[usize::from(client.0)].request);
+        self.clients.has_uneven_load
             && config.answered.is_none()
             && next > 0
             && !(config.generates_requests() && next.is_multiple_of(MAX_GENERATED_BURST))
@@ -131,43 +175,43 @@ impl Run<'_> {
 
     /// Lists the nodes that accept a request. Returns `false` if the client has no such request.
     fn find_acceptors(&mut self, client: ClientId, request: u32) -> bool {
-        let cursor = &mut self.clients[usize::from(client.0)];
+        let cursor = &mut self.clients.cursors[usize::from(client.0)];
         let attempt = Some((request, self.outcome.tally.steps));
         // Only a step changes a node, but a message can be lost without one.
         if cursor.refused == attempt && !self.scenario.guard_reads_messages() {
-            self.acceptors.clear();
+            self.clients.acceptors.clear();
             return true;
         }
 
         let request = AnyRequest::Next(client, request);
-        let exists = self.cluster.generate_request(request, &mut self.acceptors);
-        cursor.refused = attempt.filter(|_| exists && self.acceptors.is_empty());
+        let exists = self.cluster.generate_request(request, &mut self.clients.acceptors);
+        cursor.refused = attempt.filter(|_| exists && self.clients.acceptors.is_empty());
         exists
     }
 
     /// Returns whether a client that never retries gives up a request that was accepted at `since`.
     /// Otherwise one lost request would make the run miss its progress goal.
     pub(super) fn is_overdue(&self, since: u64) -> bool {
-        self.now > since.max(self.fault_phase.as_micros()) + self.recovery_phase.as_micros() / 4
+        self.now > since.max(self.faults.end.as_micros()) + self.deadline.length.as_micros() / 4
     }
 
     /// Picks a random node among those that accept the current request and are not paused.
-    pub(in crate::simulate) fn pick_acceptor(&mut self) -> Option<NodeId> {
+    pub(super) fn pick_acceptor(&mut self) -> Option<NodeId> {
         let nodes = &self.nodes;
-        self.acceptors.retain(|node| nodes[node.index()].paused == 0);
-        let count = self.acceptors.len() as u64;
-        (count > 0).then(|| self.acceptors[below(&mut self.stream, count) as usize])
+        self.clients.acceptors.retain(|node| nodes[node.index()].paused == 0);
+        let count = self.clients.acceptors.len() as u64;
+        (count > 0).then(|| self.clients.acceptors[below(&mut self.stream, count) as usize])
     }
 
     /// Delivers the client's request to `node`.
-    pub(in crate::simulate) fn deliver_request(&mut self, client: ClientId, node: NodeId) {
+    pub(super) fn deliver_request(&mut self, client: ClientId, node: NodeId) {
         self.outcome.tally.requests += 1;
         self.step(node, ClusterEvent::Input(client));
     }
 
     /// Advances the client to its next request. A repeating client wraps around its script.
     fn next_request(&mut self, client: ClientId) {
-        let cursor = &mut self.clients[usize::from(client.0)];
+        let cursor = &mut self.clients.cursors[usize::from(client.0)];
         cursor.request += 1;
         if self.plan.workload.repeats
             && let Some(script) = self.scenario.lanes.get(usize::from(client.0))
@@ -180,7 +224,7 @@ impl Run<'_> {
     /// Returns the index of the request to send. The client may first give up one that was accepted
     /// but not answered.
     fn current_request(&mut self, client: ClientId) -> u32 {
-        let cursor = &mut self.clients[usize::from(client.0)];
+        let cursor = &mut self.clients.cursors[usize::from(client.0)];
         let waits = cursor.accepted_at.is_some() && self.scenario.storm.answered.is_some();
         if waits
             && cursor.given_up < self.plan.workload.gives_up
@@ -191,16 +235,16 @@ impl Run<'_> {
             cursor.accepted_at = None;
             self.next_request(client);
         }
-        self.clients[usize::from(client.0)].request
+        self.clients.cursors[usize::from(client.0)].request
     }
 
     /// Advances the clients whose requests were answered in the last step.
-    pub(in crate::simulate) fn handle_responses(&mut self) {
+    pub(super) fn handle_responses(&mut self) {
         let mut answers = std::mem::take(&mut self.output.answers);
         for (client, request) in answers.drain(..) {
-            if self.sessions.is_some() {
+            if self.clients.sessions.is_some() {
                 self.on_session_response(client, request);
-            } else if let Some(cursor) = self.clients.get_mut(usize::from(client.0))
+            } else if let Some(cursor) = self.clients.cursors.get_mut(usize::from(client.0))
                 && cursor.request == request
             {
                 cursor.accepted_at = None;

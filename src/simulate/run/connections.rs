@@ -45,7 +45,7 @@ impl ConnectionLinks {
 impl Run<'_> {
     pub(super) fn connection_link(&mut self, from: NodeId, to: NodeId) -> &mut Link {
         let link = self.link(from, to);
-        &mut self.connections.as_mut().expect("the run has connections").links[link]
+        &mut self.network.connections.as_mut().expect("the run has connections").links[link]
     }
 
     /// Records a segment that is sent.
@@ -56,7 +56,7 @@ impl Run<'_> {
         link.slots.push_back(slot);
         link.ends += usize::from(is_end);
         link.tcp.is_stalled &= is_end;
-        if self.has_tcp && !self.in_fault_phase {
+        if self.network.has_tcp && !self.in_fault_phase {
             self.expect_acknowledgement(from, to, &[slot]);
         }
     }
@@ -65,7 +65,7 @@ impl Run<'_> {
     #[cold]
     pub(super) fn segment_is_due(&mut self, from: NodeId, to: NodeId, delivery: Delivery) {
         self.connection_link(from, to).due.push_back(delivery == Delivery::Lost);
-        if self.has_tcp && self.in_fault_phase && self.is_cut_forever(from, to) {
+        if self.network.has_tcp && self.in_fault_phase && self.is_cut_forever(from, to) {
             let slots = Vec::from(self.connection_link(from, to).slots.clone());
             self.expect_acknowledgement(from, to, &slots);
         }
@@ -81,7 +81,7 @@ impl Run<'_> {
     }
 
     pub(super) fn deliver_due(&mut self, from: NodeId, to: NodeId) {
-        while self.cuts[self.link(from, to)] == 0
+        while !self.faults.is_cut(from, to)
             && !self.is_suspended(to)
             && !self.tcp_link(from, to).is_stalled
             && let Some(&is_lost) = self.connection_link(from, to).due.front()
@@ -93,13 +93,13 @@ impl Run<'_> {
                 is_lost && !has_ends && self.cluster.arrival(to, from, slot) == Arrival::Message;
             if loses_current && self.gives_up() && self.reset(from, to) {
                 self.outcome.tally.lost += 1;
-                if self.has_tcp && self.stalls(from, to) {
+                if self.network.has_tcp && self.stalls(from, to) {
                     self.connection_link(from, to).due[0] = false;
                     return;
                 }
             }
             if self.connection_link(from, to).ends > 0 {
-                if self.has_tcp {
+                if self.network.has_tcp {
                     self.disturb_abandoned(from, to, is_lost && has_ends);
                 }
                 self.may_inject(to, ConnectionFault::LoseRest, from, HALF);
@@ -112,7 +112,7 @@ impl Run<'_> {
             link.slots.pop_front();
             link.ends -= usize::from(is_end);
             self.arrive(from, to, Delivery::Arrives, slot);
-            if self.has_tcp {
+            if self.network.has_tcp {
                 self.after_arrival(from, to);
             }
         }
@@ -127,12 +127,12 @@ impl Run<'_> {
 
     /// Resets some of the connections across a partition that begins or ends.
     pub(super) fn reset_across(&mut self, fault: usize) {
-        if !self.connections.as_ref().is_some_and(|connections| connections.has_resets) {
+        if !self.network.connections.as_ref().is_some_and(|connections| connections.has_resets) {
             return;
         }
         for one in self.scenario.node_ids() {
             for other in self.scenario.node_ids().take(one.index()) {
-                let fault = &self.faults[fault].fault;
+                let fault = &self.faults.timed[fault].fault;
                 if (fault.cuts(one, other) || fault.cuts(other, one))
                     && chance(&mut self.stream, HALF / 2)
                 {
@@ -147,7 +147,7 @@ impl Run<'_> {
     #[cold]
     pub(super) fn disturb_connections(&mut self, index: usize) {
         self.reset_across(index);
-        let fault = &self.faults[index].fault;
+        let fault = &self.faults.timed[index].fault;
         if fault.is_crash() {
             let node = fault.nodes()[0];
             for peer in self.scenario.node_ids() {
@@ -175,12 +175,13 @@ impl Run<'_> {
         millionths: u32,
     ) -> bool {
         // A deferred message is still in flight, but its link no longer lists it.
-        let is_hidden = fault != ConnectionFault::Reset && self.deferred.is_blocked(me, peer);
+        let is_hidden =
+            fault != ConnectionFault::Reset && self.network.deferred.is_blocked(me, peer);
         if !self.in_fault_phase || self.is_over() || is_hidden {
             return false;
         }
         let link = self.link(peer, me);
-        let Some(connections) = &self.connections else { return false };
+        let Some(connections) = &self.network.connections else { return false };
         let timer =
             self.cluster.connection_timer(me, (fault, peer), &connections.links[link].slots);
         let timer = timer.filter(|_| chance(&mut self.stream, millionths));
@@ -189,7 +190,7 @@ impl Run<'_> {
 
     /// Returns receiver, sender and slot of each segment that a fault holds back.
     pub(super) fn held_segments(&self) -> Vec<(NodeId, NodeId, u32)> {
-        let links = self.connections.iter().flat_map(|connections| &connections.links);
+        let links = self.network.connections.iter().flat_map(|connections| &connections.links);
         let nodes = self.scenario.nodes;
         let mut held = Vec::new();
         for (index, link) in links.enumerate() {

@@ -2,31 +2,93 @@
 //!
 //! A `slot` is the index at which the cluster stores a message in flight.
 
-use crate::protocol::{Links, NodeId};
+use std::collections::BTreeMap;
+
+use crate::protocol::mailbox::Deferred;
+use crate::protocol::{Links, NodeId, Protocol, Span};
+use crate::simulate::plan::tail::has_tail;
 use crate::simulate::run::Run;
+use crate::simulate::run::connections::ConnectionLinks;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
-use crate::simulate::run::routing::Trip;
+use crate::simulate::run::routing::{Router, Trip};
+use crate::simulate::{Plan, RunKey};
+use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{ClusterEvent, LastChange};
 use crate::util::random::chance;
 
+/// The rules of a run's links, and what the event queue does not say of the messages in flight.
+pub(super) struct RunNetwork<'a> {
+    /// The links of the plan's network, if it has one.
+    pub(super) router: Option<Router<'a>>,
+    /// The indices of the active faults that slow messages.
+    pub(super) slow: Vec<usize>,
+    /// Whether this is a tail run, whose long delays end with the fault phase.
+    pub(super) has_tail: bool,
+    /// The longest time that a message takes, in microseconds.
+    max_latency: u64,
+    /// When the last message of each FIFO link arrives.
+    last_arrival: BTreeMap<(NodeId, NodeId), u64>,
+
+    /// Set if the nodes have connections.
+    pub(super) connections: Option<Box<ConnectionLinks>>,
+    pub(super) has_tcp: bool,
+    /// Whether anything in the scenario reads the messages in flight.
+    pub(super) tracks_in_flight: bool,
+    /// Whether a message to a node that is down is lost. Otherwise it waits for the restart.
+    pub(super) loses_when_down: bool,
+    /// The probability in parts per million that a forged message is delivered, if there are
+    /// Byzantine nodes.
+    pub(super) forgery_rate: Option<u32>,
+
+    /// The number of live nodes with messages in flight to them.
+    pub(super) pending_receivers: usize,
+    /// Sender, receiver and slot of the messages that the last step sent and that are duplicated.
+    pub(super) to_duplicate: Vec<(NodeId, NodeId, u32)>,
+    /// The delivery and slot of each deferred message. On FIFO links this includes the messages
+    /// queued after a deferred one, even if they will be lost.
+    pub(super) deferred: Deferred<(Delivery, u32)>,
+}
+
+impl<'a> RunNetwork<'a> {
+    pub(super) fn new(scenario: &AnyScenario, plan: &'a Plan, key: RunKey) -> Self {
+        let max_latency = scenario.protocol.runtime().max_latency();
+        RunNetwork {
+            router: plan.network.as_ref().map(|network| Router::new(network, scenario.nodes)),
+            slow: Vec::new(),
+            has_tail: has_tail(key.id, plan),
+            max_latency: max_latency.map_or(u64::MAX, Span::as_micros),
+            last_arrival: BTreeMap::new(),
+            connections: ConnectionLinks::new(scenario),
+            has_tcp: scenario.has_tcp(),
+            tracks_in_flight: scenario.reads_messages(),
+            loses_when_down: scenario.allows_loss()
+                || plan.has_loss() && !scenario.has_connections(),
+            forgery_rate: None,
+            pending_receivers: 0,
+            to_duplicate: Vec::new(),
+            deferred: Deferred::new(scenario.links),
+        }
+    }
+}
+
 impl Run<'_> {
     /// Returns the index of a link in per-link tables.
-    pub(in crate::simulate) fn link(&self, from: NodeId, to: NodeId) -> usize {
+    pub(super) fn link(&self, from: NodeId, to: NodeId) -> usize {
         from.index() * self.scenario.nodes + to.index()
     }
 
     /// Sends a message. It arrives after a random latency, or is lost or duplicated.
     #[inline]
-    pub(in crate::simulate) fn send(&mut self, from: NodeId, to: NodeId, slot: u32) {
+    pub(super) fn send(&mut self, from: NodeId, to: NodeId, slot: u32) {
         let Trip { delivery, delay, duplicate } = if self.network.router.is_some() {
             self.routed_trip(from, to)
         } else {
             self.direct_trip(from, to)
         };
-        if self.connections.is_some() {
+        if self.network.connections.is_some() {
             self.record_segment(from, to, slot);
         }
-        if self.tracks_in_flight {
+        if self.network.tracks_in_flight {
             self.cluster.enqueue(to, from, slot);
         }
         match duplicate {
@@ -42,7 +104,7 @@ impl Run<'_> {
         let delivery = match self.scenario.links {
             Links::Fifo => Delivery::Duplicated,
             Links::Unordered | Links::Set => {
-                self.to_duplicate.push((from, to, slot));
+                self.network.to_duplicate.push((from, to, slot));
                 Delivery::Arrives
             }
         };
@@ -53,8 +115,8 @@ impl Run<'_> {
     /// Takes the steps that duplicate the messages just sent, once the state without the copies has
     /// been checked.
     #[cold]
-    pub(in crate::simulate) fn duplicate_sent(&mut self) {
-        for (from, to, slot) in std::mem::take(&mut self.to_duplicate) {
+    pub(super) fn duplicate_sent(&mut self) {
+        for (from, to, slot) in std::mem::take(&mut self.network.to_duplicate) {
             if !self.has_ended() {
                 self.duplicate(from, to, slot);
             }
@@ -65,7 +127,7 @@ impl Run<'_> {
     fn duplicate(&mut self, from: NodeId, to: NodeId, slot: u32) {
         self.outcome.tally.duplicated += 1;
         self.cluster.duplicate(to, from, slot);
-        if self.tracks_in_flight {
+        if self.network.tracks_in_flight {
             self.check_invariants(LastChange::Messages);
         }
     }
@@ -74,7 +136,7 @@ impl Run<'_> {
     #[inline(always)]
     fn direct_trip(&mut self, from: NodeId, to: NodeId) -> Trip {
         let plan = self.plan;
-        let cut = self.cuts[self.link(from, to)] > 0;
+        let cut = self.faults.is_cut(from, to);
         let delivery = if cut {
             Delivery::Cut
         } else if self.sample_fault(plan.loss) {
@@ -102,14 +164,14 @@ impl Run<'_> {
     fn count_in_flight(&mut self, to: NodeId) {
         let node = &mut self.nodes[to.index()];
         node.in_flight += 1;
-        self.pending_receivers += usize::from(node.in_flight == 1 && node.up);
+        self.network.pending_receivers += usize::from(node.in_flight == 1 && node.up);
     }
 
     #[inline(always)]
     fn count_arrived(&mut self, to: NodeId) {
         let node = &mut self.nodes[to.index()];
         node.in_flight -= 1;
-        self.pending_receivers -= usize::from(node.in_flight == 0 && node.up);
+        self.network.pending_receivers -= usize::from(node.in_flight == 0 && node.up);
     }
 
     #[inline(always)]
@@ -122,9 +184,9 @@ impl Run<'_> {
         delay: u64,
     ) {
         self.count_in_flight(to);
-        let mut at = self.now + delay.min(self.max_latency);
+        let mut at = self.now + delay.min(self.network.max_latency);
         if self.scenario.links == Links::Fifo {
-            let last = self.last_arrival.entry((from, to)).or_default();
+            let last = self.network.last_arrival.entry((from, to)).or_default();
             at = at.max(*last);
             *last = at;
         }
@@ -133,15 +195,9 @@ impl Run<'_> {
 
     /// Delivers, defers or drops a message whose latency has passed.
     #[inline]
-    pub(in crate::simulate) fn arrive(
-        &mut self,
-        from: NodeId,
-        to: NodeId,
-        delivery: Delivery,
-        slot: u32,
-    ) {
+    pub(super) fn arrive(&mut self, from: NodeId, to: NodeId, delivery: Delivery, slot: u32) {
         self.count_arrived(to);
-        if !self.deferred.is_empty() {
+        if !self.network.deferred.is_empty() {
             return self.arrive_while_deferred(from, to, delivery, slot);
         }
         self.deliver_or_drop(from, to, delivery, slot);
@@ -150,8 +206,8 @@ impl Run<'_> {
     /// Handles an arrival while some messages are deferred.
     #[cold]
     fn arrive_while_deferred(&mut self, from: NodeId, to: NodeId, delivery: Delivery, slot: u32) {
-        if self.nodes[to.index()].up && self.deferred.is_blocked(to, from) {
-            self.deferred.insert(to, from, (delivery, slot));
+        if self.nodes[to.index()].up && self.network.deferred.is_blocked(to, from) {
+            self.network.deferred.insert(to, from, (delivery, slot));
             return self.check_invariants(LastChange::Messages);
         }
         self.deliver_or_drop(from, to, delivery, slot);
@@ -159,17 +215,17 @@ impl Run<'_> {
     }
 
     /// Returns whether a live node would now accept a message that it deferred.
-    pub(in crate::simulate) fn can_deliver_deferred(&self) -> bool {
+    pub(super) fn can_deliver_deferred(&self) -> bool {
         let is_accepted = |to: NodeId, from, (delivery, slot): &(Delivery, u32)| {
             self.nodes[to.index()].up
                 && (!delivery.arrives() || self.cluster.can_receive(to, from, *slot))
         };
-        self.deferred.first_ready(is_accepted).is_some()
+        self.network.deferred.first_ready(is_accepted).is_some()
     }
 
     /// Returns the index of the first deferred message that `me` now accepts.
     fn first_deliverable(&self, me: NodeId) -> Option<usize> {
-        self.deferred.first_ready(|to, from, (delivery, slot)| {
+        self.network.deferred.first_ready(|to, from, (delivery, slot)| {
             to == me && (!delivery.arrives() || self.cluster.can_receive(to, from, *slot))
         })
     }
@@ -177,15 +233,17 @@ impl Run<'_> {
     /// Delivers, in order, the deferred messages that `me` now accepts. A crashed node loses all of
     /// them, if loss is allowed.
     #[cold]
-    pub(in crate::simulate) fn deliver_deferred(&mut self, me: NodeId) {
+    pub(super) fn deliver_deferred(&mut self, me: NodeId) {
         while !self.is_over() {
             let next = if self.nodes[me.index()].up {
                 self.first_deliverable(me)
             } else {
-                self.deferred.first_ready(|to, _, _| to == me && self.loses_when_down)
+                self.network
+                    .deferred
+                    .first_ready(|to, _, _| to == me && self.network.loses_when_down)
             };
             let Some(index) = next else { return };
-            let (_, from, (delivery, slot)) = self.deferred.take(index);
+            let (_, from, (delivery, slot)) = self.network.deferred.take(index);
             self.deliver_or_drop(from, me, delivery, slot);
         }
     }

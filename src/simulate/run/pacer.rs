@@ -47,8 +47,8 @@ impl PreparedScenario<'_> {
             programs.may_end_early = may_end_early && !is_failover;
         }
         run.execute();
-        let faults = run.faults.to_vec();
-        let fault_phase = run.fault_phase;
+        let faults = run.faults.timed.to_vec();
+        let fault_phase = run.faults.end;
         let (mut result, recovery) = run.finish();
         plan.faults = faults;
         plan.stormy = fault_phase;
@@ -69,9 +69,9 @@ impl Run<'_> {
     pub(super) fn pace_faults(&mut self, node: NodeId) {
         let Some(pacer) = &mut self.pacer else { return };
         let at = Span::micros(self.now + 1);
-        if at >= self.fault_phase {
+        if at >= self.faults.end {
             self.pacer = None;
-        } else if self.outcome.tally.steps >= pacer.pace.steps.min(self.step_limit / 2) {
+        } else if self.outcome.tally.steps >= pacer.pace.steps.min(self.limits.steps / 2) {
             self.pacer = None;
             // The delays of forged messages are sampled from the planned length.
             if self.scenario.protocol.byzantine_nodes().is_none() {
@@ -81,18 +81,17 @@ impl Run<'_> {
             let mut faults = pacer.pace.after_step(node, at);
             faults.retain_mut(|timed| pacer.filter.admits(timed));
             for timed in faults {
-                self.faults.to_mut().push(timed);
-                self.active.push(false);
-                self.schedule_fault(self.faults.len() - 1);
+                self.faults.timed.to_mut().push(timed);
+                self.schedule_fault(self.faults.timed.len() - 1);
             }
         }
     }
 
     /// Moves the end of the fault phase forward. The events at the old times will have no effect.
     pub(super) fn end_fault_phase(&mut self, at: Span) {
-        self.fault_phase = at;
-        for index in 0..self.faults.len() {
-            if self.faults[index].at + self.faults[index].lasts > at {
+        self.faults.end = at;
+        for index in 0..self.faults.timed.len() {
+            if self.faults.timed[index].at + self.faults.timed[index].lasts > at {
                 self.schedule_end(index);
             }
         }

@@ -12,6 +12,7 @@ use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::{PlanStrategy, whole_millis};
 use crate::simulate::plan::time_scale::{Delays, Fit};
 use crate::simulate::revision::Revision;
+use crate::simulate::run::allowance::RunLimits;
 use crate::simulate::run::event_queue::SimEvent;
 use crate::simulate::run::outcome::RunResult;
 use crate::simulate::run::{PreparedScenario, Run};
@@ -58,7 +59,7 @@ impl PreparedScenario<'_> {
         let only = Some(NO_PANIC);
         let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
         let mut run = Run::new(self, &mut *cluster, plan, key, only);
-        (run.step_limit, run.recovery_phase, run.allowance) = (steps, Span::ZERO, None);
+        (run.limits, run.deadline.length) = (RunLimits::only_steps(steps), Span::ZERO);
         run.execute();
         whole_millis(run.now)
     }
@@ -74,7 +75,7 @@ impl PreparedScenario<'_> {
     ) -> (Span, Option<RunResult>) {
         let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
         let mut run = Run::new(self, &mut *cluster, plan, key, only);
-        run.step_limit = max_steps;
+        run.limits.steps = max_steps;
         run.execute();
 
         let steps = run.outcome.tally.steps;
@@ -98,7 +99,7 @@ impl PreparedScenario<'_> {
 impl Run<'_> {
     /// Advances to the next event and returns it, unless the run or its fault phase is over.
     pub(super) fn next_in_fault_phase(&mut self) -> Option<(u64, SimEvent)> {
-        let end = self.fault_phase.as_micros().checked_sub(1).filter(|_| !self.is_over())?;
+        let end = self.faults.end.as_micros().checked_sub(1).filter(|_| !self.is_over())?;
         let (at, seq, event) = self.queue.pop(end)?;
         interrupt::poll();
         self.now = at;
@@ -120,9 +121,9 @@ fn measure(
         let plan = strategy.sample(&mut key.stream(Purpose::Plan));
         let mut cluster = prepared.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
         let mut run = Run::new(&prepared, &mut *cluster, &plan, key, only);
-        (run.step_limit, run.recovery_phase, run.delays) = (max, Span::ZERO, delays);
+        (run.limits.steps, run.deadline.length, run.deadline.delays) = (max, Span::ZERO, delays);
         run.execute();
-        delays = run.delays;
+        delays = run.deadline.delays;
         steps = steps.saturating_add(match run.outcome.tally.steps {
             all if all < max => all,
             some => some.saturating_mul(plan.stormy.as_micros()) / run.now.max(1),

@@ -2,7 +2,7 @@
 
 use crate::protocol::Span;
 use crate::simulate::run::Run;
-use crate::simulate::run::allowance::Allowance;
+use crate::simulate::run::allowance::{Allowance, RunLimits};
 use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::simulate::{Plan, RunKey};
@@ -92,8 +92,8 @@ impl<'a> PreparedScenario<'a> {
         };
         let mut repeated = self.clusters.create(key.streams(), only, level, None);
         let mut run = Run::new(self, &mut *repeated, plan, key, only);
-        (run.step_limit, run.allowance) = (steps, None);
-        run.recovery = RecoveryCheck::AtStepLimit;
+        run.limits = RunLimits::only_steps(steps);
+        run.checks.recovery = RecoveryCheck::AtStepLimit;
         run.execute();
         let shorter = run.finish().0.outcome;
         if shorter.violation.is_some() {

@@ -115,7 +115,7 @@ impl PreparedScenario<'_> {
 impl Run<'_> {
     pub(super) fn begin_program_fault(&mut self, fault: ProgramFault, duration: Span) {
         let Some(programs) = &mut self.programs else { return };
-        let until = (Span::micros(self.now) + duration).min(self.fault_phase);
+        let until = (Span::micros(self.now) + duration).min(self.faults.end);
         match fault {
             ProgramFault::Hold { from, to } => {
                 let until = until.as_micros();
@@ -150,8 +150,8 @@ impl Run<'_> {
 
     /// Returns the longest time for which one of the selected faults has lasted so far.
     fn longest_fault(&self, selects: impl Fn(&Fault) -> bool) -> Span {
-        let end = self.fault_phase.as_micros().min(self.now);
-        let faults = self.faults.iter().filter(|timed| selects(&timed.fault));
+        let end = self.faults.end.as_micros().min(self.now);
+        let faults = self.faults.timed.iter().filter(|timed| selects(&timed.fault));
         let lengths =
             faults.map(|it| it.lasts.as_micros().min(end.saturating_sub(it.at.as_micros())));
         Span::micros(lengths.max().unwrap_or(0))
@@ -166,7 +166,7 @@ impl Run<'_> {
             (&mut self.programs, self.scenario.profile().longest_fault)
         {
             programs.backoff = backoff;
-            self.recovery_phase = self.recovery_phase + backoff;
+            self.deadline.length = self.deadline.length + backoff;
         }
     }
 
@@ -208,24 +208,23 @@ impl Run<'_> {
         let step = std::mem::take(&mut self.cluster.pacing().step);
         let at = Span::micros(self.now + 1);
         let Some(programs) = &mut self.programs else { return };
-        let Some(source) = programs.source.as_mut().filter(|_| at < self.fault_phase) else {
+        let Some(source) = programs.source.as_mut().filter(|_| at < self.faults.end) else {
             return;
         };
-        let known = self.faults.len();
-        let faults = self.faults.to_mut();
+        let known = self.faults.timed.len();
+        let faults = self.faults.timed.to_mut();
         let shortened = match source {
             FaultSource::Nemesis(nemesis) => nemesis.after_step(me, at, &step, faults),
             // Most steps must be left for the recovery phase, which may be twice as long.
             FaultSource::Failover(failover)
-                if failover.is_over(at) || self.outcome.tally.steps > self.step_limit / 4 =>
+                if failover.is_over(at) || self.outcome.tally.steps > self.limits.steps / 4 =>
             {
                 programs.is_cut_off = !failover.is_over(at);
                 return self.end_fault_phase(at);
             }
             FaultSource::Failover(failover) => failover.after_step(me, at, &step, faults),
         };
-        self.active.resize(self.faults.len(), false);
         shortened.into_iter().for_each(|index| self.schedule_end(index));
-        (known..self.faults.len()).for_each(|index| self.schedule_fault(index));
+        (known..self.faults.timed.len()).for_each(|index| self.schedule_fault(index));
     }
 }

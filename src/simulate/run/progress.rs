@@ -16,11 +16,11 @@ pub(super) enum AuditState {
     Progressed,
 }
 
-/// The end of the recovery phase.
+/// Whether the recovery phase has time left.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Deadline {
-    Ahead,
-    Reached,
+pub(super) enum TimeLeft {
+    Yes,
+    No,
 }
 
 impl Run<'_> {
@@ -42,20 +42,21 @@ impl Run<'_> {
     #[cold]
     pub(super) fn extend_recovery(&mut self) -> bool {
         let scenario = self.scenario;
-        let Some(needed) = scenario.recovery_for(self.delays).max(self.extended_recovery) else {
+        let Some(needed) = scenario.recovery_for(self.deadline.delays).max(self.deadline.extended)
+        else {
             return false;
         };
         // A run has not stalled before its slowest timer could fire, whatever that costs.
-        let is_affordable = self.recovery_phase < needed / 5
-            || self.outcome.tally.steps - self.fault_steps < scenario.stretched_steps();
-        let extends = Span::ZERO < self.recovery_phase
-            && self.recovery_phase < needed
+        let is_affordable = self.deadline.length < needed / 5
+            || self.outcome.tally.steps - self.deadline.fault_steps < scenario.stretched_steps();
+        let extends = Span::ZERO < self.deadline.length
+            && self.deadline.length < needed
             && is_affordable
             && !self.cluster.reaches(scenario.goals.len());
         if extends {
-            self.recovery_phase = needed.min(self.recovery_phase * 2);
+            self.deadline.length = needed.min(self.deadline.length * 2);
             // This run seems to stall, which is worth more steps than the others get.
-            self.step_limit = scenario.storm.steps;
+            self.limits.steps = scenario.storm.steps;
         }
         extends
     }
@@ -64,7 +65,7 @@ impl Run<'_> {
     /// node states that has held since the fault phase must be evaluated here.
     pub(super) fn check_progress(&mut self, timeout: Span) {
         let Some(progress) = &self.scenario.storm.progress else { return };
-        let reason = if self.only.is_some_and(|only| only != progress.name) {
+        let reason = if self.checks.only.is_some_and(|only| only != progress.name) {
             return;
         } else if self.has_audit() {
             self.cluster.audited_stall()
@@ -90,14 +91,14 @@ impl Run<'_> {
 
     /// Gives the nodes the inputs that the audit has for them. Returns whether it had any.
     #[cold]
-    pub(super) fn give_audit_inputs(&mut self, deadline: Deadline) -> bool {
+    pub(super) fn give_audit_inputs(&mut self, time_left: TimeLeft) -> bool {
         let mut has_inputs = false;
         while !self.is_over()
             && let status = self.status()
-            && let Some(node) = self.cluster.audit_input(status, deadline == Deadline::Reached)
+            && let Some(node) = self.cluster.audit_input(status, time_left == TimeLeft::No)
         {
             has_inputs = true;
-            self.warm_up = Span::micros(self.now);
+            self.deadline.warm_up = Span::micros(self.now);
             if self.nodes[node.index()].up {
                 self.step(node, ClusterEvent::Input(ClientId(0)));
             }
@@ -110,7 +111,7 @@ impl Run<'_> {
             self.outcome.tally;
         RunStatus {
             now: Span::micros(self.now),
-            healed: (!self.in_fault_phase).then_some(self.fault_phase),
+            healed: (!self.in_fault_phase).then_some(self.faults.end),
             faults: lost
                 + duplicated
                 + partitions

@@ -22,6 +22,34 @@ use crate::util::words::pluralize;
 /// How many combinations of cuts a run tries, besides the one without any.
 const SAMPLED_CUTS: usize = 2;
 
+/// Which invariants a run checks, and which checks are still due.
+pub(super) struct RunChecks<'a> {
+    /// If set, the only invariant that is checked.
+    pub(super) only: Option<&'a str>,
+    /// Whether the scenario has an [`Invariant::quiescent`](crate::Invariant::quiescent).
+    pub(super) has_quiescent: bool,
+    pub(super) recovery: RecoveryCheck,
+    /// Whether faults have stopped and convergence has not been checked yet.
+    pub(super) convergence_due: bool,
+    /// The state limit of the search for a short run that does not recover.
+    recovery_states: usize,
+    /// Whether an undecided recovery check ends the run as a violation would, so that it is recorded.
+    ends_if_undecided: bool,
+}
+
+impl<'a> RunChecks<'a> {
+    pub(super) fn new(prepared: &PreparedScenario<'_>, key: RunKey, only: Option<&'a str>) -> Self {
+        RunChecks {
+            only,
+            has_quiescent: prepared.scenario.has_invariant(InvariantKind::Quiescent),
+            recovery: RecoveryCheck::new(prepared.scenario, only),
+            convergence_due: false,
+            recovery_states: state_limit(prepared, key.id),
+            ends_if_undecided: false,
+        }
+    }
+}
+
 /// When a run checks recovery.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::simulate) enum RecoveryCheck {
@@ -50,7 +78,7 @@ impl RecoveryCheck {
 
 /// Returns how many states run number `run` may search for a short counterexample, once a sampled
 /// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
-pub(super) fn state_limit(prepared: &PreparedScenario<'_>, run: RunId) -> usize {
+fn state_limit(prepared: &PreparedScenario<'_>, run: RunId) -> usize {
     // A check keeps a failure at once. Its replay finds the short run.
     if matches!(run, RunId::Timed(_)) && prepared.allowance.is_none() {
         SHORTENING_STATES
@@ -82,7 +110,7 @@ impl PreparedScenario<'_> {
     ) -> Option<UndecidedSample> {
         let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::All, None);
         let mut run = Run::new(self, &mut *cluster, plan, key, only);
-        run.ends_if_undecided = true;
+        run.checks.ends_if_undecided = true;
         run.execute();
         let invariant =
             self.scenario.find_invariant(&run.finish().0.outcome.violation?.invariant)?;
@@ -104,26 +132,26 @@ impl PreparedScenario<'_> {
 
 impl Run<'_> {
     /// Checks recovery at the end of the fault phase. `converges` may have to wait for quiescence.
-    pub(in crate::simulate) fn begin_recovery(&mut self) {
+    pub(super) fn begin_recovery(&mut self) {
         if self.scenario.has_invariant(InvariantKind::Converges) {
-            self.convergence_due = true;
+            self.checks.convergence_due = true;
             self.check_invariants(LastChange::Anything);
         } else if self.scenario.has_invariant(InvariantKind::Recovers) {
             self.outcome.asked_to_settle += 1;
             self.check_invariants(LastChange::Anything);
         }
         self.check_recovery(false);
-        if self.recovery == RecoveryCheck::Due {
-            self.recovery = RecoveryCheck::Done;
+        if self.checks.recovery == RecoveryCheck::Due {
+            self.checks.recovery = RecoveryCheck::Done;
         }
     }
 
     /// Checks recovery as if faults stopped in the current state, which is the last of the run.
-    pub(in crate::simulate) fn check_recovery_now(&mut self) {
+    pub(super) fn check_recovery_now(&mut self) {
         // The check assumes that no node restarts unless the budget has restarts.
         if self.scenario.faults.restarts == 0 && !self.may_stay_down() {
             for node in self.scenario.node_ids() {
-                let would_restart = !self.nodes[node.index()].up && !self.stays_down(node);
+                let would_restart = !self.nodes[node.index()].up && !self.faults.stays_down(node);
                 if would_restart && self.outcome.violation.is_none() {
                     self.restart(node);
                 }
@@ -138,31 +166,31 @@ impl Run<'_> {
 
     /// Whether `converges` applies in this state: the messages in flight may be lost, or there are
     /// none. On set links, every message that was sent stays in flight.
-    pub(in crate::simulate) fn can_check_convergence(&self) -> bool {
+    pub(super) fn can_check_convergence(&self) -> bool {
         let scenario = self.scenario;
         let is_kept = scenario.links == Links::Set && self.metrics.measures.sent > 0;
         // The check would restart a node without the messages that wait for it.
         let awaits_restart = (scenario.delivers_after_restart()
-            || scenario.faults.restarts > 0 && !self.loses_when_down)
+            || scenario.faults.restarts > 0 && !self.network.loses_when_down)
             && self.nodes.iter().any(|node| node.in_flight > 0);
         scenario.allows_implicit_loss()
-            || self.pending_receivers == 0
-                && self.deferred.is_empty()
+            || self.network.pending_receivers == 0
+                && self.network.deferred.is_empty()
                 && !is_kept
                 && !awaits_restart
-                && !(self.has_tcp && self.cluster.is_working())
+                && !(self.network.has_tcp && self.cluster.is_working())
     }
 
     /// Checks `converges` at the end of a run that was never quiescent after faults stopped. A
     /// replay could not confirm a failure from this state, so that leaves the run unchecked.
-    pub(in crate::simulate) fn check_convergence_at_end(&mut self) {
-        if !self.convergence_due || self.is_over() {
+    pub(super) fn check_convergence_at_end(&mut self) {
+        if !self.checks.convergence_due || self.is_over() {
             return;
         }
         let world = self.cluster.world(&self.in_flight());
         let converges = self.scenario.invariants.iter().all(|invariant| match &invariant.scope {
             Scope::Converges(within, predicate)
-                if self.only.is_none_or(|only| only == invariant.name) =>
+                if self.checks.only.is_none_or(|only| only == invariant.name) =>
             {
                 converges_with_messages(self.scenario, &world, *within, &**predicate)
             }
@@ -174,7 +202,7 @@ impl Run<'_> {
 
     /// Checks the obligations that are open at the end of a run. Clients may have opened them after
     /// faults stopped, while the run waited for its progress goal.
-    pub(in crate::simulate) fn check_responses_at_end(&mut self) {
+    pub(super) fn check_responses_at_end(&mut self) {
         if self.scenario.storm.progress.is_some() && !self.is_over() {
             self.check_recovery_of(|invariant| invariant.has_monitor(), false);
         }
@@ -182,21 +210,10 @@ impl Run<'_> {
 
     /// Called before a restart. If the budget has crashes but no restarts, the system must also
     /// recover without it.
-    pub(in crate::simulate) fn check_crash_stop(&mut self) {
+    pub(super) fn check_crash_stop(&mut self) {
         if self.may_stay_down() {
             self.check_recovery(self.scenario.allows_implicit_loss());
         }
-    }
-
-    /// Whether a node has crashed permanently.
-    fn stays_down(&self, node: NodeId) -> bool {
-        let mut faults = self.faults.iter().zip(&self.active);
-        faults.any(|(timed, active)| {
-            *active
-                && timed.is_permanent()
-                && timed.fault.is_crash()
-                && timed.fault.nodes() == [node]
-        })
     }
 
     /// Returns the cuts under which this run checks an invariant: those that its plan makes permanent,
@@ -204,8 +221,7 @@ impl Run<'_> {
     fn sample_cuts(&mut self, invariant: &AnyInvariant) -> Vec<Cuts> {
         let scenario = self.scenario;
         let is_viable = |cuts: &Cuts| scenario.is_viable(*cuts, |node| self.nodes[node.index()].up);
-        let active = self.faults.iter().zip(&self.active).filter(|(_, active)| **active);
-        let planned = permanent_cuts(active.map(|(timed, _)| timed), scenario.nodes);
+        let planned = permanent_cuts(self.faults.ongoing(), scenario.nodes);
         if planned != Some(Cuts::default()) {
             // A plan that leaves no majority is reported as such. During the fault phase, a node that
             // is down may still restart.
@@ -240,7 +256,7 @@ impl Run<'_> {
 
     fn check_recovery_of(&mut self, is_due: fn(&AnyInvariant) -> bool, convergence: bool) {
         let scenario = self.scenario;
-        let only = self.only;
+        let only = self.checks.only;
         let mut world = None;
         for invariant in scenario
             .invariants
@@ -256,12 +272,17 @@ impl Run<'_> {
                         .map(|index| self.cluster.monitor(index));
                     let origin = Origin::World(world, monitor.as_ref());
                     let cases = self.sample_cuts(invariant);
-                    let failure =
-                        sample_failure(scenario, invariant, &cases, origin, self.recovery_states);
+                    let failure = sample_failure(
+                        scenario,
+                        invariant,
+                        &cases,
+                        origin,
+                        self.checks.recovery_states,
+                    );
                     self.outcome.recovery_undecided |= failure.is_err();
                     match failure {
                         Ok(run) => run.map(|run| run.to_string()),
-                        Err(_) => self.ends_if_undecided.then(String::new),
+                        Err(_) => self.checks.ends_if_undecided.then(String::new),
                     }
                 }
                 Scope::Converges(..) if convergence => {
@@ -283,7 +304,7 @@ impl Run<'_> {
         if self.scenario.links == Links::Set {
             return Vec::new();
         }
-        let deferred = self.deferred.envelopes().iter().copied();
+        let deferred = self.network.deferred.envelopes().iter().copied();
         let held = self.held_segments().into_iter();
         let held = held.map(|(to, from, slot)| (to, from, (Delivery::Arrives, slot)));
         let waiting = self.nodes.iter().flat_map(|node| &node.suspended).map(|(_, event)| *event);

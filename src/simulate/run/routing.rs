@@ -6,25 +6,11 @@ use rand::rand_core::Rng;
 use crate::protocol::{NodeId, Span};
 use crate::simulate::plan::tail::HEALED_LATENCY;
 use crate::simulate::plan::topology::{Link, Loss, Network};
-use crate::simulate::plan::{Fault, Plan, TimedFault};
+use crate::simulate::plan::{Fault, TimedFault};
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::Delivery;
+use crate::simulate::run::faults::RunFaults;
 use crate::util::random::chance;
-
-/// The state that determines message delays in a run.
-pub(in crate::simulate) struct RunNetwork<'a> {
-    /// The links of the plan's network, if it has one.
-    pub(in crate::simulate) router: Option<Router<'a>>,
-    /// The indices of the active faults that slow messages.
-    pub(in crate::simulate) slow: Vec<usize>,
-}
-
-impl<'a> RunNetwork<'a> {
-    pub(in crate::simulate) fn new(plan: &'a Plan, nodes: usize) -> RunNetwork<'a> {
-        let router = plan.network.as_ref().map(|network| Router::new(network, nodes));
-        RunNetwork { router, slow: Vec::new() }
-    }
-}
 
 /// The state of a network's links during a run.
 pub(in crate::simulate) struct Router<'a> {
@@ -59,19 +45,12 @@ pub(in crate::simulate) struct Trip {
 struct LinkConditions<'a> {
     now: u64,
     in_fault_phase: bool,
-    nodes: usize,
-    /// How many faults cut each link.
-    cuts: &'a [u16],
-    faults: &'a [TimedFault],
+    faults: &'a RunFaults<'a>,
     /// The indices of the active faults that slow messages.
     slow: &'a [usize],
 }
 
 impl LinkConditions<'_> {
-    fn cuts(&self, from: NodeId, to: NodeId) -> bool {
-        self.cuts[from.index() * self.nodes + to.index()] > 0
-    }
-
     /// Returns the factor by which the active faults slow a link.
     fn slowdown(&self, from: NodeId, to: NodeId) -> u64 {
         self.product(|fault| fault.slows(from, to))
@@ -90,7 +69,7 @@ impl LinkConditions<'_> {
         let all = |product: u64, timed: &TimedFault| {
             product.saturating_mul(u64::from(times(&timed.fault))).min(MAX_SLOWDOWN)
         };
-        self.slow.iter().map(|index| &self.faults[*index]).fold(1, all)
+        self.slow.iter().map(|index| &self.faults.timed[*index]).fold(1, all)
     }
 }
 
@@ -98,7 +77,7 @@ impl LinkConditions<'_> {
 const MAX_SLOWDOWN: u64 = 1_000_000;
 
 impl<'a> Router<'a> {
-    fn new(network: &'a Network, nodes: usize) -> Router<'a> {
+    pub(super) fn new(network: &'a Network, nodes: usize) -> Router<'a> {
         let pairs = (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to)));
         let state = |(from, to)| {
             let (link, extra_latency) = network.link(nodes, NodeId::at(from), NodeId::at(to))?;
@@ -124,13 +103,13 @@ impl<'a> Router<'a> {
         let mut at = conditions.now;
         // A partition between the endpoints cuts every route.
         let mut delivery =
-            if conditions.cuts(from, to) { Delivery::Cut } else { Delivery::Arrives };
+            if conditions.faults.is_cut(from, to) { Delivery::Cut } else { Delivery::Arrives };
         let mut duplicate: Option<u64> = None;
         let direct = self.next_hops[from.index()][to.index()] == to;
         let route_factor = if direct { 1 } else { conditions.route_slowdown(from, to) };
         while current != to {
             let next = self.next_hops[current.index()][to.index()];
-            if conditions.cuts(current, next) {
+            if conditions.faults.is_cut(current, next) {
                 delivery = Delivery::Cut;
             }
             let slowdown =
@@ -208,12 +187,10 @@ const MAX_DELAY: u64 = 3_600_000_000_000;
 
 impl Run<'_> {
     /// Samples the delivery and latency of a message through the plan's network.
-    pub(in crate::simulate) fn routed_trip(&mut self, from: NodeId, to: NodeId) -> Trip {
+    pub(super) fn routed_trip(&mut self, from: NodeId, to: NodeId) -> Trip {
         let conditions = LinkConditions {
             now: self.now,
             in_fault_phase: self.in_fault_phase,
-            nodes: self.scenario.nodes,
-            cuts: &self.cuts,
             faults: &self.faults,
             slow: &self.network.slow,
         };
@@ -224,15 +201,19 @@ impl Run<'_> {
 
     /// Samples the latency of a message sent now, in microseconds.
     #[inline]
-    pub(in crate::simulate) fn travel_time(&mut self, from: NodeId, to: NodeId) -> u64 {
-        if self.has_tail { self.tail_latency(from, to) } else { self.planned_latency(from, to) }
+    pub(super) fn travel_time(&mut self, from: NodeId, to: NodeId) -> u64 {
+        if self.network.has_tail {
+            self.tail_latency(from, to)
+        } else {
+            self.planned_latency(from, to)
+        }
     }
 
     /// Samples a latency in a tail run. A message that is still delayed when faults stop arrives as if
     /// it were sent then.
     #[inline(never)]
     fn tail_latency(&mut self, from: NodeId, to: NodeId) -> u64 {
-        let remaining = self.fault_phase.as_micros().saturating_sub(self.now);
+        let remaining = self.faults.end.as_micros().saturating_sub(self.now);
         match self.planned_latency(from, to) {
             latency if latency < remaining => latency,
             _ => remaining + HEALED_LATENCY.sample(&mut self.stream),
@@ -248,8 +229,6 @@ impl Run<'_> {
         let conditions = LinkConditions {
             now: self.now,
             in_fault_phase: self.in_fault_phase,
-            nodes: self.scenario.nodes,
-            cuts: &self.cuts,
             faults: &self.faults,
             slow: &self.network.slow,
         };

@@ -133,11 +133,11 @@ impl Session {
 
 impl Run<'_> {
     fn sessions(&mut self) -> &mut Sessions {
-        self.sessions.as_mut().expect("the workload has sessions")
+        self.clients.sessions.as_mut().expect("the workload has sessions")
     }
 
     /// Schedules an idle client or an arrival queue, at the start of the run and when faults stop.
-    pub(in crate::simulate) fn think_in_session(&mut self, client: ClientId) {
+    pub(super) fn think_in_session(&mut self, client: ClientId) {
         let closed = self.plan.workload.arrivals.is_none();
         if self.sessions().queue(client).is_some() {
             self.await_arrival(client);
@@ -169,7 +169,7 @@ impl Run<'_> {
     }
 
     /// Handles a due event of a session or an arrival queue.
-    pub(in crate::simulate) fn on_session_event(&mut self, client: ClientId) {
+    pub(super) fn on_session_event(&mut self, client: ClientId) {
         if let Some(queue) = self.sessions().queue(client) {
             let now = self.now;
             let sessions = self.sessions();
@@ -209,7 +209,7 @@ impl Run<'_> {
 
     /// Gives the next queued request to a session, if it is free.
     fn take_next(&mut self, session: usize) {
-        let sessions = self.sessions.as_mut().expect("the workload has sessions");
+        let sessions = self.clients.sessions.as_mut().expect("the workload has sessions");
         let queue = sessions.queue_of(session);
         let state = &mut sessions.sessions[session];
         if state.busy || state.done || sessions.queues[queue].is_empty() {
@@ -226,7 +226,7 @@ impl Run<'_> {
     fn try_give_up(&mut self, session: usize) -> bool {
         let now = self.now;
         let workload = &self.plan.workload;
-        let sessions = self.sessions.as_mut().expect("the workload has sessions");
+        let sessions = self.clients.sessions.as_mut().expect("the workload has sessions");
         let state = &mut sessions.sessions[session];
         let Some(OpenRequest { accepted_at: Some(since), .. }) = state.request else {
             return false;
@@ -289,7 +289,7 @@ impl Run<'_> {
         let Session { number, request, .. } = self.sessions().sessions[usize::from(client.0)];
         let Some(OpenRequest { operation, key, .. }) = request else { return false };
         let sampled = SampledOperation { client, number, operation, key };
-        self.cluster.generate_request(AnyRequest::Sampled(sampled), &mut self.acceptors)
+        self.cluster.generate_request(AnyRequest::Sampled(sampled), &mut self.clients.acceptors)
     }
 
     /// Returns when the session retries or gives up, whichever is first.
@@ -328,12 +328,12 @@ impl Run<'_> {
     fn free_session(&mut self, session: usize) {
         self.sessions().sessions[session].busy = false;
         // Cancel the pending retry.
-        self.clients[session].scheduled = 0;
+        self.clients.cursors[session].scheduled = 0;
         self.take_next(session);
     }
 
     /// Advances a session whose request was just answered.
-    pub(in crate::simulate) fn on_session_response(&mut self, client: ClientId, number: u32) {
+    pub(super) fn on_session_response(&mut self, client: ClientId, number: u32) {
         let state = self.sessions().sessions.get(usize::from(client.0));
         if state.is_some_and(|state| state.number == number && state.request.is_some()) {
             self.metrics.on_response(client, self.now);

@@ -8,15 +8,15 @@ use crate::system::untyped::numbered_cluster::{ClusterEvent, LastChange, StepRes
 impl Run<'_> {
     /// Executes a step at a node, then delivers the deferred messages that it now accepts.
     #[inline(always)]
-    pub(in crate::simulate) fn step(&mut self, me: NodeId, event: ClusterEvent) {
+    pub(super) fn step(&mut self, me: NodeId, event: ClusterEvent) {
         self.take_step(me, event);
-        if !self.deferred.is_empty() {
+        if !self.network.deferred.is_empty() {
             self.deliver_deferred(me);
         }
     }
 
     #[inline(always)]
-    pub(in crate::simulate) fn take_step(&mut self, me: NodeId, event: ClusterEvent) {
+    pub(super) fn take_step(&mut self, me: NodeId, event: ClusterEvent) {
         let digest = self.outcome.digest;
         self.outcome.tally.steps += 1;
         self.digest(me, event);
@@ -24,9 +24,10 @@ impl Run<'_> {
         let clock = self.nodes[me.index()].clock.as_ref();
         let clock = clock.map(|clock| clock.read(self.now, self.cluster.clock(me).unwrap_or(0)));
         // Invariants on messages in flight are checked after this step's messages are sent.
-        let check_inline =
-            !self.tracks_in_flight && !self.convergence_due && self.deferred.is_empty();
-        let quiescent = check_inline.then_some(self.pending_receivers == 0);
+        let check_inline = !self.network.tracks_in_flight
+            && !self.checks.convergence_due
+            && self.network.deferred.is_empty();
+        let quiescent = check_inline.then_some(self.network.pending_receivers == 0);
         self.output.now = self.now;
         let result = self.cluster.step(me, event, clock, quiescent, &mut self.output);
         if result == StepResult::Deferred {
@@ -60,12 +61,12 @@ impl Run<'_> {
         if !check_inline {
             self.check_invariants(LastChange::Step(me));
         } else {
-            self.record_quiescence(self.pending_receivers == 0);
+            self.record_quiescence(self.network.pending_receivers == 0);
             if result == StepResult::Violated {
                 self.outcome.violation = self.cluster.violation();
             }
         }
-        if !self.to_duplicate.is_empty() {
+        if !self.network.to_duplicate.is_empty() {
             self.duplicate_sent();
         }
     }
@@ -77,7 +78,7 @@ impl Run<'_> {
         self.outcome.tally.steps -= 1;
         if let ClusterEvent::Message { from, slot } = event {
             self.outcome.tally.delivered -= 1;
-            self.deferred.insert(me, from, (Delivery::Arrives, slot));
+            self.network.deferred.insert(me, from, (Delivery::Arrives, slot));
         }
         // It may have been the last message in flight.
         self.check_invariants(LastChange::Messages);
@@ -107,19 +108,24 @@ impl Run<'_> {
             match delay {
                 None => self.nodes[me.index()].timers.cancel(timer),
                 Some(_)
-                    if self.forgery_rate.is_some() && self.cluster.is_fault_timer(me, timer) =>
+                    if self.network.forgery_rate.is_some()
+                        && self.cluster.is_fault_timer(me, timer) =>
                 {
                     self.schedule_forgery(me, timer);
                 }
                 // The plan decides when a connection is reset.
-                Some(_) if self.connections.is_some() && self.cluster.is_fault_timer(me, timer) => {
-                }
+                Some(_)
+                    if self.network.connections.is_some()
+                        && self.cluster.is_fault_timer(me, timer) => {}
                 Some(delay) => {
-                    if self.has_tcp && delay.most == Span::ZERO && self.postpones_read(me, timer) {
+                    if self.network.has_tcp
+                        && delay.most == Span::ZERO
+                        && self.postpones_read(me, timer)
+                    {
                         continue;
                     }
                     let (min, max) = (delay.least.as_micros(), delay.most.as_micros());
-                    self.delays.insert(max);
+                    self.deadline.delays.insert(max);
                     let micros = self.stream.between(min, max);
                     let clock = self.nodes[me.index()].clock.as_ref();
                     let micros = clock.map_or(micros, |clock| clock.virtual_span(micros, self.now));
@@ -149,17 +155,19 @@ impl Run<'_> {
         if quiescent {
             // The invariant is skipped while a node works, so such a state must not count as
             // checked.
-            self.outcome.quiet += u64::from(!(self.checks_quiescence && self.cluster.is_working()));
+            self.outcome.quiet +=
+                u64::from(!(self.checks.has_quiescent && self.cluster.is_working()));
             self.outcome.came_to_rest |= self.outcome.tally.delivered > 0;
         }
     }
 
     /// Checks the invariants and records the goals reached after a change.
-    pub(in crate::simulate) fn check_invariants(&mut self, since: LastChange) {
-        let quiescent =
-            self.pending_receivers == 0 && !self.can_deliver_deferred() && !self.can_bypass();
-        let convergence_due = self.convergence_due && self.can_check_convergence();
-        self.convergence_due &= !convergence_due;
+    pub(super) fn check_invariants(&mut self, since: LastChange) {
+        let quiescent = self.network.pending_receivers == 0
+            && !self.can_deliver_deferred()
+            && !self.can_bypass();
+        let convergence_due = self.checks.convergence_due && self.can_check_convergence();
+        self.checks.convergence_due &= !convergence_due;
         self.outcome.asked_to_settle += u64::from(convergence_due);
         self.record_quiescence(quiescent);
         if self.cluster.check(since, quiescent, convergence_due, &mut self.output)

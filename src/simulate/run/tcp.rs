@@ -77,7 +77,7 @@ impl Run<'_> {
 
     /// Lets the receiver of a segment turn to its other connection from that sender.
     pub(super) fn after_arrival(&mut self, from: NodeId, to: NodeId) {
-        if !self.deferred.is_empty() {
+        if !self.network.deferred.is_empty() {
             self.bypass_deferred(from, to);
         }
         if self.tcp_link(from, to).read.is_some() && chance(&mut self.stream, HALF / 2) {
@@ -94,7 +94,8 @@ impl Run<'_> {
     }
 
     fn bypass_timer(&mut self, from: NodeId, to: NodeId) -> Option<u32> {
-        let deferred = self.deferred.envelopes().iter().filter(|it| (it.0, it.1) == (to, from));
+        let deferred =
+            self.network.deferred.envelopes().iter().filter(|it| (it.0, it.1) == (to, from));
         let slots = deferred.map(|(_, _, (_, slot))| *slot).collect();
         self.cluster.connection_timer(to, (ConnectionFault::Linger, from), &slots)
     }
@@ -102,8 +103,8 @@ impl Run<'_> {
     /// Whether a later connection can pass any deferred message.
     pub(super) fn can_bypass(&mut self) -> bool {
         let scenario = self.scenario;
-        self.has_tcp
-            && !self.deferred.is_empty()
+        self.network.has_tcp
+            && !self.network.deferred.is_empty()
             && scenario
                 .node_ids()
                 .any(|from| scenario.node_ids().any(|to| self.bypass_timer(from, to).is_some()))
@@ -195,21 +196,21 @@ impl Run<'_> {
     /// Whether a permanent partition cuts the link in either direction.
     pub(super) fn is_cut_forever(&self, from: NodeId, to: NodeId) -> bool {
         !self.is_reachable(from, to)
-            && self.faults.iter().zip(&self.active).any(|(timed, is_active)| {
+            && self.faults.ongoing().any(|timed| {
                 let cuts = timed.fault.cuts(from, to) || timed.fault.cuts(to, from);
-                *is_active && timed.is_permanent() && cuts
+                timed.is_permanent() && cuts
             })
     }
 
     fn is_reachable(&self, from: NodeId, to: NodeId) -> bool {
-        let is_cut = self.cuts[self.link(from, to)] > 0 || self.cuts[self.link(to, from)] > 0;
+        let is_cut = self.faults.is_cut(from, to) || self.faults.is_cut(to, from);
         self.nodes[to.index()].up && !is_cut
     }
 
     /// Returns when the attempt to reach a peer fails. Each takes longer than the last, so that a node
     /// that reconnects at once does not use up the steps of the run.
     fn schedule_failure(&mut self, from: NodeId, to: NodeId) -> u64 {
-        let period = if self.in_fault_phase { self.now } else { self.recovery_phase.as_micros() };
+        let period = if self.in_fault_phase { self.now } else { self.deadline.length.as_micros() };
         let longest = (period / MIN_ATTEMPTS).max(FIRST_ATTEMPT);
         let link = self.tcp_link(from, to);
         if let Some(at) = link.fails_at {

@@ -96,10 +96,10 @@ impl Run<'_> {
             let Some((seq, mut event)) = self.next_in_fault_phase() else { return };
             let is_healthy = index < HEALTHY_EVENTS
                 && firings.most < HEALTHY_TICKS
-                && self.now < self.fault_phase.as_micros() / 4;
+                && self.now < self.faults.end.as_micros() / 4;
             match &mut event {
                 _ if is_healthy => {}
-                SimEvent::Arrive { delivery, .. } if self.loses_when_down => {
+                SimEvent::Arrive { delivery, .. } if self.network.loses_when_down => {
                     *delivery = Delivery::Cut;
                 }
                 // Such a message stays in flight.

@@ -19,7 +19,7 @@ pub(super) struct WaitingTimer {
 impl Run<'_> {
     /// Returns the interval in microseconds. In a tail run, a message may take seconds.
     pub(super) fn poll_interval(&self) -> u64 {
-        if self.has_tail && self.in_fault_phase { 10_000 } else { 1_000 }
+        if self.network.has_tail && self.in_fault_phase { 10_000 } else { 1_000 }
     }
 
     /// Sets `event` aside if it is a timer that must wait, and returns whether it did. Any other event
@@ -30,7 +30,7 @@ impl Run<'_> {
         if let SimEvent::Fire { node, timer } = event
             && !self.is_suspended(node)
             && !self.has_audit()
-            && !(self.has_tcp && self.cluster.connection_work(node, timer).is_some())
+            && !(self.network.has_tcp && self.cluster.connection_work(node, timer).is_some())
             && self.cluster.is_timer_blocked(node, timer)
         {
             let next_poll = self.now + self.poll_interval();
