@@ -2,6 +2,7 @@
 """Checks that the known bugs have not become harder to find or to shrink.
 
 PROGRAM is a `splitbrain` with the feature `databases`. It may be that of an earlier version.
+With --drafts, the model `drafts` stands for the bugs in tests/guard, under the default check.
 The exit code is 1 if the results are worse than the table by more than other seeds would explain.
 """
 
@@ -13,6 +14,7 @@ import statistics
 import subprocess
 import sys
 import zlib
+from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import astuple, dataclass
@@ -20,6 +22,7 @@ from pathlib import Path
 from typing import Any
 
 TABLE = Path(__file__).parent.parent / "tests/tables/guard.md"
+DRAFTS = "drafts"
 
 # Each bug is found and shrunk with this many seeds. Cheap bugs are found with more.
 MIN_SEEDS = 5
@@ -49,8 +52,22 @@ The figures are counts, so they do not depend on the machine, except in rows wit
 - **steps to find**: the steps of all their runs, for each failure.
 - **median**, **longest**: the steps of the shrunk counterexamples of the first {MIN_SEEDS} seeds.
 
+The rows of `{DRAFTS}` are default checks of the models in `tests/guard/`. Only its budget ends a check, and each failure is shrunk.
+[guard-kinds.md](guard-kinds.md) divides their steps and failures by the kind of run.
+
 | model | bug | seeds | found | interrupted | steps to find | median | longest |
 |---|---|--:|--:|--:|--:|--:|--:|
+"""
+
+KINDS_INTRODUCTION = """\
+# What each kind of run costs and finds
+
+These are the runs behind the rows of `drafts` in [guard.md](guard.md), and are recorded with them.
+Each run counts once for its [kind](../../src/simulate/details.md#kinds-of-run), and once for its scale.
+A check ends at its first failure, so a row without failures may only have been slower than another.
+
+| draft | row | steps | share of steps | failures |
+|---|---|--:|--:|--:|
 """
 
 Bug = tuple[str, str]
@@ -103,6 +120,7 @@ def known_bugs(program: str, models: list[str]) -> dict[Bug, str]:
     return {
         (model, bug["name"]): bug["invariant"]
         for model in models
+        if model != DRAFTS
         for bug in call(program, "list", model)["models"][0]["bugs"]
         if (model, bug["name"]) not in ONLY_EXPLORED
     }
@@ -129,6 +147,45 @@ def measure(program: str, bug: Bug, invariant: str, series: int) -> Row:
                 lengths.append((failure["counterexample"] or failure)["steps"])
     lengths = lengths or [0]
     return Row(seeds, found, interrupted, steps // max(found, 1), statistics.median_high(lengths), max(lengths))
+
+
+def call_drafts(program: str, *arguments: str) -> Any:
+    return json.loads(subprocess.check_output([program, *arguments]))
+
+
+def check_draft(program: str, name: str, series: int) -> list[Any]:
+    """Returns the report of each seed."""
+    reports: list[Any] = []
+    while len(reports) < MIN_SEEDS or (len(reports) < MAX_SEEDS and total_steps(reports) < ENOUGH_STEPS):
+        seed = zlib.crc32(f"{DRAFTS} {name} {series} {len(reports)}".encode())
+        reports.append(call_drafts(program, name, str(seed)))
+    return reports
+
+
+def total_steps(reports: list[Any]) -> int:
+    return sum(cost["steps"] for report in reports for cost in report["costs"]["kind"].values())
+
+
+def draft_row(reports: list[Any]) -> Row:
+    lengths = [report["length"] for report in reports if report["length"] is not None]
+    found = len(lengths)
+    steps = total_steps(reports) // max(found, 1)
+    return Row(len(reports), found, 0, steps, statistics.median_high(lengths or [0]), max(lengths, default=0))
+
+
+def format_kinds(draft: str, reports: list[Any]) -> str:
+    steps: Counter[str] = Counter()
+    failures: Counter[str] = Counter()
+    for report in reports:
+        for part, costs in report["costs"].items():
+            for name, cost in costs.items():
+                steps[f"{part} `{name}`"] += cost["steps"]
+                failures[f"{part} `{name}`"] += cost["failures"]
+
+    total = total_steps(reports)
+    return "".join(
+        f"| {draft} | {row} | {steps[row]:,} | {steps[row] / total:.0%} | {failures[row]} |\n" for row in sorted(steps)
+    )
 
 
 def decline(old: Row, new: Row | None) -> str | None:
@@ -177,21 +234,37 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", metavar="PROGRAM")
     parser.add_argument("models", metavar="MODEL", nargs="*", help="measure only these models")
+    parser.add_argument("--drafts", metavar="PATH", help="the example `drafts`, which needs the feature `thorough`")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="the number of bugs to measure at once")
     parser.add_argument("--table", type=Path, default=TABLE)
     parser.add_argument("--series", type=int, default=0, help="use other seeds than those of the table")
     parser.add_argument("--record", action="store_true", help="write the table, unless there is a decline")
     options = parser.parse_args()
+    if DRAFTS in options.models and not options.drafts:
+        parser.error(f"the model `{DRAFTS}` needs --drafts")
+    has_drafts = options.drafts and (not options.models or DRAFTS in options.models)
 
     table = read(options.table)
     bugs = known_bugs(options.program, options.models)
+    drafts = call_drafts(options.drafts) if has_drafts else []
     new: dict[Bug, Row] = {}
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
+    kinds = ""
+    with ThreadPoolExecutor(options.jobs) as pool:
         rows = pool.map(lambda bug: measure(options.program, bug, bugs[bug], options.series), bugs)
         for bug, row in zip(bugs, rows):
             new[bug] = row
             print(format_row(bug, row), end="", flush=True)
 
+        checks = pool.map(lambda name: check_draft(options.drafts, name, options.series), drafts)
+        for name, reports in zip(drafts, checks):
+            new[DRAFTS, name] = draft_row(reports)
+            kinds += format_kinds(name, reports)
+            print(format_row((DRAFTS, name), new[DRAFTS, name]), end="", flush=True)
+    if has_drafts:
+        print(f"\n{KINDS_INTRODUCTION}{kinds}")
+
     old = {bug: row for bug, row in table.items() if not options.models or bug[0] in options.models}
+    old = {bug: row for bug, row in old.items() if has_drafts or bug[0] != DRAFTS}
     problems = compare(old, new)
     if not options.record:
         problems += [f"{' '.join(bug)}: it is not in the table; use --record" for bug in new if bug not in old]
@@ -199,6 +272,8 @@ def main() -> None:
         sys.exit("\n".join(problems))
     if options.record:
         options.table.write_text(INTRODUCTION + "".join(format_row(*entry) for entry in (table | new).items()))
+        if has_drafts:
+            options.table.with_name("guard-kinds.md").write_text(KINDS_INTRODUCTION + kinds)
 
 
 if __name__ == "__main__":
