@@ -27,6 +27,8 @@ DRAFTS = "drafts"
 # Each bug is found and shrunk with this many seeds. Cheap bugs are found with more.
 MIN_SEEDS = 5
 MAX_SEEDS = 15
+# One check of a draft can take a minute.
+MIN_DRAFT_SEEDS = 3
 ENOUGH_STEPS = 1_000_000
 MAX_RUNS = 20_000
 # A few seeds lead to a flood of messages, or to a trace that takes minutes to shrink.
@@ -52,7 +54,7 @@ The figures are counts, so they do not depend on the machine, except in rows wit
 - **steps to find**: the steps of all their runs, for each failure.
 - **median**, **longest**: the steps of the shrunk counterexamples of the first {MIN_SEEDS} seeds.
 
-The rows of `{DRAFTS}` are default checks of the models in `tests/guard/`. Only its budget ends a check, and each failure is shrunk.
+The rows of `{DRAFTS}` are default checks of the models in `tests/guard/`, with at least {MIN_DRAFT_SEEDS} seeds. Only its budget ends a check, and each failure is shrunk.
 [guard-kinds.md](guard-kinds.md) divides their steps and failures by the kind of run.
 
 | model | bug | seeds | found | interrupted | steps to find | median | longest |
@@ -156,7 +158,7 @@ def call_drafts(program: str, *arguments: str) -> Any:
 def check_draft(program: str, name: str, series: int) -> list[Any]:
     """Returns the report of each seed."""
     reports: list[Any] = []
-    while len(reports) < MIN_SEEDS or (len(reports) < MAX_SEEDS and total_steps(reports) < ENOUGH_STEPS):
+    while len(reports) < MIN_DRAFT_SEEDS or (len(reports) < MAX_SEEDS and total_steps(reports) < ENOUGH_STEPS):
         seed = zlib.crc32(f"{DRAFTS} {name} {series} {len(reports)}".encode())
         reports.append(call_drafts(program, name, str(seed)))
     return reports
