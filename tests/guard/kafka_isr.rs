@@ -210,13 +210,13 @@ impl Protocol for Kafka {
                     out.set_timer(Timer::Fetch, 500.ms());
                 }
             }
-            (State::Broker(broker), Timer::Lag(follower)) => {
-                if broker.view.isr.contains(&follower) {
-                    if broker.pending.is_none() {
-                        broker.alter(Change::Remove(follower), out)
-                    }
-                    out.set_timer(Timer::Lag(follower), 30.s());
+            (State::Broker(broker), Timer::Lag(follower))
+                if broker.view.isr.contains(&follower) =>
+            {
+                if broker.pending.is_none() {
+                    broker.alter(Change::Remove(follower), out)
                 }
+                out.set_timer(Timer::Lag(follower), 30.s());
             }
             (State::Broker(broker), Timer::Alter) => broker.alter(broker.pending.unwrap(), out),
             _ => {}

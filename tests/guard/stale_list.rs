@@ -164,11 +164,12 @@ impl Protocol for Pods {
                 client.view = Some(snapshot);
                 reconcile(client, out);
             }
-            (State::Client(client), Message::Changed(snapshot)) if from == client.api => {
-                if client.view.is_some_and(|view| view.revision < snapshot.revision) {
-                    client.view = Some(snapshot);
-                    reconcile(client, out);
-                }
+            (State::Client(client), Message::Changed(snapshot))
+                if from == client.api
+                    && client.view.is_some_and(|view| view.revision < snapshot.revision) =>
+            {
+                client.view = Some(snapshot);
+                reconcile(client, out);
             }
             _ => {}
         }
