@@ -157,6 +157,8 @@ mod tests {
     #[test]
     fn a_campaign_is_refused_only_for_a_correction_that_affects_it_or_a_later_revision() {
         let mut scenario = scenario(1);
+        // Clocks have a correction of their own.
+        scenario.clocks.of.clear();
         let plan = Plan::fault_free(Span::seconds(1));
         let plans = Plans::Given(Box::new(Plan { duplication: 1, ..plan }));
         let mut is_refused = |revision: Revision, links| {
