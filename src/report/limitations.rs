@@ -7,10 +7,10 @@ use crate::protocol::Protocol;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::verdict::Verdict;
 use crate::scenario::{Faults, InputGuard, InvariantKind};
-use crate::simulate::plan::idle::long_pause;
 use crate::simulate::plan::injectable::fault_notes;
+use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::clock::clamped_clocks;
-use crate::simulate::{Campaign, Plans, Simulation, TimedFault};
+use crate::simulate::{Campaign, Plans, RunId, Simulation, TimedFault};
 use crate::system::untested::caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, SearchState};
@@ -166,7 +166,11 @@ pub(crate) fn pause_note(
     if matches!(campaign.plans, Plans::Given(_)) {
         return None;
     }
-    let TimedFault { at, lasts, .. } = long_pause(scenario, &simulated.failure.as_ref()?.plan)?;
+    let failure = simulated.failure.as_ref()?;
+    if !RunTraits::of(scenario, RunId::of(failure.run), &failure.plan).has_long_pause {
+        return None;
+    }
+    let TimedFault { at, lasts, .. } = failure.plan.faults.first()?;
     Some(format!(
         "the plan of the first failing run pauses all nodes for {lasts} at {at}, which makes their \
          timers late; to rule that out, shorten the runs with SimulationConfig::lasts"

@@ -6,7 +6,7 @@ use crate::protocol::Span;
 use crate::scenario::Violation;
 use crate::simulate::counts::Counter;
 use crate::simulate::plan::strategy::shortest_fault_phase;
-use crate::simulate::plan::tail::has_tail;
+use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
 use crate::simulate::{Latency, Plan, RunKey};
@@ -180,7 +180,7 @@ impl Rerun {
         }
         // These runs wait for that time in any case.
         let run = self.key().id;
-        let waits = |plan| run.is_paced() || has_tail(run, plan);
+        let waits = |plan| RunTraits::of(scenario, run, plan).warm_up.is_some();
         let is_no_shorter = simpler.stormy >= self.plan.stormy && !waits(&self.plan);
         if waits(simpler)
             || is_no_shorter

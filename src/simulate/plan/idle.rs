@@ -52,16 +52,7 @@ fn longest_phase(scenario: &AnyScenario) -> Span {
     if has_defaults { LONG_GAP * GAPS_PER_RUN } else { config.stormy }
 }
 
-/// Returns the long pause of a sampled plan, which is the same for all nodes.
-pub(crate) fn long_pause<'a>(scenario: &AnyScenario, plan: &'a Plan) -> Option<&'a TimedFault> {
-    let first = plan.faults.first().filter(|first| first.lasts >= SHORTEST_GAP)?;
-    let is_long_pause = scenario.profile().has_uneven_load
-        && plan.workload.think >= SHORTEST_GAP
-        && plan.faults == pause_all(scenario, first.at, first.lasts);
-    is_long_pause.then_some(first)
-}
-
-fn pause_all(scenario: &AnyScenario, at: Span, lasts: Span) -> Vec<TimedFault> {
+pub(super) fn pause_all(scenario: &AnyScenario, at: Span, lasts: Span) -> Vec<TimedFault> {
     scenario.node_ids().map(|node| TimedFault { at, lasts, fault: Fault::Pause(node) }).collect()
 }
 

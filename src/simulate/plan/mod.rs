@@ -1,7 +1,7 @@
 //! The plan of a run: its network, clocks, workload and timed faults.
 //!
 //! - `table` lists the kinds of run, with the columns of `row`. `fitted` looks up the rows of a run, and
-//!   `sampled` is the result.
+//!   `sampled` is the result. `traits` is what a saved run still shows of its kind.
 //! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `availability` keeps enough
 //!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run,
 //!   and `nemesis` those of a paced run of programs, which can also have a `program_fault`.
@@ -45,6 +45,7 @@ pub(crate) mod table;
 pub(crate) mod tail;
 pub(crate) mod time_scale;
 pub(crate) mod topology;
+pub(crate) mod traits;
 pub(crate) mod validate;
 pub(crate) mod weighted;
 pub(crate) mod workload;

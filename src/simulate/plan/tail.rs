@@ -13,7 +13,7 @@ use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::splits;
 use crate::simulate::plan::strategy::{PlanStrategy, pick};
 use crate::simulate::plan::table::{TAIL, TAIL_TOP_UP};
-use crate::simulate::{Latency, Plan, Plans, RunId};
+use crate::simulate::{Latency, Plan, Plans};
 
 /// The median latencies in milliseconds. Each run samples one.
 const MEDIANS: [u64; 4] = [2, 10, 50, 250];
@@ -33,11 +33,6 @@ const MAX_TAIL_RUNS: u64 = 128;
 /// protocols without clients, so generated workloads are not topped up.
 const TOPPED_UP_RUNS: u64 = 100;
 const MIN_STEPS: u64 = 2_000;
-
-/// Whether a run of `plan` has long delays that end with its fault phase.
-pub(in crate::simulate) fn has_tail(run: RunId, plan: &Plan) -> bool {
-    run.is_tail() && matches!(plan.latency, Latency::LogNormal { .. })
-}
 
 pub(super) fn sample(run: SampledRun<'_>, stream: &mut ChaCha8Rng) -> Plan {
     let mut plan = run.strategy().sample(stream);

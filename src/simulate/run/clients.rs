@@ -25,7 +25,7 @@ pub(super) struct Clients {
     /// The nodes that would accept the current request.
     pub(super) acceptors: Vec<NodeId>,
     pub(super) unaccepted: Unaccepted,
-    /// Whether they may send bursts, and have idle gaps.
+    /// Whether they may send bursts.
     has_uneven_load: bool,
 }
 
@@ -85,20 +85,16 @@ impl Run<'_> {
     /// fault phase does, so that even a shortened run has a request after all its time has passed.
     pub(super) fn end_of_think_time(&self, pause: u64) -> u64 {
         let end = self.now + pause;
-        if !self.has_idle_gaps() {
+        if !self.traits.has_idle_gaps {
             return end;
         }
         let last = self.faults.end.saturating_sub(SHORTEST_GAP).as_micros();
         if self.now < last { end.min(last) } else { end }
     }
 
-    fn has_idle_gaps(&self) -> bool {
-        self.clients.has_uneven_load && self.plan.workload.think >= SHORTEST_GAP
-    }
-
     /// Returns the mean time until a retry. An idle gap comes only before a new request.
     pub(super) fn retry_time(&self) -> Span {
-        if self.has_idle_gaps() { Span::seconds(1) } else { self.plan.workload.think }
+        if self.traits.has_idle_gaps { Span::seconds(1) } else { self.plan.workload.think }
     }
 
     /// Returns `span`, capped after faults stop. The cap grows with an extended recovery phase.
@@ -147,7 +143,7 @@ impl Run<'_> {
             self.deliver_request(client, node);
             if self.continues_burst(client, node) {
                 self.schedule(client, self.now + 1);
-            } else if self.has_idle_gaps() {
+            } else if self.traits.has_idle_gaps {
                 // Only now is it known whether a retry comes next.
                 self.think(client);
             }
@@ -251,7 +247,7 @@ impl Run<'_> {
                 self.next_request(client);
                 self.metrics.on_response(client, self.now);
                 self.cluster.record_answer(client);
-                if self.has_idle_gaps() {
+                if self.traits.has_idle_gaps {
                     self.think(client);
                 }
             }

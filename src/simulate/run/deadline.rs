@@ -1,11 +1,9 @@
 //! How long a run waits for its progress goal.
 
 use crate::protocol::Span;
-use crate::simulate::plan::strategy::shortest_fault_phase;
-use crate::simulate::plan::tail::has_tail;
 use crate::simulate::plan::time_scale::Delays;
+use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::PreparedScenario;
-use crate::simulate::{Plan, RunId, RunKey};
 
 pub(super) struct Deadline {
     /// The current length of the recovery phase.
@@ -22,12 +20,10 @@ pub(super) struct Deadline {
 }
 
 impl Deadline {
-    pub(super) fn new(prepared: &PreparedScenario<'_>, plan: &Plan, key: RunKey) -> Deadline {
+    pub(super) fn new(prepared: &PreparedScenario<'_>, traits: RunTraits) -> Deadline {
         let config = &prepared.scenario.storm;
-        let warm_up = match key.id {
-            _ if config.progress.is_none() => Span::ZERO,
-            RunId::Paced(..) => shortest_fault_phase(config.stormy),
-            _ if has_tail(key.id, plan) => plan.stormy + shortest_fault_phase(config.stormy),
+        let warm_up = match traits.warm_up {
+            Some(time) if config.progress.is_some() => time,
             _ => Span::ZERO,
         };
         Deadline {

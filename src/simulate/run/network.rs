@@ -6,12 +6,11 @@ use std::collections::BTreeMap;
 
 use crate::protocol::mailbox::Deferred;
 use crate::protocol::{Links, NodeId, Protocol, Span};
-use crate::simulate::plan::tail::has_tail;
+use crate::simulate::Plan;
 use crate::simulate::run::Run;
 use crate::simulate::run::connections::ConnectionLinks;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
 use crate::simulate::run::routing::{Router, Trip};
-use crate::simulate::{Plan, RunKey};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{ClusterEvent, LastChange};
 use crate::util::random::chance;
@@ -22,8 +21,6 @@ pub(super) struct RunNetwork<'a> {
     pub(super) router: Option<Router<'a>>,
     /// The indices of the active faults that slow messages.
     pub(super) slow: Vec<usize>,
-    /// Whether this is a tail run, whose long delays end with the fault phase.
-    pub(super) has_tail: bool,
     /// The longest time that a message takes, in microseconds.
     max_latency: u64,
     /// When the last message of each FIFO link arrives.
@@ -50,12 +47,11 @@ pub(super) struct RunNetwork<'a> {
 }
 
 impl<'a> RunNetwork<'a> {
-    pub(super) fn new(scenario: &AnyScenario, plan: &'a Plan, key: RunKey) -> Self {
+    pub(super) fn new(scenario: &AnyScenario, plan: &'a Plan) -> Self {
         let max_latency = scenario.protocol.runtime().max_latency();
         RunNetwork {
             router: plan.network.as_ref().map(|network| Router::new(network, scenario.nodes)),
             slow: Vec::new(),
-            has_tail: has_tail(key.id, plan),
             max_latency: max_latency.map_or(u64::MAX, Span::as_micros),
             last_arrival: BTreeMap::new(),
             connections: ConnectionLinks::new(scenario),

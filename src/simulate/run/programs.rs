@@ -5,13 +5,13 @@ use rand::rand_core::Rng;
 use crate::protocol::pacing::{Pacing, ThreadStall};
 use crate::protocol::{Links, NodeId, Span};
 use crate::scenario::text::intern;
+use crate::simulate::RunKey;
 use crate::simulate::counts::{Counter, Counts};
 use crate::simulate::plan::failover::Failover;
 use crate::simulate::plan::nemesis::Nemesis;
 use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::{Fault, Plan};
 use crate::simulate::run::{PreparedScenario, Run};
-use crate::simulate::{RunId, RunKey};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Cluster, RecordLevel};
 use crate::util::random::{Purpose, stream};
@@ -35,8 +35,6 @@ pub(super) struct Programs<'a> {
     is_cut_off: bool,
     /// Whether the run may end as soon as operations succeed after its faults.
     pub(super) may_end_early: bool,
-    /// Alternates between timed runs, and between the paced runs that follow one.
-    pub(super) is_odd: bool,
 }
 
 pub(super) enum FaultSource<'a> {
@@ -67,14 +65,6 @@ impl Programs<'_> {
             client_starts: starts(run.timed() / RUNS_PER_CLIENT_START),
             ..Pacing::default()
         };
-        let index = if let RunId::Paced(_, index) = run { index } else { 0 };
-        let is_odd = if profile.alternates_failovers && profile.paced_runs == Some(index) {
-            // Failover runs follow only even runs, and their first outages rotate. Unlike the last
-            // bit, the parity of all bits has no period that could match either.
-            run.timed().count_ones() % 2 == 1
-        } else {
-            (run.timed() ^ index) % 2 == 1
-        };
         Some(Programs {
             source: None,
             backoff: Span::ZERO,
@@ -84,7 +74,6 @@ impl Programs<'_> {
             salt: profile.fingerprint_salt,
             is_cut_off: false,
             may_end_early: false,
-            is_odd,
         })
     }
 

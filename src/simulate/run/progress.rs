@@ -121,7 +121,7 @@ impl Run<'_> {
                 + self.program_faults(),
             may_end_early: self.programs.as_ref().is_some_and(|programs| programs.may_end_early),
             backoff: self.programs.as_ref().map_or(Span::ZERO, |programs| programs.final_wait()),
-            is_odd: self.programs.as_ref().is_some_and(|programs| programs.is_odd),
+            is_odd: self.programs.is_some() && self.traits.is_odd,
         }
     }
 

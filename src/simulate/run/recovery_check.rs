@@ -8,9 +8,10 @@ use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun, sample
 use crate::scenario::verdict::Omission;
 use crate::scenario::{Faults, InvariantKind, Scope, Violation};
 use crate::simulate::plan::permanent_cuts;
+use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
 use crate::simulate::run::{PreparedScenario, Run};
-use crate::simulate::{Plan, RunId, RunKey};
+use crate::simulate::{Plan, RunKey};
 use crate::system::SearchState;
 use crate::system::checks::check_invariant;
 use crate::system::convergence::converges_with_messages;
@@ -38,13 +39,17 @@ pub(super) struct RunChecks<'a> {
 }
 
 impl<'a> RunChecks<'a> {
-    pub(super) fn new(prepared: &PreparedScenario<'_>, key: RunKey, only: Option<&'a str>) -> Self {
+    pub(super) fn new(
+        prepared: &PreparedScenario<'_>,
+        traits: RunTraits,
+        only: Option<&'a str>,
+    ) -> Self {
         RunChecks {
             only,
             has_quiescent: prepared.scenario.has_invariant(InvariantKind::Quiescent),
             recovery: RecoveryCheck::new(prepared.scenario, only),
             convergence_due: false,
-            recovery_states: state_limit(prepared, key.id),
+            recovery_states: state_limit(prepared, traits),
             ends_if_undecided: false,
         }
     }
@@ -76,15 +81,11 @@ impl RecoveryCheck {
     }
 }
 
-/// Returns how many states run number `run` may search for a short counterexample, once a sampled
+/// Returns how many states a run may search for a short counterexample, once a sampled
 /// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
-fn state_limit(prepared: &PreparedScenario<'_>, run: RunId) -> usize {
+fn state_limit(prepared: &PreparedScenario<'_>, traits: RunTraits) -> usize {
     // A check keeps a failure at once. Its replay finds the short run.
-    if matches!(run, RunId::Timed(_)) && prepared.allowance.is_none() {
-        SHORTENING_STATES
-    } else {
-        2_000
-    }
+    if traits.is_timed && prepared.allowance.is_none() { SHORTENING_STATES } else { 2_000 }
 }
 
 /// A simulated run that left an invariant undecided.

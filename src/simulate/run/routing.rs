@@ -202,7 +202,7 @@ impl Run<'_> {
     /// Samples the latency of a message sent now, in microseconds.
     #[inline]
     pub(super) fn travel_time(&mut self, from: NodeId, to: NodeId) -> u64 {
-        if self.network.has_tail {
+        if self.traits.has_tail {
             self.tail_latency(from, to)
         } else {
             self.planned_latency(from, to)

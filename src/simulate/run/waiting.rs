@@ -19,7 +19,7 @@ pub(super) struct WaitingTimer {
 impl Run<'_> {
     /// Returns the interval in microseconds. In a tail run, a message may take seconds.
     pub(super) fn poll_interval(&self) -> u64 {
-        if self.network.has_tail && self.in_fault_phase { 10_000 } else { 1_000 }
+        if self.traits.has_tail && self.in_fault_phase { 10_000 } else { 1_000 }
     }
 
     /// Sets `event` aside if it is a timer that must wait, and returns whether it did. Any other event
