@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::catalog::any::{AnyModel, Error, Request};
-use crate::catalog::{Engine, RequestError, Tables, build_with, resolve};
-use crate::check::fix::{Engines, FixRequest, KeptFile};
+use crate::catalog::{RequestError, Tables, build_with, resolve};
 use crate::conformance::{
     GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
     untyped_log_of,
@@ -21,8 +20,7 @@ use crate::observer::Observer;
 use crate::play::Play;
 use crate::report::limitations::simulated_facts;
 use crate::report::{
-    CounterexampleReport, ExploreReport, FailureReport, Recheck, ReplayDetails, ReplayReport,
-    ShrinkReport, SimulateReport,
+    CounterexampleReport, ExploreReport, FailureReport, ShrinkReport, SimulateReport,
 };
 use crate::scenario::Violation;
 use crate::scenario::facts::{Facts, Note};
@@ -104,58 +102,6 @@ impl dyn AnyModel + '_ {
     ) -> Result<CampaignState, Error> {
         shards::append(&build_requested(self, request)?, campaign, shard, digests)
             .map_err(Error::Scenario)
-    }
-
-    /// Like [`AnyModel::replay`], which uses [`Recheck::QUICK`], but with a chosen effort.
-    ///
-    /// # Errors
-    /// The file is not a valid counterexample of this model.
-    #[inline]
-    pub fn recheck(
-        &self,
-        text: &str,
-        file_name: &str,
-        without_bug: bool,
-        effort: &Recheck,
-        observer: &mut dyn Observer,
-    ) -> Result<ReplayReport, Error> {
-        Ok(self.recheck_in_detail(text, file_name, without_bug, effort, observer)?.0)
-    }
-
-    /// Like `recheck`, with what the command line prints beside the report.
-    #[doc(hidden)]
-    #[inline]
-    pub fn recheck_in_detail(
-        &self,
-        text: &str,
-        file_name: &str,
-        without_bug: bool,
-        effort: &Recheck,
-        observer: &mut dyn Observer,
-    ) -> Result<(ReplayReport, ReplayDetails), Error> {
-        let (file, restored) = restore(self, text, file_name)?;
-        let (kept, declared) = if without_bug {
-            let declared = rebuild(self, &file, file_name, None)?;
-            (KeptFile::after_fix(&file, &declared, file_name)?, declared)
-        } else {
-            let declared = rebuild(self, &file, file_name, restored.bug.as_deref())?;
-            let declared = AnyScenario { protocol: restored.protocol.clone(), ..declared };
-            (KeptFile { file, restored }, declared)
-        };
-
-        // As in `splitbrain check`, the model's table says which engines suit the scenario.
-        let entries = || self.scenarios().iter().filter(|info| info.name == declared.name);
-        let engines = if entries().all(|info| info.engine == Engine::Simulate) {
-            Engines::Simulation
-        } else if entries().any(|info| info.engine == Engine::Simulate) {
-            Engines::Both
-        } else {
-            Engines::Search
-        };
-        let selection = Request { scenario: declared.name.clone(), ..Request::default() };
-        let timer_type = self.erased(&selection).map_or("", |(_, timer_type)| timer_type);
-        let fix = FixRequest { declared: &declared, timer_type, effort: *effort, engines };
-        Ok(ReplayReport::new(&kept, &fix, observer))
     }
 
     /// Returns a scenario for stepping through by hand.
@@ -446,7 +392,7 @@ pub(super) fn serve(
 }
 
 /// Builds the scenario that a file names, with `bug` enabled.
-fn rebuild(
+pub(crate) fn rebuild(
     model: &dyn AnyModel,
     file: &Counterexample,
     file_name: &str,
@@ -481,7 +427,7 @@ fn configured_bug(model: &dyn AnyModel, file: &Counterexample) -> Option<String>
 
 /// Parses a file and builds the scenario that it replays in.
 #[inline]
-pub(super) fn restore(
+pub(crate) fn restore(
     model: &dyn AnyModel,
     text: &str,
     file_name: &str,

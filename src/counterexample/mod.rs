@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::{Embeds, Links, Protocol, Saved, Step};
 use crate::scenario::failure::FailureFacts;
-use crate::scenario::reason_format::MarkedReason;
+use crate::scenario::reason_format::{MarkedReason, Markers};
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
@@ -169,6 +169,11 @@ impl<P: Protocol> Counterexample<P> {
     /// invariant, so the wording of a safety violation never changes its result.
     pub fn kind(&self) -> Option<ViolationKind> {
         MarkedReason::parse(&self.reason).kind()
+    }
+
+    /// Returns what the file records of the check that has found it.
+    pub(crate) fn markers(&self) -> Markers {
+        MarkedReason::parse(&self.reason).markers
     }
 
     /// Returns the failure as the engine describes it.

@@ -9,7 +9,7 @@ use crate::explain::{
     run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf,
 };
 use crate::protocol::{Act, Links, Protocol};
-use crate::scenario::reason_format::{MarkedReason, Markers, matches_recorded, without_markers};
+use crate::scenario::reason_format::{matches_recorded, without_markers};
 use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Violation};
 use crate::system::Replay;
 use crate::system::replay::{replay, replay_all};
@@ -115,11 +115,6 @@ impl<P: Protocol> Counterexample<P> {
 }
 
 impl Counterexample {
-    /// Returns what the file records of the check that has found it.
-    pub(crate) fn markers(&self) -> Markers {
-        MarkedReason::parse(&self.reason).markers
-    }
-
     /// Returns the file of a replay that has a violation after this many `steps`.
     #[inline]
     pub(crate) fn ending_at(&self, steps: usize, violation: Violation) -> Counterexample {

@@ -8,15 +8,13 @@ pub(crate) mod limitations;
 mod recheck;
 mod replayed_file;
 
-#[doc(hidden)]
-pub use crate::check::fix::ProofAdvice;
 pub use crate::scenario::bounds::Assumption;
 pub use crate::scenario::facts::{
     Facts, InFlightLoss, Note, PropertyStatus, RecoveryBound, Reduction, StopReason, UndecidedRun,
 };
 pub use recheck::Recheck;
 #[doc(hidden)]
-pub use replayed_file::ReplayDetails;
+pub use replayed_file::{ProofAdvice, ReplayDetails};
 pub use replayed_file::{ReplayOutcome, ReplayReport};
 
 use std::collections::BTreeMap;

@@ -1,22 +1,10 @@
 //! The report of replaying a saved counterexample.
 
-use std::any::type_name;
-
 use serde::Serialize;
 
-use crate::check::CheckRequest;
-use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, Observers, ProofAdvice};
-use crate::counterexample::Counterexample;
 use crate::explain::CompactDiagram;
-use crate::explain::renderer::{describe_refusal, describe_step};
-use crate::observer::{NoObserver, Observer, StopRecorder};
-use crate::protocol::Saved;
-use crate::report::Recheck;
-use crate::scenario::Scenario;
-use crate::scenario::verdict::{Omission, Verdict};
+use crate::scenario::verdict::Verdict;
 use crate::shrink::FixStatus;
-use crate::system::Replay;
-use crate::system::starts::initial_step_count;
 
 /// The result of replaying a saved counterexample.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -56,6 +44,16 @@ pub struct ReplayDetails {
     pub notes: Vec<String>,
 }
 
+/// What could turn a sample into a proof.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct ProofAdvice {
+    /// Whether a higher limit on states may let the searches end.
+    pub more_states: bool,
+    /// The builder calls that add bounds within which they end, as Rust source.
+    pub bounds: Vec<String>,
+}
+
 /// How the replay of a saved counterexample ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(tag = "outcome", rename_all = "snake_case")]
@@ -82,84 +80,4 @@ pub enum ReplayOutcome {
         /// The steps that were enabled instead.
         enabled: Vec<String>,
     },
-}
-
-impl ReplayReport {
-    /// Replays a file in a scenario. If that violates nothing, looks for the violation again with
-    /// [`Recheck::QUICK`].
-    pub fn of<P: Saved>(file: &Counterexample<P>, scenario: &Scenario<P>) -> ReplayReport {
-        let (declared, timer_type) = (&*scenario.erased(), type_name::<P::Timer>());
-        let fix =
-            FixRequest { declared, timer_type, effort: Recheck::QUICK, engines: Engines::Both };
-        let kept = KeptFile { file: file.untyped(), restored: declared.clone() };
-        ReplayReport::new(&kept, &fix, &mut NoObserver).0
-    }
-
-    #[inline]
-    pub(crate) fn new(
-        kept: &KeptFile,
-        fix: &FixRequest<'_>,
-        observer: &mut dyn Observer,
-    ) -> (ReplayReport, ReplayDetails) {
-        let mut observer = StopRecorder::new(observer);
-        let mut judgement = fix.check(std::slice::from_ref(kept), &mut observer).remove(0);
-        // The caller has chosen the limits, so they count even if they end only added work.
-        if let Some(FixStatus::Fixed { .. } | FixStatus::FixedAsDrawn { .. }) = judgement.status
-            && let limit = observer.reached_limit().map(|(_, reason)| reason)
-            && let Some(reason) = limit.or_else(|| observer.stop_reason())
-        {
-            judgement.omit(Omission::Stopped(reason));
-        }
-
-        let KeptFile { file, restored: scenario } = kept;
-        let Judgement { replay, status, evidence, counterexample, advice, notes } = judgement;
-        let invariant = match &replay {
-            Replay::Breaks { violation, .. } => &violation.invariant,
-            Replay::RanToEnd | Replay::WentAnotherWay(_) => &file.invariant,
-        };
-        let invariant = invariant.clone();
-        let starts = initial_step_count(&file.steps);
-        let outcome = match replay {
-            Replay::Breaks { steps, violation } => ReplayOutcome::Breaks {
-                after: steps.saturating_sub(starts),
-                as_recorded: file.is_as_recorded(steps, &violation),
-                reason: scenario.with_node_names(&violation.reason),
-            },
-            Replay::RanToEnd => ReplayOutcome::RanToEnd,
-            Replay::WentAnotherWay(divergence) => {
-                let describe = |step| describe_step(scenario, step, divergence.at < starts);
-                ReplayOutcome::WentAnotherWay {
-                    at: (divergence.at + 1).saturating_sub(starts),
-                    step: describe(&divergence.step),
-                    why: describe_refusal(scenario, &divergence.step, &divergence.why),
-                    enabled: divergence.enabled.iter().map(describe).collect(),
-                }
-            }
-        };
-        let report = ReplayReport {
-            model: file.model.clone(),
-            scenario: file.scenario.clone(),
-            bug: scenario.bug.clone(),
-            invariant,
-            steps: file.steps_taken(),
-            of_run: file.run.is_some(),
-            outcome,
-            standing: status,
-            result: evidence.verdict().with_node_names(fix.declared),
-        };
-        let shown = counterexample.filter(|found| !found.scenario.runs_programs());
-        let diagram = shown.map(|found| found.file.diagram(&found.scenario));
-        (report, ReplayDetails { diagram, advice, notes })
-    }
-}
-
-impl Observers for StopRecorder<'_> {
-    fn for_file(&mut self, _: usize) -> &mut dyn Observer {
-        self
-    }
-
-    fn for_budget(&mut self, request: &mut CheckRequest) -> &mut dyn Observer {
-        request.threads = self.threads();
-        self
-    }
 }

@@ -5,8 +5,8 @@
 
 use std::borrow::Cow;
 
+use crate::protocol::Protocol;
 use crate::protocol::cuts::Cuts;
-use crate::protocol::{Links, Protocol};
 use crate::scenario::cuts::CutRule;
 use crate::scenario::reason_format::{MarkedReason, Markers, ViolationKind};
 use crate::scenario::{Invariant, InvariantKind, RecoveryRules, Scenario, Violation};

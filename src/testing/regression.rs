@@ -5,14 +5,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::check::CheckRequest;
-use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, Observers, ProofAdvice};
+use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, Observers};
 use crate::counterexample::findings::finish_again;
 use crate::counterexample::finish::Finished;
 use crate::counterexample::{Counterexample, Header, parse, parse_for, read, write_whole};
 use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::observer::Observer;
 use crate::protocol::Saved;
-use crate::report::Recheck;
+use crate::report::{ProofAdvice, Recheck};
 use crate::scenario::Scenario;
 use crate::scenario::failure::FailureFacts;
 use crate::scenario::reason_format::is_panic;
@@ -184,18 +184,18 @@ fn check_fix(fix: &FixRequest<'_>, files: &[SavedFile<'_>]) -> Result<(), String
 fn describe_objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> String {
     let (KeptFile { file, restored }, declared) = (kept, saved.declared);
     let Judgement { replay, evidence, mut counterexample, advice, mut notes, .. } = judgement;
-    let why = match (evidence.verdict().with_node_names(declared), replay) {
-        (Verdict::Violated { invariant, reason }, Replay::Breaks { steps, violation }) => {
+    let why = match (replay, evidence.verdict().with_node_names(declared)) {
+        (Replay::Breaks { steps, violation }, Verdict::Violated { invariant, reason }) => {
             counterexample = saved.finish(file.ending_at(steps, violation), restored);
             format!("still violates `{invariant}` after step {}: {reason}", file.step_number(steps))
         }
-        (Verdict::Violated { invariant, reason }, _) => {
+        (_, Verdict::Violated { invariant, reason }) => {
             format!("no longer replays, but another run still violates `{invariant}`: {reason}")
         }
-        (verdict @ Verdict::Vacuous { .. }, _) => {
+        (_, verdict @ Verdict::Vacuous { .. }) => {
             format!("{verdict}; checked {}", evidence.covered)
         }
-        (verdict, _) => verdict.to_string(),
+        (_, verdict) => verdict.to_string(),
     };
 
     if counterexample.is_some() && file.nodes > declared.nodes {

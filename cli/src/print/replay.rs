@@ -81,6 +81,7 @@ pub(crate) fn details(page: &mut Page, details: ReplayDetails) {
         }
     }
     if let Some(diagram) = details.diagram {
+        page.gap();
         page.block(&if page.has_colour() { diagram.to_coloured_text() } else { diagram.to_text() });
     }
 }

@@ -489,7 +489,7 @@ fn a_valid_file_whose_trace_diverges_gets_a_verdict() {
     let reason = valid.replace("while n1 is inside", "as it likes");
     let lines: Vec<&str> = valid.lines().filter(|line| !line.contains("\"Ask\"")).collect();
     for (case, text, code) in
-        [("another reason", reason, 1), ("steps left out", lines.join("\n"), 3)]
+        [("another reason", reason, 1), ("steps left out", lines.join("\n"), 1)]
     {
         std::fs::write(&path, text).expect("a file");
         let output = run_toy(dir.path(), &format!("replay DIR/{GRANTS}"));

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use crate::check::confirmed::Confirmed;
 use crate::check::fix::jobs::{Job, Near, Scope, has_loop, with_scheduler_of};
-use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, ProofAdvice};
+use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile};
 use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::Counterexample;
 use crate::counterexample::findings::finish_again;
 use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::observer::Observer;
+use crate::report::ProofAdvice;
 use crate::scenario::Violation;
 use crate::scenario::facts::StopReason;
 use crate::scenario::verdict::Omission;
@@ -213,7 +214,7 @@ impl FileCheck<'_> {
             }
         }
 
-        let name = scope.describe(declared);
+        let name = scope.describe(declared, self.file);
         if is_complete {
             self.progress.states += states;
             self.progress.proved.push(name);
@@ -338,8 +339,10 @@ impl FileCheck<'_> {
             let why = format!("only a sample says that `{}` is fixed: {why}", file.invariant);
             result.evidence.omitted.push(Omission::Pruned(why));
             result.advice = Some(advice);
-            let missed = progress.missed.into_iter().flatten();
-            result.notes.extend(missed.map(|goal| format!("the search never reached {goal}")));
+            let missed = progress.missed.filter(|goals| !goals.is_empty());
+            result.notes.extend(
+                missed.map(|goals| format!("the search never reached {}", goals.join(", "))),
+            );
         }
         result
     }

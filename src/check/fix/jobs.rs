@@ -35,9 +35,10 @@ pub(super) enum Scope {
 }
 
 impl Scope {
-    pub(super) fn describe(self, declared: &AnyScenario) -> &'static str {
+    pub(super) fn describe(self, declared: &AnyScenario, file: &Counterexample) -> &'static str {
+        let lacks_inputs = declared.lacks_scripts() && file.found_by != FoundBy::Explore;
         match self {
-            Scope::Declared if declared.lacks_scripts() => "the scenario with no inputs",
+            Scope::Declared if lacks_inputs => "the scenario with no inputs",
             Scope::Declared => "the whole scenario",
             Scope::FileFaults => "the scenario with the file's faults",
             Scope::TraceBudget => "the trace's own budget",

@@ -3,20 +3,11 @@
 use crate::check::confirmed::Confirmed;
 use crate::counterexample::Counterexample;
 use crate::counterexample::finish::Finished;
+use crate::report::ProofAdvice;
 use crate::scenario::Violation;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::shrink::FixStatus;
 use crate::system::Replay;
-
-/// What could turn a sample into a proof.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
-pub struct ProofAdvice {
-    /// Whether a higher limit on states may let the searches end.
-    pub more_states: bool,
-    /// The builder calls that add bounds within which they end, as Rust source.
-    pub bounds: Vec<String>,
-}
 
 pub(crate) struct Judgement {
     pub(crate) replay: Replay,

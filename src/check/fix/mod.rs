@@ -1,11 +1,13 @@
 //! The check of a fix: whether the violations of saved counterexamples are gone.
 //!
 //! `jobs` derives the work from the files. The default check does every search and simulation, and
-//! confirms what it finds. `file_check` joins its reports into a `judgement`.
+//! confirms what it finds. `file_check` joins its reports into a `judgement`, which `replay` or a
+//! regression test prints.
 
 mod file_check;
 mod jobs;
 mod judgement;
+mod replay;
 
 use crate::check::{CheckError, CheckRequest, check_scenario};
 use crate::counterexample::{Counterexample, FileError};
@@ -16,7 +18,6 @@ use crate::system::untyped::AnyScenario;
 use file_check::check_file;
 use jobs::{DefaultCheck, Scope};
 pub(crate) use judgement::Judgement;
-pub use judgement::ProofAdvice;
 
 /// The factor by which a budget below the default grows, if it has left something uncovered.
 const BUDGET_GROWTH: f64 = 10.0;

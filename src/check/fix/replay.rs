@@ -1,0 +1,153 @@
+//! Converts the judgement of one file to the report of `replay`.
+
+use std::any::type_name;
+
+use crate::catalog::operations::{rebuild, restore};
+use crate::catalog::{AnyModel, Engine, Error, Request};
+use crate::check::CheckRequest;
+use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, Observers};
+use crate::counterexample::Counterexample;
+use crate::explain::renderer::{describe_refusal, describe_step};
+use crate::observer::{NoObserver, Observer, StopRecorder};
+use crate::protocol::Saved;
+use crate::report::{Recheck, ReplayDetails, ReplayOutcome, ReplayReport};
+use crate::scenario::Scenario;
+use crate::scenario::verdict::Omission;
+use crate::shrink::FixStatus;
+use crate::system::Replay;
+use crate::system::starts::initial_step_count;
+use crate::system::untyped::AnyScenario;
+
+impl dyn AnyModel + '_ {
+    /// Like [`AnyModel::replay`], which uses [`Recheck::QUICK`], but with a chosen effort.
+    ///
+    /// # Errors
+    /// The file is not a valid counterexample of this model.
+    #[inline]
+    pub fn recheck(
+        &self,
+        text: &str,
+        file_name: &str,
+        without_bug: bool,
+        effort: &Recheck,
+        observer: &mut dyn Observer,
+    ) -> Result<ReplayReport, Error> {
+        Ok(self.recheck_in_detail(text, file_name, without_bug, effort, observer)?.0)
+    }
+
+    /// Like `recheck`, with what the command line prints beside the report.
+    #[doc(hidden)]
+    #[inline]
+    pub fn recheck_in_detail(
+        &self,
+        text: &str,
+        file_name: &str,
+        without_bug: bool,
+        effort: &Recheck,
+        observer: &mut dyn Observer,
+    ) -> Result<(ReplayReport, ReplayDetails), Error> {
+        let (file, restored) = restore(self, text, file_name)?;
+        let (kept, declared) = if without_bug {
+            let declared = rebuild(self, &file, file_name, None)?;
+            (KeptFile::after_fix(&file, &declared, file_name)?, declared)
+        } else {
+            let declared = rebuild(self, &file, file_name, restored.bug.as_deref())?;
+            let declared = AnyScenario { protocol: restored.protocol.clone(), ..declared };
+            (KeptFile { file, restored }, declared)
+        };
+
+        // As in `splitbrain check`, the model's table says which engines suit the scenario.
+        let entries = || self.scenarios().iter().filter(|info| info.name == declared.name);
+        let engines = if entries().all(|info| info.engine == Engine::Simulate) {
+            Engines::Simulation
+        } else if entries().any(|info| info.engine == Engine::Simulate) {
+            Engines::Both
+        } else {
+            Engines::Search
+        };
+        let selection = Request { scenario: declared.name.clone(), ..Request::default() };
+        let timer_type = self.erased(&selection).map_or("", |(_, timer_type)| timer_type);
+        let fix = FixRequest { declared: &declared, timer_type, effort: *effort, engines };
+        Ok(ReplayReport::new(&kept, &fix, observer))
+    }
+}
+
+impl ReplayReport {
+    /// Replays a file in a scenario. If that violates nothing, looks for the violation again with
+    /// [`Recheck::QUICK`].
+    pub fn of<P: Saved>(file: &Counterexample<P>, scenario: &Scenario<P>) -> ReplayReport {
+        let (declared, timer_type) = (&*scenario.erased(), type_name::<P::Timer>());
+        let fix =
+            FixRequest { declared, timer_type, effort: Recheck::QUICK, engines: Engines::Both };
+        let kept = KeptFile { file: file.untyped(), restored: declared.clone() };
+        ReplayReport::new(&kept, &fix, &mut NoObserver).0
+    }
+
+    #[inline]
+    fn new(
+        kept: &KeptFile,
+        fix: &FixRequest<'_>,
+        observer: &mut dyn Observer,
+    ) -> (ReplayReport, ReplayDetails) {
+        let mut observer = StopRecorder::new(observer);
+        let mut judgement = fix.check(std::slice::from_ref(kept), &mut observer).remove(0);
+        // The caller has chosen the limits, so they count even if they end only added work.
+        if let Some(FixStatus::Fixed { .. } | FixStatus::FixedAsDrawn { .. }) = judgement.status
+            && let limit = observer.reached_limit().map(|(_, reason)| reason)
+            && let Some(reason) = limit.or_else(|| observer.stop_reason())
+        {
+            judgement.omit(Omission::Stopped(reason));
+        }
+
+        let KeptFile { file, restored: scenario } = kept;
+        let Judgement { replay, status, evidence, counterexample, advice, notes } = judgement;
+        let invariant = match &replay {
+            Replay::Breaks { violation, .. } => &violation.invariant,
+            Replay::RanToEnd | Replay::WentAnotherWay(_) => &file.invariant,
+        };
+        let invariant = invariant.clone();
+        let starts = initial_step_count(&file.steps);
+        let outcome = match replay {
+            Replay::Breaks { steps, violation } => ReplayOutcome::Breaks {
+                after: steps.saturating_sub(starts),
+                as_recorded: file.is_as_recorded(steps, &violation),
+                reason: scenario.with_node_names(&violation.reason),
+            },
+            Replay::RanToEnd => ReplayOutcome::RanToEnd,
+            Replay::WentAnotherWay(divergence) => {
+                let describe = |step| describe_step(scenario, step, divergence.at < starts);
+                ReplayOutcome::WentAnotherWay {
+                    at: (divergence.at + 1).saturating_sub(starts),
+                    step: describe(&divergence.step),
+                    why: describe_refusal(scenario, &divergence.step, &divergence.why),
+                    enabled: divergence.enabled.iter().map(describe).collect(),
+                }
+            }
+        };
+        let report = ReplayReport {
+            model: file.model.clone(),
+            scenario: file.scenario.clone(),
+            bug: scenario.bug.clone(),
+            invariant,
+            steps: file.steps_taken(),
+            of_run: file.run.is_some(),
+            outcome,
+            standing: status,
+            result: evidence.verdict().with_node_names(fix.declared),
+        };
+        let shown = counterexample.filter(|found| !found.scenario.runs_programs());
+        let diagram = shown.map(|found| found.file.diagram(&found.scenario));
+        (report, ReplayDetails { diagram, advice, notes })
+    }
+}
+
+impl Observers for StopRecorder<'_> {
+    fn for_file(&mut self, _: usize) -> &mut dyn Observer {
+        self
+    }
+
+    fn for_budget(&mut self, request: &mut CheckRequest) -> &mut dyn Observer {
+        request.threads = self.threads();
+        self
+    }
+}
