@@ -114,7 +114,7 @@ pub(crate) fn may_depend_on_samples(scenario: &AnyScenario, trace: &[AnyStep]) -
 
 /// Returns whether the trace, as far as it still replays, takes no step from beyond the state
 /// constraint.
-fn stays_within_constraint(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+pub(crate) fn stays_within_constraint(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     let mut was_within = true;
     let mut stays = true;
     if scenario.boundary.is_some() {

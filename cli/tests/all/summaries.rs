@@ -125,6 +125,13 @@ fn a_replay_names_the_command_for_its_trace_unless_it_passes() {
 }
 
 #[test]
+fn accepting_a_sample_keeps_the_proof_of_a_scenario_without_requests() {
+    let command = "replay counterexamples/raft-double-vote.json --without-bug --accept-sample";
+    let (code, out, _) = splitbrain(command);
+    assert_eq!(code, 0, "{out}");
+}
+
+#[test]
 fn a_stale_file_of_a_remaining_bug_is_violated_with_another_trace() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("stale.json");

@@ -8,8 +8,10 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::Protocol;
 use crate::scenario::failure::SimulationSetting;
 use crate::scenario::{InvariantKind, NO_PANIC, Scenario};
-use crate::shrink::fix_status::{bounded_by, contains, may_depend_on_samples};
-use crate::simulate::Rerun;
+use crate::shrink::fix_status::{
+    bounded_by, contains, may_depend_on_samples, stays_within_constraint,
+};
+use crate::simulate::{Rerun, SimulationConfig};
 use crate::system::LivenessViolation;
 use crate::system::untyped::AnyScenario;
 use crate::util::lists::distinct;
@@ -98,7 +100,9 @@ impl FixRequest<'_> {
     pub(super) fn jobs(&self, file: &Counterexample, restored: &AnyScenario) -> Vec<Job> {
         let mut declared = self.declared.clone();
         let mut own = file.with_own_faults(restored.clone(), &declared);
-        own = file.facts(&own).for_replay(&own).into_owned();
+        let facts = file.facts(&own);
+        own = facts.for_replay(&own).into_owned();
+        own = facts.with_missing_faults(&own).unwrap_or(own);
         for scenario in [&mut declared, &mut own] {
             scenario.retain_invariants(|invariant| invariant.name == file.invariant);
         }
@@ -169,10 +173,11 @@ impl FixRequest<'_> {
             jobs.push(Job::Search(Scope::FileFaults, wider, search.clone()));
         }
 
-        // A fix can change what the steps choose, so the file's own configuration is tried too.
+        // A fix can derail the trace, so the file's own configuration is asked too.
+        let original = &restored.clone().configured(&file.protocol);
         if file.found_by != FoundBy::Explore
             && may_depend_on_samples(restored, trace)
-            && may_depend_on_samples(&restored.clone().configured(&file.protocol), trace)
+            && may_depend_on_samples(original, trace)
         {
             let why = "the trace may depend on random choices that no search makes";
             jobs.push(Job::RuleOutProof(why));
@@ -182,7 +187,12 @@ impl FixRequest<'_> {
         if file.invariant != NO_PANIC {
             bounded.goals.clear();
         }
-        let is_optional = (declared.nodes, declared.links) == (restored.nodes, restored.links)
+        let is_within = stays_within_constraint(original, trace);
+        if !is_within {
+            bounded.boundary = None;
+        }
+        let is_optional = is_within
+            && (declared.nodes, declared.links) == (restored.nodes, restored.links)
             && with_scheduler_of(file, declared).is_none()
             && contains(declared, trace);
         if !is_optional && !contains(&bounded, trace) {
@@ -264,6 +274,13 @@ impl FixRequest<'_> {
             let mut scenario = Scenario { waypoints: Vec::new(), ..declared.clone() };
             scenario.retain_invariants(|invariant| has_failed(invariant.name));
             scenario.storm.progress.take_if(|goal| !has_failed(goal.name));
+            if self.engines == Engines::Search && scenario.lacks_scripts() {
+                // The generated requests are those of the model's other scenarios.
+                scenario.storm = SimulationConfig {
+                    progress: scenario.storm.progress,
+                    ..SimulationConfig::default()
+                };
+            }
             scenario
         };
 

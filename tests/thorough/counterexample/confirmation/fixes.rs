@@ -9,7 +9,7 @@ use splitbrain::shrink::FixStatus;
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{
     Enabled, Goal, Invariant, InvariantResult, Links, NodeId, Nodes, Nothing, Outbox, Protocol,
-    RecoveryConfig, Saved, Scenario, Transitions, Units, Verdict, data,
+    RecoveryConfig, Saved, Scenario, To, Transitions, Units, Verdict, data,
 };
 use test_support::engine::require;
 use test_support::golden::{line_with, panic_message, pin};
@@ -123,6 +123,33 @@ fn ticker(forbidden: Option<u32>, odds: u32) -> Scenario<Ticker> {
     Scenario::new("ticker", Ticker { forbidden, odds }, 1).invariant(count)
 }
 
+/// A counts its inputs and forwards each, with this tag. B counts those that arrive.
+#[data(Saved)]
+struct Mirror(u8);
+
+impl Protocol for Mirror {
+    type State = u8;
+    type Message = u8;
+    type Timer = Nothing;
+    type Input = ();
+    type Event = Nothing;
+
+    fn start(&self, _: &mut Outbox<Self>) -> u8 {
+        0
+    }
+    fn on_input(&self, count: &mut u8, (): (), out: &mut Outbox<Self>) {
+        *count += 1;
+        out.send(B, self.0);
+    }
+    fn on_message(&self, count: &mut u8, _: NodeId, _: u8, _: &mut Outbox<Self>) {
+        *count += 1;
+    }
+}
+
+fn mirror(tag: u8, inputs: usize) -> Scenario<Mirror> {
+    Scenario::new("mirror", Mirror(tag), 2).client(vec![(To::Node(A), ()); inputs])
+}
+
 fn small() -> Recheck {
     Recheck::default().states(200).runs(20)
 }
@@ -193,6 +220,28 @@ fn assuming_that_no_message_is_lost_is_no_fix() {
         let repaired = scenario(Worker::Correct).timer("retries", |()| true, TimerBound::Times(2));
         assert_fixed(&folder, &[edit(repaired)]);
     }
+}
+
+#[test]
+fn ruling_out_both_a_loss_and_a_request_is_no_fix() {
+    let close = Invariant::<Mirror>::converges("close", "B keeps up.", 9.s(), |_, nodes| {
+        require(nodes[A].state < nodes[B].state + 2, "it lacks two")
+    });
+    let folder = saved(&mirror(0, 2).invariant(close.clone()).explore(), "close");
+    let narrower = [mirror(0, 1).invariant(close).lost_only_when_down()];
+    line_with(&panic_message(|| assert_fixed(&folder, &narrower)), "still violates");
+}
+
+#[test]
+fn a_constraint_that_excludes_a_renumbered_trace_is_no_fix() {
+    let few = Invariant::<Mirror>::nodes("few", "B gets at most one.", |_, nodes| {
+        require(nodes[B].state < 2, "it has two")
+    });
+    let folder = saved(&mirror(0, 2).invariant(few.clone()).explore(), "few");
+    let renumbered = mirror(1, 2).invariant(few);
+    let narrower =
+        [renumbered.node_constraint("B is idle", |_, me, node| me == A || node.state == 0)];
+    line_with(&panic_message(|| assert_fixed(&folder, &narrower)), "still violates");
 }
 
 #[test]
