@@ -267,7 +267,6 @@ fn connections_give_the_same_liveness_verdicts() {
 }
 
 #[test]
-#[ignore = "slow"]
 fn cuts_give_the_same_verdicts() {
     assert_agreement(Comparison::Cuts);
 }
