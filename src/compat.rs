@@ -283,6 +283,13 @@ impl<P: Saved> Scenario<P> {
     }
 }
 
+impl SimulationOptions {
+    #[doc(hidden)]
+    pub fn time_limit(self, time_limit: std::time::Duration) -> Self {
+        self.time(time_limit)
+    }
+}
+
 impl<P: Protocol> Invariant<P> {
     #[doc(hidden)]
     #[deprecated(since = "0.1.1", note = "use `kind`, which returns an enum")]

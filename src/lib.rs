@@ -119,6 +119,7 @@
 //! | [`explore`] | set the limits of an exploration, and read its statistics |
 //! | [`adapters`] | check the code of another crate |
 //! | [`conformance`] | validate the logs of a real system, and generate tests for it |
+//! | [`connections`] | look up the rules of TCP connections |
 //! | [`byzantine`] | add Byzantine nodes |
 //! | [`counterexample`], [`shrink`] | load, replay and shorten counterexamples |
 //! | [`explain`], [`play`] | render a trace, or step through it in a browser |
@@ -129,11 +130,15 @@
 //!
 //! # Features
 //!
-//! - `stateright`: converts any scenario to a `stateright::Model`, for an independent check.
+//! - `stateright`: checks a `stateright::Model` with `Scenario::from_stateright`, and converts any
+//!   scenario to one, for an independent check.
 
 #![warn(missing_docs)]
 
-// The folders, in dependency order. The empty lines keep rustfmt from sorting them.
+// Rustdoc lists methods in the order of their modules, and `Scenario::check` should be the first.
+pub mod testing;
+
+// The other folders, in dependency order. The empty lines keep rustfmt from sorting them.
 mod util;
 
 mod protocol;
@@ -157,7 +162,6 @@ pub mod catalog;
 // Shared with the command line and `check-raft`.
 #[doc(hidden)]
 pub mod check;
-pub mod testing;
 
 mod compat;
 // Only rustdoc sees the guide, so editing a page does not rebuild the crate. Its code blocks build

@@ -8,8 +8,8 @@ use crate::protocol::Protocol;
 use crate::scenario::facts::StopReason;
 
 /// The options and resource limits of an exploration, in addition to the scenario's own bounds.
-/// [`ExploreOptions`](super::ExploreOptions) builds them under the names of the command
-/// line's flags.
+/// Build them with [`ExploreOptions`](super::ExploreOptions), which has more settings, and call its
+/// method [`limits`](super::ExploreOptions::limits).
 #[derive(Clone, Debug, Default)]
 pub struct Limits {
     /// The maximum number of states to store. `None` means no limit.
@@ -21,12 +21,14 @@ pub struct Limits {
     pub only: Option<String>,
     /// The maximum number of [distinct counterexamples](super::distinct_counterexamples) in a
     /// report for each violated invariant. The default, 0, gives one.
+    #[doc(hidden)]
     pub ways: usize,
     /// Whether to use the [`reference`](mod@super::reference) search, which stores whole states.
-    #[doc(alias = "reference")]
+    #[doc(hidden)]
     pub plain: bool,
     /// Whether to keep the messages that [`Protocol::ignores`] declares obsolete, and search the
     /// unreduced state space.
+    #[doc(hidden)]
     pub full: bool,
     /// The number of threads; 0 means one. It affects only the running time. A small search stays
     /// on the calling thread, and a large one adds threads from a pool that all searches share.
@@ -55,12 +57,12 @@ pub struct Limits {
     pub fingerprint: Option<Fingerprint>,
     /// The number of states at which [symmetry reduction](super::Symmetry) starts. `None` selects a
     /// default, and `usize::MAX` disables the reduction.
-    #[doc(alias = "no_symmetry")]
+    #[doc(hidden)]
     pub by_name: Option<usize>,
     /// The names of nodes that must be [symmetric](super::Symmetry). A run in which two of them
     /// behave differently is a violation. If there is neither such a run nor a proof, the result is
     /// inconclusive.
-    #[doc(alias = "symmetric")]
+    #[doc(hidden)]
     pub alike: Vec<String>,
     /// The permutations of nodes and clients that generate the symmetry group. If empty, they are
     /// detected.

@@ -1,5 +1,8 @@
 //! Exhaustive model checking: a breadth-first search of every schedule of a small cluster.
 //!
+//! In a test, call [`Scenario::explore`], or [`Scenario::explore_using`] with [`ExploreOptions`].
+//! The rest of this module is for building tools:
+//!
 //! - [`explore`] checks a scenario with the fastest search that suits it, within [`Limits`].
 //!   [`ExploreOptions`] does so with the reductions of `--reduce`.
 //! - [`reach`](fn@reach) finds a shortest run to a goal, and [`path_to`] one through waypoints.
@@ -74,7 +77,7 @@ pub use results::{Exploration, Found, ObsoleteMessages, SearchStats, Symmetry};
 ///
 /// - the scenario is invalid, or its prefix cannot happen;
 /// - [`Limits::only`] names an invariant that the scenario does not have;
-/// - [`Limits::plain`] is combined with fingerprints;
+/// - [`ExploreOptions::reference`] is combined with fingerprints;
 /// - a checkpoint or another worker belongs to a different search.
 #[doc(alias = "model_check", alias = "bfs")]
 pub fn explore<P: Protocol>(

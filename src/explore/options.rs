@@ -83,6 +83,7 @@ impl ExploreOptions {
 
     /// Stops [`Scenario::explore_using`], as inconclusive, after `time` on the wall clock. Functions
     /// that take an [`Observer`] leave the time to it.
+    #[doc(alias = "explore_within")]
     pub fn time(mut self, time: Duration) -> Self {
         self.time = time;
         self
@@ -129,7 +130,9 @@ impl ExploreOptions {
         self
     }
 
-    /// Checks that the protocol treats the nodes with these names the same.
+    /// Checks that the protocol treats the nodes with these names the same. A run in which two of
+    /// them behave differently is a violation. If there is neither such a run nor a proof, the
+    /// result is inconclusive.
     pub fn symmetric(mut self, nodes: &[&str]) -> Self {
         self.limits.alike = nodes.iter().map(ToString::to_string).collect();
         self

@@ -87,6 +87,12 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
+    /// Removes the clients that [`client`](Scenario::client) has added.
+    pub fn without_clients(mut self) -> Self {
+        self.lanes.clear();
+        self
+    }
+
     /// Lets a client send an input to a node only while `guard` returns `true`. The guard sees all
     /// nodes, but no messages. For a failure detector, use [`input_guard_about`](Self::input_guard_about).
     ///
@@ -129,12 +135,18 @@ impl<P: Protocol> Scenario<P> {
         self.with_guard(InputGuard::World(guard))
     }
 
+    /// Removes the input guard, if there is one.
+    pub fn without_input_guard(mut self) -> Self {
+        self.offered = None;
+        self
+    }
+
     #[track_caller]
     fn with_guard(mut self, guard: InputGuard<P>) -> Self {
         assert!(
             self.offered.is_none(),
             "the scenario `{}` already has an input guard: join the conditions in one guard, or \
-             set `offered` to `None` to replace it",
+             call `without_input_guard` to replace it",
             self.name
         );
         self.offered = Some(guard);
@@ -181,6 +193,12 @@ impl<P: Protocol> Scenario<P> {
         awaits: fn(NodeId, &InFlightRef<'_, P>) -> bool,
     ) -> Self {
         self.patience.push(TimingAssumption { sentence: intern(description), of, awaits });
+        self
+    }
+
+    /// Removes the assumptions that [`timers_wait_for`](Scenario::timers_wait_for) has added.
+    pub fn without_timing_assumptions(mut self) -> Self {
+        self.patience.clear();
         self
     }
 
@@ -250,12 +268,18 @@ impl<P: Protocol> Scenario<P> {
         })
     }
 
+    /// Removes the state constraint, if there is one, for example to simulate beyond it.
+    pub fn without_constraint(mut self) -> Self {
+        self.boundary = None;
+        self
+    }
+
     #[track_caller]
     fn with_constraint(mut self, constraint: StateConstraint<P>) -> Self {
         if let Some(StateConstraint { sentence: first, .. }) = self.boundary {
             panic!(
                 "the scenario `{}` already has the state constraint \"{first}\": join it with \
-                 \"{}\" in one constraint, or set `boundary` to `None` to replace it",
+                 \"{}\" in one constraint, or call `without_constraint` to replace it",
                 self.name, constraint.sentence
             );
         }

@@ -90,6 +90,7 @@ impl<P: Protocol> Invariant<P> {
     }
 
     /// Like [`recovers_despite_loss`](Self::recovers_despite_loss), for closures that [capture](crate::Invariant#capturing-variables).
+    #[doc(hidden)]
     pub fn recovers_despite_loss_capturing(
         name: &str,
         description: &str,

@@ -102,8 +102,7 @@ pub enum InvariantKind {
     Quiescent,
     /// Created by [`Invariant::converges`].
     Converges,
-    /// Created by [`Invariant::recovers`], [`Invariant::recovers_despite_loss`],
-    /// [`Invariant::responds`] or [`Invariant::stabilizes`].
+    /// Created by [`Invariant::recovers`], [`Invariant::responds`] or [`Invariant::stabilizes`].
     Recovers,
     /// Created by [`Invariant::history`] or [`Scenario::refines`](crate::Scenario::refines).
     History,
@@ -261,9 +260,8 @@ impl<P: Protocol> Invariant<P> {
     /// [perfect failure detector](crate::Scenario::input_guard_about) keeps reporting.
     ///
     /// Messages are lost only as the scenario allows: by its [`drops`](crate::Faults::drops), on
-    /// [set links](crate::Links::Set), or with
-    /// [`recovers_despite_loss`](Invariant::recovers_despite_loss). Each loss is a step of the
-    /// counterexample.
+    /// [set links](crate::Links::Set), or with [`despite_loss`](Invariant::despite_loss). Each loss
+    /// is a step of the counterexample.
     ///
     /// Exploration checks this from every state that it reached. It reports the most timeouts that
     /// recovery takes, or a run that ends or loops without recovering. A simulated run samples a
@@ -279,13 +277,8 @@ impl<P: Protocol> Invariant<P> {
         Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
     }
 
-    /// Like [`recovers`](Invariant::recovers), but also under message loss, whatever the scenario's
-    /// budget of drops is. Unlike a budget, this adds no states to the main search.
-    ///
-    /// A message to a node that is down may be lost. So may all messages in flight at the moment
-    /// when faults stop, unless the links are FIFO, timers wait for messages, or the scenario
-    /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down). In the first two cases,
-    /// the check is inconclusive unless the scenario has drops or makes that assumption.
+    /// Superseded by [`despite_loss`](Invariant::despite_loss).
+    #[doc(hidden)]
     pub fn recovers_despite_loss(
         name: &str,
         description: &str,
@@ -346,13 +339,19 @@ impl<P: Protocol> Invariant<P> {
     }
 
     /// Makes [`responds`](Invariant::responds), [`recovers`](Invariant::recovers) or
-    /// [`stabilizes`](Invariant::stabilizes) also cover the message loss that
-    /// [`recovers_despite_loss`](Invariant::recovers_despite_loss) describes.
+    /// [`stabilizes`](Invariant::stabilizes) also cover message loss, whatever the scenario's
+    /// budget of drops is. Unlike a budget, this adds no states to the main search.
+    ///
+    /// A message to a node that is down may be lost. So may all messages in flight at the moment
+    /// when faults stop, unless the links are FIFO, timers wait for messages, or the scenario
+    /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down). In the first two cases,
+    /// the check is inconclusive unless the scenario has drops or makes that assumption.
     ///
     /// # Panics
     /// If the invariant is of another kind.
     #[must_use]
     #[track_caller]
+    #[doc(alias = "recovers_despite_loss")]
     pub fn despite_loss(mut self) -> Invariant<P> {
         self.recovery_rules_mut("despite_loss").despite_loss = true;
         self

@@ -112,6 +112,7 @@ pub struct Scenario<P: Protocol> {
     /// The number of nodes.
     pub nodes: usize,
     /// The smallest cluster that the shrinker may try.
+    #[doc(hidden)]
     pub least_nodes: usize,
     /// The names of the nodes in traces and diagrams. Unnamed nodes are `n0`, `n1`, …
     pub names: Vec<&'static str>,
@@ -123,14 +124,17 @@ pub struct Scenario<P: Protocol> {
     /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
     /// Timing assumptions; see [`Scenario::timers_wait_for`].
+    #[doc(hidden)]
     pub patience: Vec<TimingAssumption<P>>,
     /// The client scripts. Each client sends its inputs in order, concurrently with the others.
+    #[doc(hidden)]
     pub lanes: Vec<ClientScript<P>>,
     /// Set by the deprecated `lane`: simulated clients send each input once, unless
     /// [`SimulationConfig::repeats`] is set.
     #[doc(hidden)]
     pub asked_once: bool,
     /// The input guard, if any; see [`Scenario::input_guard`].
+    #[doc(hidden)]
     pub offered: Option<InputGuard<P>>,
     /// The fault budget of exploration. It also sets the default kinds of fault in simulation.
     pub faults: Faults,
@@ -147,12 +151,14 @@ pub struct Scenario<P: Protocol> {
     /// The maximum depth of exploration; unlimited if `None`.
     pub depth: Option<u32>,
     /// The state constraint, if any; see [`Scenario::constraint`].
+    #[doc(hidden)]
     pub boundary: Option<StateConstraint<P>>,
     /// A description and a list of steps. Exploration starts after these steps.
     pub prefix: Option<(&'static str, Vec<Step<P>>)>,
     /// Intermediate targets of exploration; see [`Scenario::waypoint`].
     pub waypoints: Vec<Waypoint<P>>,
     /// The fault and workload settings of simulation.
+    #[doc(hidden)]
     pub storm: SimulationConfig<P>,
 }
 
@@ -209,6 +215,12 @@ impl<P: Protocol> Scenario<P> {
             [only] => Err(format!("only {only} is named: name two or more nodes")),
             _ => Ok(nodes),
         }
+    }
+
+    /// Returns the settings of simulation. To change one, pass a modified clone to
+    /// [`simulation`](Scenario::simulation).
+    pub fn simulation_config(&self) -> &SimulationConfig<P> {
+        &self.storm
     }
 
     /// Returns the invariant called `name`.

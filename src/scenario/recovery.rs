@@ -43,7 +43,7 @@ impl Default for RecoveryConfig {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct RecoveryRules {
     pub(crate) config: RecoveryConfig,
-    /// Set by [`Invariant::recovers_despite_loss`](crate::Invariant::recovers_despite_loss).
+    /// Set by [`Invariant::despite_loss`](crate::Invariant::despite_loss).
     pub(crate) despite_loss: bool,
     pub(crate) cuts: CutRule,
     /// If the predicate must also stay true: for how long it must do so in a sampled schedule.

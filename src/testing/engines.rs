@@ -36,7 +36,8 @@ const LIST_WIDTH: usize = 140;
 // With the bound on each method, the compiler's error says what to write.
 impl<P: Protocol> Scenario<P> {
     /// Explores every reachable state within the scenario's bounds, breadth first, and stops at the
-    /// first violation.
+    /// first violation. Unlike [`explore_using`](Scenario::explore_using), it does not
+    /// [reduce](ExploreOptions::reduce) the search.
     ///
     /// A large search uses all cores, through one thread pool that all tests of a process share.
     ///
@@ -51,13 +52,9 @@ impl<P: Protocol> Scenario<P> {
         self.explore_within(Duration::MAX)
     }
 
-    /// Like [`explore`](Scenario::explore), but stops after `time` on the wall clock. The verdict
-    /// is then inconclusive, so [`assert_holds`](Checked::assert_holds) fails and says how far the
-    /// search got.
-    ///
-    /// # Panics
-    /// When the scenario is invalid.
+    /// Superseded by [`ExploreOptions::time`].
     #[track_caller]
+    #[doc(hidden)]
     pub fn explore_within(&self, time: Duration) -> Checked<P>
     where
         P: Saved,
@@ -97,18 +94,14 @@ impl<P: Protocol> Scenario<P> {
         self.simulate_within(runs, seed, Duration::MAX)
     }
 
-    /// Like [`simulate`](Scenario::simulate), but stops after `time` on the wall clock, even in the
-    /// middle of a run. The verdict is then inconclusive, unless a run has failed; its
-    /// counterexample is shrunk only for the time that remains.
-    ///
-    /// # Panics
-    /// When the scenario is invalid.
+    /// Superseded by [`SimulationOptions::time`].
     #[track_caller]
+    #[doc(hidden)]
     pub fn simulate_within(&self, runs: u64, seed: u64, time: Duration) -> Checked<P>
     where
         P: Saved,
     {
-        self.simulate_using(&SimulationOptions::new(runs, seed).time_limit(time))
+        self.simulate_using(&SimulationOptions::new(runs, seed).time(time))
     }
 
     /// Like [`simulate`](Scenario::simulate), with settings such as the budget for shrinking and
@@ -201,8 +194,8 @@ pub(super) fn run_simulation(
         return Err(TestError::UnsuitablePlan { scenario: scenario.name.clone(), reason });
     }
 
-    let campaign =
-        Campaign { threads: cores(), plans: options.plans.clone(), ..Campaign::new(runs, seed) };
+    let threads = if options.threads == 0 { cores() } else { options.threads };
+    let campaign = Campaign { threads, plans: options.plans.clone(), ..Campaign::new(runs, seed) };
     let mut observer = TestObserver::with_time_limit(&scenario.name, time_limit);
     if shrink_tries.is_some() {
         observer.shrink_limit = Duration::MAX;

@@ -6,8 +6,8 @@
 //! regression test.
 //!
 //! A long check prints its progress. It ends as inconclusive before the machine runs out of memory,
-//! or at the time limit given to [`explore_within`](crate::Scenario::explore_within) or
-//! [`simulate_within`](crate::Scenario::simulate_within).
+//! or at the limit of [`CheckOptions::time`], [`SimulationOptions::time`] or
+//! [`ExploreOptions::time`](crate::explore::ExploreOptions::time).
 
 // `check` and `engines` run a scenario, and return an `outcome` or an `error`.
 // `checked` asserts on an outcome, `failure`, `pass` and `coverage` word it, and `files` saves a

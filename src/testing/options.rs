@@ -14,6 +14,7 @@ pub struct SimulationOptions {
     pub(super) sampler: Sampler,
     pub(super) plans: Plans,
     pub(super) time_limit: Duration,
+    pub(super) threads: usize,
     pub(super) shrink_tries: Option<u64>,
     pub(super) known: Vec<KnownViolation>,
 }
@@ -27,6 +28,7 @@ impl SimulationOptions {
             sampler: Sampler::Both,
             plans: Plans::default(),
             time_limit: Duration::MAX,
+            threads: 0,
             shrink_tries: None,
             known: Vec::new(),
         }
@@ -43,10 +45,17 @@ impl SimulationOptions {
         SimulationOptions { plans: Plans::Given(Box::new(plan)), ..self }
     }
 
-    /// Stops after this time on the wall clock, as
-    /// [`Scenario::simulate_within`](crate::Scenario::simulate_within) does.
-    pub fn time_limit(self, time_limit: Duration) -> Self {
-        SimulationOptions { time_limit, ..self }
+    /// Stops after this time on the wall clock, even in the middle of a run. The verdict is then
+    /// inconclusive, unless a run has failed; its counterexample is shrunk only for the time that
+    /// remains.
+    #[doc(alias("time_limit", "simulate_within"))]
+    pub fn time(self, time: Duration) -> Self {
+        SimulationOptions { time_limit: time, ..self }
+    }
+
+    /// Sets the number of threads, which does not affect the result. The default, 0, is all cores.
+    pub fn threads(self, threads: usize) -> Self {
+        SimulationOptions { threads, ..self }
     }
 
     /// Sets the [number of attempts](crate::shrink::Effort::tries) to shrink a counterexample, and

@@ -73,6 +73,7 @@ impl Entry {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Guidance {
     /// Has no effect: every new run samples a fresh plan.
+    #[doc(hidden)]
     pub blind: u32,
     /// The corpus of an earlier campaign. These runs are executed first and count towards the
     /// total. New runs are numbered after them.
@@ -91,12 +92,15 @@ pub struct Guided {
     /// Runs with a fresh plan.
     pub blind: u64,
     /// Always 0.
+    #[doc(hidden)]
     pub mutated: u64,
     /// Runs repeated from an earlier corpus.
     pub known: u64,
     /// Always 0.
+    #[doc(hidden)]
     pub features: u64,
     /// One pair: the number of runs, and 0.
+    #[doc(hidden)]
     pub grew: Vec<(u64, u64)>,
     /// The earlier corpus, the first failing run of each kind, and the last run, after which the
     /// next campaign continues. Serialized as a count.

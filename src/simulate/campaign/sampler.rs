@@ -18,8 +18,8 @@ use crate::util::words::pluralize;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum Sampler {
-    /// The requested runs are timed. Each is followed by paced runs with about as many steps, and
-    /// some by tail runs.
+    /// All three kinds. The requested runs are timed. Each is followed by paced runs with about as
+    /// many steps, and some by tail runs.
     #[default]
     Both,
     /// The requested runs are timed, and there are no others.

@@ -5,3 +5,4 @@ mod early_timeouts;
 mod edits;
 mod regressions;
 pub mod ring;
+mod setters;

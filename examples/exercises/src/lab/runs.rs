@@ -51,7 +51,7 @@ impl Limits {
         // A result may print the limit, so it is rounded.
         let elapsed = Duration::from_millis(self.watcher.elapsed().as_millis() as u64);
         let time = self.time.saturating_sub(elapsed);
-        SimulationOptions::new(runs, seed).time_limit(time).shrink_tries(SHRINK_TRIES)
+        SimulationOptions::new(runs, seed).time(time).shrink_tries(SHRINK_TRIES)
     }
 }
 
