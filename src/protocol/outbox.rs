@@ -12,6 +12,62 @@ use crate::protocol::{Chooser, Data, Delay, NodeId, Protocol, Span};
 /// choices.
 ///
 /// Messages, timers and events take effect when the handler returns.
+///
+/// # Example
+///
+/// A node pings one peer, and all of them if no answer comes in time. [`RawNode`](crate::RawNode)
+/// returns what each handler has put in the outbox.
+///
+/// ```
+/// # use splitbrain::*;
+/// # #[data]
+/// # struct Probe;
+/// # #[data]
+/// # enum Message { Ping, Ack }
+/// # use Message::{Ack, Ping};
+/// impl Protocol for Probe {
+/// #   type State = ();
+/// #   type Message = Message;
+/// #   type Input = Nothing;
+///     type Timer = ();
+///     type Event = (NodeId, NodeId); // The first node has heard from the second.
+///
+///     fn start(&self, out: &mut Outbox<Self>) {
+///         assert_eq!(out.nodes().count(), out.cluster());
+///         let peers: Vec<NodeId> = out.peers().collect();
+///         let peer = out.pick(&peers);
+///         out.send(peer, Ping);
+///         out.set_timer((), 100.ms()..200.ms());
+///     }
+///
+///     fn on_timeout(&self, _: &mut (), _: (), out: &mut Outbox<Self>) {
+///         out.broadcast(Ping);
+///     }
+///
+///     fn on_message(&self, _: &mut (), from: NodeId, message: Message, out: &mut Outbox<Self>) {
+///         match message {
+///             Ping if out.choose(2) == 0 => out.send(from, Ack),
+///             Ping => {} // The node is too busy to answer.
+///             Ack => {
+///                 out.cancel_timer(());
+///                 out.emit((out.me(), from));
+///             }
+///         }
+///     }
+/// }
+///
+/// let [n0, n1, n2] = [0, 1, 2].map(NodeId);
+/// let mut node = RawNode::new(Probe, n0, 3);
+/// node.set_choices(&[1]); // Take the second alternative. A search tries each.
+///
+/// assert_eq!(node.start().sent, [(n2, Ping)]);
+/// assert_eq!(node.on_timeout(()).sent, [(n1, Ping), (n2, Ping)]);
+/// assert_eq!(node.on_message(n1, Ping).sent, []);
+///
+/// let acked = node.on_message(n2, Ack);
+/// assert_eq!(acked.cancelled, [()]);
+/// assert_eq!(acked.events, [(n0, n2)]);
+/// ```
 #[doc(alias("Out", "Context"))]
 #[derive(Debug)]
 pub struct Outbox<P: Protocol> {
@@ -76,6 +132,8 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Returns the id of this node.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     pub fn me(&self) -> NodeId {
         self.me
     }
@@ -86,22 +144,30 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Returns the number of nodes in the cluster.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     pub fn cluster(&self) -> usize {
         usize::from(self.nodes)
     }
 
     /// Returns all nodes in order, including this one.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<P> {
         (0..self.nodes).map(NodeId)
     }
 
     /// Returns all other nodes in order.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     pub fn peers(&self) -> impl Iterator<Item = NodeId> + use<P> {
         let me = self.me;
         self.nodes().filter(move |&node| node != me)
     }
 
     /// Sends a message. A node may send to itself.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     ///
     /// # Panics
     /// If `to` is not in the cluster.
@@ -118,6 +184,8 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Sends the message to every other node.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     pub fn broadcast(&mut self, message: P::Message) {
         for peer in 0..self.nodes {
             if peer != self.me.0 {
@@ -130,18 +198,24 @@ impl<P: Protocol> Outbox<P> {
     ///
     /// Simulation picks a random delay from the range. Exploration ignores the delay and lets the
     /// timer fire at any moment.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     #[inline]
     pub fn set_timer(&mut self, timer: P::Timer, delay: impl Into<Delay>) {
         self.timers.push((timer, Some(delay.into())));
     }
 
     /// Cancels a timer. Does nothing if it is not set.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     pub fn cancel_timer(&mut self, timer: P::Timer) {
         self.timers.push((timer, None));
     }
 
     /// Emits an event for monitors and goals. Emit only when something has changed, because
     /// needless events add states.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     pub fn emit(&mut self, event: P::Event) {
         self.events.push(event);
     }
@@ -166,6 +240,8 @@ impl<P: Protocol> Outbox<P> {
     /// [`Act::Wiped`](crate::Act::Wiped) step for each node that made a choice. Exploration and
     /// shrinking start from every combination: ten alternatives at each of three nodes give a
     /// thousand initial states.
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     ///
     /// # Panics
     /// If `n` is 0.
@@ -202,6 +278,8 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Chooses one of the values; see [`choose`](Outbox::choose).
+    ///
+    /// For an example, see [`Outbox`](Outbox#example).
     ///
     /// # Panics
     /// If `values` is empty.

@@ -11,12 +11,49 @@ use crate::scenario::{
 /// # The cluster
 impl<P: Protocol> Scenario<P> {
     /// Sets the delivery guarantees of the network. The default is [`Links::Unordered`].
+    ///
+    /// ```
+    /// # use splitbrain::*;
+    /// # #[data(Saved)]
+    /// # struct Updates;
+    /// impl Protocol for Updates {
+    ///     type State = Vec<u8>;
+    ///     type Message = u8;
+    /// #   type Timer = Nothing;
+    /// #   type Input = Nothing;
+    /// #   type Event = Nothing;
+    ///
+    ///     fn start(&self, out: &mut Outbox<Self>) -> Vec<u8> {
+    ///         out.broadcast(1);
+    ///         out.broadcast(2);
+    ///         Vec::new()
+    ///     }
+    ///
+    ///     fn on_message(&self, log: &mut Vec<u8>, _: NodeId, update: u8, _: &mut Outbox<Self>) {
+    ///         log.push(update);
+    ///     }
+    ///
+    ///     // Only `with_tcp` needs this handler.
+    ///     fn on_disconnect(&self, _: &mut Vec<u8>, _: NodeId, _: &mut Outbox<Self>) {}
+    /// }
+    ///
+    /// let ordered = Invariant::<Updates>::node("ordered", "1 precedes 2.", |_, _, node| {
+    ///     if node.state.is_sorted() { Ok(()) } else { violated("2 has overtaken 1") }
+    /// });
+    /// let scenario = Scenario::new("updates", Updates, 2).invariant(ordered);
+    ///
+    /// scenario.explore().assert_violates("ordered");
+    /// scenario.clone().links(Links::Fifo).explore().assert_holds();
+    /// scenario.with_tcp(1).explore().assert_holds();
+    /// ```
     pub fn links(mut self, links: Links) -> Self {
         self.links = links;
         self
     }
 
     /// Names the nodes in traces and diagrams.
+    ///
+    /// For an example, see the [cheat sheet](crate::guide::cheat_sheet).
     pub fn names(mut self, names: &[&str]) -> Self {
         self.names = names.iter().map(|name| intern(name)).collect();
         self
@@ -48,6 +85,8 @@ impl<P: Protocol> Scenario<P> {
 /// # Properties
 impl<P: Protocol> Scenario<P> {
     /// Adds an invariant.
+    ///
+    /// For an example, see the [crate documentation](crate#example).
     #[doc(alias = "property")]
     pub fn invariant(mut self, invariant: Invariant<P>) -> Self {
         self.invariants.push(invariant);
@@ -55,6 +94,8 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Adds a goal.
+    ///
+    /// For an example, see the [crate documentation](crate#example).
     pub fn goal(mut self, goal: Goal<P>) -> Self {
         self.goals.push(goal);
         self
@@ -77,6 +118,8 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// In exploration the client sends each input once. In simulation it starts again after the
     /// last one, unless [`SimulationConfig::repeats`] is set to `false`.
+    ///
+    /// For an example, see the [cheat sheet](crate::guide::cheat_sheet).
     pub fn client(mut self, inputs: impl IntoIterator<Item = (To, P::Input)>) -> Self {
         // A loop, for the reason that `lists::each` gives.
         let mut script = ClientScript { inputs: Vec::new() };
@@ -161,12 +204,16 @@ impl<P: Protocol> Scenario<P> {
     /// Simulation ignores the numbers. It injects each kind of fault that the budget allows, any
     /// number of times, unless [`SimulationConfig::fault_kinds`] is set; see
     /// [`simulated_faults`](Scenario::simulated_faults).
+    ///
+    /// For an example, see the [crate documentation](crate#example).
     pub fn faults(mut self, faults: Faults) -> Self {
         self.faults = faults;
         self
     }
 
     /// Restricts crashes to these nodes.
+    ///
+    /// For an example, see [chapter 8 of the guide](crate::guide::chapter_8).
     pub fn may_crash(mut self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
         self.may_crash = Some(nodes.into_iter().collect());
         self
@@ -203,6 +250,8 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Sets the fault and workload settings of simulation.
+    ///
+    /// For an example, see [chapter 5 of the guide](crate::guide::chapter_5).
     pub fn simulation(mut self, simulation: SimulationConfig<P>) -> Self {
         self.storm = simulation;
         self
@@ -216,6 +265,8 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// Without a bound, a timer that starts a new term makes the state space infinite:
     /// `.timer("elections", |timer| *timer == Timer::Election, TimerBound::Times(2))`.
+    ///
+    /// For an example, see [chapter 1 of the guide](crate::guide::chapter_1).
     pub fn timer(mut self, name: &str, of: fn(&P::Timer) -> bool, firing: TimerBound) -> Self {
         self.timers.push(TimerRule {
             name: name.to_string(),
@@ -253,6 +304,8 @@ impl<P: Protocol> Scenario<P> {
     /// This is cheaper to explore.
     ///
     /// A transition system is a single node: `|_, _, node| node.state < 9`.
+    ///
+    /// For an example, see [`Checked`](crate::testing::Checked#example).
     ///
     /// # Panics
     /// If the scenario already has a state constraint.

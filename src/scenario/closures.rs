@@ -19,6 +19,8 @@ use crate::scenario::{FunctionId, Invariant, RecoveryRules, Scenario, Scope};
 /// # Closures that capture variables
 impl<P: Protocol> Invariant<P> {
     /// Like [`node`](Self::node), for closures that [capture](crate::Invariant#capturing-variables).
+    ///
+    /// For an example, see [chapter 2 of the guide](crate::guide::chapter_2).
     pub fn node_capturing(
         name: &str,
         description: &str,

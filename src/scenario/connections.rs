@@ -42,6 +42,8 @@ impl<P: Protocol> Scenario<P> {
     /// This replaces [`links`](Scenario::links). Call it last, so that invariants, goals and timer
     /// bounds can use the protocol's own types.
     ///
+    /// For an example, see [`links`](Scenario::links).
+    ///
     /// # Panics
     /// If the scenario has Byzantine nodes or connections, or checks a transition system, an async
     /// service or a real program. Also if it already has a state constraint, a waypoint, an input

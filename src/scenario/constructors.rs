@@ -10,6 +10,8 @@ impl<P: Protocol> Scenario<P> {
     /// Creates a scenario of `nodes` nodes on unordered links, without inputs, faults or
     /// invariants.
     ///
+    /// For an example, see the [crate documentation](crate#example).
+    ///
     /// # Panics
     /// If `nodes` is 0 or above 255.
     pub fn new(name: &str, protocol: P, nodes: usize) -> Scenario<P> {

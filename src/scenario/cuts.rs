@@ -72,6 +72,8 @@ impl<P: Protocol> Invariant<P> {
     /// A node behind a cut may be unable to make progress. To demand less of it, use
     /// [`when_cut`](Invariant::when_cut) or [`excused_when_cut`](Invariant::excused_when_cut).
     ///
+    /// For an example, see [`Invariant`](Invariant#example).
+    ///
     /// # Panics
     /// If the invariant is of another kind.
     #[doc(alias("partial partition", "asymmetric partition"))]

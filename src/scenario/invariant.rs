@@ -54,6 +54,64 @@ pub struct Violation {
 /// - [`stabilizes`](Invariant::stabilizes): the same, and the predicate then stays true.
 /// - [`converges`](Invariant::converges): liveness, on one schedule after faults stop.
 ///
+/// # Example
+///
+/// Node `n0` broadcasts a decision once, so the others learn it only if no message is lost. The
+/// state of a node is whether it knows the decision. A node that learns it emits an event.
+///
+/// ```
+/// # use splitbrain::*;
+/// # #[data(Saved)]
+/// # struct Decide;
+/// # impl Protocol for Decide {
+/// #     type State = bool;
+/// #     type Message = ();
+/// #     type Timer = Nothing;
+/// #     type Input = ();
+/// #     type Event = ();
+/// #     fn start(&self, _: &mut Outbox<Self>) -> bool { false }
+/// #     fn on_input(&self, knows: &mut bool, _: (), out: &mut Outbox<Self>) {
+/// #         *knows = true;
+/// #         out.broadcast(());
+/// #     }
+/// #     fn on_message(&self, knows: &mut bool, _: NodeId, _: (), out: &mut Outbox<Self>) {
+/// #         *knows = true;
+/// #         out.emit(());
+/// #     }
+/// # }
+/// fn agree(_: &Decide, nodes: &Nodes<Decide>) -> InvariantResult {
+///     let agree = nodes.iter().all(|node| node.state == nodes[0].state);
+///     if agree { Ok(()) } else { violated("only some nodes know") }
+/// }
+/// let scenario = Scenario::new("decide", Decide, 3).client([(To::Node(NodeId(0)), ())]);
+/// let check = |invariant| scenario.clone().invariant(invariant).explore();
+///
+/// // Safety.
+/// let secret = Invariant::<Decide>::node("secret", "Only n0 knows.", |_, id, node| {
+///     if node.state && id != NodeId(0) { violated(format!("{id} knows")) } else { Ok(()) }
+/// });
+/// check(secret).assert_violates("secret");
+/// check(Invariant::nodes("agree", "Nodes always agree.", agree)).assert_violates("agree");
+/// check(Invariant::quiescent("agree", "Idle nodes agree.", agree)).assert_holds();
+///
+/// // Liveness.
+/// let config = RecoveryConfig::default();
+/// let recovers = Invariant::recovers("agree", "Nodes come to agree.", config, agree);
+/// check(recovers.clone()).assert_holds();
+/// check(recovers.clone().despite_loss()).assert_violates("agree");
+/// check(recovers.despite_cuts(1)).assert_violates("agree");
+/// check(Invariant::stabilizes("agree", "It lasts.", config, 1.s(), agree)).assert_holds();
+///
+/// fn track(waiting: &mut Obligations<NodeId>, observed: &Observed<'_, Decide>) {
+///     match observed {
+///         Observed::Input { .. } => waiting.open(NodeId(2)),
+///         Observed::Event { node, .. } => waiting.close(node),
+///         Observed::Crash { .. } | Observed::Restart { .. } => {}
+///     }
+/// }
+/// check(Invariant::responds("learns", "n2 learns the decision.", config, track)).assert_holds();
+/// ```
+///
 /// # Capturing variables
 ///
 /// These constructors take function pointers, so that Rust can infer the protocol from where the
@@ -174,6 +232,8 @@ impl<P: Protocol> Invariant<P> {
     }
 
     /// Creates an invariant of each node on its own. It is checked whenever a node changes.
+    ///
+    /// For an example, see [`Invariant`](Invariant#example).
     pub fn node(
         name: &str,
         description: &str,
@@ -185,6 +245,8 @@ impl<P: Protocol> Invariant<P> {
 
     /// Creates an invariant of all nodes together, including those that are down. It does not see
     /// messages.
+    ///
+    /// For an example, see the [crate documentation](crate#example).
     #[doc(alias = "always")]
     pub fn nodes(
         name: &str,
@@ -213,6 +275,8 @@ impl<P: Protocol> Invariant<P> {
     ///
     /// Pending timeouts do not prevent quiescence, so a node may still be about to retry a lost
     /// request. Accept such a node ([`Node::has_set`]), or use [`recovers`](Invariant::recovers).
+    ///
+    /// For an example, see [`Invariant`](Invariant#example).
     #[doc(alias = "deadlock")]
     pub fn quiescent(
         name: &str,
@@ -266,6 +330,8 @@ impl<P: Protocol> Invariant<P> {
     /// Exploration checks this from every state that it reached. It reports the most timeouts that
     /// recovery takes, or a run that ends or loops without recovering. A simulated run samples a
     /// few schedules when its faults stop.
+    ///
+    /// For an example, see [`Invariant`](Invariant#example).
     #[doc(alias("eventually", "liveness", "leads to"))]
     pub fn recovers(
         name: &str,
@@ -323,6 +389,8 @@ impl<P: Protocol> Invariant<P> {
     /// }
     /// ```
     ///
+    /// The example of [`Invariant`](Invariant#example) checks such a property.
+    ///
     /// # Panics
     /// If `sampled_for` is zero.
     #[doc(alias("eventually always", "stability", "stabilises"))]
@@ -346,6 +414,8 @@ impl<P: Protocol> Invariant<P> {
     /// when faults stop, unless the links are FIFO, timers wait for messages, or the scenario
     /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down). In the first two cases,
     /// the check is inconclusive unless the scenario has drops or makes that assumption.
+    ///
+    /// For an example, see [`Invariant`](Invariant#example).
     ///
     /// # Panics
     /// If the invariant is of another kind.
@@ -374,6 +444,8 @@ impl<P: Protocol> Invariant<P> {
     ///
     /// The monitor can be one from [`invariants`](crate::invariants), or any value of your own. It
     /// is part of the explored state, so keep it small and discard what no longer matters.
+    ///
+    /// For an example, see [chapter 2 of the guide](crate::guide::chapter_2).
     #[doc(alias("monitor", "history variable", "linearizability"))]
     #[doc(alias("record_msg_in", "record_msg_out"))]
     pub fn history<M: Data>(

@@ -46,6 +46,8 @@ impl<P: Protocol> Invariant<P> {
     ///     )
     /// }
     /// ```
+    ///
+    /// The example of [`Invariant`](Invariant#example) checks such a property.
     #[doc(alias("hot state", "response", "answered"))]
     pub fn responds<K: Data>(
         name: &str,

@@ -49,6 +49,8 @@ impl<P: Protocol> Scenario<P> {
     /// To look further, set `SPLITBRAIN_BUDGET` to a multiple of the budget, or `SPLITBRAIN_SEED` to
     /// another seed.
     ///
+    /// For an example, see the [crate documentation](crate#example).
+    ///
     /// # Panics
     /// If the scenario is [invalid](Scenario::validate), or the value of one of these variables is.
     #[track_caller]
@@ -60,6 +62,8 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Like [`check`](Scenario::check), with settings such as a larger budget.
+    ///
+    /// For an example, see [`Checked`](crate::testing::Checked#example).
     ///
     /// # Panics
     /// If the scenario is invalid.

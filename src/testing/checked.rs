@@ -19,28 +19,53 @@ use crate::testing::progress::print_uncaptured;
 
 /// The result of [`Scenario::check`], [`Scenario::explore`] or [`Scenario::simulate`]. Call
 /// [`assert_holds`](Checked::assert_holds), [`assert_no_violation`](Checked::assert_no_violation) or
-/// [`assert_violates`](Checked::assert_violates) on it, or read its statistics:
+/// [`assert_violates`](Checked::assert_violates) on it.
+///
+/// # Example
+///
+/// A node adds 2 to a counter at every timeout, so it has infinitely many states.
 ///
 /// ```
-/// # use splitbrain::{InvariantResult, Invariant, Nothing, NodeId, Outbox, Protocol, Scenario, Units};
-/// # use splitbrain::serde::{Deserialize, Serialize};
-/// # #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-/// # #[serde(crate = "splitbrain::serde")]
-/// # struct Bell;
-/// # impl Protocol for Bell {
-/// #     type State = bool; type Message = Nothing; type Timer = ();
-/// #     type Input = Nothing; type Event = Nothing;
-/// #     fn start(&self, out: &mut Outbox<Self>) -> bool { out.set_timer((), 1.s()); false }
-/// #     fn on_message(&self, _: &mut bool, _: NodeId, m: Nothing, _: &mut Outbox<Self>) { match m {} }
-/// #     fn on_timeout(&self, rung: &mut bool, (): (), _: &mut Outbox<Self>) { *rung = true }
+/// # use splitbrain::*;
+/// use splitbrain::testing::CheckOptions;
+/// # #[data(Saved)]
+/// # struct Counter;
+/// # impl Protocol for Counter {
+/// #     type State = u64;
+/// #     type Message = Nothing;
+/// #     type Timer = ();
+/// #     type Input = Nothing;
+/// #     type Event = Nothing;
+/// #     fn start(&self, out: &mut Outbox<Self>) -> u64 { out.set_timer((), 1.s()); 0 }
+/// #     fn on_message(&self, _: &mut u64, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+/// #     fn on_timeout(&self, count: &mut u64, _: (), out: &mut Outbox<Self>) {
+/// #         *count += 2;
+/// #         out.set_timer((), 1.s());
+/// #     }
 /// # }
-/// # let any = |_: &Bell, _, _: &splitbrain::Node<Bell>| -> InvariantResult { Ok(()) };
-/// # let scenario = Scenario::new("bells", Bell, 2).invariant(Invariant::node("any", "Any.", any));
-/// // Two nodes, each with a bell that rings once.
-/// let explored = scenario.explore().covered;
-/// assert_eq!((explored.states, explored.transitions, explored.depth), (4, 4, 2));
-/// let simulated = scenario.simulate(10, 1).covered;
-/// assert_eq!((simulated.runs, simulated.paced_runs, simulated.steps), (10, 10, 40));
+///
+/// let even = Invariant::<Counter>::node("even", "The count is even.", |_, _, node| {
+///     if node.state % 2 == 0 { Ok(()) } else { violated("it is odd") }
+/// });
+/// let draft = Scenario::new("counter", Counter, 1).invariant(even);
+///
+/// // Without a bound, a pass is only a sample.
+/// draft.check_using(&CheckOptions::new().budget(0.001)).assert_no_violation();
+/// draft.simulate(5, 1).assert_holds();
+///
+/// // With one, the search ends.
+/// let bounded = draft.node_constraint("count ≤ 6", |_, _, node| node.state <= 6);
+/// let proved = bounded.explore();
+/// proved.assert_holds();
+/// assert_eq!(proved.covered.states, 4);
+///
+/// // A violation has a trace.
+/// let small = Invariant::<Counter>::node("small", "The count is below 4.", |_, _, node| {
+///     if node.state < 4 { Ok(()) } else { violated("it has reached 4") }
+/// });
+/// let failed = bounded.invariant(small).check();
+/// assert_eq!(failed.assert_violates("small").steps.len(), 2);
+/// println!("{}", failed.diagram().unwrap().to_text());
 /// ```
 #[derive(Clone, Debug)]
 #[must_use = "a check has no effect unless you assert on its result"]
@@ -95,6 +120,8 @@ impl<P: Saved> Checked<P> {
     /// only, a timer may wait forever for a crashed node, or a check has too few simulated runs, one
     /// line says so even without `--nocapture`.
     ///
+    /// For an example, see [`Checked`](Checked#example).
+    ///
     /// # Panics
     /// If the verdict is violated, inconclusive or vacuous. For a violation, the message shows the
     /// invariant, the reason and the trace. The counterexample and a diagram are saved in
@@ -112,6 +139,8 @@ impl<P: Saved> Checked<P> {
     /// goal must have been reached, every requested fault must be possible, and no run may be
     /// undecided. The verdict stays inconclusive, and what was proved and what was sampled is
     /// printed even without `--nocapture`.
+    ///
+    /// For an example, see [`Checked`](Checked#example).
     ///
     /// # Panics
     /// If one of those conditions fails, a limit on time or memory has ended the required work, or
@@ -139,6 +168,8 @@ impl<P: Saved> Checked<P> {
     ///
     /// If a tail run or a paced run ended a simulation by violating another invariant, the
     /// simulation is repeated without that kind of run.
+    ///
+    /// For an example, see [`Checked`](Checked#example).
     ///
     /// # Panics
     /// If nothing or a different invariant is violated, or if the scenario has no such invariant.
@@ -183,6 +214,8 @@ impl<P: Saved> Checked<P> {
     }
 
     /// Returns the compact diagram of the counterexample, which a failed assertion prints.
+    ///
+    /// For an example, see [`Checked`](Checked#example).
     pub fn diagram(&self) -> Option<CompactDiagram> {
         let (scenario, file) = self.counterexample.as_ref()?;
         Some(file.diagram(scenario))

@@ -41,6 +41,8 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// A large search uses all cores, through one thread pool that all tests of a process share.
     ///
+    /// For an example, see [`Checked`](crate::testing::Checked#example).
+    ///
     /// # Panics
     /// If the scenario is [invalid](Scenario::validate).
     #[doc(alias("model check", "spawn_bfs", "checker"))]
@@ -82,6 +84,8 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// Unlike exploration, simulation cannot prove that a bug is absent. Clients repeat their
     /// inputs; see [`Scenario::client`].
+    ///
+    /// For an example, see [`Checked`](crate::testing::Checked#example).
     ///
     /// # Panics
     /// If the scenario is [invalid](Scenario::validate).

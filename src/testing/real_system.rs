@@ -10,6 +10,8 @@ impl<P: Saved> Scenario<P> {
     /// Checks a log of a real system against the scenario, by searching for a run that explains it
     /// (trace validation): `scenario.check_log(&log).assert_conforms()`.
     ///
+    /// For an example, see [chapter 7 of the guide](crate::guide::chapter_7).
+    ///
     /// # Panics
     /// If the log cannot be read.
     #[doc(alias("follow", "trace validation", "conforms"))]
