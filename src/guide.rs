@@ -54,6 +54,7 @@ macro_rules! links {
                 "liveness" => "liveness.md",
                 "logs" => "conformance.md",
                 "modelling" => "modelling.md",
+                "own crate" => "performance.md#optimising-your-own-crate",
                 "plans" => "plans.md",
                 "play" => "commands.md#play",
                 "recipes" => "recipes.md",
