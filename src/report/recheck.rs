@@ -60,7 +60,8 @@ impl Recheck {
     }
 
     /// Sets the number of runs in a sample, which is at least one. The default is 20 times the runs
-    /// that it took to find the violation, and at least 1,000.
+    /// that it took to find the violation, and at least 1,000. It exceeds 100,000 only to match
+    /// those runs.
     pub fn runs(self, runs: u64) -> Recheck {
         Recheck { runs: Some(runs.max(1)), ..self }
     }

@@ -24,7 +24,6 @@ const SOURCES: &[&str] = &[
     "examples/caspaxos.rs",
     "examples/programs/axum/tests/shop.rs",
     "models/gallery/src/commit_point.rs",
-    "src/protocol/label.rs",
     "src/protocol/state_view.rs",
     "tests/all/protocol/byzantine.rs",
     "tests/thorough/explore/from_stateright.rs",
