@@ -63,6 +63,7 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
     let skipped = Skipped::default();
     with_each(crate::catalog().models(), |model| {

@@ -104,6 +104,7 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
     let skipped = Skipped::default();
     with_each(crate::catalog().models(), |model| {

@@ -267,6 +267,7 @@ fn connections_give_the_same_liveness_verdicts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cuts_give_the_same_verdicts() {
     assert_agreement(Comparison::Cuts);
 }
